@@ -2,7 +2,7 @@ import { parseArgs } from "node:util";
 import type { Leg } from "../../rehearsal/move";
 import { REHEARSED_PATHS } from "../../rehearsal/rehearsedPath";
 import { namedFaults } from "./chooseFaults";
-import { parseFault } from "./fault";
+import { parseFault, stageOfStep } from "./fault";
 import type { FaultRunOptions } from "./faultRun";
 import { LEGS, movePathOf, type MovePath } from "./movePath";
 import { WORLD_FAULT_RECORDS } from "./worldFault";
@@ -15,6 +15,8 @@ export interface Campaign {
   readonly pairs: boolean;
   /** The source's volumes are small file systems of their own. */
   readonly smallVolumes: boolean;
+  /** Chosen faults come only at the calls of these steps; absent: of all. */
+  readonly steps?: readonly string[];
   /** Goes on where a campaign of the same seed ended. */
   readonly goOn: boolean;
   /** So often the leader is killed after the move of the one run that is wanted. */
@@ -44,6 +46,7 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
       "small-volumes": { type: "boolean", default: false },
       continue: { type: "boolean", default: false },
       list: { type: "boolean", default: false },
+      steps: { type: "string" },
       faults: { type: "string" },
       "leader-kills": { type: "string" },
       "every-call": { type: "string" },
@@ -60,7 +63,7 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
     ...(kills !== undefined ? ["--leader-kills"] : []),
     ...(values.faults !== undefined ? ["--faults"] : []),
     ...(everyCall !== undefined ? ["--every-call"] : []),
-    ...(values.continue ? ["--continue"] : []),
+    ...(values.continue ? ["--continue"] : values.steps !== undefined ? ["--steps"] : []),
   ];
   if (one !== undefined && others.length > 0)
     throw new Error(`${others.join(" and ")} with ${one}: each is a run of its own; leave all but one out`);
@@ -90,6 +93,7 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
     pairs: values.pairs,
     smallVolumes: values["small-volumes"],
     goOn: values.continue,
+    ...(values.steps !== undefined && { steps: stepsIn(values.steps) }),
     ...(kills !== undefined && {
       leaderKills: wholeNumber("leader-kills", kills, 1),
       named: new Map(),
@@ -97,6 +101,14 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
     ...(everyCall !== undefined && { everyCall: legsOf(everyCall), named: new Map() }),
     ...(faults !== undefined && { named: namedFaults(faults, path.atOnce) }),
   };
+}
+
+function stepsIn(text: string): readonly string[] {
+  const steps = text.split(",");
+  if (steps.every((step) => stageOfStep(step) !== undefined)) return steps;
+  throw new Error(
+    `--steps ${JSON.stringify(text)}: expected steps of docs/steps.md, such as --steps stop,carry`,
+  );
 }
 
 function legsOf(text: string): readonly Leg[] {

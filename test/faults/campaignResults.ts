@@ -19,6 +19,8 @@ export interface CampaignKey {
   readonly path?: MovePath;
   readonly pairs: boolean;
   readonly smallVolumes: boolean;
+  /** Absent: faults at all steps. */
+  readonly steps?: readonly string[] | undefined;
 }
 
 /** One line of the file. */
@@ -49,11 +51,11 @@ export class CampaignResults {
 
   /**
    * The calls that the others choose from, of a run without a fault that held; undefined before one is there. Such a run
-   * is the same whether one fault or a pair follows.
+   * is the same whichever faults follow.
    */
   calls(): readonly RecordedCall[] | undefined {
     const clean = this.stored.filter(({ run, result }) => run === 0 && result.failures.length === 0);
-    return clean.find((one) => this.isOwn({ ...one, pairs: this.key.pairs }))?.calls;
+    return clean.find((one) => this.isOwn({ ...one, pairs: this.key.pairs, steps: this.key.steps }))?.calls;
   }
 
   has(run: number): boolean {
@@ -115,8 +117,9 @@ function digestOf(program: string): string {
   return program.split(" ").at(-1) ?? "";
 }
 
-function keyText({ program, keys, path, pairs, smallVolumes }: CampaignKey): string {
-  return `program ${program}, ${keys} keys${path === undefined ? "" : pathText(path)}${pairs ? ", pairs" : ""}${smallVolumes ? ", small volumes" : ""}`;
+function keyText({ program, keys, path, pairs, smallVolumes, steps }: CampaignKey): string {
+  const only = steps === undefined ? "" : `, steps ${steps.join(",")}`;
+  return `program ${program}, ${keys} keys${path === undefined ? "" : pathText(path)}${pairs ? ", pairs" : ""}${smallVolumes ? ", small volumes" : ""}${only}`;
 }
 
 function readRuns(file: string): StoredRun[] {

@@ -100,6 +100,8 @@ export interface Choice {
   readonly transit?: boolean;
   /** All stages in one run, whose faults are drawn from all of their calls. @default false */
   readonly atOnce?: boolean;
+  /** Faults come only at the calls of these steps. @default all */
+  readonly steps?: readonly string[] | undefined;
 }
 
 /**
@@ -109,14 +111,15 @@ export interface Choice {
  */
 export function chooseFaults(
   calls: readonly RecordedCall[],
-  { seed, run, pairs = false, smallVolumes = false, transit = false, atOnce = false }: Choice,
+  { seed, run, pairs = false, smallVolumes = false, transit = false, atOnce = false, steps }: Choice,
 ): ReadonlyMap<Leg, readonly Fault[]> {
   const random = randomStream("faults", seed, run);
   const ofWorld = everyWorldFault(calls, smallVolumes, transit);
   const kinds = [everyFailpoint(calls), everyOuterFault(calls, atOnce), ofWorld];
   const requests = requestsOf(calls, atOnce);
+  const wanted = calls.filter(({ step }) => steps?.includes(step) ?? true);
   const chosen = LEGS.map((leg): [Leg, Fault[]] => {
-    const here = calls.filter(({ step }) => legOf(stageOfStep(step), atOnce) === leg);
+    const here = wanted.filter(({ step }) => legOf(stageOfStep(step), atOnce) === leg);
     if (here.length === 0) return [leg, []];
     const deck = shuffled(here, randomStream("calls", seed, leg));
     const cards = pairs ? [2 * run - 2, 2 * run - 1] : [run - 1];

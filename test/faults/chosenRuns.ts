@@ -12,7 +12,7 @@ export type DoRun = (number: number, faults: FaultRunOptions["faults"]) => Promi
  * @returns every faulted run of this program, those of before as well; the run without a fault alone where it failed
  */
 export async function chosenRuns(
-  { runs, seed, pairs, smallVolumes, path: { atOnce = false, seal } }: Campaign,
+  { runs, seed, pairs, smallVolumes, steps, path: { atOnce = false, seal } }: Campaign,
   results: CampaignResults,
   run: DoRun,
   log: (line: string) => void,
@@ -24,7 +24,12 @@ export async function chosenRuns(
     if (first.result.failures.length > 0) return [first];
   }
   const calls = results.calls() ?? [];
-  const choice = { seed, pairs, smallVolumes, transit: seal?.kind === "transit", atOnce };
+  const idle = steps?.filter((id) => !calls.some(({ step }) => step === id)) ?? [];
+  if (idle.length > 0)
+    throw new Error(
+      `--steps names ${idle.join(", ")}, which changed nothing in the run without a fault; leave it out`,
+    );
+  const choice = { seed, pairs, smallVolumes, steps, transit: seal?.kind === "transit", atOnce };
   log(`${calls.length} mutating calls recorded`);
   for (let number = 1; number <= runs; number++) {
     if (results.has(number)) continue;

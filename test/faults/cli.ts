@@ -51,7 +51,7 @@ async function campaign(what: Campaign): Promise<number> {
     what.named === undefined ? cacheDir("faults", `seed-${seed}.jsonl`) : join(folder, "results.jsonl");
   const results = new CampaignResults(
     file,
-    { program: programOf(), keys, path, pairs, smallVolumes },
+    { program: programOf(), keys, path, pairs, smallVolumes, steps: what.steps },
     what.goOn,
   );
   log(`results: ${file}`);

@@ -25,6 +25,17 @@ describe("the choice of faults", () => {
       assert.equal(points.includes(wanted), true, wanted);
   });
 
+  it("keeps to the steps that --steps names", () => {
+    const { steps } = campaignOf(["--steps", "carry"])!;
+    const requests = requestsOf(calls, true);
+    const broken = [1, 2, 3, 4]
+      .flatMap((run) => [...chooseFaults(calls, { seed: "1", run, atOnce: true, steps }).values()].flat())
+      .map((fault) => calls.find((call) => isAt(fault, call, requests))?.label);
+    assert.deepEqual(broken.sort(), ["POST /y", "POST /y", "PUT /z", "PUT /z"]);
+    assert.throws(() => campaignOf(["--steps", "carry,cary"]), /--steps "carry,cary": expected steps/);
+    assert.throws(() => campaignOf(["--steps", "carry", "--every-call", "all"]), /--steps with --every-call/);
+  });
+
   it("lets a local program die or get no answer, and kills the whole run at a change that Pulumi itself makes (F2)", () => {
     const others = parseRecord("land-git 1 git commit\nresources-network 1 PATCH /x\n");
     assert.deepEqual(everyFailpoint(others).map(faultText), [
