@@ -93,15 +93,23 @@ export function guardJob({ podTimeoutSeconds }: Bounds, guard: Guard, node?: str
   };
 }
 
+/**
+ * With Go's defaults, `bao operator migrate` spends a fifth of its time on collecting garbage. This lets its heap grow to
+ * five times what is in use, but by garbage not beyond the limit.
+ */
+const FEWER_COLLECTIONS = { GOGC: "400", GOMEMLIMIT: "640MiB" };
+
+/** With `memory: false` it saves memory instead of time. */
 export function carryJob(
   { copyTimeoutSeconds }: Bounds,
-  { node, ...rest }: { readonly node?: string | undefined } & Pick<NodeJob, "files" | "memory" | "env">,
+  { node, env, ...rest }: { readonly node?: string | undefined } & Pick<NodeJob, "files" | "memory" | "env">,
 ): NodeJob {
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
     reads: ["migrate.sh"],
     sourceAt: "/openbao/source",
+    env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },
     timeoutSeconds: copyTimeoutSeconds,
     ...rest,
     ...on(node),

@@ -121,6 +121,16 @@ describe("the work folder of step carry (hazard F33)", () => {
       assert.deepEqual(folders(world), [MEMORY, {}]);
     });
 
+  it("lets migrate take more memory at first, and not after the memory ran out", async () => {
+    const world = await jobsEnd(stopped(), 137).done("file-copy", SMALL);
+    await notDone(carry, world, /exit code 137/);
+    const settings = world.kube.writes
+      .filter(({ verb, path }) => verb === "create" && path === JOBS)
+      .map(({ body }) => (body as V1Job).spec!.template.spec!.containers[0]!.env!)
+      .map((env) => env.map(({ name }) => name).filter((name) => name.startsWith("GO")));
+    assert.deepEqual(settings, [["GOGC", "GOMEMLIMIT"], []]);
+  });
+
   it("is not made anew for another failure", async () => {
     const world = await jobsEnd(stopped(), 30, { why: "permission denied" }).done("file-copy", SMALL);
     await notDone(carry, world, /permission denied/);
