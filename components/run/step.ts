@@ -25,9 +25,10 @@ export interface Step {
   /** Bounded wait for the wanted state; gives the facts that prove it. @throws Error when it does not come. */
   verify(ctx: StepContext): Promise<Facts>;
   /**
-   * The step that the same process goes on with, where clients wait: the start of another process takes most of a second.
+   * The steps that the same process goes on with if its input says `withNext`: clients wait, and each new process would take
+   * most of a second. They get this step's input. Their own processes run afterwards, and find them done.
    */
-  readonly next?: Step;
+  readonly next?: readonly Step[];
 }
 
 export interface StepContext {

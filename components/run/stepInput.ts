@@ -51,6 +51,8 @@ const schema = z.strictObject({
   reseed: reseedSchema.optional(),
   /** Only for step carry, in bytes. */
   maxEntryBytes: z.number().int().optional(),
+  /** Only for step stop on file storage: its process goes on until the server serves again. */
+  withNext: z.boolean().optional(),
   /** Only for the steps passed-STAGE: the plan that the gate let through. */
   plan: planParts.optional(),
   /** Only for the same: ids of the stage's steps that this config asks for, in their order. */

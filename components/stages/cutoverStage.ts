@@ -34,8 +34,8 @@ export class CutoverStage extends MigrationStage {
       // People are shown it while the server still serves: what comes after the trial comes after it.
       this.place("trial-cutover", layer(raftConfig, this.resource("trial-cutover")));
     }
-    this.steps("flip", { stop: limit, carry: limit });
-    // Step stop has the same values applied. Here Pulumi names them, while the data is carried over: clients wait.
+    this.steps("flip", { stop: { ...limit, ...(fromFileStorage && { withNext: true }) }, carry: limit });
+    // Step stop has the same values applied. Here Pulumi takes them into its state.
     const before = this.resource(fromFileStorage ? "stop" : readyBy);
     // A source on Raft has its values: what names them comes right after the step before.
     const hasValues = raftConfig === undefined || asksPeople;

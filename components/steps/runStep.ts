@@ -20,19 +20,20 @@ export function main(step: Step): void {
   const started = Date.now();
   // Until the step's end is reported, a process that runs out of work has failed.
   process.exitCode = EXIT.unexpected;
-  run(step)
+  let atWork = step;
+  run(step, (next) => (atWork = next))
     .then(
       (result) => report({ step: step.id, ...result, seconds: (Date.now() - started) / 1000 }, EXIT.done),
       (error: unknown) => {
         const code = exitCodeOf(error);
         const why = error instanceof Error ? error.message : String(error);
-        report({ step: step.id, result: code === EXIT.refused ? "refused" : "failed", why }, code);
+        report({ step: atWork.id, result: code === EXIT.refused ? "refused" : "failed", why }, code);
       },
     )
     .catch(() => undefined);
 }
 
-async function run(step: Step): Promise<{ result: string; observed: Facts }> {
+async function run(step: Step, onNext: (next: Step) => void): Promise<{ result: string; observed: Facts }> {
   const input = readStepInput(process.env);
   armFailpoint(input.step);
   const kube = kubeClient(loadKubeConfig(input.context));
@@ -41,26 +42,35 @@ async function run(step: Step): Promise<{ result: string; observed: Facts }> {
     const journal = new Journal(kube, input.namespace, fence.holder, programDigest());
     const contextOf = (id: string) => context({ ...input, step: id }, kube, journal, fence, pods);
     try {
-      return await runWithNext(step, input.step, contextOf);
+      return await runWithNext(step, input.step, contextOf, onNext);
     } finally {
       for (const bao of pods.values()) bao.close();
     }
   });
 }
 
-/** A step, and the one that its process goes on with; exported for tests, which bring their own contexts. */
+/**
+ * Runs a step, and the steps that its process goes on with; exported for tests, which bring their own contexts.
+ * @param onNext is told of each further step before it begins
+ * @returns the result of the first step
+ */
 export async function runWithNext(
   step: Step,
   id: string,
   contextOf: (id: string) => StepContext,
+  onNext: (next: Step) => void,
 ): Promise<{ result: string; observed: Facts }> {
-  const result = await runJournalled(step, contextOf(id));
-  const { next } = step;
-  if (next === undefined || result.result !== "done") return result;
-  armFailpoint(next.id);
-  const ctx = contextOf(next.id);
-  // Where it cannot begin yet, its own process tells why.
-  if ((await next.observe(ctx)).state === "todo") await runJournalled(next, ctx);
+  const first = contextOf(id);
+  const result = await runJournalled(step, first);
+  if (first.input.withNext !== true || result.result !== "done") return result;
+  for (const next of step.next ?? []) {
+    onNext(next);
+    armFailpoint(next.id);
+    const ctx = contextOf(next.id);
+    // It may need a resource that Pulumi has yet to make. If it still refuses then, its own process says why.
+    if ((await next.observe(ctx)).state === "refuse") break;
+    await runJournalled(next, ctx);
+  }
   return result;
 }
 

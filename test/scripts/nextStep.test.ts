@@ -1,41 +1,98 @@
 import assert from "node:assert/strict";
-import { carry } from "../../components/steps/cutover/carry";
-import { runWithNext } from "../../components/steps/runStep";
-import { jobsEnd } from "../support/jobsEnd";
-import { RAFT_VALUES, StepWorld } from "../support/stepContext";
+import { DATA_PATHS } from "../../components/config/dataPath";
+import { stop } from "../../components/steps/cutover/stop";
+import { runBeats, runWithNext } from "../../components/steps/runStep";
+import { JOBS, podOfJob } from "../support/jobsEnd";
+import { obeyed } from "../support/obeyedWorld";
+import { StepWorld } from "../support/stepContext";
+import { worlds } from "../support/stepWorlds";
 
 const SCALE = "/apis/apps/v1/namespaces/openbao/statefulsets/openbao/scale";
+const PEER = { node_id: "openbao-0", address: "openbao-0.openbao-internal:8201", leader: true, voter: true };
 
-/** Stopped, with the values for Raft applied; the Job of step carry ends with that code. */
-function stopped(exitCode = 0): StepWorld {
-  const world = new StepWorld("carry").release(RAFT_VALUES, true).rendered("raft").statefulSet(0).noPod();
-  jobsEnd(world, exitCode, { entries: 5 });
-  world.kube.onWrite(({ path }) => void (path === SCALE && world.onRaft().statefulSet(1, "rev-2")));
-  return world;
+/** A source that is ready for the stop. Its next server starts on Raft, with that seal status. */
+async function cutover(seal = {}) {
+  const world = await worlds["paused"]!(new StepWorld("stop"));
+  const context = obeyed(world, DATA_PATHS.migrate);
+  world.kube.onWrite(({ path }) => {
+    if (path === SCALE) world.onRaft({ sealed: true, ...seal }).servers["openbao-0"]!.peers = [PEER];
+  });
+  const contextOf = (step: string, withNext = true) => ({
+    ...context,
+    input: { ...context.input, step, withNext },
+  });
+  const before = (await context.journal.entries()).length;
+  const begun: string[] = [];
+  return {
+    world,
+    begun,
+    contextOf,
+    run: (withNext = true) =>
+      runWithNext(
+        stop,
+        "stop",
+        (id) => contextOf(id, withNext),
+        ({ id }) => begun.push(id),
+      ),
+    ends: async () =>
+      (await context.journal.entries())
+        .slice(before)
+        .filter(({ beat }) => beat !== "act")
+        .map(({ step, beat }) => `${step} ${beat}`),
+    scaled: () =>
+      world.kube.writes
+        .filter(({ path }) => path === SCALE)
+        .map(({ body }) => (body as { spec: { replicas: number } }).spec.replicas),
+  };
 }
 
-const run = (world: StepWorld) =>
-  runWithNext(carry, "carry", (step) => ({ ...world.context, input: { ...world.context.input, step } }));
-const journal = async (world: StepWorld) =>
-  (await world.context.journal.entries()).map(({ step, beat }) => `${step} ${beat}`);
-
-describe("step carry goes on with flip in the same process, since clients wait", () => {
-  it("starts the server once the data is proved, and the journal names both steps", async () => {
-    const world = stopped();
-    assert.equal((await run(world)).observed["entries"], 5);
-    assert.deepEqual(await journal(world), ["carry act", "carry done", "flip act", "flip done"]);
-    assert.equal(world.kube.writes.filter(({ path }) => path === SCALE).length, 1);
+describe("the process of step stop, which goes on while clients wait", () => {
+  it("ends with an unsealed server on Raft, and the journal names each step", async () => {
+    const { world, run, ends, scaled } = await cutover();
+    await run();
+    assert.deepEqual(await ends(), ["stop done", "carry done", "flip done", "roll found", "unseal-0 done"]);
+    assert.deepEqual(scaled(), [0, 1]);
+    assert.equal(world.servers["openbao-0"]!.seal["sealed"], false);
   });
 
-  it("starts nothing where the data was not carried over", async () => {
-    const world = stopped(32);
-    await assert.rejects(run(world), /differs from the file storage/);
-    assert.deepEqual(await journal(world), ["carry act", "carry refused"]);
+  it("leaves nothing to do for a second run, or for the steps' own processes", async () => {
+    const { world, run, contextOf } = await cutover();
+    await run();
+    world.kube.writes.length = 0;
+    for (const step of [stop, ...stop.next!])
+      assert.equal((await runBeats(step, contextOf(step.id))).result, "already-done", step.id);
+    assert.deepEqual(world.kube.writes, []);
   });
 
-  it("leaves flip to its own process where the values are not there yet", async () => {
-    const world = stopped().release({}, true).rendered("file");
-    assert.equal((await run(world)).result, "done");
-    assert.deepEqual(await journal(world), ["carry act", "carry done"]);
+  it("only stops the server when it is run by hand", async () => {
+    const { run, ends } = await cutover();
+    await run(false);
+    assert.deepEqual(await ends(), ["stop done"]);
+  });
+
+  it("starts nothing if the data was not carried over, and names the step that refused", async () => {
+    const { world, run, ends, scaled, begun } = await cutover();
+    world.kube.onWrite(({ path }) => {
+      if (path === JOBS && begun.length > 0)
+        podOfJob(world.kube, "openbao-raft-carry", { exitCode: 32, message: "{}" });
+    });
+    await assert.rejects(run(), /differs from the file storage/);
+    assert.deepEqual(await ends(), ["stop done", "carry refused"]);
+    assert.deepEqual([scaled(), begun], [[0], ["carry"]]);
+  });
+
+  it("leaves flip to its own process if the values are not there yet", async () => {
+    const { world, run, ends } = await cutover();
+    // As a run of the first released version leaves it, if it dies while the server stops.
+    world.statefulSet(0);
+    world.kube.onWrite(() => void world.noPod());
+    await run();
+    assert.deepEqual(await ends(), ["stop done", "carry done"]);
+  });
+
+  it("gives no key to a server that has started on an empty store", async () => {
+    const { run, begun } = await cutover({ initialized: false });
+    await run();
+    assert.deepEqual(begun, ["carry", "flip", "roll"]);
   });
 });

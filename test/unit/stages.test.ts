@@ -134,6 +134,7 @@ for (const preview of [true, false]) {
         assert.equal(inputs["create"], record.script);
         const input = JSON.parse((inputs["environment"] as Record<string, string>)[STEP_INPUT]!) as object;
         assert.equal((input as { step: string }).step, record.id);
+        assert.equal("withNext" in input, record.id === "stop", record.id);
         assert.equal("git" in input, record.stage === "land", record.id);
         assert.equal(
           "maxEntryBytes" in input,

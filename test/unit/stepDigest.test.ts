@@ -28,7 +28,7 @@ describe("the digest of a step (hazard F66: a changed helper shows in the previe
   }
 
   it("follows the step's own file, a helper, and the script of its Job", () => {
-    assert.deepEqual(changed("steps/cutover/flip.ts"), ["carry", "flip"]);
+    assert.deepEqual(changed("steps/cutover/flip.ts"), ["stop", "flip"]);
     assert.deepEqual(changed("steps/cutover/readyToStop.ts"), ["stop"]);
     assert.ok(changed("jobs/carry.sh").includes("carry"));
     assert.deepEqual(changed("gate/report.ts"), []);

@@ -6,7 +6,6 @@ import { stopServer } from "../../server/serverPods";
 import { isKeptDown } from "../../server/volumeGuard";
 import { isStarted, observeWorld, stopByHand } from "../../server/world";
 import { carryOver, refuseWhereNotCarried } from "./carryOver";
-import { flip } from "./flip";
 
 let facts: Facts = {};
 
@@ -16,10 +15,11 @@ export const carry: Step = {
 
   async observe(ctx) {
     const world = await observeWorld(ctx);
-    if (world.moved) return { state: "done", observed: { note: "the data is on Raft already" } };
+    const carried = (await ctx.journal.done("carry"))?.observed;
+    if (world.moved) return { state: "done", observed: { ...carried, note: "the data is on Raft already" } };
     if (isStarted(world)) {
       const serves = world.status0?.storageType === "file";
-      if (!serves && world.flipped && (await ctx.journal.done("carry")) !== undefined) {
+      if (!serves && world.flipped && carried !== undefined) {
         return { state: "done", observed: { note: "carried; the pod on Raft is starting" } };
       }
       if (isKeptDown(ctx, world)) return { state: "todo", observed: { keptDown: true } };
@@ -43,8 +43,6 @@ export const carry: Step = {
   verify() {
     return Promise.resolve(facts);
   },
-
-  next: flip,
 };
 
 export default carry;

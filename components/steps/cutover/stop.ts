@@ -19,6 +19,10 @@ import { cutoverInventory } from "./cutoverInventory";
 import { keyProof } from "../backup/keyProof";
 import { trial } from "../backup/trial";
 import { reseedCheck } from "../backup/reseedCheck";
+import { carry } from "./carry";
+import { flip } from "./flip";
+import { roll } from "./roll";
+import { unseal } from "./unseal";
 
 /** Those of `lastLooks`; each judges what the one before it found. */
 const LOOKS: Readonly<Record<LastLook, Step>> = {
@@ -104,6 +108,8 @@ export const stop: Step = {
     await waitUntilStopped(ctx);
     return { replicas: 0 };
   },
+
+  next: [carry, flip, roll, unseal],
 };
 
 /** What a snapshot at hand replaces may have several servers: an ordered StatefulSet waits for one whose node is lost (F41). */
