@@ -16,7 +16,7 @@ import { besideRun } from "./besideRun";
 import { parseRecord } from "./chooseFaults";
 import { boundedRun } from "./boundedRun";
 import { faultText, isOfResources, type Fault, type RunFault } from "./fault";
-import { untilReady } from "../support/podReady";
+import { untilReadyOrKeptDown } from "../support/podReady";
 import type { WorldDeeds } from "./worldBreaker";
 
 /** Between two interrupts, as a person's. */
@@ -193,7 +193,7 @@ async function serveAgain(kube: KubeClient): Promise<void> {
   );
   if (set.spec?.replicas !== 0) return;
   await scale(kube, SOURCE_NAMESPACE, "openbao", 1);
-  await untilReady(kube, "openbao-0", "openbao-0, started by hand, to be Ready");
+  await untilReadyOrKeptDown(kube, "openbao-0", "openbao-0, started by hand, to be Ready or to end");
 }
 
 function hasCall(record: string, step: string, call: number): boolean {

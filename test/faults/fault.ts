@@ -160,5 +160,6 @@ const RUN_WORDS: Readonly<Record<RunFault, string>> = {
   "old-state": "(F6): the run dies, and Pulumi's state is the one before",
   evict: "(F16, F40, F42, F43): the pods of the server and of Jobs are deleted, and the run goes on",
   "disk-full": "(F65): the disk on which Pulumi keeps its state is full until the run has ended",
-  served: "(F68): the run dies, and a server that it had stopped is started by hand, and takes writes",
+  served:
+    "(F68): the run dies, and a server that it had stopped is started by hand; it takes writes unless the guard keeps it down",
 };

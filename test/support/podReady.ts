@@ -15,6 +15,13 @@ export async function untilReady(kube: KubeClient, pod: string, what: string): P
   });
 }
 
+/** Like untilReady, but also content with a server that has ended at its start, as the guard on its volume makes it. */
+export async function untilReadyOrKeptDown(kube: KubeClient, pod: string, what: string): Promise<void> {
+  const settled = (seen: (V1Pod & KubeObject) | undefined) =>
+    isReady(seen) || (seen?.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0) ?? false);
+  await kube.waitFor(podsPath(SOURCE_NAMESPACE), pod, settled, { what, timeoutSeconds: READY_SECONDS });
+}
+
 function isReady(pod: (V1Pod & KubeObject) | undefined): boolean {
   if (pod === undefined || pod.metadata?.deletionTimestamp !== undefined) return false;
   return pod.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") ?? false;
