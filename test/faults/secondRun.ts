@@ -3,11 +3,13 @@ import { killRun } from "../../rehearsal/killRun";
 import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumiStack";
 import type { BesideRun } from "./besideRun";
 import { boundedRun } from "./boundedRun";
-import { LOOK_TOOK, STOPPED } from "../../components/gate/report";
+import { STOPPED } from "../../components/gate/report";
 import { wrongOutcome } from "./wrongOutcome";
 
 const GATE_SECONDS = 120;
 const LOOK_MS = 20;
+/** The first line of the gate's report: Pulumi shows the others only at the end of the run. */
+const GATE_PASSED = /Nothing stops /;
 
 type Started = ReturnType<PulumiStack["startUp"]>;
 
@@ -65,7 +67,7 @@ export class WokenRun extends SecondRun {
     let said = "";
     started.child.stdout?.on("data", (chunk: Buffer) => (said += chunk.toString("utf8")));
     const end = Date.now() + seconds * 1000;
-    while (!LOOK_TOOK.test(said)) {
+    while (!GATE_PASSED.test(said)) {
       if (started.child.exitCode !== null || Date.now() > end) {
         await this.heal();
         throw new Error(`the gate of the second run did not judge:\n${said.slice(-1500)}`);

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { escrowName, putBack } from "../../components/openbao/keySink";
-import { STOPPED } from "../../components/gate/report";
+import { formatReport, STOPPED } from "../../components/gate/report";
 import { jobView } from "../../components/gate/look/readJobs";
 import { byHand } from "../../components/server/emptyStore";
 import { INIT_JOB, removeInitJob, startInitJob } from "../../rehearsal/injected/initJob";
@@ -25,6 +25,18 @@ const WIPE = /kubectl.*node-id/.exec(
 const KEYS = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
 const PUT_BACK = putBack("openbao", KEYS, escrowName(KEYS));
 const ended = (code: number, output = ""): PulumiRun => ({ code, seconds: 1, output });
+
+/** While a run goes on, Pulumi shows only the first line of the gate's report. */
+const SHOWN_AT_ONCE = formatReport({
+  stage: "land",
+  observed: "none",
+  takenAt: "",
+  tookMs: 1,
+  seal: [],
+  rows: [],
+  config: [],
+  waivers: [],
+}).split("\n")[0]!;
 
 describe("a second run beside the first (F8, F9)", () => {
   const children: ChildProcess[] = [];
@@ -85,7 +97,7 @@ describe("a second run beside the first (F8, F9)", () => {
   });
 
   it("sleeps once its gate has judged, and goes on when the first has come to the call (F9)", async () => {
-    const said = 'console.log("The look at the cluster took 1.0 s"); setTimeout(() => process.exit(7), 300)';
+    const said = `console.log(${JSON.stringify(SHOWN_AT_ONCE)}); setTimeout(() => process.exit(7), 300)`;
     const child = spawn(process.execPath, ["-e", said]);
     children.push(child);
     const done = once(child, "close").then(([code]) => ended(code === 7 ? 0 : 1));
@@ -104,7 +116,7 @@ describe("a second run beside the first (F8, F9)", () => {
     const stopped = ended(1, STOPPED);
     const second = new WokenRun(stackOf(stopped));
     const asleep = second.fallAsleep();
-    children.at(-1)!.stdout!.emit("data", Buffer.from("The look at the cluster took 1.0 s"));
+    children.at(-1)!.stdout!.emit("data", Buffer.from(SHOWN_AT_ONCE));
     await asleep;
     await second.tick(true);
     await assert.rejects(second.settle(), /the Lease was not put to the test/);
