@@ -10,7 +10,7 @@ import { DEFAULT_PERFORMANCE_MULTIPLIER, raftClusterKeys } from "../../component
 import { until } from "../../components/run/until";
 import { endThrowAwayOnSignal } from "../interrupt";
 import { leakedPlaces } from "../leaks/leakedPlaces";
-import { readLoadLog, startLoad } from "../load/clientLoad";
+import { readLoadLog, startLoad, type RunningLoad } from "../load/clientLoad";
 import { longestOutage, type LoadLog } from "../load/loadLog";
 import { moveThroughStages } from "../move";
 import { PulumiStack } from "../pulumiStack";
@@ -21,12 +21,14 @@ import { startHelmController } from "../standins/helmController/start";
 import { ensureTools, toolPath } from "../tools/tools";
 import { outageParts } from "./outageParts";
 import { benchTable, copyLine, type BenchRow, type Measured } from "./benchTable";
-import { moveByHand } from "./handMove";
+import { moveByHand, readServerConfig } from "./handMove";
+import { prepareRepeat } from "./repeatOutage";
 
-const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--performance-multiplier N]
+const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--performance-multiplier N]
 Measures the cutover at each number of KV keys on the throw-away cluster: the client's write outage and the copy
 rate, of this program and of the bare sequence by hand (scale 0, bao operator migrate, start, unseal, with OpenBao's own
 Raft timing). --runs (1 to 100, default 1) repeats the program's move, each time on a new store; the median counts.
+--same-store makes one whole move, and then repeats only the steps from the stop to the unseal on its store.
 --performance-multiplier is the program's config key (1 to 10, default 1; 5 is OpenBao's own).`;
 const started = Date.now();
 /** As docs/outage.md advises: otherwise the kubelet sets the owner of every file at each start. */
@@ -42,7 +44,7 @@ const QUICK_START = {
     },
   },
 };
-/** Bound of the wait for the client's first write after the move by hand. */
+/** Bound of the wait for the client's first write after a move. */
 const WRITE_SECONDS = 60;
 
 function log(line: string): void {
@@ -53,6 +55,8 @@ interface Wanted {
   readonly sizes: readonly number[];
   /** Moves by the program at each size. */
   readonly runs: number;
+  /** The runs after the first repeat only its outage. */
+  readonly sameStore: boolean;
   /** Config of the program's stack. */
   readonly config: { readonly performanceMultiplier: number };
 }
@@ -64,6 +68,7 @@ function wantedOf(args: readonly string[]): Wanted {
     options: {
       sizes: { type: "string", default: "1000,10000,100000" },
       runs: { type: "string", default: "1" },
+      "same-store": { type: "boolean", default: false },
       "performance-multiplier": { type: "string", default: String(DEFAULT_PERFORMANCE_MULTIPLIER) },
     },
   });
@@ -78,7 +83,13 @@ function wantedOf(args: readonly string[]): Wanted {
   const multiplier = raftClusterKeys.performanceMultiplier.safeParse(
     Number(values["performance-multiplier"]),
   );
-  if (multiplier.success) return { sizes, runs, config: { performanceMultiplier: multiplier.data } };
+  if (multiplier.success)
+    return {
+      sizes,
+      runs,
+      sameStore: values["same-store"],
+      config: { performanceMultiplier: multiplier.data },
+    };
   throw new Error(
     `--performance-multiplier ${JSON.stringify(values["performance-multiplier"])}: expected 1 to 10\n${USAGE}`,
   );
@@ -108,16 +119,29 @@ async function bench(wanted: Wanted): Promise<void> {
   );
 }
 
-async function measure(kube: KubeClient, keys: number, { runs, config }: Wanted): Promise<BenchRow> {
+async function measure(
+  kube: KubeClient,
+  keys: number,
+  { runs, sameStore, config }: Wanted,
+): Promise<BenchRow> {
   const runDir = cacheDir("runs", `bench-${new Date().toISOString().replace(/[:.]/g, "-")}`);
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
   await newSource(kube, keys);
   const hand = await byHand(kube, runDir);
   log(`${keys} keys by hand: outage ${(hand.outageMs / 1000).toFixed(1)} s, copy ${hand.copySeconds} s`);
   const program = [];
+  const fileConfig = await readServerConfig(kube);
+  let stack: PulumiStack | undefined;
   for (let run = 1; run <= runs; run++) {
-    if (run > 1) await newSource(kube, keys);
-    const one = await byProgram(kube, join(runDir, String(run)), config);
+    const folder = join(runDir, String(run));
+    let move: () => Promise<unknown>;
+    if (sameStore && stack !== undefined) move = await prepareRepeat(kube, stack, fileConfig);
+    else {
+      if (run > 1) await newSource(kube, keys);
+      const fresh = (stack = newStack(folder, config));
+      move = () => moveThroughStages(fresh, kube, { kill: false, carry: "migrate", until: "cutover" }, log);
+    }
+    const one = await byProgram(kube, folder, move);
     log(`${keys} keys by program: outage ${(one.outageMs / 1000).toFixed(1)} s, copy ${one.copySeconds} s`);
     program.push(one);
   }
@@ -132,18 +156,27 @@ async function newSource(kube: KubeClient, keys: number): Promise<void> {
   await installSource({ keys, log, kube, hook: "retry", values: QUICK_START });
 }
 
+async function untilWritten(load: RunningLoad): Promise<void> {
+  const from = Date.now();
+  await until("a write on Raft to be acknowledged", WRITE_SECONDS, () => {
+    const { attempts } = readLoadLog(load.file);
+    const written = attempts.some(({ op, ok, startMs }) => op === "write" && ok && startMs > from);
+    return Promise.resolve(written ? { value: true } : { seen: "none yet" });
+  });
+}
+
+function newStack(runDir: string, more: Wanted["config"]): PulumiStack {
+  const config = { ...more, inventory: { volatile: ["secret/load/"] } };
+  return new PulumiStack({ runDir, kubeconfig: kubeconfigPath(), config, log });
+}
+
 async function byHand(kube: KubeClient, runDir: string): Promise<Measured> {
   const load = await startLoad(runDir, { kube });
   let seen: LoadLog | undefined;
   try {
     // The load ends while the server is on Raft: the way back is no part of the measurement.
     const { copySeconds } = await moveByHand(kube, async () => {
-      const from = Date.now();
-      await until("a write on Raft to be acknowledged", WRITE_SECONDS, () => {
-        const { attempts } = readLoadLog(load.file);
-        const written = attempts.some(({ op, ok, startMs }) => op === "write" && ok && startMs > from);
-        return Promise.resolve(written ? { value: true } : { seen: "none yet" });
-      });
+      await untilWritten(load);
       seen = await load.stop();
     });
     return { outageMs: longestOutage(seen!).lengthMs, copySeconds };
@@ -156,15 +189,13 @@ async function byHand(kube: KubeClient, runDir: string): Promise<Measured> {
 async function byProgram(
   kube: KubeClient,
   runDir: string,
-  more: Wanted["config"],
+  move: () => Promise<unknown>,
 ): Promise<Measured & { readonly entries: number }> {
-  mkdirSync(runDir, { mode: 0o700 });
-  const config = { ...more, inventory: { volatile: ["secret/load/"] } };
-  const stack = new PulumiStack({ runDir, kubeconfig: kubeconfigPath(), config, log });
   const load = await startLoad(runDir, { kube });
   let seen: LoadLog;
   try {
-    await moveThroughStages(stack, kube, { kill: false, carry: "migrate", until: "cutover" }, log);
+    await move();
+    await untilWritten(load);
   } finally {
     seen = await load.stop();
   }

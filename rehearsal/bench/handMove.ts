@@ -6,7 +6,7 @@ import type { KubeObject } from "../../components/cluster/kubeObject";
 import { readKeySecret } from "../../components/openbao/keySecret";
 import { health, openBaoInPod, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
 import { raftConfig } from "../../components/openbao/config/raftConfig";
-import { buildJob } from "../../components/jobs/nodeJob";
+import { buildJob, removeJob } from "../../components/jobs/nodeJob";
 import { scale } from "../../components/server/world";
 import { until } from "../../components/run/until";
 import { KEY_SECRET } from "../source/names";
@@ -41,7 +41,7 @@ export interface HandMove {
  */
 export async function moveByHand(kube: KubeClient, settle: () => Promise<void>): Promise<HandMove> {
   await kube.mergePatch(HELM_RELEASE, { spec: { suspend: true } });
-  const before = (await kube.get<ConfigMap>(CONFIG)).data?.[CONFIG_KEY] ?? "";
+  const before = await readServerConfig(kube);
   const target = raftConfig(before, { namespace: NS, release: RELEASE, replicas: 3 });
   const text = String(target).replace(/storage "raft" \{/, `$&\n  node_id = "${POD}"`);
 
@@ -52,11 +52,25 @@ export async function moveByHand(kube: KubeClient, settle: () => Promise<void>):
   const toMs = Date.now();
   await settle();
 
-  await stop(kube);
-  await runBenchJob(kube, "wayBack.sh");
-  await start(kube, before);
+  await backToFiles(kube, before);
   await kube.mergePatch(HELM_RELEASE, { spec: { suspend: false } });
   return { copied: Number(facts["copied"]), copySeconds: Number(facts["copySeconds"]), fromMs, toMs };
+}
+
+/** Throws the Raft store away, and starts the server on the file storage with that config. */
+export async function backToFiles(kube: KubeClient, config: string): Promise<void> {
+  await stop(kube);
+  await runBenchJob(kube, "wayBack.sh");
+  await start(kube, config);
+}
+
+export async function readServerConfig(kube: KubeClient): Promise<string> {
+  return (await kube.get<ConfigMap>(CONFIG)).data?.[CONFIG_KEY] ?? "";
+}
+
+/** The server reads it at its next start. */
+export async function writeServerConfig(kube: KubeClient, config: string): Promise<void> {
+  await kube.mergePatch(CONFIG, { data: { [CONFIG_KEY]: config } });
 }
 
 async function stop(kube: KubeClient): Promise<void> {
@@ -68,7 +82,7 @@ async function stop(kube: KubeClient): Promise<void> {
 }
 
 async function start(kube: KubeClient, config: string): Promise<void> {
-  await kube.mergePatch(CONFIG, { data: { [CONFIG_KEY]: config } });
+  await writeServerConfig(kube, config);
   await scale(kube, NS, RELEASE, 1);
   await kube.waitFor<Pod>(PODS, POD, (pod) => pod?.spec?.nodeName !== undefined, {
     what: `pod ${POD} to be placed`,
@@ -93,6 +107,7 @@ async function runBenchJob(kube: KubeClient, script: string): Promise<Readonly<R
   const name = `openbao-bench-${script.replace(/\.sh$/, "").toLowerCase()}`;
   const set = await kube.get<V1StatefulSet>(`/apis/apps/v1/namespaces/${NS}/statefulsets/${RELEASE}`);
   const files = { [script]: readFileSync(join(__dirname, script), "utf8") };
+  await removeJob(kube, NS, name);
   await kube.create(JOBS, buildJob(set, { name, script, files, timeoutSeconds: SECONDS }) as KubeObject);
   const ended = (pod: Pod) => ["Succeeded", "Failed"].includes(pod.status?.phase ?? "");
   const pod = await until<Pod>(`Job ${name} to end`, SECONDS, async () => {

@@ -1,0 +1,76 @@
+// On a large store, loading, the trials and the comparison take many times as long as the outage. So the bench can put a
+// moved store back to the moment before the stop. It rewrites the journal for that, and throws away what Raft has taken.
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { Journal, JOURNAL_NAME, readJournal } from "../../components/cluster/journal";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { removeJob } from "../../components/jobs/nodeJob";
+import { stop } from "../../components/steps/cutover/stop";
+import type { PulumiStack } from "../pulumiStack";
+import { SOURCE_NAMESPACE as NS } from "../source/sourceCluster";
+import { toolPath } from "../tools/tools";
+import { backToFiles, readServerConfig, writeServerConfig } from "./handMove";
+
+const JOURNAL = `/api/v1/namespaces/${NS}/configmaps/${JOURNAL_NAME}`;
+const OUTAGE_STEPS = [stop, ...(stop.next ?? [])].map(({ id }) => id);
+/** It runs again, because it reads the entries into the node's memory. */
+const KEY_PROOF = "key-proof-cutover";
+/** Step stop repeats these unless its own run has done them. */
+const SKIPPED = ["inventory-cutover", "trial-cutover"];
+const BOUNDS = { timeout: 600_000, maxBuffer: 64 * 1024 ** 2 };
+
+interface CommandResource {
+  readonly urn: string;
+  readonly inputs: {
+    interpreter: [string, ...string[]];
+    create: string;
+    environment: Record<string, string>;
+  };
+}
+
+/**
+ * @param stack has passed stage cutover
+ * @param fileConfig the server's config from before the move
+ * @returns what runs the steps from the stop to the unseal, each as Pulumi has started it
+ */
+export async function prepareRepeat(
+  kube: KubeClient,
+  stack: PulumiStack,
+  fileConfig: string,
+): Promise<() => Promise<void>> {
+  const runStep = await stepRunner(stack);
+  const raftConfig = await readServerConfig(kube);
+  await removeJob(kube, NS, "openbao-raft-carry");
+  await backToFiles(kube, fileConfig);
+  await forget(kube, [KEY_PROOF, ...OUTAGE_STEPS]);
+  await runStep(KEY_PROOF);
+  const journal = new Journal(kube, NS, (await readJournal(kube, NS)).at(-1)!.holder);
+  for (const step of SKIPPED)
+    await journal.append({ step, beat: "done", observed: (await journal.done(step))!.observed });
+  await writeServerConfig(kube, raftConfig);
+  return async () => {
+    for (const step of OUTAGE_STEPS) await runStep(step);
+  };
+}
+
+async function forget(kube: KubeClient, steps: readonly string[]): Promise<void> {
+  const { data } = await kube.get<KubeObject & { data: Record<string, string> }>(JOURNAL);
+  const keys = Object.keys(data).filter((key) => steps.some((step) => key.includes(`.${step}.`)));
+  await kube.mergePatch(JOURNAL, { data: Object.fromEntries(keys.map((key) => [key, null])) });
+}
+
+async function stepRunner({ workspace: cwd, env }: PulumiStack): Promise<(step: string) => Promise<void>> {
+  const run = promisify(execFile);
+  const { stdout } = await run(toolPath("pulumi"), ["stack", "export", "--stack", "dev"], {
+    cwd,
+    env,
+    ...BOUNDS,
+  });
+  const { resources } = (JSON.parse(stdout) as { deployment: { resources: CommandResource[] } }).deployment;
+  return async (step) => {
+    const { inputs } = resources.find(({ urn }) => urn.endsWith(`:Command::cutover-${step}`))!;
+    const [file, ...args] = inputs.interpreter;
+    await run(file, [...args, inputs.create], { cwd, env: { ...env, ...inputs.environment }, ...BOUNDS });
+  };
+}
