@@ -1,10 +1,10 @@
 /** Seconds to stop, start, elect and unseal, whatever the size. */
-const BASE_SECONDS = 10;
+const BASE_SECONDS = 9;
 /** Entries that are copied, compared and written to the volume in a second. */
-const ENTRIES_A_SECOND = 2_800;
+const ENTRIES_A_SECOND = 5_400;
 
 /**
- * Seconds for which clients cannot write in the cutover of a file storage with so many entries: up to a tenth more than
+ * Seconds for which clients cannot write in the cutover of a file storage with so many entries: the slowest run that
  * `npm run bench` measured (docs/outage.md), with 2 cores, a local disk and OpenBao 2.4.0. A network volume takes longer.
  */
 export function expectedOutageSeconds(entries: number): number {

@@ -13,7 +13,7 @@ describe("npm run bench", () => {
     };
     assert.equal(
       benchTable([row]).split("\n").at(-1),
-      "| 10000 | 24000 | 31.2 | 2000 | 25.0 | 19 | over 24000 | 15 | 3000 |",
+      "| 10000 | 24000 | 31.2 | 2000 | 25.0 | 13 | over 24000 | 15 | 3000 |",
     );
   });
 
@@ -64,9 +64,9 @@ describe("npm run bench", () => {
 
   it("expects within a quarter what was measured at each size of README's table", () => {
     const measured = [
-      [6_458, 11.6],
-      [23_598, 21.1],
-      [201_121, 76.3],
+      [6_184, 8.5],
+      [23_204, 11.1],
+      [201_301, 42.2],
     ] as const;
     for (const [entries, seconds] of measured)
       assert.ok(Math.abs(expectedOutageSeconds(entries) / seconds - 1) < 0.25, `${entries} entries`);
