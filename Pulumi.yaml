@@ -9,7 +9,7 @@ runtime:
 main: program.cjs
 # The config keys, each written `openbao-migration:KEY` in Pulumi.STACK.yaml. A description begins with the type; there is
 # no `type:` member, because Pulumi would stop at the first wrong one, before the gate shows every finding at once with
-# what was found and what to do. An empty default means "not set". Members and bounds: config.ts and README.
+# what was found and what to do. An empty default means "not set". Members and bounds: docs/config.md.
 config:
   stage:
     description: "string, needed: the furthest stage to reach: network, backup, cutover, replicas, verify, land or harden"
@@ -22,6 +22,9 @@ config:
     default: {}
   reseed:
     description: "object: what fills the new store of carry reseed: jobs (kind, name, rebuilds), discard"
+    default: {}
+  backup:
+    description: "object: file, snapshotFile: files on this machine that get a backup before and after the move"
     default: {}
   delivery:
     description: "string: who applies the chart: flux, helm (Helm itself), or external (Argo CD, k3s, Terraform, others)"
@@ -80,13 +83,13 @@ config:
       enabled: false
       labels: {}
   rollback:
-    description: "boolean: go back to the standalone server, in place of going on"
+    description: "boolean: true goes back without the writes on Raft; the words keep-writes and one-node go back with them"
     default: false
   cleanup:
     description: "object: fileData, name of the PersistentVolumeClaim whose kept file storage is removed after land"
     default: {}
   harden:
-    description: "object: what stage harden does: seal (stanza, values), keepKeyIn, shares (pgpKeys, needed, file), rootToken"
+    description: "object: what stage harden does: seal (stanza, values), keepKeyIn, shares (pgpKeys, needed, file), rootToken, rootLeases"
     default: {}
   inventory:
     description: "object: volatile, paths that clients delete or rewrite without a version; accepted, ids of entries that they removed on purpose; namesFile, file that gets the names of entries that differ"
@@ -100,6 +103,12 @@ config:
   jobImage:
     description: "string: image of the Jobs, where the server's lacks find, awk and the like"
     default: ""
+  jobResources:
+    description: "object: requests and limits of the Jobs' containers, each with cpu, memory, ephemeral-storage"
+    default: {}
+  trial:
+    description: "object: containers, the names of the server's sidecars and init containers that run in the trial"
+    default: {}
   podTimeoutSeconds:
     description: "integer: bound of each wait for a pod, in seconds, from 10 to 3600"
     default: 300

@@ -1,5 +1,22 @@
 import tseslint from "typescript-eslint";
 
+/** The top of a module, or of a function that makes a step. */
+const OUTLIVES_A_RUN =
+  ':matches(Program, Program > ExportNamedDeclaration, [returnType.typeAnnotation.typeName.name="Step"] > BlockStatement)';
+/** `new Map()`, `[]` or `{}`: a constant that is there to be filled. */
+const EMPTY_COLLECTION = ["arguments", "elements", "properties"]
+  .map((part) => `[declarations.0.init.${part}.length=0][declarations.0.init.type!="CallExpression"]`)
+  .join(", ");
+
+/** TypeScript finds a field that a type does not have only where that type is written out. */
+const UNTYPED_FACTS = {
+  selector: [
+    "Property[key.name=/^(observe|act|verify)$/] > :function:not([returnType]):has(ReturnStatement ObjectExpression[properties.length>0])",
+    "CallExpression[callee.property.name=append] Property[key.name=observed] > ObjectExpression",
+  ].join(", "),
+  message: "Name the type of these facts, Facts<ID> or Observation<ID>, or a misspelt field would compile.",
+};
+
 export default tseslint.config(
   { ignores: ["node_modules/**", "rehearsal/tools/go/**"] },
   ...tseslint.configs.recommended,
@@ -17,12 +34,24 @@ export default tseslint.config(
         { object: "child_process", property: "execSync", message: "argv arrays only: execFileSync." },
       ],
       eqeqeq: "error",
-      "max-lines": ["error", { max: 300 }],
     },
   },
   { files: ["**/*.cjs"], rules: { "@typescript-eslint/no-require-imports": "off" } },
   {
     files: ["components/**/*.ts", "index.ts", "config.ts"],
-    rules: { "no-console": "error" },
+    rules: { "no-console": "error", "no-restricted-syntax": ["error", UNTYPED_FACTS] },
+  },
+  {
+    files: ["components/steps/**/*.ts"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        {
+          selector: `${OUTLIVES_A_RUN} > VariableDeclaration:matches([kind!="const"], ${EMPTY_COLLECTION})`,
+          message: "A step keeps no state between its calls: return it from act, and verify gets it.",
+        },
+        UNTYPED_FACTS,
+      ],
+    },
   },
 );

@@ -1,17 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
 import { readConfig } from "./config";
 import { reaches, type Stage } from "./components/config/configSchema";
-import { readJournal } from "./components/cluster/journal";
+import { lastDone, readJournal } from "./components/cluster/journal";
 import { clusterProvider } from "./components/stages/resources/clusterProvider";
 import { passGate } from "./components/gate/gate";
-import { valueOr } from "./components/gate/look/observed";
+import { valueOr } from "./components/gate/read/observed";
 import { planPartsOf } from "./components/gate/planParts";
 import { hasMoved } from "./components/gate/progress";
-import { readEvidence } from "./components/stages/readEvidence";
-import { keySecretVersion } from "./components/stages/keySecretVersion";
+import { exportEarly, readEvidence, targetOf } from "./components/stages/stackOutputs";
 import { readLiveConfig } from "./components/stages/liveConfig";
 import { restrictedDirections, unusualLabels } from "./components/stages/restrictedDirections";
-import { BackupStage } from "./components/stages/backupStage";
+import { BackupStage, keySecretVersion } from "./components/stages/backupStage";
 import { CleanupStage } from "./components/stages/cleanupStage";
 import { CutoverStage } from "./components/stages/cutoverStage";
 import { HardenStage } from "./components/stages/hardenStage";
@@ -21,24 +20,30 @@ import { ReplicasStage } from "./components/stages/replicasStage";
 import { RollbackStage } from "./components/stages/rollbackStage";
 import { StagePassed } from "./components/stages/stagePassed";
 import { VerifyStage } from "./components/stages/verifyStage";
+import type { Evidence } from "./components/run/evidence/evidence";
 import { lastForward, stageName } from "./components/run/rollbackState";
 
 /** The plan: config, gate, then the stages up to `stage`, each after the one before. */
 async function plan() {
   // One read-only look at the cluster; every finding at once, before the first resource.
-  const { config, snapshot, kube, journal } = await passGate(readConfig());
+  const gate = await passGate(readConfig());
+  const { config, snapshot, kube, journal } = gate;
+  const target = targetOf(gate);
+  exportEarly({ target });
   // `journal` begins after the last rollback, `history` with the first run.
   const history = await readJournal(kube, config.namespace);
   if (config.rollback) {
     // In place of all else. The stages' resources leave Pulumi's state; nothing in the cluster goes with them.
     new RollbackStage("rollback", { config, movedAt: lastForward(history) });
-    return { stage: "rollback" };
+    return { stage: "rollback", target };
   }
   const live = await readLiveConfig(kube, config, journal);
 
   const provider = clusterProvider(config);
   const parts = planPartsOf(snapshot, config);
   let previous: StagePassed[] = [];
+  // Read when a stage has passed: another stack's gate asks for it.
+  let evidence = pulumi.output<Evidence | undefined>(undefined);
   const stage = (
     id: Stage,
     make: (name: string, opts: pulumi.ComponentResourceOptions) => pulumi.Resource,
@@ -47,7 +52,13 @@ async function plan() {
     const name = stageName(id, history);
     const made = make(name, { dependsOn: previous, providers: { kubernetes: provider } });
     const args = { stage: id, config, plan: parts };
-    previous = [new StagePassed(`${name}-passed`, args, { dependsOn: [made] })];
+    const passed = new StagePassed(`${name}-passed`, args, { dependsOn: [made] });
+    previous = [passed];
+    evidence = pulumi.all([passed.finished, evidence]).apply(async () => {
+      const read = await readEvidence(gate, id);
+      if (id !== config.stage) exportEarly({ target, evidence: read });
+      return read;
+    });
   };
 
   stage("network", (name, o) => {
@@ -65,15 +76,13 @@ async function plan() {
     "verify",
     (name, o) => new VerifyStage(name, { config, rulesServed: valueOr(snapshot.prometheusRules, true) }, o),
   );
-  stage("land", (name, o) => new LandStage(name, { config, chart: parts.chart }, o));
+  const hasEnded = lastDone(journal, "ending") !== undefined;
+  stage("land", (name, o) => new LandStage(name, { config, chart: parts.chart, hasEnded }, o));
   stage("harden", (name, o) => new HardenStage(name, { config }, o));
 
   if (config.cleanup !== undefined) new CleanupStage("cleanup", { config }, { dependsOn: previous });
 
-  // Read when the last stage has passed: another stack's gate asks for it.
-  const finished = pulumi.all(previous.map((one) => one.finished));
-  const evidence = finished.apply(() => readEvidence(kube, config.namespace, hasMoved(snapshot)));
-  return { stage: config.stage, evidence };
+  return { stage: config.stage, target, evidence };
 }
 
 /**

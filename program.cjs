@@ -3,4 +3,4 @@
 // Pulumi's SDK takes a stack trace for each resource. To map them all to the SDK's TypeScript sources takes 0.2 s a run.
 Error.prepareStackTrace = undefined;
 
-module.exports = require("./components/run/oneFile.cjs").loadAsOne("program", "./index");
+module.exports = require("./components/run/bundle.cjs").loadBundle("program", "./index");

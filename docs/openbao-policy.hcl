@@ -15,9 +15,31 @@ path "sys/capabilities-self" {
   capabilities = ["update"]
 }
 
+# A follower gets its vote only after it has stayed up, and one that fails is taken out again.
+path "sys/storage/raft/demote" {
+  capabilities = ["update"]
+}
+path "sys/storage/raft/promote" {
+  capabilities = ["update"]
+}
+path "sys/storage/raft/remove-peer" {
+  capabilities = ["update"]
+}
+
 # Another server is made the leader before the leader is restarted, and in the drill of stage verify.
 path "sys/step-down" {
   capabilities = ["update", "sudo"]
+}
+
+# Stage harden makes a new encryption key, since the old unseal key opens the old one in each older backup.
+path "sys/rotate" {
+  capabilities = ["update", "sudo"]
+}
+
+# From OpenBao 2.6 on, "bao operator generate-root" needs a token as well as the key shares or recovery keys. Stage harden
+# revokes the root token only if this one may make another.
+path "sys/generate-root-token/*" {
+  capabilities = ["read", "update", "delete"]
 }
 
 # The next two are used on the copy that the trial opens, never on the real server.

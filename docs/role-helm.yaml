@@ -1,6 +1,8 @@
 # What the user or the ServiceAccount that runs Pulumi needs: no more is used, and each of it is, by some stage. Made from
 # the records in components/gate; the rehearsal runs under it. Change the names that are in capitals.
 # - Only carry: reseed needs the Role openbao-raft-migration-reseed and its binding: leave both out otherwise.
+# - The Role openbao-raft-migration-dry-runs lets the gate try what the values for Raft add and change. Without it and its
+#   binding the gate warns, and a rule that refuses one of these objects shows only when they are applied.
 # - Kinds that are not installed are named as well: without the right the API server answers 403, not 404, and the gate
 #   cannot tell the two apart.
 # - Not in it: get nodes/proxy (the gate looks at the room on the volumes where it may; step file-copy measures it
@@ -10,7 +12,7 @@
 # - For each entry of externalSecrets: get and patch externalsecrets in its namespace, as at the end of this file.
 # - For delivery: helm; role.yaml and role-external.yaml are for the others.
 # - Helm needs get and patch on every object of the release. The gate names those that are missing here, such as the agent
-#   injector's: helm.md has the rules for them.
+#   injector's Deployment, ClusterRole and MutatingWebhookConfiguration.
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -42,6 +44,9 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, update, delete, list, watch, patch]
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list, get, create, patch, delete]
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list, watch, create, delete]
@@ -61,28 +66,28 @@ rules:
     resources: [endpointslices]
     verbs: [list]
   - apiGroups: [""]
-    resources: [services]
-    verbs: [get, create, patch, delete, list]
+    resources: [events, resourcequotas]
+    verbs: [list]
   - apiGroups: [""]
     resources: [serviceaccounts]
     verbs: [get, patch]
   - apiGroups: [rbac.authorization.k8s.io]
     resources: [rolebindings, roles]
     verbs: [get, create, patch, delete]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    verbs: [get, patch, list]
   - apiGroups: [cilium.io]
     resources: [ciliumnetworkpolicies]
     verbs: [get, create, patch, list]
   - apiGroups: [monitoring.coreos.com]
     resources: [prometheusrules]
     verbs: [get, create, patch, list]
-  - apiGroups: [""]
-    resources: [resourcequotas]
-    verbs: [list]
-  - apiGroups: [networking.k8s.io]
-    resources: [ingresses]
-    verbs: [list]
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [httproutes]
+    resources: [httproutes, tlsroutes]
+    verbs: [list]
+  - apiGroups: [route.openshift.io]
+    resources: [routes]
     verbs: [list]
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]
@@ -142,6 +147,51 @@ subjects:
     name: PULUMI-USER
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: openbao-raft-migration-dry-runs
+  namespace: OPENBAO-NAMESPACE
+rules:
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [create, patch]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    verbs: [patch]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [create, patch]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [rolebindings, roles]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [update]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    verbs: [patch]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [httproutes, tlsroutes]
+    verbs: [patch]
+  - apiGroups: [route.openshift.io]
+    resources: [routes]
+    verbs: [patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: openbao-raft-migration-dry-runs
+  namespace: OPENBAO-NAMESPACE
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: openbao-raft-migration-dry-runs
+subjects:
+  - kind: User
+    apiGroup: rbac.authorization.k8s.io
+    name: PULUMI-USER
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: openbao-raft-migration
@@ -157,7 +207,7 @@ rules:
     verbs: [list]
   - apiGroups: [""]
     resources: [persistentvolumes]
-    verbs: [get]
+    verbs: [get, list]
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [list]

@@ -1,6 +1,8 @@
 # What the user or the ServiceAccount that runs Pulumi needs: no more is used, and each of it is, by some stage. Made from
 # the records in components/gate; the rehearsal runs under it. Change the names that are in capitals.
 # - Only carry: reseed needs the Role openbao-raft-migration-reseed and its binding: leave both out otherwise.
+# - The Role openbao-raft-migration-dry-runs lets the gate try what the values for Raft add and change. Without it and its
+#   binding the gate warns, and a rule that refuses one of these objects shows only when they are applied.
 # - Kinds that are not installed are named as well: without the right the API server answers 403, not 404, and the gate
 #   cannot tell the two apart.
 # - Not in it: get nodes/proxy (the gate looks at the room on the volumes where it may; step file-copy measures it
@@ -29,7 +31,7 @@ rules:
     verbs: [get, create, patch, list]
   - apiGroups: [""]
     resources: [pods]
-    verbs: [get, list, watch, create, delete]
+    verbs: [get, list, watch, create, delete, patch]
   - apiGroups: [""]
     resources: [namespaces, pods/log]
     verbs: [get]
@@ -42,6 +44,9 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, update, delete, list]
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [list, get]
   - apiGroups: [batch]
     resources: [jobs]
     verbs: [list, watch, create, delete]
@@ -52,13 +57,16 @@ rules:
     resources: [cronjobs]
     verbs: [list, patch]
   - apiGroups: [""]
-    resources: [persistentvolumeclaims, services]
+    resources: [persistentvolumeclaims]
     verbs: [get, list]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list, get]
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [events, resourcequotas]
     verbs: [list]
   - apiGroups: [helm.toolkit.fluxcd.io]
     resources: [helmreleases]
@@ -75,14 +83,14 @@ rules:
   - apiGroups: [monitoring.coreos.com]
     resources: [prometheusrules]
     verbs: [get, create, patch, list]
-  - apiGroups: [""]
-    resources: [resourcequotas]
-    verbs: [list]
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [list]
   - apiGroups: [gateway.networking.k8s.io]
-    resources: [httproutes]
+    resources: [httproutes, tlsroutes]
+    verbs: [list]
+  - apiGroups: [route.openshift.io]
+    resources: [routes]
     verbs: [list]
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]
@@ -142,6 +150,51 @@ subjects:
     name: PULUMI-USER
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: openbao-raft-migration-dry-runs
+  namespace: OPENBAO-NAMESPACE
+rules:
+  - apiGroups: [""]
+    resources: [services]
+    verbs: [create, patch]
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    verbs: [patch]
+  - apiGroups: [policy]
+    resources: [poddisruptionbudgets]
+    verbs: [create, patch]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [rolebindings, roles]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [update]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
+    verbs: [patch]
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [httproutes, tlsroutes]
+    verbs: [patch]
+  - apiGroups: [route.openshift.io]
+    resources: [routes]
+    verbs: [patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: openbao-raft-migration-dry-runs
+  namespace: OPENBAO-NAMESPACE
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: openbao-raft-migration-dry-runs
+subjects:
+  - kind: User
+    apiGroup: rbac.authorization.k8s.io
+    name: PULUMI-USER
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: openbao-raft-migration
@@ -151,7 +204,7 @@ rules:
     verbs: [list]
   - apiGroups: [""]
     resources: [persistentvolumes]
-    verbs: [get]
+    verbs: [get, list]
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
     verbs: [list]

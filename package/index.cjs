@@ -1,7 +1,7 @@
 // What a program of the user's own can import; index.d.ts beside it describes all of it.
-const { loadAsOne } = require("../components/run/oneFile.cjs");
+const { loadBundle } = require("../components/run/bundle.cjs");
 
-const { migrate, OpenBaoAlerts, RaftCiliumPolicy, RaftNetworkPolicy } = loadAsOne(
+const { migrate, OpenBaoAlerts, RaftCiliumPolicy, RaftNetworkPolicy } = loadBundle(
   "library",
   "./package/library",
 );

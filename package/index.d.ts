@@ -1,10 +1,12 @@
 import type { ComponentResource, ComponentResourceOptions, Output } from "@pulumi/pulumi";
 
-/** What `migrate` gives; export both, so that another stack can ask for the evidence. */
+/** What `migrate` gives; export all of it under these names. */
 export interface MigrationOutputs {
   /** The stage that was reached, or "rollback". */
   readonly stage?: string;
-  /** The proof that this stack passed its stages. */
+  /** The namespace that this stack belongs to. Where it is exported, a later run refuses any other. */
+  readonly target?: { readonly context: string; readonly namespace: string; readonly namespaceUid: string };
+  /** The proof that this stack passed its stages, which another stack can ask for. */
   readonly evidence?: Output<unknown>;
 }
 

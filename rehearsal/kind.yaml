@@ -1,4 +1,4 @@
-# A kind cluster for `npm run rehearse -- --context kind-rehearsal`: one node for each of the three servers.
+# The kind cluster of a rehearsal: one node for each of the three servers.
 kind: Cluster
 apiVersion: kind.x-k8s.io/v1alpha4
 name: rehearsal

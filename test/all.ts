@@ -1,118 +1,137 @@
 import { spawn } from "node:child_process";
 import { down, up } from "../rehearsal/cluster/cluster";
 import { ensureTools } from "../rehearsal/tools/tools";
-import { countOf, failuresOf, type Count } from "./mochaCount";
+import { countOf, failedTitles, failuresOf, leftOut, totalLine, type Count } from "./mochaCount";
+
+/** Each runs the parts of those before it, too. `.ci/run` takes `--long`, which has to end within 75 minutes. */
+const SCOPES = ["", "--long", "--all"] as const;
+type Scope = (typeof SCOPES)[number];
 
 /** One part of `npm test`; mocha parts are counted by their own summary, the others as one each. */
 interface Part {
   readonly name: string;
   readonly command: readonly string[];
-  /** Only with `--long`: how long it takes on two cores, rounded up. */
-  readonly minutes?: number;
+  /** The narrowest scope that runs it; a narrower one counts its tests as skipped. @default "" */
+  readonly from?: Scope;
 }
 
-const MOCHA = ["npx", "mocha", "--exit"];
-const WITHOUT_CLUSTER: readonly Part[] = [
+function mocha(...words: string[]): readonly string[] {
+  const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
+  return ["npx", "mocha", "--exit", ...load, "--timeout", "1800000", ...words];
+}
+
+const WITHOUT_TOOLS: readonly Part[] = [
   { name: "format", command: ["npm", "run", "-s", "format"] },
   { name: "lint", command: ["npm", "run", "-s", "lint"] },
   { name: "types", command: ["npm", "run", "-s", "typecheck"] },
-  { name: "unit, property, script and git tests", command: ["npx", "mocha"] },
+  { name: "tests that need no tools", command: ["npx", "mocha"] },
 ];
-const WITH_CLUSTER: readonly Part[] = [
-  { name: "the rehearsal", command: [...MOCHA, "--config", "test/e2e/.mocharc.json"] },
+
+/** These need no cluster, so they use the time in which a move waits. */
+const BESIDE_THE_MOVES: readonly Part[] = [
+  { name: "contracts of the tools", command: mocha("test/contract/*.test.ts"), from: "--long" },
+  { name: "mutations", command: mocha("test/mutations/*.test.ts"), from: "--long" },
 ];
-const LONG: readonly Part[] = [
-  { name: "contract tests", command: [...MOCHA, "--config", "test/contract/.mocharc.json"], minutes: 12 },
+
+const UPGRADES = "test/e2e/upgrade.test.ts";
+const UPGRADES_IN_CI = "729c86a.*(end of stage backup|server was stopped)|193e37c.*data was carried over";
+
+/** One after the other: each owns the namespace `openbao`. */
+const ON_THE_CLUSTER: readonly Part[] = [
+  { name: "the throw-away cluster", command: mocha("test/e2e/cluster.test.ts") },
+  { name: "contracts on the cluster", command: mocha("test/e2e/contract/*.test.ts"), from: "--long" },
+  { name: "three upgrades", command: mocha(UPGRADES, "--grep", UPGRADES_IN_CI), from: "--long" },
+  { name: "a restore, then harden", command: mocha("test/e2e/restore.test.ts"), from: "--long" },
+  { name: "a plain Helm release, rolled back once", command: mocha("test/e2e/plainHelm.test.ts") },
+  { name: "a move that is killed in each stage", command: mocha("test/e2e/rehearsal.test.ts") },
   {
-    name: "positive controls",
-    command: ["npx", "mocha", "--config", "test/controls/.mocharc.json"],
-    minutes: 4,
+    name: "the other upgrades",
+    command: mocha(UPGRADES, "--invert", "--grep", UPGRADES_IN_CI),
+    from: "--all",
   },
-  { name: "a move that the first released version began", command: longTest("upgrade"), minutes: 8 },
-  { name: "other ways to move", command: longTest("otherWays"), minutes: 24 },
-  { name: "other seals", command: longTest("seals"), minutes: 24 },
+  { name: "the walk of the manual", command: mocha("test/e2e/walk.test.ts"), from: "--all" },
+  { name: "servers from their backups", command: mocha("test/e2e/backups.test.ts"), from: "--all" },
+  { name: "other ways to move", command: mocha("test/e2e/otherWays.test.ts"), from: "--all" },
+  { name: "rehearsals like production", command: mocha("test/e2e/like.test.ts"), from: "--all" },
 ];
 
-/** With `--long` no part begins that would end later than so many minutes after the start: CI gives an hour. */
-const LIMIT_MINUTES = 50;
-
-interface Ended {
+interface Result {
+  readonly name: string;
   readonly count: Count;
   readonly output: string;
+  readonly summary: string;
 }
 
-function longTest(name: string): readonly string[] {
-  const options = ["--no-config", "--require", "./test/support/loadTypeScript.cjs", "--timeout", "1800000"];
-  return [...MOCHA, ...options, `test/long/${name}.test.ts`];
-}
-
-/** Runs one part with its output shown as it comes. */
-function run(part: Part): Promise<Ended> {
-  console.log(`\n=== ${part.name}`);
-  const [command = "", ...args] = part.command;
+/** @param live shows the output as it comes, and not only in the result */
+function run(command: readonly string[], live: boolean): Promise<Pick<Result, "count" | "output">> {
+  const [program = "", ...args] = command;
   return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
-    child.stdout.on("data", (chunk: Buffer) => {
-      output += chunk.toString("utf8");
-      process.stdout.write(chunk);
-    });
+    for (const stream of [child.stdout, child.stderr])
+      stream.setEncoding("utf8").on("data", (text: string) => {
+        output += text;
+        if (live) process.stdout.write(text);
+      });
     child.on("error", reject);
     child.on("close", (code) => resolve({ count: countOf(output, code ?? 1), output }));
   });
 }
 
-/** The cluster's removal is a test, too: it throws by name at anything that it leaves. */
-async function remove(total: Count): Promise<void> {
-  try {
-    await down(console.log);
-    total.passed += 1;
-  } catch (error) {
-    console.error(error instanceof Error ? error.message : String(error));
-    total.failed += 1;
+async function runPart({ name, command, from = "" }: Part, scope: Scope, live: boolean): Promise<Result> {
+  if (SCOPES.indexOf(from) > SCOPES.indexOf(scope)) {
+    const { count, output } = await run([...command, "--dry-run"], false);
+    return { name, output, count: leftOut(count), summary: `left out; npm test -- ${from} runs it` };
   }
+  const started = performance.now();
+  if (live) console.log(`\n=== ${name}`);
+  const ended = await run(command, live);
+  if (!live) console.log(`\n=== ${name}\n${ended.output}`);
+  return { name, ...ended, summary: `${((performance.now() - started) / 60_000).toFixed(1)} minutes` };
 }
 
-async function main(long: boolean): Promise<void> {
-  const started = performance.now();
-  const total: Count = { passed: 0, failed: 0 };
-  const failures: string[] = [];
-  const add = async (parts: readonly Part[]) => {
-    for (const part of parts) {
-      const { count, output } = await run(part);
-      total.passed += count.passed;
-      total.failed += count.failed;
-      if (count.failed > 0) failures.push(`=== failed: ${part.name}\n${failuresOf(output)}`);
-    }
+function thrown(name: string, error: unknown): Result {
+  const output = error instanceof Error ? error.message : String(error);
+  return { name, output, count: countOf("", 1), summary: "threw" };
+}
+
+/** The cluster's removal is a test, too: it throws by name at anything that it leaves. */
+function removeCluster(): Promise<Result> {
+  const name = "the cluster's removal";
+  return down(console.log).then(
+    () => ({ name, output: "", count: countOf("", 0), summary: "nothing is left" }),
+    (error: unknown) => thrown(name, error),
+  );
+}
+
+async function main(scope: Scope): Promise<void> {
+  const results: Result[] = [];
+  const inTurn = async (parts: readonly Part[], live: boolean) => {
+    for (const part of parts)
+      results.push(await runPart(part, scope, live).catch((error: unknown) => thrown(part.name, error)));
   };
+  await inTurn(WITHOUT_TOOLS, true);
   try {
-    await add(WITHOUT_CLUSTER);
     await ensureTools(console.log);
     await up(console.log);
-    await add(WITH_CLUSTER);
-    for (const part of long ? LONG : []) {
-      const passed = (performance.now() - started) / 60_000;
-      if (passed + (part.minutes ?? 0) <= LIMIT_MINUTES) await add([part]);
-      else
-        console.log(
-          `\n=== left out, since it could end later than ${LIMIT_MINUTES} minutes after the start: ${part.name}`,
-        );
-    }
+    await Promise.all([inTurn(ON_THE_CLUSTER, true), inTurn(BESIDE_THE_MOVES, false)]);
   } catch (error) {
-    console.error(error instanceof Error ? error.message : String(error));
-    total.failed += 1;
-  } finally {
-    // Nothing of ours is left running, mounted or in the network. A developer's own cluster is kept by KEEP_CLUSTER=1.
-    if (process.env["KEEP_CLUSTER"] !== "1") await remove(total);
+    results.push(thrown("the tools and the cluster", error));
   }
-  process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1;
-  if (failures.length > 0) console.log(`\n${failures.join("\n\n")}`);
-  console.log(`\n${total.passed} passed, ${total.failed} failed`);
+  if (process.env["KEEP_CLUSTER"] !== "1") results.push(await removeCluster());
+
+  const failed = results.filter(({ count }) => count.failed > 0);
+  for (const { name, output } of failed) console.log(`\n=== failed: ${name}\n${failuresOf(output)}`);
+  console.log();
+  for (const { name, count, summary } of results) console.log(`${name} (${summary}): ${totalLine([count])}`);
+  for (const title of failed.flatMap(({ output }) => failedTitles(output))) console.log(`FAILED ${title}`);
+  console.log(`\n${totalLine(results.map(({ count }) => count))}`);
+  process.exitCode = failed.length === 0 ? 0 : 1;
 }
 
-const words = process.argv.slice(2);
-const unknown = words.filter((word) => word !== "--long");
-if (unknown.length > 0) {
-  console.error(`npm test: ${unknown.join(" ")}: expected nothing, or -- --long`);
+const words = process.argv.slice(2).join(" ");
+const scope = SCOPES.find((one) => one === words);
+if (scope === undefined) {
+  console.error(`npm test: ${words}: expected nothing, -- --long or -- --all`);
   process.exitCode = 2;
-} else void main(words.includes("--long"));
+} else void main(scope);

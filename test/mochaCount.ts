@@ -1,19 +1,39 @@
 export interface Count {
   passed: number;
   failed: number;
+  skipped: number;
 }
 
 /** Mocha's own summary where there is one; a run that died before it counts as one failure. */
 export function countOf(output: string, code: number): Count {
-  const passing = /^\s*(\d+) passing/m.exec(output);
-  const failing = /^\s*(\d+) failing/m.exec(output);
-  if (passing === null) return code === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
-  const failed = Number(failing?.[1] ?? 0);
-  return { passed: Number(passing[1]), failed: failed === 0 && code !== 0 ? 1 : failed };
+  const number = (word: string) => new RegExp(`^\\s*(\\d+) ${word}`, "m").exec(output)?.[1];
+  const failed = Number(number("failing") ?? 0) || (code === 0 ? 0 : 1);
+  return {
+    passed: Number(number("passing") ?? 1 - failed),
+    failed,
+    skipped: Number(number("pending") ?? 0),
+  };
+}
+
+/** The count of a part that is left out, from mocha's dry run. A test file that does not load is still a failure. */
+export function leftOut({ passed, failed, skipped }: Count): Count {
+  return { passed: 0, failed, skipped: passed + skipped };
+}
+
+/** The last line of `npm test`. */
+export function totalLine(counts: readonly Count[]): string {
+  const sum = (key: keyof Count) => counts.reduce((total, count) => total + count[key], 0);
+  return `${sum("passed")} passed, ${sum("failed")} failed, ${sum("skipped")} skipped`;
 }
 
 /** What to show again at the end of all parts, where a log that was cut keeps it: mocha's failures, or the part's last lines. */
 export function failuresOf(output: string): string {
   const summary = /^\s*\d+ failing/m.exec(output);
   return summary === null ? output.split("\n").slice(-20).join("\n") : output.slice(summary.index);
+}
+
+/** One line for each of mocha's failures: its suites and title. */
+export function failedTitles(output: string): string[] {
+  const found = failuresOf(output).matchAll(/^ {2}\d+\) (.*?):$/gms);
+  return [...found].map(([, title = ""]) => title.replace(/\s*\n\s*/g, ": "));
 }

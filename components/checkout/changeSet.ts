@@ -2,7 +2,7 @@ import { existsSync, lstatSync, realpathSync } from "node:fs";
 import { join, normalize, sep } from "node:path";
 import { blobTexts, git } from "./git";
 import { noFile, refusal } from "../run/landRefusal";
-import { themesOf } from "./themes";
+import { plannedCommits } from "./commits";
 import type { LandPlan, Texts } from "./landPlan";
 
 /** The files that the change set would change in a commit; writes nothing. */
@@ -20,7 +20,7 @@ export async function stepsFrom(
   plan: LandPlan,
   ref: string,
 ): Promise<{ readonly before: Texts; readonly after: Texts }[]> {
-  const themes = themesOf(plan);
+  const themes = plannedCommits(plan);
   const texts = new Map(
     await committedTexts(
       checkout,

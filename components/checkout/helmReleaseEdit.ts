@@ -1,9 +1,10 @@
 import { chartConfig } from "../openbao/config/chartConfig";
+import { routeOf } from "../openbao/config/joinRoute";
 import type { RaftTuning } from "../openbao/config/retryJoin";
 import { sourceStorage } from "../openbao/config/serverConfig";
 import { holdsCredential, standaloneConfig } from "../openbao/config/targetValues";
-import { isVariableName } from "../release/fluxSubstitute";
-import { merged } from "../release/heldRelease";
+import { isVariableName } from "../release/flux/fluxSubstitute";
+import { merged } from "../release/helm/heldRelease";
 import { record } from "../openbao/openBaoStatus";
 import { refusal } from "../run/landRefusal";
 import {
@@ -82,7 +83,8 @@ function config(values: object, options: HelmReleaseEditOptions, line: string): 
   const present = valueAt(values, ["server", "ha", "raft", "config"]);
   const source = standaloneConfig(values);
   if (source === undefined && isRaft(present)) return [];
-  const value = source === undefined ? running(options, line) : chartConfig(source, values, options);
+  const asRunning = { ...options, ...routeOf(options.runningConfig, options.release) };
+  const value = source === undefined ? running(options, line) : chartConfig(source, values, asRunning);
   return [{ path: [...HA, "raft", "config"], value }];
 }
 

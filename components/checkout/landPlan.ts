@@ -54,7 +54,12 @@ export function landPlan(
 ): LandPlan {
   const { checkout, branch, replicasVariable, variables, talosPatch, networkPolicy, replicaFloor } = git;
   return {
-    ...{ checkout, branch, replicasVariable, release, namespace, replicas },
+    checkout,
+    branch,
+    replicasVariable,
+    release,
+    namespace,
+    replicas,
     ...landFiles(git, { helmRelease }),
     runningConfig: haRaftConfig(liveValues),
     ...(referred !== undefined && { referred }),

@@ -8,7 +8,7 @@ import { commitFiles, identity, switchTo } from "./commit";
 import { git } from "./git";
 import { refuseHidden, refuseOthers, replaceFile, sortChanges, takeBack } from "./leftovers";
 import { renderedValues } from "./renderedValues";
-import { themesOf, type Theme } from "./themes";
+import { plannedCommits, type PlannedCommit } from "./commits";
 
 export type { LandPlan } from "./landPlan";
 
@@ -47,7 +47,7 @@ export async function land(plan: LandPlan): Promise<LandResult> {
   const who = await identity(checkout);
   const commits: string[] = [];
   const changed = new Set<string>();
-  for (const theme of themesOf(plan)) {
+  for (const theme of plannedCommits(plan)) {
     // Checked and read after the switch, and anew each time: two themes may stand in one file.
     const before = readTexts(checkout, theme.files);
     const after = [...theme.change(before)].filter(([file, text]) => text !== before.get(file));
@@ -68,10 +68,10 @@ export async function land(plan: LandPlan): Promise<LandResult> {
   return {
     branch: plan.branch,
     commits,
-    themes: themesOf(plan).map(({ subject, note }) =>
+    themes: plannedCommits(plan).map(({ subject, note }) =>
       note === undefined ? subject : `${subject} (${note})`,
     ),
-    files: themesOf(plan).reduce<string[]>((all, theme) => addedFiles(checkout, all, theme), []),
+    files: plannedCommits(plan).reduce<string[]>((all, theme) => addedFiles(checkout, all, theme), []),
     changed: [...changed],
     head: await git(checkout, "rev-parse", "HEAD"),
     values: await renderedValues(checkout, plan),
@@ -99,6 +99,6 @@ function readTexts(checkout: string, files: readonly string[]): Texts {
 }
 
 /** `before`, and the files that this theme writes. */
-function addedFiles(checkout: string, before: readonly string[], { files, change }: Theme): string[] {
+function addedFiles(checkout: string, before: readonly string[], { files, change }: PlannedCommit): string[] {
   return [...new Set([...before, ...change(readTexts(checkout, files)).keys()])];
 }

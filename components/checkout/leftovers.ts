@@ -5,7 +5,7 @@ import type { LandPlan } from "./landPlan";
 import type { CheckoutState } from "./checkoutState";
 import { changeGit, git } from "./git";
 import { refusal } from "../run/landRefusal";
-import { themesOf } from "./themes";
+import { plannedCommits } from "./commits";
 import { draftOf } from "../cluster/privateFile";
 
 /** What a killed run of this program left in the tree. */
@@ -29,7 +29,7 @@ export async function sortChanges(
   { checkout, current, changes }: CheckoutState,
   plan: LandPlan,
 ): Promise<Leftovers> {
-  const files = themesOf(plan).flatMap((theme) => theme.files.map((file) => normalize(file)));
+  const files = plannedCommits(plan).flatMap((theme) => theme.files.map((file) => normalize(file)));
   const drafts = new Set(files.map(draftOf));
   const onBranch = current === plan.branch;
   const found = {
@@ -66,7 +66,7 @@ export function refuseOthers(checkout: string, { others }: Pick<Leftovers, "othe
  * @throws LandRefusal for such a file of the change set.
  */
 export async function refuseHidden(checkout: string, plan: LandPlan): Promise<void> {
-  const files = themesOf(plan).flatMap((theme) => theme.files.map((file) => normalize(file)));
+  const files = plannedCommits(plan).flatMap((theme) => theme.files.map((file) => normalize(file)));
   const listed = await git(checkout, "--literal-pathspecs", "ls-files", "-v", "-z", "--", ...files);
   const letters = new Map(listed.split("\0").map((entry) => [entry.slice(2), entry[0]]));
   for (const file of files) {

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { deliveryOf } from "../release/deliveryOf";
 import { canonicalJson } from "../openbao/inventory/digester";
 import type { ReleaseName } from "../release/helmRelease";
-import type { JournalEntry } from "../cluster/journal";
+import { allDone, type JournalEntry } from "../cluster/journal";
 
 /** What the text of a pull request is made of. */
 export interface PullRequest {
@@ -63,11 +63,11 @@ export function evidenceDigest(journal: readonly JournalEntry[]): string {
 /** What came before landing, so that a second landing says the same. */
 function finished(journal: readonly JournalEntry[]): JournalEntry[] {
   const later = ["land-git", "resume", "zero-drift"];
-  return journal.filter(({ beat, step }) => beat === "done" && !later.includes(step));
+  return allDone(journal).filter(({ step }) => !later.includes(step));
 }
 
 /** Facts in one table cell: nothing in them may end the cell, or become markup. */
-function cell(facts: Readonly<Record<string, unknown>>): string {
+function cell(facts: object): string {
   const text = Object.entries(facts)
     .map(([key, value]) => `${key} ${typeof value === "string" ? value : JSON.stringify(value)}`)
     .join(", ");

@@ -1,6 +1,6 @@
-import { fluxSubstitute, UNKNOWN } from "../release/fluxSubstitute";
+import { fluxSubstitute, UNKNOWN } from "../release/flux/fluxSubstitute";
 import { helmReleaseOf, type ReleaseName } from "../release/helmRelease";
-import { valueDifferences } from "../release/valueDifferences";
+import { valueDifferences } from "../release/values/valueDifferences";
 import { refusal } from "../run/landRefusal";
 import { lineOf } from "./yamlEdit";
 import { documentIndex, valueAt, type YamlFile } from "./yamlFile";

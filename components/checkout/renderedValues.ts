@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { parse, stringify } from "yaml";
-import { GO_YAML } from "../release/goYaml";
+import { GO_YAML } from "../release/values/goYaml";
 import { isSubstituted, releaseIndex, substituted, valuesOf, type DescribedRelease } from "./releaseDocument";
 import { plain, valueAt, yamlFile } from "./yamlFile";
 

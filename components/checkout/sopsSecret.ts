@@ -1,6 +1,16 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { parseAllDocuments, type Document } from "yaml";
-import { type HeldKeys, type KeySecretRef, NoKey, shareNames, unsealKeyOf } from "../openbao/keySecret";
+import {
+  asHex,
+  type HeldKeys,
+  ifThere,
+  type KeySecretRef,
+  rootTokenOf,
+  secretText,
+  secretTexts,
+  shareNames,
+  unsealKeyOf,
+} from "../openbao/keys/keySecret";
 import { refusal } from "../run/landRefusal";
 
 /** A Secret as a file says it; its values may be ciphertext. */
@@ -46,26 +56,11 @@ export function parseSecret(text: string, file: string, name: string): SecretMan
 
 /** The stored keys of a decrypted Secret; undefined when it has no unseal key. */
 export function keysIn(secret: SecretManifest, ref: KeySecretRef): Partial<Keys> | undefined {
-  const held = (key: string): string | undefined => {
-    const plain = secret.stringData?.[key];
-    if (typeof plain === "string") return plain;
-    const encoded = secret.data?.[key];
-    return typeof encoded === "string" ? Buffer.from(encoded, "base64").toString("utf8") : undefined;
-  };
-  const names = shareNames(ref);
-  if (names.some((name) => held(name) === undefined)) return undefined;
-  const rootToken = held(ref.rootToken);
-  return { ...sharedKey(ref, (name) => held(name)!), ...(rootToken !== undefined && { rootToken }) };
-}
-
-/** Key shares that are not of one key are no other's generation, either. */
-function sharedKey(ref: KeySecretRef, held: (name: string) => string): Pick<Keys, "unsealKey" | "shares"> {
-  try {
-    return unsealKeyOf(ref, held);
-  } catch (error) {
-    if (!(error instanceof NoKey)) throw error;
-    return { unsealKey: "", shares: shareNames(ref).map(held) };
-  }
+  if (shareNames(ref).some((name) => secretText(secret, name) === undefined)) return undefined;
+  // What cannot be read as a key or a token is of no generation.
+  const key = ifThere(() => unsealKeyOf(ref, secret)) ?? { unsealKey: "" };
+  if (secretText(secret, ref.rootToken) === undefined) return key;
+  return { ...key, rootToken: ifThere(() => rootTokenOf(ref, secret)) ?? "" };
 }
 
 /** Compares by digests under a key that is thrown away; a copy may hold the unseal key alone. */
@@ -75,7 +70,7 @@ export function sameGeneration(copy: Partial<Keys>, live: Keys): boolean {
   const equal = (a: string, b: string) => timingSafeEqual(digest(a), digest(b));
   const token =
     copy.rootToken === undefined || live.rootToken === undefined || equal(copy.rootToken, live.rootToken);
-  return equal(copy.unsealKey ?? "", live.unsealKey) && token;
+  return equal(asHex(copy.unsealKey ?? ""), asHex(live.unsealKey)) && token;
 }
 
 /** The Secret with these keys: what `before` has besides stays, and keys that it does not keep are not added. */
@@ -85,11 +80,7 @@ export function manifestOf(
   namespace: string,
   keys: Keys,
 ): SecretManifest {
-  const { unsealKey, shares = [unsealKey], rootToken } = keys;
-  const values: Readonly<Record<string, string>> = {
-    ...Object.fromEntries(shareNames(ref).map((name, at) => [name, shares[at] ?? ""])),
-    ...(rootToken !== undefined && { [ref.rootToken]: rootToken }),
-  };
+  const values: Readonly<Record<string, string>> = secretTexts(ref, keys);
   if (before === undefined)
     return {
       apiVersion: "v1",
@@ -118,7 +109,7 @@ export function manifestOf(
  * recipient is one that the rules name, and the authentication code is there.
  * @param rules text of the .sops.yaml.
  */
-export function faultsOfEncrypted(secret: SecretManifest, ref: KeySecretRef, rules: string): string[] {
+export function problemsOfEncrypted(secret: SecretManifest, ref: KeySecretRef, rules: string): string[] {
   const values = { ...secret.data, ...secret.stringData };
   const open = Object.entries(values).filter(([, value]) => !CIPHERTEXT.test(String(value)));
   const meta = (secret.sops ?? {}) as { age?: unknown; mac?: unknown; lastmodified?: unknown };

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { isCollection, isScalar, Scalar, type Document, type Node } from "yaml";
 import { refusal } from "../run/landRefusal";
 import { plain, refuseShared, start, valueAt, yamlFile, type YamlFile } from "./yamlFile";
-import { added, begun, columnOf, replaced, type Collection } from "./yamlLines";
+import { addEntry, startDocument, columnOf, replaced, type Collection } from "./yamlLines";
 
 export type YamlPath = readonly (string | number)[];
 
@@ -28,13 +28,13 @@ export function yamlEdit(source: string, name: string, index: number, edits: rea
     if (isDeepStrictEqual(valueAt(wanted[index], edit.path), edit.value)) continue;
     if (valueAt(wanted[index], ["sops"]) !== undefined) throw encrypted(file, index);
     wanted[index] = withValue(wanted[index], edit.path, edit.value);
-    file = proved(file, edited(file, index, edit), wanted, index, edit.path);
+    file = verifyEdit(file, edited(file, index, edit), wanted, index, edit.path);
   }
   return file === first ? source : file.text;
 }
 
 /** The file with a new text. @throws LandRefusal when that says anything but what is wanted */
-export function proved(
+export function verifyEdit(
   file: YamlFile,
   text: string,
   wanted: readonly unknown[],
@@ -97,14 +97,14 @@ function edited(file: YamlFile, index: number, edit: YamlEdit): string {
   const below = (depth: number): unknown =>
     path.slice(depth).reduceRight((one, key) => (typeof key === "number" ? [one] : { [key]: one }), leaf);
   let parent = ownNode(file, index, []);
-  if (isEmpty(parent)) return begun(text, parent, below(0));
+  if (isEmpty(parent)) return startDocument(text, parent, below(0));
   for (const depth of path.keys()) {
     if (!isCollection(parent)) throw noMap(file, index, path, depth);
     if (parent.flow === true && !isWord(value)) {
       return edited(unfolded(file, index, path.slice(0, depth)), index, edit);
     }
     const node = ownNode(file, index, path.slice(0, depth + 1));
-    if (node === undefined) return added(text, parent, below(depth));
+    if (node === undefined) return addEntry(text, parent, below(depth));
     if (isEmpty(node) || depth === path.length - 1) {
       refuseUnfit(file, index, path, node);
       return replaced(text, node as Node, below(depth + 1), columnOf(text, parent));

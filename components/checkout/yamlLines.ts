@@ -1,5 +1,5 @@
 import { isCollection, isPair, isScalar, stringify, type Node, type YAMLMap, type YAMLSeq } from "yaml";
-import { GO_YAML } from "../release/goYaml";
+import { GO_YAML } from "../release/values/goYaml";
 import { start } from "./yamlFile";
 import { newline } from "./yamlSource";
 
@@ -9,14 +9,14 @@ export type Collection = YAMLMap | YAMLSeq;
 const FIRST_STEP = /^( *)[\w"'./-]+:[ \t]*(?:#.*)?\r?\n(?:[ \t]*(?:#.*)?\r?\n)*\1( +)[^\s#-]/m;
 
 /** Text with an entry ({key: value}, or [value]) in a document that says nothing yet. */
-export function begun(text: string, empty: Node | null | undefined, entry: unknown): string {
+export function startDocument(text: string, empty: Node | null | undefined, entry: unknown): string {
   const [from, to] = empty?.range ?? [text.length, text.length];
   const gap = from === 0 || text[from - 1] === "\n" ? "" : newline(text);
   return text.slice(0, from) + gap + written(text, entry, 0) + text.slice(to).replace(/^[ \t]*\r?\n/, "");
 }
 
 /** Text with an entry after the last one of a map or list. */
-export function added(text: string, parent: Collection, entry: unknown): string {
+export function addEntry(text: string, parent: Collection, entry: unknown): string {
   const end = Math.max(...parent.items.map(endOf));
   if (parent.flow === true) {
     const inner = stringify(entry, { ...GO_YAML, collectionStyle: "flow", lineWidth: 0 }).trim();

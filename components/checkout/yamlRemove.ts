@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq, type YAMLSeq } from "yaml";
 import { refusal } from "../run/landRefusal";
-import { lineOf, ownNode, proved, type YamlPath } from "./yamlEdit";
+import { lineOf, ownNode, verifyEdit, type YamlPath } from "./yamlEdit";
 import { plain, start, valueAt, yamlFile } from "./yamlFile";
 import { endOf, lineEnd } from "./yamlLines";
 
@@ -36,7 +36,7 @@ export function yamlRemove(
   const held = valueAt(wanted[index], holder) as Record<string | number, unknown>;
   if (Array.isArray(held)) held.splice(key as number, 1);
   else delete held[key];
-  return proved(file, text, wanted, index, path).text;
+  return verifyEdit(file, text, wanted, index, path).text;
 }
 
 /** Undefined where a comment stands between the items: it would go with one of them. */

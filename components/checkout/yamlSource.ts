@@ -1,5 +1,5 @@
 import { LineCounter, parseAllDocuments, visit, type Document, type Scalar } from "yaml";
-import { GO_YAML } from "../release/goYaml";
+import { GO_YAML } from "../release/values/goYaml";
 import { refusal } from "../run/landRefusal";
 
 /**

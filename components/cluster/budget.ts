@@ -33,6 +33,6 @@ export function countOf(text: string, replicas: number): number {
   return /^\d{1,4}$/.test(text) ? Number(text) : Number.NaN;
 }
 
-export function shownNumber(value: unknown): string | undefined {
+function shownNumber(value: unknown): string | undefined {
   return typeof value === "number" || typeof value === "string" ? String(value).slice(0, 20) : undefined;
 }

@@ -20,7 +20,8 @@ export function isLoopback(hostname: string): boolean {
   return LOOPBACK.some((one) => covers(one, host, ""));
 }
 
-function proxyFor(server: string, env: NodeJS.ProcessEnv): string | undefined {
+/** The proxy that a Go program with these variables sends a request for `server` to. */
+export function proxyFor(server: string, env: NodeJS.ProcessEnv): string | undefined {
   const either = (name: string) => env[name] || env[name.toLowerCase()] || "";
   if (!URL.canParse(server)) return undefined;
   const { protocol, hostname, port } = new URL(server);

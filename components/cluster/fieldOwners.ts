@@ -1,9 +1,14 @@
+import { isMap } from "./fields";
+
 /** Names under which this program writes: its own calls, and the two values layers that Pulumi applies for it. */
 export const OUR_MANAGERS = {
   calls: "openbao-raft-migration",
   values: "openbao-raft-migration-values",
   replicas: "openbao-raft-migration-replicas",
 } as const;
+
+/** On every object that this program makes. */
+export const OUR_LABELS = { "app.kubernetes.io/managed-by": "openbao-raft-migration" } as const;
 
 /** One entry of `metadata.managedFields`, as far as this program reads it. */
 export interface ManagedFields {
@@ -76,6 +81,5 @@ function holds(fields: unknown, path: FieldPath): boolean {
 }
 
 function mapOf(value: unknown): Record<string, unknown> {
-  const isMap = typeof value === "object" && value !== null && !Array.isArray(value);
-  return isMap ? (value as Record<string, unknown>) : {};
+  return isMap(value) ? value : {};
 }

@@ -5,6 +5,11 @@ const MAX_TEXT = 1000;
 
 type Path = readonly (string | number)[];
 
+/** True for an object that is no list. */
+export function isMap(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
 export function at(value: unknown, ...path: Path): unknown {
   let node = value;
   for (const part of path) {
@@ -43,7 +48,7 @@ export function textsAt(value: unknown, ...path: Path): readonly string[] {
 /** The string members of an object, such as labels; cut like any text. */
 export function labelsAt(value: unknown, ...path: Path): Readonly<Record<string, string>> {
   const found = at(value, ...path);
-  if (typeof found !== "object" || found === null || Array.isArray(found)) return {};
+  if (!isMap(found)) return {};
   const pairs = Object.entries(found).slice(0, MAX_ITEMS);
   const texts = pairs.filter((pair): pair is [string, string] => typeof pair[1] === "string");
   return Object.fromEntries(texts.map(([key, text]) => [key.slice(0, MAX_TEXT), text.slice(0, MAX_TEXT)]));

@@ -1,21 +1,29 @@
 import { retryTransient, KubeError, type KubeClient } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
+import type { Facts, StepId } from "./stepFacts";
+import { OUR_LABELS } from "./fieldOwners";
 
 /** ConfigMap that records who did what and when; it outlives the machine that runs Pulumi, and holds no secret. */
 export const JOURNAL_NAME = "openbao-raft-migration-journal";
 
-export interface JournalEntry {
+/** "found": the work was done already, and nothing was done again. */
+export type Beat = "act" | "done" | "found" | "refused" | "failed";
+
+/** @typeParam S its step, without which no field of `observed` can be read */
+export interface JournalEntry<S extends string = string> {
   /** RFC 3339, UTC. */
   readonly time: string;
   readonly holder: string;
   readonly step: string;
-  /** "found": the work was done already, and nothing was done again. */
-  readonly beat: "act" | "done" | "found" | "refused" | "failed";
+  readonly beat: Beat;
   /** SHA-256 of the program that wrote it. */
   readonly program?: string;
   /** Plain facts: counts, digests, names of objects. */
-  readonly observed: Readonly<Record<string, unknown>>;
+  readonly observed: Facts<S>;
 }
+
+/** The id of a step. One that is written out must exist; any other is only known at run time. */
+export type Known<S extends string> = S extends StepId ? S : string extends S ? S : never;
 
 /** The journal of one run. Its id is the ConfigMap's uid, which is unique. */
 export interface JournalRun {
@@ -26,6 +34,10 @@ export interface JournalRun {
 }
 /** The step whose "done" ends a rollback. A later migration ignores all entries before it (F68). */
 export const ROLLBACK_END = "rollback-resume";
+/** The step whose "done" ends the way back to one node. The move then stands where stage cutover had left it. */
+export const ONE_NODE_END = "rollback-one-node";
+/** Steps with which stage replicas can begin. */
+const AFTER_CUTOVER = /^(?:ask-replicas|follower-\d+|apply-replicas)$/;
 
 interface ConfigMap extends KubeObject {
   data?: Record<string, string>;
@@ -98,7 +110,7 @@ export class Journal {
         kind: "ConfigMap",
         metadata: {
           name: JOURNAL_NAME,
-          labels: { "app.kubernetes.io/managed-by": "openbao-raft-migration" },
+          labels: OUR_LABELS,
         },
         data: data as Record<string, string>,
       });
@@ -137,15 +149,50 @@ export class Journal {
   }
 
   /** The newest "done" entry of a step that counts, or undefined. */
-  async done(step: string): Promise<JournalEntry | undefined> {
-    return (await this.entries()).filter((entry) => entry.step === step && entry.beat === "done").at(-1);
+  async done<S extends string>(step: Known<S>): Promise<JournalEntry<S> | undefined> {
+    return lastDone<S>(await this.entries(), step);
   }
 }
 
-/** Pure: the entries after the last finished rollback. */
+type Filter<S extends string> = (entry: JournalEntry) => entry is JournalEntry & JournalEntry<S>;
+
+/** A filter that finds, and types, the entries of a step or of several. @param beats @default any */
+export function isEntryOf<S extends string>(step: Known<S>, ...beats: Beat[]): Filter<S>;
+export function isEntryOf<S extends StepId>(steps: readonly S[], ...beats: Beat[]): Filter<S>;
+export function isEntryOf(steps: string | readonly string[], ...beats: Beat[]) {
+  return ({ step, beat }: JournalEntry) =>
+    [steps].flat().includes(step) && (beats.length === 0 || beats.includes(beat));
+}
+
+/** The "done" entries of all steps. */
+export function allDone(entries: readonly JournalEntry[]): JournalEntry[] {
+  return entries.filter(({ beat }) => beat === "done");
+}
+
+/** The newest "done" entry of a step. */
+export function lastDone<S extends string>(
+  entries: readonly JournalEntry[],
+  step: Known<S>,
+): JournalEntry<S> | undefined {
+  return entries.findLast(isEntryOf<S>(step, "done"));
+}
+
+/** Pure: the entries after the last finished rollback, less those that a way back to one node has undone. */
 export function currentEntries(entries: readonly JournalEntry[]): readonly JournalEntry[] {
-  const end = entries.findLastIndex((entry) => entry.step === ROLLBACK_END && entry.beat === "done");
-  return entries.slice(end + 1);
+  let current: JournalEntry[] = [];
+  for (const entry of entries.slice(entries.findLastIndex(isEntryOf(ROLLBACK_END, "done")) + 1)) {
+    if (isEntryOf(ONE_NODE_END, "done")(entry)) {
+      const undone = current.findIndex(({ step }) => AFTER_CUTOVER.test(step));
+      current = current.slice(0, undone < 0 ? undefined : undone).filter(isForward);
+    }
+    current.push(entry);
+  }
+  return current;
+}
+
+/** True for an entry of the way forward. */
+export function isForward({ step }: JournalEntry): boolean {
+  return !step.startsWith("rollback-") && step !== "snapshot-command";
 }
 
 /** All entries, also those before a rollback, oldest first; an unreadable entry is left out. */

@@ -2,10 +2,8 @@ import { KubeConfig } from "./kubernetesLibrary";
 import { OUR_MANAGERS } from "./fieldOwners";
 import { setTimeout as delay } from "node:timers/promises";
 import { mutating } from "./failpoint";
-import { lastSeen } from "./lastSeen";
 import { shareCredentialPlugin } from "./credentialPlugin";
-import { useEnvironmentProxy } from "./environmentProxy";
-import { allowLocalHttp } from "./plainHttp";
+import { useEnvironmentProxy, isLoopback } from "./environmentProxy";
 import { readKubeConfigFiles } from "./kubeConfigFiles";
 import { guardEnvironment } from "./nodeEnvironment";
 import {
@@ -17,6 +15,9 @@ import {
   type Query,
 } from "./kubeTransport";
 import type { KubeObject } from "./kubeObject";
+import type { V1PodStatus } from "@kubernetes/client-node";
+
+const MOST = 400;
 
 export { isTransient, KubeError };
 
@@ -219,7 +220,10 @@ class RestClient implements KubeClient {
     try {
       await this.transport.lines(
         {
-          ...{ method: "GET", path: collection, query, timeoutMs: seconds * 1000 + 5000 },
+          method: "GET",
+          path: collection,
+          query,
+          timeoutMs: seconds * 1000 + 5000,
           ...(signal && { signal }),
         },
         (line) => {
@@ -270,9 +274,11 @@ export async function retryTransient<T>(send: () => Promise<T>): Promise<T> {
 /**
  * The items of a list. Another answer, such as a proxy's page, must not pass for an empty list: the checks would find no
  * hazards in it.
+ * @param answer undefined where `find` has found no such collection: it has no items
  * @throws KubeError
  */
 export function itemsOf<T extends KubeObject>(path: string, answer: unknown): T[] {
+  if (answer === undefined) return [];
   const { kind, items } = (answer ?? {}) as { kind?: unknown; items?: unknown };
   if (Array.isArray(items)) return items as T[];
   // Some API servers write an empty list as null.
@@ -282,4 +288,55 @@ export function itemsOf<T extends KubeObject>(path: string, answer: unknown): T[
     200,
     "NoList",
   );
+}
+
+/** Removes an object that may be gone already. */
+export async function removeIfThere(kube: KubeClient, path: string, body?: object): Promise<void> {
+  try {
+    await kube.remove(path, body);
+  } catch (error) {
+    if (!(error instanceof KubeError) || error.status !== 404) throw error;
+  }
+}
+
+/** What a wait saw last, for its message: why a pod does not start, or else the object's status. */
+export function lastSeen(object: KubeObject | undefined): string {
+  if (object === undefined) return "absent";
+  const status = (object as { status?: V1PodStatus }).status ?? {};
+  // Flux repeats messages of Helm and Kubernetes, which may quote a secret value: only the reasons are shown.
+  if (object.apiVersion?.includes("toolkit.fluxcd.io/"))
+    return (
+      status.conditions?.map((one) => `${one.type}=${one.status} ${one.reason ?? ""}`).join("; ") ?? "{}"
+    );
+  const unplaced = status.conditions?.filter((one) => one.type === "PodScheduled" && one.status === "False");
+  const waiting = status.containerStatuses?.flatMap(({ state }) => state?.waiting ?? []);
+  const why = [...(unplaced ?? []), ...(waiting ?? [])].map((one) =>
+    [one.reason, one.message].filter(Boolean).join(": "),
+  );
+  if (why.length === 0) return JSON.stringify(status).slice(0, MOST);
+  // Some causes, such as a volume that does not attach, are only in the pod's events.
+  const { namespace, name } = object.metadata ?? {};
+  return `${why.join("; ").slice(0, MOST)} (kubectl -n ${namespace} describe pod ${name} says more)`;
+}
+
+/**
+ * Lets the current context lead to http on this machine, as `kubectl proxy` offers it. Like kubectl, it then sends no
+ * credentials: the proxy adds its own. The library would refuse.
+ * @throws Error for http to another machine without insecure-skip-tls-verify
+ */
+function allowLocalHttp(config: KubeConfig): void {
+  const cluster = config.getCurrentCluster();
+  if (!cluster || cluster.skipTLSVerify || cluster.proxyUrl || !URL.canParse(cluster.server)) return;
+  const { protocol, hostname } = new URL(cluster.server);
+  if (protocol !== "http:") return;
+  if (!isLoopback(hostname)) {
+    throw new Error(
+      `the kubeconfig's cluster "${cluster.name}" has an http:// address without insecure-skip-tls-verify: anybody on the ` +
+        `way could read the credentials. Give it its https:// address, or accept that by: kubectl config set-cluster ` +
+        `${cluster.name} --insecure-skip-tls-verify=true`,
+    );
+  }
+  const user = config.getCurrentUser()?.name;
+  config.clusters = config.clusters.map((one) => (one === cluster ? { ...one, skipTLSVerify: true } : one));
+  config.users = config.users.map((one) => (one.name === user ? { name: one.name } : one));
 }

@@ -57,6 +57,7 @@ function load(config: KubeConfig, written: Written): void {
   config.writtenClusters = new Map(
     written.clusters?.map(({ name, cluster }) => [String(name), cluster ?? {}]),
   );
+  config.writtenUsers = new Map(written.users?.map(({ name, user }) => [String(name), user]));
   for (const user of config.users) {
     const file = written.users?.find(({ name }) => name === user.name)?.user?.["tokenFile"];
     if (typeof file !== "string" || file === "") continue;

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync, readlinkSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
@@ -39,10 +40,11 @@ export interface Fence {
 /**
  * Names one run: the process that starts the steps (Pulumi's provider plugin) lives as long as one `pulumi up`.
  * The start time makes the name unique when a pid is used again.
+ * @param pid of a run that is one process
  */
-export function runIdentity(): string {
-  const machine = machineHere() ?? hostname();
-  return `${userName()}@${machine}/${process.ppid}-${startTime(process.ppid)}`;
+export function runIdentity(pid = process.ppid, proc = "/proc"): string {
+  const machine = machineHere(proc) ?? hostname();
+  return `${userName()}@${machine}/${pid}-${startTime(pid, proc)}`;
 }
 
 /**
@@ -52,7 +54,9 @@ export function runIdentity(): string {
 export function isDeadHere(holder: string, proc = "/proc"): boolean {
   const match = /@([^/]+)\/(\d+)-(\w+)$/.exec(holder);
   const here = machineHere(proc);
-  if (match === null || here === undefined || match[1] !== here || match[3] === "unknown") return false;
+  if (match === null || here === undefined || match[1] !== here) return false;
+  // Without a start time, as on macOS, a pid that is used again counts as the holder.
+  if (match[3] === "unknown") return !isThere(Number(match[2]));
   const now = startTime(Number(match[2]), proc);
   return now !== "unknown" && now !== match[3];
 }
@@ -62,11 +66,29 @@ export function isDeadHere(holder: string, proc = "/proc"): boolean {
  * Undefined if that cannot be read; then no holder counts as dead before the Lease has expired.
  */
 function machineHere(proc = "/proc"): string | undefined {
+  const space = linuxSpace(proc) ?? macSpace();
+  return space && `${hostname()}#${createHash("sha256").update(space).digest("hex").slice(0, 12)}`;
+}
+
+function linuxSpace(proc: string): string | undefined {
   try {
     const boot = readFileSync(`${proc}/sys/kernel/random/boot_id`, "utf8").trim();
-    const pids = readlinkSync(`${proc}/self/ns/pid`);
-    const digest = createHash("sha256").update(`${boot} ${pids}`).digest("hex");
-    return `${hostname()}#${digest.slice(0, 12)}`;
+    return `${boot} ${readlinkSync(`${proc}/self/ns/pid`)}`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** macOS has one space of process ids for each boot. */
+function macSpace(): string | undefined {
+  try {
+    const env = { PATH: `${process.env["PATH"]}:/usr/sbin` };
+    const boot = execFileSync("sysctl", ["-n", "kern.bootsessionuuid"], {
+      env,
+      stdio: "pipe",
+      timeout: 5_000,
+    });
+    return boot.toString("utf8").trim() || undefined;
   } catch {
     return undefined;
   }

@@ -8,9 +8,15 @@ export function fittingNodes(set: StatefulSetView, nodes: readonly NodeView[]): 
       node.ready &&
       !node.unschedulable &&
       matches(set.nodeSelector, node.labels) &&
-      (set.nodeTerms.length === 0 || set.nodeTerms.some((term) => term.every((one) => holds(one, node)))) &&
+      (set.nodeName ?? node.name) === node.name &&
+      isSelected(set.nodeTerms, node) &&
       node.taints.every((taint) => isSoft(taint) || set.tolerations.some((one) => tolerates(one, taint))),
   );
+}
+
+/** Whether a node affinity takes the node: without terms it takes all. */
+export function isSelected(terms: readonly (readonly NodeTerm[])[], node: NodeView): boolean {
+  return terms.length === 0 || terms.some((term) => term.every((one) => holds(one, node)));
 }
 
 /** How many groups (such as zones) a topology key makes of `nodes`, and which nodes lack its label. */
@@ -41,7 +47,8 @@ function tolerates(toleration: TolerationView, taint: TaintView): boolean {
 }
 
 function holds(term: NodeTerm, node: NodeView): boolean {
-  const value = Object.hasOwn(node.labels, term.key) ? node.labels[term.key] : undefined;
+  const label = Object.hasOwn(node.labels, term.key) ? node.labels[term.key] : undefined;
+  const value = term.key === "metadata.name" ? node.name : label;
   switch (term.operator) {
     case "In":
       return value !== undefined && term.values.includes(value);

@@ -136,7 +136,10 @@ export function secured(raw: Duplex, { ca, servername }: PodTls): Promise<Duplex
   return new Promise((resolve, reject) => {
     // Set here, so that NODE_TLS_REJECT_UNAUTHORIZED in the environment cannot switch the check off.
     const check = {
-      ...{ servername, ca, rejectUnauthorized: true, allowPartialTrustChain: true },
+      servername,
+      ca,
+      rejectUnauthorized: true,
+      allowPartialTrustChain: true,
       checkServerIdentity: identityError,
     };
     const wrapped = tls.connect({ socket: raw, ...check });

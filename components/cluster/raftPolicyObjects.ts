@@ -1,3 +1,5 @@
+import { OUR_LABELS } from "./fieldOwners";
+
 export const RAFT_PORTS = [8200, 8201] as const;
 /** Name of both kinds of policy that stage network makes; a run with lost state finds them by this name. */
 export const POLICY_NAME = "openbao-raft";
@@ -88,6 +90,6 @@ function metadata({ namespace }: PolicyPlace): RaftPolicyObject["metadata"] {
   return {
     name: POLICY_NAME,
     namespace,
-    labels: { "app.kubernetes.io/managed-by": "openbao-raft-migration" },
+    labels: { ...OUR_LABELS },
   };
 }

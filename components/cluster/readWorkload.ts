@@ -1,4 +1,3 @@
-import { hookView, type HookView } from "./readHook";
 import { at, booleanAt, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
 import { selectorTakes } from "./selector";
 import { serverContainer, serverToken } from "./serverContainer";
@@ -20,6 +19,7 @@ export interface ClaimTemplateView {
   readonly name: string;
   readonly size: string;
   readonly storageClass?: string;
+  readonly accessModes: readonly string[];
 }
 
 export interface StatefulSetView {
@@ -40,11 +40,13 @@ export interface StatefulSetView {
   readonly readiness: "none" | "http" | "exec" | "tcp";
   readonly readinessPath?: string;
   readonly hasLiveness: boolean;
+  readonly livenessPath?: string;
   /** The server's postStart hook, when it waits. */
   readonly hook?: HookView;
-  /** Topology keys of required pod anti-affinity between the servers; terms about other pods are left out. */
+  /** Topology keys that keep the servers apart: of required pod anti-affinity between them, and of a port of the host. */
   readonly spreadKeys: readonly string[];
   readonly nodeSelector: Readonly<Record<string, string>>;
+  readonly nodeName?: string;
   /** Required node affinity: a node must match all terms of one of the lists. */
   readonly nodeTerms: readonly (readonly NodeTerm[])[];
   readonly tolerations: readonly TolerationView[];
@@ -52,6 +54,14 @@ export interface StatefulSetView {
   /** Annotations of the pod template that descheduler, autoscaler and Karpenter read. */
   readonly evictionMarks: Readonly<Record<string, string>>;
   readonly hostNetwork: boolean;
+  readonly dnsPolicy: string;
+  readonly dnsSearches: readonly string[];
+  /** Names that /etc/hosts gives a fixed address. */
+  readonly hostAliases: readonly string[];
+  /** BAO_CLUSTER_ADDR as it is written, where the template has its text. */
+  readonly clusterAddress?: string;
+  /** Names of the pod's sidecars and init containers. */
+  readonly helpers: readonly string[];
   /** What the server's container mounts besides the claims of the templates. */
   readonly mounts: readonly MountView[];
   /** Of the pod's security context, which the program's Jobs share. */
@@ -85,6 +95,9 @@ export function statefulSetView(object: unknown): StatefulSetView {
   const probe = at(server, "readinessProbe");
   const labels = labelsAt(spec, "template", "metadata", "labels");
   return {
+    helpers: [...listAt(pod, "initContainers"), ...listAt(pod, "containers")].flatMap((one) =>
+      one === server ? [] : (textAt(one, "name") ?? ""),
+    ),
     replicas: numberAt(spec, "replicas") ?? 1,
     readyReplicas: numberAt(object, "status", "readyReplicas") ?? 0,
     currentRevision: textAt(object, "status", "currentRevision") ?? "",
@@ -98,6 +111,7 @@ export function statefulSetView(object: unknown): StatefulSetView {
       name: nameOf(template),
       size: textAt(template, "spec", "resources", "requests", "storage") ?? "",
       storageClass: textAt(template, "spec", "storageClassName"),
+      accessModes: textsAt(template, "spec", "accessModes"),
     })),
     whenScaled: textAt(spec, "persistentVolumeClaimRetentionPolicy", "whenScaled") ?? "Retain",
     whenDeleted: textAt(spec, "persistentVolumeClaimRetentionPolicy", "whenDeleted") ?? "Retain",
@@ -106,24 +120,17 @@ export function statefulSetView(object: unknown): StatefulSetView {
     readinessPath: textAt(probe, "httpGet", "path"),
     hook: hookView(server),
     hasLiveness: at(server, "livenessProbe") !== undefined,
+    livenessPath: textAt(server, "livenessProbe", "httpGet", "path"),
     spreadKeys: listAt(pod, "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
       .filter(
         (term) => at(term, "labelSelector") === undefined || selectorTakes(at(term, "labelSelector"), labels),
       )
-      .map((term) => textAt(term, "topologyKey") ?? ""),
+      .map((term) => textAt(term, "topologyKey") ?? "")
+      .concat(takesHostPort(pod) ? ["kubernetes.io/hostname"] : []),
     nodeSelector: labelsAt(pod, "nodeSelector"),
-    nodeTerms: listAt(
-      pod,
-      "affinity",
-      "nodeAffinity",
-      "requiredDuringSchedulingIgnoredDuringExecution",
-      "nodeSelectorTerms",
-    ).map((term) =>
-      listAt(term, "matchExpressions").map((one) => ({
-        key: textAt(one, "key") ?? "",
-        operator: textAt(one, "operator") ?? "",
-        values: textsAt(one, "values"),
-      })),
+    nodeName: textAt(pod, "nodeName"),
+    nodeTerms: nodeTermsOf(
+      at(pod, "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution"),
     ),
     tolerations: listAt(pod, "tolerations").map((one) => ({
       key: textAt(one, "key"),
@@ -134,6 +141,13 @@ export function statefulSetView(object: unknown): StatefulSetView {
     setsNodeId: listAt(server, "env").some((one) => textAt(one, "name") === "BAO_RAFT_NODE_ID"),
     evictionMarks: evictionMarks(labelsAt(spec, "template", "metadata", "annotations")),
     hostNetwork: booleanAt(pod, "hostNetwork") === true,
+    dnsPolicy: textAt(pod, "dnsPolicy") ?? "ClusterFirst",
+    dnsSearches: textsAt(pod, "dnsConfig", "searches"),
+    hostAliases: listAt(pod, "hostAliases").flatMap((one) => textsAt(one, "hostnames")),
+    clusterAddress: textAt(
+      listAt(server, "env").findLast((one) => textAt(one, "name") === "BAO_CLUSTER_ADDR"),
+      "value",
+    ),
     mounts: mountViews(pod, server),
     seLinuxLevel: textAt(pod, "securityContext", "seLinuxOptions", "level"),
   };
@@ -148,6 +162,25 @@ function probeKind(probe: unknown): StatefulSetView["readiness"] {
   if (at(probe, "httpGet") !== undefined) return "http";
   if (at(probe, "exec") !== undefined) return "exec";
   return at(probe, "tcpSocket") !== undefined ? "tcp" : "none";
+}
+
+/** The terms of a node selector, as a pod's or a volume's node affinity has it. */
+export function nodeTermsOf(selector: unknown): NodeTerm[][] {
+  return listAt(selector, "nodeSelectorTerms").map((term) =>
+    [...listAt(term, "matchExpressions"), ...listAt(term, "matchFields")].map((one) => ({
+      key: textAt(one, "key") ?? "",
+      operator: textAt(one, "operator") ?? "",
+      values: textsAt(one, "values"),
+    })),
+  );
+}
+
+/** Two pods that take the same port of the host never share a node. */
+function takesHostPort(pod: unknown): boolean {
+  const ports = listAt(pod, "containers").flatMap((one) => listAt(one, "ports"));
+  return (
+    booleanAt(pod, "hostNetwork") === true || ports.some((port) => (numberAt(port, "hostPort") ?? 0) > 0)
+  );
 }
 
 export interface PodView {
@@ -233,4 +266,43 @@ export function nodeView(object: unknown): NodeView {
       effect: textAt(one, "effect") ?? "",
     })),
   };
+}
+
+/** How long the server's postStart hook can wait, read from its text. */
+export interface HookView {
+  /** Longest wait in seconds; absent when the text does not say. */
+  readonly seconds?: number;
+  /** How it was counted, in words. */
+  readonly how: string;
+}
+
+/** Undefined when there is no hook, or none that waits. */
+function hookView(container: unknown): HookView | undefined {
+  const hook = at(container, "lifecycle", "postStart");
+  const own = at(hook, "sleep", "seconds");
+  if (typeof own === "number") return { seconds: own, how: `sleeps ${own} s` };
+  const text = textsAt(hook, "exec", "command").join("\n");
+  return listAt(hook, "exec", "command").length === 0 ? undefined : waitOf(text);
+}
+
+/** Counts sleeps in a row, or one loop with a known number of rounds. */
+function waitOf(text: string): HookView | undefined {
+  const pauses = [...text.matchAll(/\bsleep\s+"?(\d+(?:\.\d+)?)(s|m)?\b/g)].map(
+    (match) => Number(match[1]) * (match[2] === "m" ? 60 : 1),
+  );
+  const pause = pauses.reduce((sum, one) => sum + one, 0);
+  if (pause === 0) return /\bsleep\b/.test(text) ? { how: "sleeps for a time that is not known" } : undefined;
+  const loops = text.match(/\b(?:while|until|for)\b/g)?.length ?? 0;
+  if (loops === 0) return { seconds: pause, how: `sleeps ${pause} s` };
+  const rounds = roundsOf(text);
+  return loops === 1 && rounds !== undefined
+    ? { seconds: rounds * pause, how: `${rounds} rounds of ${pause} s` }
+    : { how: `sleeps ${pause} s in each round of a loop whose length is not known` };
+}
+
+/** "-lt 24", "-le 24", "$(seq 24)", "{1..24}" or "seq 1 24". */
+function roundsOf(text: string): number | undefined {
+  const counted = /-l[te]\s+"?(\d+)|\bseq\s+(?:1\s+)?(\d+)|\{1\.\.(\d+)\}/.exec(text);
+  const found = counted?.[1] ?? counted?.[2] ?? counted?.[3];
+  return found === undefined ? undefined : Number(found);
 }

@@ -25,3 +25,8 @@ export function clean(text: string, max = 200): string {
   const cut = text.length > max ? `${text.slice(0, max)}... (${text.length} characters)` : text;
   return cut.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu, "?");
 }
+
+/** One word of a command that people paste into a shell. */
+export function shellWord(word: string): string {
+  return /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

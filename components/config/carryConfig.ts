@@ -1,6 +1,6 @@
 import { z } from "zod";
 
-/** How the data goes over to Raft; docs/carry.md describes each way. */
+/** How the data goes over to Raft; docs/data-paths.md describes each way. */
 export const CARRIES = ["migrate", "restore", "reseed", "none"] as const;
 
 /** Path of a file or folder on this machine. */
@@ -30,6 +30,16 @@ export const snapshotSchema = z.strictObject({
     .max(8760)
     .default(24)
     .describe("oldest snapshot that is accepted, in hours"),
+});
+
+/** Config key `backup`: the copies that outlive the cluster's volumes. */
+export const backupSchema = z.strictObject({
+  file: localPath
+    .optional()
+    .describe("file on this machine that gets the copy of the file storage in stage backup, with mode 0600"),
+  snapshotFile: localPath
+    .optional()
+    .describe("file on this machine that gets a proved Raft snapshot in stage verify, with mode 0600"),
 });
 
 /** Config key `reseed`: for carry reseed. */

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { rule, type ConfigFinding } from "./configRule";
 import { reaches } from "./configSchema";
 import { DATA_PATHS } from "./dataPath";
@@ -41,6 +42,30 @@ export const CARRY_RULES = [
       },
     ];
   }),
+  rule(["carry", "backup"], ({ carry, backup }) =>
+    backup?.file === undefined || DATA_PATHS[carry].fromFileStorage
+      ? []
+      : [
+          {
+            ...unused("backup.file", carry, "migrate"),
+            fix: "pulumi config rm --path openbao-migration:backup.file",
+          },
+        ],
+  ),
+  rule(["backup", "snapshot"], ({ backup, snapshot }) => {
+    const [own, ...others] = [backup?.snapshotFile, backup?.file, snapshot?.file].map(
+      (file) => file && resolve(file),
+    );
+    if (own === undefined || !others.includes(own)) return [];
+    return [
+      {
+        key: "backup.snapshotFile",
+        found: `the same file as ${others[0] === own ? "backup.file" : "snapshot.file"}`,
+        expected: "a file of its own",
+        fix: "pulumi config set --path openbao-migration:backup.snapshotFile FILE",
+      },
+    ];
+  }),
 ];
 
 function unused(key: string, carry: string, fits: string): ConfigFinding {
@@ -55,18 +80,21 @@ function unused(key: string, carry: string, fits: string): ConfigFinding {
 /** `rollback` and `cleanup`. In findings, `key` is without the project's prefix. */
 export const LATE_RULES = [
   // With the other data paths the gate's check rollback-file-data looks what storage the source had.
-  rule(["rollback", "carry"], ({ rollback, carry }) =>
-    !rollback || !DATA_PATHS[carry].keepsStore
-      ? []
-      : [
-          {
-            key: "rollback",
-            found: `true, but carry is ${carry}`,
-            expected: "false, because the program can only go back to file storage [F67]",
-            fix: 'pulumi config set openbao-migration:rollback false; "Going back" in docs/carry.md says how to go back by hand',
-          },
-        ],
-  ),
+  rule(["rollback", "carry"], ({ rollback, carry }) => {
+    const { keepsStore, fromFileStorage } = DATA_PATHS[carry];
+    if (!(rollback === true && keepsStore) && !(rollback === "keep-writes" && !fromFileStorage)) return [];
+    return [
+      {
+        key: "rollback",
+        found: `${rollback}, but carry is ${carry}`,
+        expected:
+          rollback === true
+            ? "false or one-node, because the source has no file storage to go back to [F67]"
+            : "another way back, because only a store that came from file storage by carry migrate goes back there with its writes [F67]",
+        fix: "pulumi config set openbao-migration:rollback one-node; docs/rollback.md has the ways back of each data path",
+      },
+    ];
+  }),
   rule(["cleanup", "carry"], ({ cleanup, carry }) =>
     cleanup === undefined || DATA_PATHS[carry].fromFileStorage
       ? []
@@ -79,7 +107,12 @@ export const LATE_RULES = [
   ),
   rule(["cleanup", "rollback"], ({ cleanup, rollback }) =>
     cleanup !== undefined && rollback
-      ? [noCleanup("a value, but rollback is true", "nothing, because a rollback needs the old file storage")]
+      ? [
+          noCleanup(
+            `a value, but rollback is ${rollback}`,
+            "nothing, because a rollback needs the old file storage",
+          ),
+        ]
       : [],
   ),
   rule(["cleanup", "stage"], ({ cleanup, stage }) =>
@@ -204,15 +237,23 @@ export const SEAL_RULES = [
     return [
       ...(typeof keySecret.unsealKey === "string"
         ? []
-        : [sealFinding("keySecret.unsealKey", "a list", `one name, ${why}`, "set --path", " unseal-key")]),
-      ...(tokenFile === undefined ? [] : [sealFinding("tokenFile", "a value", `nothing, ${why}`, "rm", "")]),
+        : [
+            finding(
+              "keySecret.unsealKey",
+              "a list",
+              `one name, ${why}`,
+              "set --plaintext --path",
+              " unseal-key",
+            ),
+          ]),
+      ...(tokenFile === undefined ? [] : [finding("tokenFile", "a value", `nothing, ${why}`, "rm", "")]),
     ];
   }),
   rule(["unseal", "git"], ({ unseal, git }) =>
     unseal === "secret" || git?.keySecret === undefined
       ? []
       : [
-          sealFinding(
+          finding(
             "git.keySecret",
             'a value, but unseal is "people"',
             "nothing, because there is no unseal key in the cluster to compare the file with",
@@ -223,12 +264,42 @@ export const SEAL_RULES = [
   ),
 ];
 
-function sealFinding(
-  key: string,
-  found: string,
-  expected: string,
-  verb: string,
-  value: string,
-): ConfigFinding {
+/** What stage harden asks of the config. */
+export const HARDEN_RULES = [
+  rule(["stage", "harden"], ({ stage, harden }) => {
+    const isAsked = harden?.seal ?? harden?.shares ?? harden?.rootToken;
+    if (stage !== "harden" || isAsked !== undefined) return [];
+    const expected = "seal, shares or rootToken, because stage is harden";
+    return [finding("harden", "nothing", expected, "set --path", ".seal.stanza FILE")];
+  }),
+  rule(["harden", "git"], ({ harden, git }) => {
+    if ((harden?.seal ?? harden?.shares) === undefined || git?.keySecret === undefined) return [];
+    const expected = "nothing, because the old key is to leave the cluster, and Git would bring it back";
+    return [finding("git.keySecret", "a value beside stage harden", expected, "rm --path")];
+  }),
+  rule(["harden"], ({ harden }) => {
+    if (harden?.seal === undefined || harden.shares === undefined) return [];
+    const expected = "one of the two: with auto-unseal no key share opens a server";
+    return [finding("harden.shares", "a value beside harden.seal", expected, "rm --path")];
+  }),
+  rule(["harden", "unseal"], ({ harden, unseal }) => {
+    if (harden?.seal === undefined || unseal === "secret") return [];
+    const expected = "nothing: docs/seals.md says how people change the seal";
+    return [finding("harden.seal", 'a value, but unseal is "people"', expected, "rm --path")];
+  }),
+  rule(["harden"], ({ harden }) => {
+    if ((harden?.seal ?? harden?.shares) === undefined || harden?.keepKeyIn !== undefined) return [];
+    const expected =
+      "a file for the old key, which is then removed from the cluster: recovery and older backups still need it";
+    return [finding("harden.keepKeyIn", "nothing", expected, "set --path", " FILE")];
+  }),
+  rule(["harden", "tokenFile"], ({ harden, tokenFile }) => {
+    if (harden?.rootToken === undefined || tokenFile !== undefined) return [];
+    const expected = "a file with another token, because harden.rootToken revokes the one in the key Secret";
+    return [finding("tokenFile", "nothing", expected, "set --plaintext", " FILE")];
+  }),
+];
+
+function finding(key: string, found: string, expected: string, verb: string, value = ""): ConfigFinding {
   return { key, found, expected, fix: `pulumi config ${verb} openbao-migration:${key}${value}` };
 }

@@ -1,9 +1,17 @@
 import { z } from "zod";
-import { localPath, CARRIES, snapshotSchema, reseedSchema, inventorySchema } from "./carryConfig";
+import { rollbackSchema } from "./wayBack";
+import {
+  localPath,
+  backupSchema,
+  CARRIES,
+  snapshotSchema,
+  reseedSchema,
+  inventorySchema,
+} from "./carryConfig";
 import { DELIVERIES } from "./deliveryConfig";
+import { jobResourcesSchema, trialSchema } from "./jobConfig";
 import { hardenSchema } from "./hardenConfig";
 import { dnsLabel, keySecretSchema, openingKeys, secretKey } from "./keyConfig";
-import { cleanupSchema } from "./lateConfig";
 import {
   talosSchema,
   tlsSchema,
@@ -35,6 +43,13 @@ export function reaches(furthest: Stage, stage: Stage): boolean {
   return STAGES.indexOf(stage) <= STAGES.indexOf(furthest);
 }
 
+/** Config key `cleanup`: what is removed after stage land. */
+const cleanupSchema = z.strictObject({
+  fileData: dnsLabel.describe(
+    "the claim data-RELEASE-0, whose old file storage is deleted; only with carry migrate",
+  ),
+});
+
 const relativePath = z
   .string()
   .max(1024)
@@ -47,7 +62,9 @@ const line = z.string().min(1).max(500);
 const waiver = z.strictObject({
   check: z.string().max(100).describe("id of the check that is waived"),
   reason: line.describe("why, for the reviewer"),
-  expires: z.iso.date("a date as YYYY-MM-DD").describe("last day of the waiver, as YYYY-MM-DD"),
+  expires: z.iso
+    .date("a date as YYYY-MM-DD")
+    .describe("last day of the waiver, as YYYY-MM-DD; at most 90 days ahead"),
 });
 
 const git = z.strictObject({
@@ -62,19 +79,27 @@ const git = z.strictObject({
     )
     .default("openbao-raft")
     .describe("branch that gets the commits"),
-  helmRelease: relativePath.optional().describe("file of the HelmRelease, inside the checkout"),
-  values: relativePath.optional().describe("file of Helm values, inside the checkout; with delivery helm"),
-  variables: relativePath.optional().describe("file of the variables ConfigMap, inside the checkout"),
+  helmRelease: relativePath
+    .optional()
+    .describe("file of the HelmRelease, inside the checkout; required with delivery flux"),
+  values: relativePath
+    .optional()
+    .describe("file of Helm values, inside the checkout; required with delivery helm"),
+  variables: relativePath
+    .optional()
+    .describe("file of the ConfigMap with Flux's variables, inside the checkout"),
   replicasVariable: secretKey
     .default("openbao_replicas")
     .describe("key in the variables ConfigMap that holds the replica count"),
   talosPatch: relativePath
     .optional()
-    .describe("file of Talos machine config patches, inside the checkout; needs talos"),
+    .describe("existing file of Talos machine config patches, but no JSON patch; needs talos"),
   networkPolicy: relativePath
     .optional()
     .describe("file that gets the policies openbao-raft, inside the checkout; created if it does not exist"),
-  replicaFloor: relativePath.optional().describe("file of the Kyverno policy with OpenBao's exemption"),
+  replicaFloor: relativePath
+    .optional()
+    .describe("file of a Kyverno policy for a minimum of replicas; loses the exemption that names OpenBao"),
   keySecret: relativePath
     .regex(/\.ya?ml$/, "a file that ends in .yaml or .yml")
     .optional()
@@ -114,17 +139,25 @@ const rehearsal = z
 
 /** The whole config, one key a member; unknown keys are errors so that a typo surfaces. */
 export const configSchema = z.strictObject({
-  stage: z.enum(STAGES).describe("the furthest stage to reach"),
-  carry: z.enum(CARRIES).default("migrate").describe("how the data goes over to Raft"),
-  snapshot: snapshotSchema.optional().describe("the Raft snapshot of carry restore and none"),
-  reseed: reseedSchema.optional().describe("what fills the new store of carry reseed"),
+  stage: z.enum(STAGES).describe("the furthest stage to reach (docs/concepts.md)"),
+  carry: z.enum(CARRIES).default("migrate").describe("how the data goes over to Raft (docs/data-paths.md)"),
+  snapshot: snapshotSchema.optional().describe("the Raft snapshot; required with carry restore and none"),
+  reseed: reseedSchema.optional().describe("what fills the new store; required with carry reseed"),
+  backup: backupSchema
+    .optional()
+    .describe("backups on this machine, from before and after the move (docs/backups.md)"),
   delivery: z
     .enum(DELIVERIES)
     .default("flux")
-    .describe("who applies the chart: Flux, Helm itself, or another tool such as Argo CD"),
-  context: z.string().min(1).max(500).optional().describe("context of the kubeconfig"),
+    .describe("who applies the chart: Flux, Helm itself, or another tool such as Argo CD (docs/delivery.md)"),
+  context: z
+    .string()
+    .min(1)
+    .max(500)
+    .optional()
+    .describe("context of the kubeconfig; default: the current one"),
   namespace: dnsLabel.default("openbao").describe("namespace of OpenBao"),
-  release: dnsLabel.default("openbao").describe("name of the release, and of the StatefulSet it renders"),
+  release: dnsLabel.default("openbao").describe("name of the StatefulSet, or of the release that makes it"),
   helmRelease: helmReleaseSchema
     .optional()
     .describe("Flux's HelmRelease; needed only where Flux's labels on the StatefulSet do not tell it"),
@@ -136,17 +169,14 @@ export const configSchema = z.strictObject({
     .optional()
     .describe("without git: file that gets the values to keep in stage land, with mode 0600"),
   talos: talosSchema.optional().describe("Talos' ingress firewall, where it blocks by default"),
-  tls: tlsSchema.optional().describe("how a listener with TLS is trusted; needed for one"),
+  tls: tlsSchema.optional().describe("how the listener's certificate is trusted; required if it has TLS"),
   externalSecrets: z
     .array(externalSecretSchema)
     .max(50)
     .default([])
-    .describe("ExternalSecrets that must read again in stage verify"),
+    .describe("a sample of ExternalSecrets: stage verify makes each read again, and waits until it is Ready"),
   alerts: alertsSchema.prefault({}).describe("the PrometheusRule of stage verify"),
-  rollback: z
-    .boolean()
-    .default(false)
-    .describe("go back to the standalone server on file storage instead of going on"),
+  rollback: rollbackSchema,
   cleanup: cleanupSchema.optional().describe("what to remove after stage land, by its exact name"),
   harden: hardenSchema.optional().describe("what opens the servers after stage harden, and the root token"),
   inventory: inventorySchema.prefault({}).describe("how the content comparison treats live changes"),
@@ -156,7 +186,15 @@ export const configSchema = z.strictObject({
     .max(500)
     .regex(/^[a-zA-Z0-9][-\w.:/@]*$/, "an image, such as quay.io/openbao/openbao:2.5.5")
     .optional()
-    .describe("image of the Jobs, where the server's lacks tools; bao comes from the server's"),
+    .describe(
+      "image of the Jobs, if the server's lacks a shell, awk, grep or sed; bao comes from the server's",
+    ),
+  jobResources: jobResourcesSchema
+    .optional()
+    .describe(
+      "requests and limits of the Jobs' containers, if a LimitRange gives too little or a quota asks for them",
+    ),
+  trial: trialSchema.optional().describe("what runs beside the copy in the trial"),
   podTimeoutSeconds: z
     .number()
     .int()

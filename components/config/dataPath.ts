@@ -4,9 +4,6 @@ import { CARRIES } from "./carryConfig";
 export const PATH_NAMES = [...CARRIES, "restore-file"] as const;
 export type PathName = (typeof PATH_NAMES)[number];
 
-/** Steps that look at the source a last time before it stops. */
-export type LastLook = "inventory-cutover" | "key-proof-cutover" | "trial-cutover" | "reseed-check";
-
 /** One way for the data to go over to Raft, with all that the program asks about it. */
 export interface DataPath {
   /** Inputs of steps and evidence hold this name, so it must never change. */
@@ -27,14 +24,12 @@ export interface DataPath {
   /** The config names a Raft snapshot: of the source, or one at hand. */
   readonly usesSnapshot: boolean;
   /** A snapshot at hand takes the source's place: the source need not serve. */
-  readonly snapshotAtHand: boolean;
+  readonly fromSnapshotFile: boolean;
   /** The stopped source gives another snapshot, with its last writes. */
   readonly finalSnapshot: boolean;
 
   /** Steps of which the journal must know before the server may stop. */
   readonly neededToStop: readonly string[];
-  /** Steps that are done once more before the stop, where an earlier run did them. */
-  readonly lastLooks: readonly LastLook[];
   /** The step after which a server may start on the volume's root (hazard F40). */
   readonly readyBy: string;
   /**
@@ -43,9 +38,9 @@ export interface DataPath {
    */
   readonly movedBy?: string;
   /** Steps that prove the stored key, besides step key-proof; the first that is done counts. */
-  readonly keyProvedBy: readonly string[];
+  readonly keyProvedBy: readonly ("snapshot" | "final-snapshot" | "init")[];
   /** Label of the inventory that stage verify compares with. */
-  readonly comparedWith: string;
+  readonly comparedWith: "cutover" | "restored" | "reseeded";
 }
 
 const COMMON = {
@@ -55,10 +50,9 @@ const COMMON = {
   startsEmpty: false,
   makesNewKeys: false,
   usesSnapshot: false,
-  snapshotAtHand: false,
+  fromSnapshotFile: false,
   finalSnapshot: false,
   neededToStop: ["inventory-cutover"],
-  lastLooks: ["inventory-cutover"],
   keyProvedBy: ["snapshot"],
   comparedWith: "cutover",
 } as const satisfies Partial<DataPath>;
@@ -72,7 +66,6 @@ export const DATA_PATHS: Readonly<Record<PathName, DataPath>> = {
     sources: ["file"],
     fromFileStorage: true,
     neededToStop: ["file-copy", "inventory-cutover", "trial-cutover"],
-    lastLooks: ["inventory-cutover", "key-proof-cutover", "trial-cutover"],
     readyBy: "carry",
     keyProvedBy: [],
   },
@@ -89,9 +82,8 @@ export const DATA_PATHS: Readonly<Record<PathName, DataPath>> = {
     ...RESTORE,
     name: "restore-file",
     sources: ["file", "raft"],
-    snapshotAtHand: true,
+    fromSnapshotFile: true,
     neededToStop: ["snapshot"],
-    lastLooks: [],
     comparedWith: "restored",
   },
   reseed: {
@@ -100,7 +92,6 @@ export const DATA_PATHS: Readonly<Record<PathName, DataPath>> = {
     sources: ["file", "raft"],
     makesNewKeys: true,
     neededToStop: ["reseed-check"],
-    lastLooks: ["inventory-cutover", "reseed-check"],
     movedBy: "init",
     keyProvedBy: ["init"],
     comparedWith: "reseeded",

@@ -34,7 +34,7 @@ export const hardenSchema = z.strictObject({
   seal: z
     .strictObject({
       stanza: stanza.describe(
-        'the seal block of the server config: an HCL file, or its text, seal "TYPE" {...}',
+        'the seal block of the server config, with its plugin if it has one (docs/day-after.md): an HCL file, or its text, seal "TYPE" {...}',
       ),
       values: localPath
         .optional()
@@ -47,6 +47,10 @@ export const hardenSchema = z.strictObject({
   shares: shares.optional().describe("key shares for people, in place of the one key"),
   keepKeyIn: localPath
     .optional()
-    .describe("with seal: file that gets the old key, which is the recovery key from then on; mode 0600"),
+    .describe("file that gets the old key as plain text, with mode 0600; required with seal and shares"),
   rootToken: z.literal("revoke").optional().describe("revoke the root token, last of all"),
+  rootLeases: z
+    .literal("revoke")
+    .optional()
+    .describe("revoke the root token although there are leases: those that it has made end with it"),
 });

@@ -31,7 +31,9 @@ export const keySecretSchema = z.strictObject({
     })
     .default("unseal-key")
     .describe("its key that holds the unseal key, or a list of those that each hold one key share"),
-  rootToken: secretKey.default("root-token").describe("its key that holds a token with root rights"),
+  rootToken: secretKey
+    .default("root-token")
+    .describe("its key that holds the token (docs/security.md#the-token); may be the same as unsealKey"),
 });
 
 /** Who has what opens the servers. Auto-unseal needs no key here: the server says so itself. */

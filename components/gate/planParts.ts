@@ -5,20 +5,20 @@ import type { PlanParts } from "../run/evidence/planDigest";
 import { programDigest } from "../run/evidence/programDigest";
 import { dataPath } from "../config/dataPath";
 import { planSteps } from "../run/plan";
-import { valueOr } from "./look/observed";
+import { valueOr } from "./read/observed";
 import { clean } from "../cluster/text";
 import { server0 } from "./progress";
 import { helmReleaseOf } from "../release/helmRelease";
 import type { StatefulSetView } from "../cluster/readWorkload";
-import type { ReleaseView } from "./look/readRelease";
-import type { ClusterSnapshot } from "./look/snapshot";
+import type { ReleaseView } from "./read/readRelease";
+import type { ClusterState } from "./read/clusterState";
 import { isExact, plainVersion, tagOf } from "./checks/versionChecks";
 
 /**
  * Pure: what a rehearsal must have in common with this stack. Names, sizes and addresses may differ; nothing is in it
  * that the move itself changes, so that every stage of one run shows the same.
  */
-export function planPartsOf(snapshot: ClusterSnapshot, config: MigrationConfig): PlanParts {
+export function planPartsOf(snapshot: ClusterState, config: MigrationConfig): PlanParts {
   const release = valueOr(snapshot.release, undefined);
   const set = valueOr(snapshot.statefulSet, undefined);
   const server = valueOr(snapshot.serverConfig, undefined);
@@ -78,6 +78,13 @@ function chartOf(release: ReleaseView, config: MigrationConfig): string {
   return exact && plainVersion(chartVersion) === plainVersion(runningChart)
     ? asked
     : `${asked}, running ${runningChart}`;
+}
+
+/** The chart that a range means here now, as the plan of a rehearsal that pins that version names it. */
+export function chartOfRange(snapshot: ClusterState): string | undefined {
+  const release = valueOr(snapshot.release, undefined);
+  if (release?.runningChart === undefined || isExact(release.chartVersion)) return undefined;
+  return `${release.runningName ?? release.chart} ${plainVersion(release.runningChart)}`;
 }
 
 /** What of a plan cannot be compared with another one. */

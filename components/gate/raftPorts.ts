@@ -1,13 +1,13 @@
-import type { PolicyView } from "./look/readPolicies";
+import type { PolicyView } from "./read/readPolicies";
 import { RAFT_PORTS } from "../cluster/raftPolicyObjects";
-import type { ClusterSnapshot } from "./look/snapshot";
+import type { ClusterState } from "./read/clusterState";
 
 const PAIRS = (["ingress", "egress"] as const).flatMap((direction) =>
   RAFT_PORTS.map((port) => ({ direction, port })),
 );
 
 /** What the policies, added up, say on 8200 and 8201 between server pods. Reading is not proof: stage network also connects. */
-export function openRaftPorts(snapshot: ClusterSnapshot): {
+export function openRaftPorts(snapshot: ClusterState): {
   readonly known: boolean;
   readonly open: boolean;
   readonly closed: readonly string[];

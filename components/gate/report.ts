@@ -1,7 +1,10 @@
 import type { Stage } from "../config/configSchema";
 import type { Outcome, Row } from "./checks/check";
 import { clean } from "../cluster/text";
-import { findingLines, knownRows, type Findings } from "./findingLines";
+import { ownCommand, remedyFor } from "../config/commands";
+import { findingLines, problemCount, type Findings } from "./findingLines";
+import type { Status } from "./status";
+import { adviceLines, clientsSentence, targetLine } from "./statusText";
 
 /** Everything that the gate has to say. */
 export interface GateReport extends Findings {
@@ -11,6 +14,10 @@ export interface GateReport extends Findings {
   readonly tookMs: number;
   /** About a seal that people open, or the server itself. */
   readonly seal: readonly string[];
+  /** Where the move stands; with it the report begins with the target and ends with the next command. */
+  readonly status?: Status;
+  /** True in `pulumi up`. */
+  readonly isUpdate?: boolean;
 }
 
 const BLOCKING: readonly Outcome[] = ["FAIL", "UNKNOWN"];
@@ -18,7 +25,7 @@ const BLOCKING: readonly Outcome[] = ["FAIL", "UNKNOWN"];
 /** Environment variable that makes the report list every check, when it is 1; `npm run stage -- --verbose` sets it. */
 export const VERBOSE = "OPENBAO_MIGRATION_VERBOSE";
 
-/** The report's last line, by which a rehearsal knows that the checks have run, and how many seconds the look took. */
+/** A line of the report, by which a rehearsal knows that the checks have run, and how many seconds the look took. */
 export const LOOK_TOOK = /The look at the cluster took (\d+\.\d) s/;
 
 /** How a run ends that the report has stopped. */
@@ -35,8 +42,9 @@ export function blocks(report: GateReport): boolean {
 export function formatReport(report: GateReport, verbose = false): string {
   const table = verbose ? ["", "All checks:", ...checkTable(report.rows)] : [];
   const more = verbose ? "" : ` To list all checks, use --verbose or set ${VERBOSE}=1.`;
+  const help = `docs/checks.md explains each check, and docs/codes.md each code of a step.${more}`;
   return [
-    verdictLine(report),
+    ...headLines(report),
     ...(report.seal.length === 0
       ? []
       : ["", "How the servers are unsealed:", ...report.seal.map((line) => `  ${line}`)]),
@@ -46,29 +54,68 @@ export function formatReport(report: GateReport, verbose = false): string {
     ...stageLines(report),
     ...table,
     "",
-    `docs/hazards.md explains each check.${more}`,
+    report.place ? remedyFor(help, report.place) : help,
     `The look at the cluster took ${(report.tookMs / 1000).toFixed(1)} s, at ${report.takenAt}.`,
+    ...nextLines(report),
   ].join("\n");
+}
+
+/** The report for the command `stage`: the same first lines, and what does not block in fewer words. */
+export function shortReport(report: GateReport): string[] {
+  const passed = report.rows.filter(({ outcome }) => outcome === "PASS").length;
+  const lines = [...headLines(report, ` ${passed} checks passed.`), ...findingLines(report, true)];
+  return blocks(report) ? [...lines, "", ...nextLines(report)] : lines;
+}
+
+/** The target, whether clients are served unless they are, and the verdict. */
+function headLines(report: GateReport, more = ""): string[] {
+  const { status } = report;
+  const verdict = verdictLine(report) + more;
+  if (status === undefined) return [verdict];
+  const outage =
+    status.clients.served === false ? [clientsSentence(status), ...adviceLines(status.waitsFor)] : [];
+  return [targetLine(status), ...outage, verdict];
+}
+
+/** Ends with the command to type next. */
+function nextLines(report: GateReport): string[] {
+  const { status, stage, isUpdate } = report;
+  if (status === undefined) return [];
+  const advice = (text: string, command: string) => adviceLines({ text, commands: [command] });
+  // A config without a stage has a finding, whose remedy sets one.
+  const again =
+    stage === "rollback" ? status.next.commands.at(-1) : ownCommand("stage", `${status.stack} ${stage}`);
+  if (blocks(report))
+    return advice(
+      'Fix what stands under "Fix these first", then:',
+      again ?? `pulumi preview --stack ${status.stack}`,
+    );
+  if (isUpdate === true)
+    return advice("To see where the move stands, now or later:", ownCommand("status", status.stack));
+  const isDue = !status.stages.some((one) => one.stage === stage && one.state === "passed");
+  return stage !== "rollback" && isDue && again !== undefined
+    ? advice("To carry it out, type pulumi up, or:", again)
+    : adviceLines(status.next);
 }
 
 function verdictLine(report: GateReport): string {
   const subject = report.stage === "rollback" ? "the rollback" : `stage ${report.stage}`;
   if (!blocks(report)) return `Nothing stops ${subject}.`;
-  const rows = knownRows(report).filter((row) => BLOCKING.includes(row.outcome));
-  const count = report.config.length + rows.length;
+  const count = problemCount(report);
   // With errors in the config, the stage may be a guess.
   const before = report.config.length === 0 ? ` before ${subject}` : "";
   return `Stopped${before}: ${count} ${count === 1 ? "problem" : "problems"}. Nothing was changed.`;
 }
 
-function stageLines({ rows, blind }: GateReport): string[] {
+function stageLines({ rows, blind, status }: GateReport): string[] {
   if (blind !== undefined) return ["  none, because the API server did not answer"];
   return [...new Set(rows.map((row) => row.check.stage))].map((stage) => {
     const mine = rows.filter((row) => row.check.stage === stage);
     const judged = mine.filter((row) => row.outcome !== "DONE" && row.outcome !== "NONE");
     const passed = judged.filter((row) => row.outcome === "PASS").length;
     const name = stage === "every" ? "all stages" : stage;
-    const none = mine.every((row) => row.outcome === "DONE") ? "the stage is done" : "nothing to check";
+    const isPassed = status?.stages.some((one) => one.stage === stage && one.state === "passed") === true;
+    const none = isPassed ? "the stage is done" : "nothing to check";
     return `  ${name.padEnd(10)}  ${judged.length === 0 ? none : `${passed} of ${judged.length}`}`;
   });
 }
@@ -98,7 +145,7 @@ export function reportJson(report: GateReport): string {
     expected: judgement.expected,
     hazards: check.hazard.ids,
     risk: check.hazard.loss,
-    fix: check.remedy,
+    fix: [judgement.remedy ?? check.remedy, ...(judgement.steps ?? [])].join("\n"),
     ...(waiver !== undefined && { waiver }),
   }));
   const { stage, observed, takenAt, tookMs, config, waivers, seal } = report;

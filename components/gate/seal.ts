@@ -1,41 +1,43 @@
+import { isEntryOf } from "../cluster/journal";
 import type { MigrationConfig, Stage } from "../config/configSchema";
 import { clean } from "../cluster/text";
 import { TRIAL } from "../jobs/stepJobs";
-import { newestProof } from "../openbao/seal/proveKey";
-import { openerOf, type Opener, type Seal } from "../openbao/seal/opener";
-import { valueOr } from "./look/observed";
-import type { ClusterSnapshot } from "./look/snapshot";
+import type { SealStatus } from "../openbao/openBaoStatus";
+import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod";
+import { valueOr } from "./read/observed";
+import type { ClusterState } from "./read/clusterState";
 import { isDone, observedStage, server0 } from "./progress";
 
 type Settings = Pick<
   MigrationConfig,
-  "unseal" | "release" | "replicas" | "rollback" | "unsealTimeoutSeconds" | "harden"
+  "unseal" | "release" | "replicas" | "rollback" | "unsealTimeoutSeconds" | "harden" | "backup"
 >;
 
+type Answers = Pick<ClusterState, "servers" | "journal">;
+
 /** The seal, as any server says it; undefined while none answers. */
-export function sealOf(snapshot: ClusterSnapshot): Seal | undefined {
+export function sealOf(snapshot: Answers): SealStatus | undefined {
   const others = Object.values(snapshot.servers).flatMap((one) => (one.known ? one.value : []));
   return (server0(snapshot) ?? others[0])?.seal;
 }
 
-/** Who opens the servers; while none answers, by what step key-proof has noted. */
-export function openerIn(snapshot: ClusterSnapshot, { unseal }: Pick<Settings, "unseal">): Opener {
-  const seal = sealOf(snapshot);
+/** Who unseals the servers now. */
+export function unsealMethodIn(snapshot: Answers, { unseal }: Pick<Settings, "unseal">): UnsealMethod {
   if (sharesAreOut(snapshot)) return "people";
-  if (seal !== undefined) return openerOf(unseal, seal);
-  return newestProof(valueOr(snapshot.journal, []))?.observed["opener"] === "itself" ? "itself" : unseal;
+  const seal = sealOf(snapshot);
+  return seal ? unsealMethodOf(unseal, seal) : recordedUnsealMethod(unseal, valueOr(snapshot.journal, []));
 }
 
 /** Stage harden has given people key shares in place of the key in the Secret. */
-export function sharesAreOut(snapshot: ClusterSnapshot): boolean {
-  return valueOr(snapshot.journal, []).some(({ step, beat }) => step === "harden-shares" && beat === "done");
+export function sharesAreOut(snapshot: Answers): boolean {
+  return valueOr(snapshot.journal, []).some(isEntryOf("harden-shares", "done"));
 }
 
 /**
  * What the report says of a seal that this program does not open: who has to be there, and what is proved by what. Nothing
  * of one that it does, nor once all is done.
  */
-export function sealWords(snapshot: ClusterSnapshot, config: Settings): string[] {
+export function describeSeal(snapshot: ClusterState, config: Settings): string[] {
   const shares = config.harden?.shares;
   if (shares !== undefined && !isDone(observedStage(snapshot), "harden")) {
     const minutes = Math.round(config.unsealTimeoutSeconds / 60);
@@ -44,8 +46,8 @@ export function sealWords(snapshot: ClusterSnapshot, config: Settings): string[]
     ];
   }
   const seal = sealOf(snapshot);
-  const opener = openerIn(snapshot, config);
-  if (opener === "itself") {
+  const unsealMethod = unsealMethodIn(snapshot, config);
+  if (unsealMethod === "itself") {
     const proof = snapshot.path.fromFileStorage
       ? `Stage backup proves it: a copy of the store has to unseal itself twice, in a pod with what the server's pods have (label app=${TRIAL}). `
       : "";
@@ -53,36 +55,55 @@ export function sealWords(snapshot: ClusterSnapshot, config: Settings): string[]
       `The servers unseal themselves (seal type ${clean(seal?.type ?? "not known")}). ${proof}Recovery keys are never asked for.`,
     ];
   }
-  const times = opener === "people" ? timesOfPeople(snapshot, config) : [];
+  const times = unsealMethod === "people" ? timesOfPeople(snapshot, config) : [];
   if (times.length === 0) return [];
   const counts = seal === undefined ? "" : ` ${seal.threshold} of ${seal.shares} are needed each time.`;
   const minutes = Math.round(config.unsealTimeoutSeconds / 60);
   return [
     `People hold the key shares.${counts} They are asked in stage`,
     ...times.map((time) => `  ${time}`),
-    `The run then shows the command to type, and waits for ${minutes} min each time. In a terminal, pulumi up cuts that line off: start it with --non-interactive --yes, or use npm run stage. Where the pod's own hook unseals it, nobody is asked.`,
+    `The run then shows the command to type, and waits for ${minutes} min each time. In a terminal, pulumi up cuts that line off: start it with --non-interactive --yes, or use the command stage. Where the pod's own hook unseals it, nobody is asked.`,
   ];
 }
 
-/** When people have to open a server, by the stages that are left. */
-function timesOfPeople(snapshot: ClusterSnapshot, { release, replicas, rollback }: Settings): string[] {
-  const { fromFileStorage, keepsStore } = snapshot.path;
-  const [first = "", ...others] = Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
-  const outage = `${first}. Clients are not served until it is unsealed, so have the people there`;
-  if (rollback) return [`rollback: ${outage}`];
-  const times: readonly (readonly [Stage, string])[] = [
-    ...(fromFileStorage ? [["backup", "a copy of the store, twice"] as const] : []),
-    ...(keepsStore ? [] : [["cutover", outage] as const]),
-    ...(others.length === 0
-      ? [["verify", outage] as const]
-      : [
-          ["replicas", `${others.join(", ")}, one after the other`] as const,
-          [
-            "verify",
-            `${[first, ...others].join(", ")}, one after the other, while the others serve`,
-          ] as const,
-        ]),
-  ];
+const OUTAGE = "Clients are not served until it is unsealed, so have the people there";
+
+/** When people have to unseal a server, by the stages that are left. */
+function timesOfPeople(snapshot: ClusterState, config: Settings): string[] {
+  if (config.rollback === "one-node") return [];
+  if (config.rollback === "keep-writes")
+    return ["rollback: a copy of the store, three times", `rollback: ${config.release}-0. ${OUTAGE}`];
+  if (config.rollback) return [`rollback: ${config.release}-0. ${OUTAGE}`];
   const observed = observedStage(snapshot);
-  return times.filter(([stage]) => !isDone(observed, stage)).map(([stage, what]) => `${stage}: ${what}`);
+  return unsealRounds(snapshot, config)
+    .filter(({ stage }) => !isDone(observed, stage))
+    .map(({ stage, what }) => `${stage}: ${what}`);
+}
+
+/** How often each stage unseals a server, and which. */
+export function unsealRounds(
+  { path, statefulSet }: ClusterState,
+  { release, replicas, backup }: Settings,
+): { readonly stage: Stage; readonly rounds: number; readonly what: string }[] {
+  const pods = Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
+  const outage = `${release}-0. ${OUTAGE}`;
+  // A follower with a sidecar or an init container is restarted once before it may vote.
+  const starts = (valueOr(statefulSet, undefined)?.helpers.length ?? 0) > 0 ? 2 : 1;
+  const inTurn = (names: readonly string[]) => `${names.join(", ")}, one after the other`;
+  const all = [
+    { stage: "backup", rounds: path.fromFileStorage ? 2 : 0, what: "a copy of the store, twice" },
+    { stage: "cutover", rounds: path.keepsStore ? 0 : 1, what: outage },
+    { stage: "replicas", rounds: (replicas - 1) * starts, what: inTurn(pods.slice(1)) },
+    {
+      stage: "verify",
+      rounds: replicas,
+      what: replicas === 1 ? outage : `${inTurn(pods)}, while the others serve`,
+    },
+    {
+      stage: "verify",
+      rounds: backup?.snapshotFile === undefined ? 0 : 1,
+      what: "a copy that has restored the snapshot",
+    },
+  ] as const;
+  return all.filter(({ rounds }) => rounds > 0);
 }

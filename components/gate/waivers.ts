@@ -36,7 +36,7 @@ function faultOf(
   const check = checks.find((one) => one.id === waiver.check);
   const found = `check "${waiver.check}"`;
   if (check === undefined) {
-    return { found, expected: "the id of a check (docs/hazards.md lists them)", fix: remove };
+    return { found, expected: "the id of a check (docs/checks.md lists them)", fix: remove };
   }
   if (!check.waivable) {
     return { found, expected: "a check that can be waived: this one cannot", fix: remove };

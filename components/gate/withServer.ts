@@ -1,11 +1,11 @@
 import { unclear, type Judgement } from "./checks/check";
 import { server0 } from "./progress";
-import type { NodeStatus } from "./look/readOpenBao";
-import type { ClusterSnapshot } from "./look/snapshot";
+import type { NodeStatus } from "./read/readOpenBao";
+import type { ClusterState } from "./read/clusterState";
 
 /** Judges the seal status of the first server, or says that it gave none. */
 export function withServer(
-  snapshot: ClusterSnapshot,
+  snapshot: ClusterState,
   expected: string,
   judge: (seal: NodeStatus["seal"]) => Judgement,
 ): Judgement {

@@ -4,31 +4,20 @@
 #         line, from the top of the volume on; without that file there is no such volume. DATA names the data volume.
 # After:  the volumes are as they were; nothing was written into a log. But each log's folder is there: OpenBao makes a
 #         missing one with the mode of the log, by which nobody can enter it, and then cannot open the log.
-# Prints no file's name. The result goes to the termination message: 0 done, 20-29 refused, others failed.
+# Prints no file's name.
 set -eu
-umask 077
+# Before the prelude, which sets DATA whether the pod has that volume or not.
+data_volume=${DATA:-}
+. /job/prelude.sh
 VOLUME=/openbao/audit
 PROBE=$VOLUME/.openbao-raft-migration-probe
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  echo "@result $1 $2"
-  exit "$1"
-}
-
-# An image need not have them all.
-for tool in awk chmod dd df mkdir rm stat; do
-  command -v "$tool" > /dev/null || finish 29 "{\"problem\":\"missing-tool\",\"tool\":\"$tool\"}"
-done
-
-free() { # folder: KiB
-  df -Pk "$1" | awk 'NR == 2 { print $4 }'
-}
+require_tools 29 awk chmod dd df mkdir rm stat
 
 # Each of Raft's two files grows by 16 MiB at a time, and a full volume refuses every write (hazard F34).
-if [ -n "${DATA:-}" ]; then
+if [ -n "$data_volume" ]; then
   need=32768
-  free=$(free "$DATA")
+  free=$(free "$data_volume")
   [ "$free" -ge "$need" ] || finish 27 "{\"problem\":\"no-space-for-data\",\"freeKiB\":$free,\"neededKiB\":$need}"
 fi
 [ -f /job/logs ] || finish 0 "{\"freeKiB\":$free}"

@@ -1,36 +1,17 @@
 #!/bin/sh
 # Carries file storage over to Raft, offline, on the volume of openbao-0.
 # Before: no server runs; /openbao/data is the file storage and holds no Raft state but our own.
-# After:  vault.db and raft/ lie in /openbao/data, proved equal to the file storage, which is untouched. Where the trial
+# After:  vault.db and raft/ lie in /openbao/data, proved equal to the file storage, which is fenced. Where the trial
 #         had to put the mount tables right (TABLES=repaired), its tables stand in for those of the file storage.
-# Prints no entry's name. The result goes to the termination message: 0 done, 20-29 refused, others failed.
+# Prints no entry's name.
 set -eu
-umask 077
-DATA=/openbao/data
+. /job/prelude.sh
 # The same volume, which nobody can write to here.
 SOURCE=/openbao/source
-KEEP=$DATA/.openbao-raft-migration
-WORK=/scratch
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  echo "@result $1 $2"
-  exit "$1"
-}
-
-[ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
-# An image need not have them all, and a tool that is missing looks like a folder that is empty. As in fileCopy.sh.
-for tool in awk basename cat cmp cp cut date df du find grep id ln mkdir mv readlink rm sha256sum sleep sort stat sync tail tr wc xargs; do
-  command -v "$tool" > /dev/null || finish 29 "{\"problem\":\"missing-tool\",\"tool\":\"$tool\"}"
-done
+require_tools 29 awk basename cat cmp cp cut date df du find grep id ln mkdir mv readlink rm sha256sum sleep sort stat sync tail tr wc xargs
 . /job/migrate.sh
-
-entries() { # top-level folders of the file storage: not ours, not Raft's
-  for path in "$1"/*/; do
-    name=$(basename "$path")
-    case $name in lost+found | raft) ;; *) printf '%s\n' "$name" ;; esac
-  done
-}
+. /job/guards.sh
 
 # find and sha256sum name the entry that they cannot read: their words go nowhere.
 # Left out is what migrate leaves out, and files that are not the file storage's: it gives each of its own a name that starts
@@ -82,11 +63,7 @@ guarded() {
 }
 
 # --- what is there already ---
-# Otherwise a closed folder looks like one that is empty. As in fileCopy.sh.
-for folder in "$DATA" "$DATA/core"; do
-  [ ! -e "$folder" ] || (cd "$folder") 2> /dev/null ||
-    finish 28 "{\"problem\":\"closed-folder\",\"folder\":\"$folder\",\"owner\":$(stat -c %u "$folder"),\"readBy\":$(id -u)}"
-done
+require_access 28
 mkdir -p "$KEEP"
 if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && [ -f "$DATA/raft/raft.db" ] && ! guarded; then
   # Only the same source and a Raft store on which no server has run yet are our finished work.
@@ -98,6 +75,7 @@ if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && [ -f "$DATA/raft/raft.db
     yes,yes)
       # Left by a run that was killed at its very end; it would have a later one remove what lies at the root.
       rm -rf "$KEEP/promoting" "$KEEP/incoming" "$KEEP/guard"
+      fence
       finish 0 "$(cat "$KEEP/carried")"
       ;;
     yes,no) finish 26 '{"problem":"raft-has-been-live"}' ;;
@@ -115,6 +93,8 @@ if [ -f "$KEEP/promoting" ]; then
 fi
 if { [ -e "$DATA/vault.db" ] && ! guarded; } || [ -e "$DATA/raft" ]; then finish 20 '{"problem":"foreign-raft-state"}'; fi
 rm -rf "$KEEP/incoming" "$KEEP/carried" "$KEEP/promoting"
+# No Raft store is left, so the file storage is the one that counts; and migrate reads none that is fenced.
+lift lock "$DATA/core/_migration"
 
 # --- is the source whole ---
 [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
@@ -140,9 +120,9 @@ copying=$!
 # the hashes, which come later, or in the stamps.
 stamps "$WORK/stamps" || finish 34 '{"problem":"manifest-failed"}'
 zero=$(grep -c '^0 ' "$WORK/stamps" || true)
-temp=$(grep -c '[.]temp$' "$WORK/stamps" || true)
+temp=$(grep '[.]temp$' "$WORK/stamps" | leftovers "$DATA" | wc -l)
 [ "$zero" -eq 0 ] && [ "$temp" -eq 0 ] || finish 21 "{\"problem\":\"damaged-entries\",\"zeroByte\":$zero,\"temp\":$temp}"
-total=$(wc -l < "$WORK/stamps")
+total=$(grep -c '^[0-9]' "$WORK/stamps")
 echo "@total $total"
 
 (while sleep 3 > /dev/null 2>&1; do echo "@copied $(grep -c 'copied key' "$WORK/forth.log" || true)"; done) &
@@ -231,6 +211,7 @@ printf '%s' "$result" > "$KEEP/carried.partial"
 flush "$KEEP/carried.manifest" "$KEEP/carried.sum" "$KEEP/carried.partial" "$KEEP" "$DATA"
 mv "$KEEP/carried.partial" "$KEEP/carried"
 flush "$KEEP"
+fence
 # Last, since a server may start from here on: the marks tell a later run that its writes are not to be removed.
 mv -f "$KEEP/incoming/vault.db" "$DATA/vault.db"
 flush "$DATA"

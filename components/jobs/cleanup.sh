@@ -1,25 +1,12 @@
 #!/bin/sh
 # Removes the kept file storage from the volume of openbao-0, on which the server runs on Raft.
 # Before: vault.db, raft/ and the manifest of what was carried over lie on the volume.
-# After:  every file of that manifest is gone, and so is its copy; Raft's files and all else are as they were.
-# Prints no entry's name. The result goes to the termination message: 0 done, 20-29 refused, others failed.
+# After:  every file of that manifest is gone, and so is its copy; Raft's files, the fence and all else stay.
+# Prints no entry's name.
 set -eu
-umask 077
-DATA=/openbao/data
-KEEP=$DATA/.openbao-raft-migration
-WORK=/scratch
+. /job/prelude.sh
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  echo "@result $1 $2"
-  exit "$1"
-}
-
-[ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
-# An image need not have them all, and a tool that is missing looks like a folder that is empty.
-for tool in cut find grep rm rmdir sed sha256sum sort sync tr wc xargs; do
-  command -v "$tool" > /dev/null || finish 27 "{\"problem\":\"missing-tool\",\"tool\":\"$tool\"}"
-done
+require_tools 27 cut find grep rm rmdir sed sha256sum sort sync tr wc xargs
 
 [ -f "$DATA/vault.db" ] && [ -f "$DATA/raft/raft.db" ] || finish 28 '{"problem":"no-raft-store"}'
 [ -f "$KEEP/carried.manifest" ] || finish 29 '{"problem":"no-manifest"}'
@@ -41,7 +28,7 @@ tr '\n' '\0' < "$WORK/remove" | xargs -0 -r rm -f -- 2> /dev/null || read_only
 kept=$(sed 's/^[0-9a-f]*  //' "$KEEP/carried.manifest" | while IFS= read -r path; do [ ! -f "$path" ] || echo kept; done | wc -l)
 
 # Left out of every manifest, since they are of a server that ran and not of the content.
-rm -rf -- core/_migration core/_lock core/leader 2> /dev/null || read_only
+rm -rf -- core/_lock core/leader 2> /dev/null || read_only
 sed 's/^[0-9a-f]*  //' "$KEEP/carried.manifest" | cut -d/ -f1 | sort -u | while IFS= read -r name; do
   case $name in '' | . | .. | raft | lost+found) ;; *) [ ! -d "$name" ] || no_empty_folders "$name" ;; esac
 done

@@ -4,37 +4,19 @@
 # After:  /openbao/data/.openbao-raft-migration/backup holds a copy; the source is untouched.
 #         The file storage gives each of its files a name that starts with "_", and reads no other. Others that lie there,
 #         such as an audit log, are counted, and neither copied nor compared: migrate does not see them either.
-# Prints no entry's name: the names of KV v1 secrets are plain. The result goes to the termination message.
+# Prints no entry's name: the names of KV v1 secrets are plain.
 set -eu
-umask 077
-DATA=/openbao/data
-KEEP=$DATA/.openbao-raft-migration
+. /job/prelude.sh
 PARTIAL=$KEEP/backup.partial
-WORK=/scratch
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  echo "@result $1 $2"
-  exit "$1"
-}
-
-[ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
-# An image need not have them all, and what carry.sh lacks must show while the server serves: the first line is its own.
-for tool in basename cat cmp cp cut date find grep id ln mkdir mv rm sha256sum sleep sort stat sync tail tr wc xargs \
-  awk df dirname du readlink sed; do
-  command -v "$tool" > /dev/null || finish 29 "{\"problem\":\"missing-tool\",\"tool\":\"$tool\"}"
-done
+# Also those of carry.sh (the first line): a missing tool must show while the server still serves.
+require_tools 29 basename cat cmp cp cut date find grep id ln mkdir mv rm sha256sum sleep sort stat sync tail tr wc xargs \
+  awk df dirname du readlink sed
+. /job/migrate.sh
 
 # What a tool says of a volume that takes no change names entries, and a Job without a result gives its last words.
 no_folder='{"problem":"no-space","what":"no folder can be made"}'
 read_only='{"problem":"read-only"}'
-
-entries() { # top-level folders of the file storage: not ours, not Raft's
-  for path in "$1"/*/; do
-    name=$(basename "$path")
-    case $name in lost+found | raft) ;; *) printf '%s\n' "$name" ;; esac
-  done
-}
 
 manifest() { # folder, output: one line an entry (SHA-256 of the ciphertext file, path), sorted
   (cd "$1" && entries . | while IFS= read -r name; do
@@ -55,11 +37,7 @@ foreign() { # folders: how many files are not the file storage's, and their KiB
   find "$@" -type f ! -name '_*' -exec stat -c '%b' '{}' + 2> /dev/null | awk '{ n += $1 } END { printf "%d %.0f", NR, n / 2 }'
 }
 
-# By entering it: a shell thinks that root may do all, which it may not without its capabilities.
-for folder in "$DATA" "$DATA/core"; do
-  [ ! -e "$folder" ] || (cd "$folder") 2> /dev/null ||
-    finish 25 "{\"problem\":\"closed-folder\",\"folder\":\"$folder\",\"owner\":$(stat -c %u "$folder"),\"readBy\":$(id -u)}"
-done
+require_access 25
 [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
 # carry.sh refuses both, too, but while the server is down (hazards F17, F19).
 [ ! -e "$DATA/core/_migration" ] || finish 21 '{"problem":"migration-lock"}'
@@ -72,7 +50,7 @@ used=$(du -sk "$@" 2> /dev/null | awk '{ n += $1 } END { print n }')
 others=$(foreign "$@")
 used=$((used - ${others#* }))
 rm -rf "$PARTIAL" 2> /dev/null || finish 24 "$read_only"
-free=$(df -Pk "$DATA" | awk 'NR == 2 { print $4 }')
+free=$(free "$DATA")
 # An earlier run's copy goes once the new one is whole.
 old=0
 [ ! -d "$KEEP/backup" ] || old=$(du -sk "$KEEP/backup" | cut -f1)
@@ -127,8 +105,11 @@ for one in source copy; do
 done
 count=$(wc -l < "$WORK/copy")
 digest=$(sha256sum < "$WORK/copy" | cut -d' ' -f1)
-zero=$(cd "$PARTIAL" && find . -type f -name '_*' -size 0 | wc -l)
-temp=$(cd "$PARTIAL" && find . -type f -name '_*.temp' | wc -l)
+zero=$(cd "$PARTIAL" && find . -type f -name '_*' ! -name '*.temp' -size 0 | wc -l)
+# What the server was writing during the copy is gone from its storage by now.
+temp=$(find "$PARTIAL" -type f -name '_*.temp' | leftovers "$PARTIAL" | while IFS= read -r path; do
+  [ ! -f "$DATA/${path#"$PARTIAL"/}" ] || echo left
+done | wc -l)
 # Not %d, which ends at 2 GiB in busybox.
 bytes=$(cd "$PARTIAL" && find . -type f -name '_*' -exec stat -c '%s' '{}' + | awk '{ n += $1; if ($1 > m) m = $1 } END { printf "%.0f %.0f", n, m }')
 cp "$WORK/copy" "$PARTIAL.manifest"

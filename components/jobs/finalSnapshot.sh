@@ -4,11 +4,9 @@
 # After:  unchanged. The copy is in the pod's work folder on the node's disk, and goes with the pod. The caller ends the
 #         Job; where it has died, the copy ends by itself: it would revoke leases that the real server has renewed.
 set -eu
-umask 077
+. /job/prelude.sh
 : "${MIGRATION:?}"
-STORE=/openbao/data
-KEEP=$STORE/.openbao-raft-migration
-WORK=/scratch
+STORE=$DATA
 
 # A run that was killed has set the store aside already; what a server has made at the root since is not it.
 by=

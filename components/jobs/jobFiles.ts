@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { PROJECT_ROOT } from "../config/projectRoot";
 
 const SCRIPTS = join(PROJECT_ROOT, "components/jobs");
-/** Read in by each script that needs find, xargs or cmp. */
-const BASH_TOOLS = "bashTools.sh";
+/** Every script reads in the prelude, which reads in the stand-ins for find, xargs and cmp. */
+const SHARED = ["prelude.sh", "bashTools.sh"];
 
 /** Prefix of the annotations that hold the files. */
 const FILE_ANNOTATION = "openbao-raft-migration/";
@@ -39,6 +39,6 @@ interface Scripts {
 
 /** A Job's script and those that it reads in, as name -> text, but for those among its own files. */
 export function ownScripts({ script, reads = [], files }: Scripts): Record<string, string> {
-  const own = [script, ...reads, BASH_TOOLS].filter((name) => files?.[name] === undefined);
+  const own = [script, ...reads, ...SHARED].filter((name) => files?.[name] === undefined);
   return Object.fromEntries(own.map((name) => [name, readFileSync(join(SCRIPTS, name), "utf8")]));
 }

@@ -36,8 +36,27 @@ export function refuseOnCode(
   if (result.exitCode === 0) return;
   const known = texts[result.exitCode];
   const facts = JSON.stringify(result.facts);
-  if (known !== undefined) throw new Refused(`${known[0]} (${facts}) [${known[1]}]`, known[1]);
+  if (wasKilled(result))
+    throw new Refused(
+      `the Job was killed (exit code ${result.exitCode}: ${facts}), ${TOO_LITTLE_MEMORY}`,
+      "F59",
+    );
+  if (known !== undefined) throw new Refused(`${known[0]} (${facts})`, known[1]);
   throw new Error(`the Job ended with exit code ${result.exitCode}: ${facts}`);
+}
+
+const TOO_LITTLE_MEMORY =
+  "most likely because it needs more memory than its limit, which comes from openbao-migration:jobResources or else from a " +
+  "LimitRange of the namespace. Give it more, then run again: pulumi config set --path openbao-migration:jobResources.limits.memory 2Gi";
+
+/** As a whole or in part. */
+function wasKilled({ exitCode, facts }: JobResult): boolean {
+  return exitCode === 137 || facts["why"] === "killed";
+}
+
+/** Of a Job whose work folder is in memory: it was killed, or that folder was full. */
+export function ranOutOfMemory(result: JobResult): boolean {
+  return wasKilled(result) || result.facts["why"] === "no space left";
 }
 
 /** Text for the exit code with which a script says that its image lacks a tool. */
@@ -46,6 +65,14 @@ export const MISSING_TOOL: [text: string, hazard: string] = [
     "has it, such as quay.io/openbao/openbao with the server's version, then run again",
   "I18",
 ];
+
+/** What `leftovers` of migrate.sh and the count of empty files find, and what to do about it. */
+export const DAMAGED =
+  "the file storage has empty or .temp files that a crash or a full disk has left, which the move would drop silently or stop " +
+  "at. Such a file NAME.temp does not end with }, lies beside a file NAME, or lies in core, sys/expire or sys/token. Every other " +
+  ".temp file is an entry, which is moved: leave it alone. If you can read a secret NAME.temp beside a secret NAME, store it under " +
+  "another name and delete it, because the next write of NAME would destroy it. Move the other damaged files off the volume, then run again. " +
+  "In the server's pod, this lists the files to look at: find /openbao/data/* -type f '(' -name '_*.temp' -o -name '_*' -size 0 ')'";
 
 /** Text for the exit code with which a script says that it may not enter a folder of the file storage. */
 export const CLOSED_FOLDER: [text: string, hazard: string] = [
@@ -208,4 +235,29 @@ function factsOf(message: string | undefined): Record<string, unknown> | undefin
   } catch {
     return undefined;
   }
+}
+
+/**
+ * Shows the progress of a Job's script from the lines of its log: `@total N` once, `@copied N` now and then. If the log
+ * is read again from its start, nothing is shown twice.
+ * @returns takes each line of the log
+ */
+export function showProgress(log: (line: string) => void): (line: string) => void {
+  const started = performance.now();
+  let total = 0;
+  let last = 0;
+  return (line) => {
+    const [, what, number] = /^@(total|copied) (\d+)$/.exec(line) ?? [];
+    if (what === "total") total = Number(number);
+    if (what !== "copied" || Number(number) <= last) return;
+    last = Number(number);
+    log(progressLine(last, total, (performance.now() - started) / 1000));
+  };
+}
+
+/** "1200 of 5000 keys copied, about 7 s left". */
+function progressLine(copied: number, total: number, seconds: number): string {
+  const left =
+    copied > 0 && total > copied ? `, about ${Math.ceil((seconds / copied) * (total - copied))} s left` : "";
+  return `${copied} of ${total > 0 ? total : "?"} keys copied${left}`;
 }

@@ -4,21 +4,12 @@
 # After:  nothing has changed; the termination message holds a slice of their base64, and no log holds any of it.
 # A termination message takes 4096 bytes: a keyring of many terms is fetched slice by slice, from /job/offset on.
 set -eu
-DATA=/openbao/data
-# Only named, for what migrate.sh sets.
-WORK=/scratch
+. /job/prelude.sh
 SLICE=3000
+# `finish` prints the result, and the keyring must not get into the log.
+exec > /dev/null
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  exit "$1"
-}
-
-[ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
-# An image need not have them all.
-for tool in awk cat cut df find head id sed sha256sum sort stat tail timeout wc xargs; do
-  command -v "$tool" > /dev/null || finish 29 "{\"problem\":\"missing-tool\",\"tool\":\"$tool\"}"
-done
+require_tools 29 awk cat cut df find grep head id sed sha256sum sort stat tail timeout wc xargs
 
 . /job/migrate.sh
 
@@ -26,7 +17,7 @@ value() { # file: the base64 of the entry; nothing when the file is not there
   [ ! -f "$1" ] || sed -n 's/.*"Value" *: *"\([A-Za-z0-9+\/=]*\)".*/\1/p' "$1"
 }
 
-entries() { # conditions and actions of find, for the files of the file storage: a running server may remove one meanwhile
+find_entries() { # conditions and actions of find, for the files of the file storage: a running server may remove one meanwhile
   for path in "$DATA"/*/; do
     case $path in */lost+found/ | */raft/) ;; *) find "$path" -type f -name '_*' "$@" 2> /dev/null || true ;; esac
   done
@@ -34,14 +25,10 @@ entries() { # conditions and actions of find, for the files of the file storage:
 
 # A secret that is too large for a Raft entry may have been written since the copy (hazard I13).
 sizes() { # bytes of the largest file, KiB of all
-  entries -exec stat -c '%s %b' '{}' + | awk '{ n += $2; if ($1 > m) m = $1 } END { printf "%.0f %.0f", m, n / 2 }'
+  find_entries -exec stat -c '%s %b' '{}' + | awk '{ n += $2; if ($1 > m) m = $1 } END { printf "%.0f %.0f", m, n / 2 }'
 }
 
-# Otherwise a closed folder looks like one that is empty. As in fileCopy.sh.
-for folder in "$DATA" "$DATA/core"; do
-  [ ! -e "$folder" ] || (cd "$folder") 2> /dev/null ||
-    finish 28 "{\"problem\":\"closed-folder\",\"folder\":\"$folder\",\"owner\":$(stat -c %u "$folder"),\"readBy\":$(id -u)}"
-done
+require_access 28
 [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
 text="$(value "$DATA/core/hsm/_barrier-unseal-keys").$(value "$DATA/core/_keyring")"
 offset=$(cat /job/offset)
@@ -49,22 +36,22 @@ slice=$(printf '%s' "$text" | tail -c "+$((offset + 1))" | head -c "$SLICE")
 digest=$(printf '%s' "$text" | sha256sum | cut -d' ' -f1)
 bytes=0
 # After step set-aside there is no carry to come: this is the way back.
-if [ "$offset" -eq 0 ] && [ ! -f "$DATA/.openbao-raft-migration/fresh" ]; then
+if [ "$offset" -eq 0 ] && [ ! -f "$KEEP/fresh" ]; then
   # What a crash or a full disk has left since stage backup would stop the carry while the server is down (hazard F20). A
   # running server writes each entry as a .temp file first.
-  zero=$(entries -size 0 | wc -l)
-  temp=$(entries -name '*.temp' -mmin +1 | wc -l)
+  zero=$(find_entries ! -name '*.temp' -size 0 | wc -l)
+  temp=$(find_entries -name '*.temp' -mmin +1 | leftovers "$DATA" | wc -l)
   [ "$zero" -eq 0 ] && [ "$temp" -eq 0 ] || finish 25 "{\"problem\":\"damaged-entries\",\"zeroByte\":$zero,\"temp\":$temp}"
   all=$(sizes)
   bytes=${all% *}
   # The Raft store and the margin of fileCopy.sh, whose copy is there: days may lie between the two (hazard F33). A
   # carry makes room by taking away its own earlier copy.
   need=$((${all#* } * 3 / 2 + 65536))
-  free=$(df -Pk "$DATA" | awk 'NR == 2 { print $4 }')
-  [ -f "$DATA/.openbao-raft-migration/carried" ] || [ "$free" -ge "$need" ] || finish 24 "{\"problem\":\"no-space\",\"freeKiB\":$free,\"neededKiB\":$need}"
+  free=$(free "$DATA")
+  [ -f "$KEEP/carried" ] || [ "$free" -ge "$need" ] || finish 24 "{\"problem\":\"no-space\",\"freeKiB\":$free,\"neededKiB\":$need}"
   # The carry, and the way back, read every entry while the server is down (hazard F23). Now the node reads them from its
   # disk, and then from its memory. It only saves time, so a slow disk may end it before its end.
-  entries -print0 | timeout "$READ_SECONDS" xargs -0 -r cat > /dev/null 2>&1 || true
+  find_entries -print0 | timeout "$READ_SECONDS" xargs -0 -r cat > /dev/null 2>&1 || true
 fi
 # By this a later step knows whether a mount was changed since the trial.
 mounts=$(tables "$DATA" 2> /dev/null | sha256sum | cut -d' ' -f1)

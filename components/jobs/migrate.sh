@@ -1,5 +1,4 @@
-# What carry.sh and trial.sh share: a view of file storage for `bao operator migrate`, and migrate itself.
-# The script that reads this in sets WORK, its work folder.
+# What the scripts that read the file storage share: a view of file storage for `bao operator migrate`, and migrate itself.
 
 # A folder of links to the entries of SOURCE. migrate can set its lock there, and entries can be left out or stand in for
 # others, while nobody writes to the source. By a read-only mount: migrate deletes the zero-byte entries that it meets,
@@ -28,6 +27,37 @@ unfold() { # path below the view: from one link to a folder of links, and so are
 leave_out() { # path below the view
   case $1 in */*) unfold "${1%/*}" ;; esac
   rm -f "$VIEW/$1"
+}
+
+# A view on which a server does nothing outside. It lacks the leases of secrets engines, which it would revoke at real
+# databases, the audit devices, and the data of all mounts but those that /job/quiet names.
+quiet_view() { # folder of the file storage
+  view "$1"
+  # A token goes by its lease, so those of logins stay.
+  for leases in "$1"/sys/expire/id "$1"/namespaces/*/sys/expire/id; do
+    for path in "$leases"/*; do
+      [ ! -e "$path" ] || [ "$(basename "$path")" = auth ] || leave_out "${path#"$1"/}"
+    done
+  done
+  for path in "$1"/core/_audit "$1"/core/_local-audit "$1"/logical/* "$1"/auth/* \
+    "$1"/namespaces/*/logical/* "$1"/namespaces/*/auth/*; do
+    # Only the identity store has that folder. The token of a login is refused without its entity.
+    [ ! -e "$path" ] || [ -d "$path/packer" ] || grep -qxF "${path#"$1"/}" /job/quiet || leave_out "${path#"$1"/}"
+  done
+}
+
+# The server writes each entry as NAME.temp and renames it. An entry's own name may end so, too: a whole file is an entry to
+# the server and to migrate alike, so it is moved. That is not so where the server alone gives names, nor beside an entry
+# NAME: writing that one overwrites it, also in the proof of carry.sh.
+leftovers() { # folder of the file storage; reads paths in it that end in .temp, prints those that a crash has left
+  while IFS= read -r temp; do
+    inside=${temp#"$1"/}
+    case ${inside#namespaces/*/} in
+      core/plugin-catalog/* | sys/token/roles/*) ;;
+      core/* | sys/expire/* | sys/token/*) printf '%s\n' "$temp" && continue ;;
+    esac
+    { [ ! -f "${temp%.temp}" ] && grep -q '^{"Value":.*}$' "$temp" 2> /dev/null; } || printf '%s\n' "$temp"
+  done
 }
 
 # The mount tables that a namespace keeps as one entry each, as file storage has them.
@@ -72,8 +102,4 @@ why() { # log: in fixed words, since migrate's own hold the path of an entry
     fi
   done
   echo other
-}
-
-free() { # folder: KiB
-  df -Pk "$1" | awk 'NR == 2 { print $4 }'
 }

@@ -1,17 +1,39 @@
-import type { V1Container, V1Job, V1Pod, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
-import { KubeError, type Bound, type KubeClient } from "../cluster/kubeClient";
+import type {
+  V1Container,
+  V1Job,
+  V1Pod,
+  V1PodSpec,
+  V1ResourceRequirements,
+  V1StatefulSet,
+  V1EnvVar,
+  V1Volume,
+  V1VolumeMount,
+} from "@kubernetes/client-node";
+import { KubeError, type Bound, type KubeClient, removeIfThere } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
-import { hasSidecar, resultInLog, resultOf, resultOfScript, SCRIPT, type JobResult } from "./jobResult";
+import {
+  hasSidecar,
+  resultInLog,
+  resultOf,
+  resultOfScript,
+  SCRIPT,
+  type JobResult,
+  showProgress,
+} from "./jobResult";
 import { fileAnnotations, filesVolume, ownScripts } from "./jobFiles";
-import { jobImageParts } from "./jobImage";
-import { showProgress } from "./jobProgress";
 import { CONTAINER_SECURITY, podSecurity, withUser } from "./podSecurity";
 import { Refused, type StepContext } from "../run/step";
-import { withSealAccess } from "./sealAccess";
+import { NO_EVICTION } from "./podEviction";
+import { trialPod, type TrialPod } from "./trialPod";
+import type { StepInput } from "../run/stepInput";
 import { meshWords, OUTSIDE_MESH } from "./serviceMesh";
-import { podsPath } from "../cluster/paths";
+import { podsPath, secretsPath } from "../cluster/paths";
 import { until } from "../run/until";
+import { OUR_LABELS } from "../cluster/fieldOwners";
+
+const MOUNT = { name: "bao", mountPath: "/bao" };
+const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /** The chart's claim templates. */
 export type ServerVolume = "audit" | "data";
@@ -32,8 +54,10 @@ export interface NodeJob {
   readonly ordinal?: number;
   /** Claim templates of that pod's volumes, each at /openbao/NAME; all but the first are only read. @default ["data"] */
   readonly volumes?: readonly ServerVolume[];
-  /** Node that had the volume last; preferred, since a volume may need time to move. */
-  readonly node?: string;
+  /** Node that had the volume last. While no pod has the volume it is only preferred: it may be gone or full by now. */
+  readonly node?: string | undefined;
+  /** The server runs on that node, so the Job must, too: most volumes cannot be on two nodes. startJob looks. @default false */
+  readonly besideServer?: boolean;
   /** Work folder in memory rather than on the node's disk. @default true */
   readonly memory?: boolean;
   /** All volumes are only read. @default false */
@@ -44,42 +68,44 @@ export interface NodeJob {
   readonly scratchAt?: readonly string[];
   /** Variables of the container; none is a secret. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Image with the tools of the scripts; `bao` comes from the server's all the same. @default the server's */
-  readonly image?: string | undefined;
-  /** Its server unseals itself, as the real one does. @default false */
-  readonly autoUnseal?: boolean;
+  /** Its pod is the server's pod, less what trialPod.ts takes away. @default it has only what its script needs */
+  readonly trial?: TrialPod;
   /** It may talk to others, by a service mesh's proxy where the server has one. @default false */
   readonly network?: boolean;
   readonly timeoutSeconds: number;
 }
 
+/** What the config says of every Job. */
+export type JobSettings = Pick<StepInput, "jobImage" | "jobResources">;
+
 /** Bytes of memory that a work folder may take: a quarter of a node of 8 GiB, on which the server is stopped meanwhile. */
 export const MEMORY_LIMIT_BYTES = 2 * 1024 ** 3;
 /** Bound of the wait for an earlier Job and its pods. */
 const GONE_SECONDS = 120;
-const LABEL = { "app.kubernetes.io/managed-by": "openbao-raft-migration" };
 
 /**
  * The Job. Same user and scheduling as the server, no ServiceAccount token, no privilege, and labels
  * that no Service, StatefulSet or PodDisruptionBudget of the server selects.
  */
-export function buildJob(statefulSet: V1StatefulSet, job: NodeJob): V1Job {
+export function buildJob(statefulSet: V1StatefulSet, job: NodeJob, settings: JobSettings = {}): V1Job {
   const template = statefulSet.spec?.template.spec;
   const server = serverContainer(template?.containers);
   const volumes = job.volumes ?? ["data"];
   const pod = `${statefulSet.metadata?.name}-${job.ordinal ?? 0}`;
   const files = { ...ownScripts(job), ...job.files };
   const mesh = job.network === true ? meshWords(statefulSet.spec?.template) : OUTSIDE_MESH;
-  const own = jobImageParts(job.image, server);
+  const own = jobImageParts(settings.jobImage, server);
+  const sized = settings.jobResources && { resources: settings.jobResources as V1ResourceRequirements };
   const container: V1Container = {
     name: SCRIPT,
-    image: job.image ?? server?.image ?? "",
+    image: settings.jobImage ?? server?.image ?? "",
     imagePullPolicy: server?.imagePullPolicy ?? "IfNotPresent",
     command: ["/bin/sh", `/job/${job.script}`],
     env: [
       ...own.env,
       ...Object.entries({ BAO_LOG_LEVEL: "info", ...job.env }).map(([name, value]) => ({ name, value })),
     ],
+    ...sized,
     terminationMessagePolicy: "File",
     securityContext: CONTAINER_SECURITY,
     volumeMounts: [
@@ -107,7 +133,7 @@ export function buildJob(statefulSet: V1StatefulSet, job: NodeJob): V1Job {
       // Changing the owner of 100,000 files would cost the outage many seconds.
       fsGroupChangePolicy: "OnRootMismatch",
     },
-    ...(own.initContainers && { initContainers: own.initContainers }),
+    ...(own.initContainers && { initContainers: own.initContainers.map((one) => ({ ...one, ...sized })) }),
     containers: [container],
     volumes: [
       ...own.volumes,
@@ -120,25 +146,25 @@ export function buildJob(statefulSet: V1StatefulSet, job: NodeJob): V1Job {
       { name: "job", ...filesVolume(job, Object.keys(files)) },
     ],
     ...(template?.imagePullSecrets && { imagePullSecrets: template.imagePullSecrets }),
-    ...(template?.tolerations && { tolerations: template.tolerations }),
+    ...(template?.priorityClassName !== undefined && { priorityClassName: template.priorityClassName }),
     ...(template?.nodeSelector && { nodeSelector: template.nodeSelector }),
-    ...(job.node !== undefined && { affinity: preferNode(job.node) }),
+    ...placement(template, job),
   };
   const made = {
     metadata: {
-      labels: { ...mesh.labels, ...LABEL, app: job.name },
-      annotations: { ...mesh.annotations, ...fileAnnotations(files) },
+      labels: { ...mesh.labels, ...OUR_LABELS, app: job.name },
+      annotations: { ...mesh.annotations, ...NO_EVICTION, ...fileAnnotations(files) },
     },
     spec,
   };
   return {
     apiVersion: "batch/v1",
     kind: "Job",
-    metadata: { name: job.name, labels: LABEL },
+    metadata: { name: job.name, labels: OUR_LABELS },
     spec: {
       backoffLimit: 0,
       activeDeadlineSeconds: job.timeoutSeconds,
-      template: job.autoUnseal === true ? withSealAccess(made, statefulSet) : made,
+      template: job.trial === undefined ? made : trialPod(made, statefulSet, job.trial),
     },
   };
 }
@@ -189,10 +215,10 @@ export async function endOfJob(
   const job = await kube.waitFor<V1Job & KubeObject>(
     jobs,
     name,
-    (seen) => seen === undefined || ended(seen) || deleted(seen),
+    (seen) => seen === undefined || hasEnded(seen) || deleted(seen),
     { ...wait, what: `Job ${name} to end` },
   );
-  if (job !== undefined && ended(job)) return job;
+  if (job !== undefined && hasEnded(job)) return job;
   throw new Error(
     `Job ${name} was deleted by somebody else while it ran, so its work does not count. Find out who deletes ` +
       `Jobs in namespace "${namespace}", then run pulumi up again: it waits for the Job's pods to end and starts the Job again [F17]`,
@@ -201,22 +227,25 @@ export async function endOfJob(
 
 /** True for a Job of this program, whichever run has made it. */
 export function isOwnJob({ metadata }: KubeObject): boolean {
-  return Object.entries(LABEL).every(([name, value]) => metadata?.labels?.[name] === value);
+  return Object.entries(OUR_LABELS).every(([name, value]) => metadata?.labels?.[name] === value);
 }
 
 /** Starts the Job, after removing an earlier one of the same name. The caller ends it with removeOwnJob. */
 export async function startJob(ctx: StepContext, job: NodeJob): Promise<KubeObject> {
   const { kube, input } = ctx;
-  const statefulSet = await kube.get<V1StatefulSet>(
-    `/apis/apps/v1/namespaces/${input.namespace}/statefulsets/${input.release}`,
-  );
+  const [statefulSet, server] = await Promise.all([
+    kube.get<V1StatefulSet>(`/apis/apps/v1/namespaces/${input.namespace}/statefulsets/${input.release}`),
+    kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${input.release}-${job.ordinal ?? 0}`),
+  ]);
+  const held = server?.metadata?.deletionTimestamp === undefined ? server?.spec?.nodeName : undefined;
+  const placed = { ...job, node: held ?? job.node, besideServer: held !== undefined };
   // The earlier Job may be another run's, at work: what came before may have been a long wait.
   await ctx.fence.assertHeld();
   await removeJob(kube, input.namespace, job.name);
   await ctx.fence.assertHeld();
   const made = await kube.create<V1Job & KubeObject>(
     `/apis/batch/v1/namespaces/${input.namespace}/jobs`,
-    buildJob(await withUser(kube, statefulSet), { ...job, image: input.jobImage }),
+    buildJob(await withUser(kube, statefulSet), placed, input),
   );
   if (job.secretFiles !== undefined) await bringSecret(kube, input.namespace, made, job.secretFiles);
   return made;
@@ -229,19 +258,15 @@ async function bringSecret(
   { metadata }: KubeObject,
   files: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const path = `/api/v1/namespaces/${namespace}/secrets`;
+  const path = secretsPath(namespace);
   const name = metadata?.name ?? "";
-  try {
-    await kube.remove(`${path}/${name}`);
-  } catch (error) {
-    if (!(error instanceof KubeError) || error.status !== 404) throw error;
-  }
+  await removeIfThere(kube, `${path}/${name}`);
   const owner = { apiVersion: "batch/v1", kind: "Job", name, uid: metadata?.uid };
   const data = Object.entries(files).map(([file, text]) => [file, Buffer.from(text).toString("base64")]);
   await kube.create<KubeObject & { data: object }>(path, {
     apiVersion: "v1",
     kind: "Secret",
-    metadata: { name, labels: LABEL, ...{ ownerReferences: [owner] } },
+    metadata: { name, labels: OUR_LABELS, ...{ ownerReferences: [owner] } },
     data: Object.fromEntries(data) as object,
   });
 }
@@ -260,11 +285,7 @@ export async function removeOwnJob(ctx: StepContext, name: string): Promise<void
 /** Removes the Job with its pods, and waits until the pods are gone: two writers on one volume are one too many. */
 export async function removeJob(kube: KubeClient, namespace: string, name: string): Promise<void> {
   const jobs = `/apis/batch/v1/namespaces/${namespace}/jobs`;
-  try {
-    await kube.remove(`${jobs}/${name}`, { propagationPolicy: "Foreground" });
-  } catch (error) {
-    if (!(error instanceof KubeError) || error.status !== 404) throw error;
-  }
+  await removeIfThere(kube, `${jobs}/${name}`, { propagationPolicy: "Foreground" });
   await kube.waitFor(jobs, name, (object) => object === undefined, {
     what: `the earlier Job ${name} and its pods to be gone`,
     timeoutSeconds: GONE_SECONDS,
@@ -280,13 +301,55 @@ export async function removeJob(kube: KubeClient, namespace: string, name: strin
   });
 }
 
-function ended(job: V1Job): boolean {
+export function hasEnded(job: V1Job): boolean {
   const conditions = job.status?.conditions ?? [];
   return conditions.some((c) => (c.type === "Complete" || c.type === "Failed") && c.status === "True");
 }
 
-function preferNode(node: string): V1PodSpec["affinity"] {
+function placement(template: V1PodSpec | undefined, { node, besideServer }: NodeJob): Partial<V1PodSpec> {
+  const tolerations = template?.tolerations;
+  if (node === undefined) return { ...(tolerations && { tolerations }) };
   // By its name: the label kubernetes.io/hostname may say something else (seen on EKS with a DHCP domain of its own).
-  const preference = { matchFields: [{ key: "metadata.name", operator: "In", values: [node] }] };
-  return { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] } };
+  const term = { matchFields: [{ key: "metadata.name", operator: "In", values: [node] }] };
+  if (besideServer !== true) {
+    const preferred = [{ weight: 100, preference: term }];
+    const nodeAffinity = { preferredDuringSchedulingIgnoredDuringExecution: preferred };
+    return { ...(tolerations && { tolerations }), affinity: { nodeAffinity } };
+  }
+  // The server runs on there when its node is cordoned.
+  const cordon = { key: "node.kubernetes.io/unschedulable", operator: "Exists", effect: "NoSchedule" };
+  return {
+    tolerations: [...(tolerations ?? []), cordon],
+    affinity: {
+      nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [term] } },
+    },
+  };
+}
+
+/** What a Job's pod has besides, where its image is not the server's. */
+interface JobImageParts {
+  readonly env: readonly V1EnvVar[];
+  readonly volumeMounts: readonly V1VolumeMount[];
+  readonly volumes: readonly V1Volume[];
+  readonly initContainers?: V1Container[];
+}
+
+/** Pure: brings `bao` from the server's image, so that the Job has the very version that runs. */
+function jobImageParts(image: string | undefined, server: V1Container | undefined): JobImageParts {
+  if (image === undefined) return { env: [], volumeMounts: [], volumes: [] };
+  return {
+    env: [{ name: "PATH", value: `${MOUNT.mountPath}:${PATH}` }],
+    volumeMounts: [{ ...MOUNT, readOnly: true }],
+    volumes: [{ name: MOUNT.name, emptyDir: {} }],
+    initContainers: [
+      {
+        name: "bao",
+        image: server?.image ?? "",
+        imagePullPolicy: server?.imagePullPolicy ?? "IfNotPresent",
+        command: ["/bin/sh", "-c", `cp "$(command -v bao)" ${MOUNT.mountPath}/bao`],
+        securityContext: CONTAINER_SECURITY,
+        volumeMounts: [MOUNT],
+      },
+    ],
+  };
 }

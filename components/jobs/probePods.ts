@@ -1,9 +1,10 @@
-import type { V1EnvVar, V1Node, V1Pod, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
+import type { V1EnvVar, V1Node, V1Pod, V1PodSpec, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
 import { fittingNodes } from "../cluster/nodeFit";
 import { nodeView, statefulSetView } from "../cluster/readWorkload";
 import { serverContainer } from "../cluster/serverContainer";
 import { CONTAINER_SECURITY, podSecurity } from "./podSecurity";
-import { meshWords } from "./serviceMesh";
+import { meshWords, OUTSIDE_MESH, pastProxy, type MeshWords } from "./serviceMesh";
+import { OUR_LABELS } from "../cluster/fieldOwners";
 
 /** API port (join challenge) and cluster port (replication): a follower needs both, both ways (hazard H4). */
 export const PROBE_PORTS = [8200, 8201] as const;
@@ -85,25 +86,25 @@ export interface NamedServer {
 }
 
 /**
- * Pure: one server pod for each of `count` nodes on which the StatefulSet's own pods fit. They carry the labels that
- * policies select the server by, but not \`component\`, which each Service also selects: with publishNotReadyAddresses
- * even an unready pod would become an endpoint and take clients' traffic.
+ * Pure: `count` server pods on the nodes that fit the StatefulSet's own, each on another node while there are enough. They carry
+ * the labels that policies select the server by, but not `component`, which each Service also selects: with
+ * publishNotReadyAddresses even an unready pod would become an endpoint and take clients' traffic.
  */
 export function probePods(statefulSet: V1StatefulSet, nodes: readonly V1Node[], count: number): ProbePod[] {
-  const fit = fittingNodes(statefulSetView(statefulSet), nodes.map(nodeView));
-  return fit
+  const fit = fittingNodes(statefulSetView(statefulSet), nodes.map(nodeView))
     .map((node) => node.hostname)
-    .sort()
-    .slice(0, count)
-    .map((node, i) => ({
-      name: `openbao-raft-probe-${i}`,
-      node,
-      pod: probePod(statefulSet, `openbao-raft-probe-${i}`, node, {
-        role: "server",
-        script: SERVER_SCRIPT,
-        environment: { PROBE_CONFIG: SERVER_CONFIG },
-      }),
-    }));
+    .sort();
+  return Array.from({ length: fit.length === 0 ? 0 : count }, (_, i) => {
+    const [name, node] = [`openbao-raft-probe-${i}`, fit[i % fit.length]!];
+    const pod = probePod(statefulSet, name, node, {
+      role: "server",
+      script: SERVER_SCRIPT,
+      environment: { PROBE_CONFIG: SERVER_CONFIG },
+      // Its address is in no Service, so a mesh sends it plain text, which a proxy with strict mTLS would refuse.
+      mesh: OUTSIDE_MESH,
+    });
+    return { name, node, pod };
+  });
 }
 
 /** Pure: the client on `node`, which tries the addresses, the name of the running server, and the API server. */
@@ -116,12 +117,18 @@ export function probeClient(
   return probePod(statefulSet, `openbao-raft-probe-client-${ordinal}`, node, {
     role: "client",
     script: CLIENT_SCRIPT,
+    mesh: pastProxy(
+      meshWords(statefulSet.spec?.template),
+      targets.map((target) => target.replace(/^\[|\]?:\d+$/g, "")),
+    ),
     environment: {
       PROBE_TARGETS: targets.join(" "),
       PROBE_NAME: server?.url ?? "",
       PROBE_SERVER_NAME: server?.tls?.serverName ?? "",
       PROBE_API_CA: "/api/ca.crt",
       PROBE_SECONDS: String(NETWORK_SECONDS),
+      // A webhook may give every pod a proxy. Check join-proxy sees to it that a join goes past that.
+      NO_PROXY: "*",
       BAO_CLIENT_TIMEOUT: "4s",
       BAO_MAX_RETRIES: "1",
     },
@@ -148,6 +155,7 @@ export function probeClient(
 interface Probe {
   readonly role: "server" | "client";
   readonly script: string;
+  readonly mesh: MeshWords;
   readonly environment: Readonly<Record<string, string>>;
   /** Folders with a certificate each. */
   readonly certificates?: readonly { readonly path: string; readonly volume: Omit<V1Volume, "name"> }[];
@@ -166,8 +174,13 @@ function probePod(statefulSet: V1StatefulSet, name: string, node: string, probe:
     kind: "Pod",
     metadata: {
       name,
-      labels: { ...labels, [PROBE_LABEL]: role, "app.kubernetes.io/managed-by": "openbao-raft-migration" },
-      annotations: meshWords(template).annotations,
+      labels: {
+        ...labels,
+        ...probe.mesh.labels,
+        [PROBE_LABEL]: role,
+        ...OUR_LABELS,
+      },
+      annotations: probe.mesh.annotations,
     },
     spec: {
       restartPolicy: "Never",
@@ -179,6 +192,7 @@ function probePod(statefulSet: V1StatefulSet, name: string, node: string, probe:
       readinessGates: [{ conditionType: PROBE_LABEL }],
       terminationGracePeriodSeconds: 0,
       nodeSelector: { "kubernetes.io/hostname": node },
+      ...nameLookup(template?.spec),
       securityContext: podSecurity(template?.spec, server),
       ...(template?.spec?.tolerations && { tolerations: template.spec.tolerations }),
       ...(template?.spec?.imagePullSecrets && { imagePullSecrets: template.spec.imagePullSecrets }),
@@ -207,5 +221,19 @@ function probePod(statefulSet: V1StatefulSet, name: string, node: string, probe:
         ...certificates.map(({ path, volume }) => ({ name: folder(path), ...volume })),
       ],
     },
+  };
+}
+
+/** A probe looks names up as the server does. On the host's network that is the node's DNS, unless the policy says otherwise. */
+function nameLookup({
+  hostNetwork,
+  dnsPolicy = "ClusterFirst",
+  dnsConfig,
+  hostAliases,
+}: Partial<V1PodSpec> = {}): Partial<V1PodSpec> {
+  return {
+    dnsPolicy: hostNetwork === true && dnsPolicy === "ClusterFirst" ? "Default" : dnsPolicy,
+    ...(dnsConfig && { dnsConfig }),
+    ...(hostAliases && { hostAliases }),
   };
 }

@@ -4,34 +4,16 @@
 #         first, /job/source says what step set-aside found: "file", "raft" or "unknown".
 # After:  vault.db, raft/ and what the carry left lie in .openbao-raft-migration/rolled-back/<aside>. On the first
 #         volume the file storage is at the root, whole, equal to the manifest of the carry, and free of migrate's lock.
-# Prints no entry's name. The result goes to the termination message: 0 done, 20-29 refused, others failed.
+#         With KEEP_WRITES it is the file storage of carryBack.sh instead, and the old one lies aside, too. Once that is begun,
+#         each run ends it, with or without KEEP_WRITES.
+# Prints no entry's name.
 set -eu
-umask 077
-DATA=/openbao/data
-KEEP=$DATA/.openbao-raft-migration
-WORK=/scratch
+. /job/prelude.sh
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  echo "@result $1 $2"
-  exit "$1"
-}
-
-[ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
-# An image need not have them all, and a tool that is missing looks like a folder that is empty.
-for tool in basename cat cmp cut find id mkdir mv rm rmdir sha256sum sort stat sync xargs; do
-  command -v "$tool" > /dev/null || finish 29 "{\"problem\":\"missing-tool\",\"tool\":\"$tool\"}"
-done
+require_tools 29 basename cat cmp cut find id mkdir mv rm rmdir sha256sum sort stat sync xargs
 
 ASIDE=$KEEP/rolled-back/$(cat /job/aside)
 ROLE=$(cat /job/role)
-
-entries() { # top-level folders of the file storage: not ours, not Raft's
-  for path in "$1"/*/; do
-    name=$(basename "$path")
-    case $name in lost+found | raft) ;; *) printf '%s\n' "$name" ;; esac
-  done
-}
 
 # As carry.sh makes it.
 manifest() { # folder, output
@@ -40,11 +22,7 @@ manifest() { # folder, output
   done | xargs -0 -r sha256sum 2> /dev/null) | sort > "$2"
 }
 
-# Otherwise a closed folder looks like one that is empty. As in fileCopy.sh.
-for folder in "$DATA" "$DATA/core"; do
-  [ ! -e "$folder" ] || (cd "$folder") 2> /dev/null ||
-    finish 25 "{\"problem\":\"closed-folder\",\"folder\":\"$folder\",\"owner\":$(stat -c %u "$folder"),\"readBy\":$(id -u)}"
-done
+require_access 25
 
 moved=0
 aside() { # path: by rename on the same volume, so a kill leaves it in one place or the other
@@ -57,9 +35,36 @@ aside() { # path: by rename on the same volume, so a kill leaves it in one place
   moved=$((moved + 1))
 }
 
+# The folder core goes last: until then the old one keeps its fence, and no server starts on half of each store.
+exchange() {
+  mkdir -p "$ASIDE/file-storage"
+  { read -r _ && while IFS= read -r name; do [ "$name" = core ] || exchange_folder "$name"; done; } < "$KEEP/returning"
+  exchange_folder core
+}
+
+exchange_folder() { # name
+  old=$ASIDE/file-storage/$1
+  is_new=no
+  while IFS= read -r folder; do [ "$folder" != "$1" ] || is_new=yes; done < "$KEEP/outgoing.folders"
+  if [ "$is_new" = no ] || [ -d "$KEEP/outgoing/$1" ]; then
+    [ -e "$old" ] || [ ! -e "$DATA/$1" ] || mv "$DATA/$1" "$old"
+  fi
+  if [ -d "$KEEP/outgoing/$1" ]; then
+    # A server that was started on the empty place has made it again.
+    aside "$DATA/$1"
+    mv "$KEEP/outgoing/$1" "$DATA/$1"
+  fi
+  # Files of others that lie among the entries, such as an audit log, stay at their place.
+  case $1 in auth | core | logical | namespaces | sys) return 0 ;; esac
+  [ -d "$old" ] || return 0
+  (cd "$old" && find . -type f ! -name '_*') | while IFS= read -r path; do
+    mkdir -p "$DATA/$1/${path%/*}" && mv "$old/$path" "$DATA/$1/$path"
+  done
+}
+
 digest=none
 stray=
-if [ "$ROLE" = first ]; then
+if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning" ]; then
   [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
   # Step set-aside was here. What lies in its folder was the source, and file storage beside it is older, unless the source
   # is known to have been on that: then it is what a carry or somebody else had left.
@@ -78,12 +83,20 @@ if [ "$ROLE" = first ]; then
       finish 27 '{"problem":"both-have-been-live"}'
     digest=$(sha256sum < "$WORK/source.manifest" | cut -d' ' -f1)
   fi
+  [ -z "${KEEP_WRITES:-}" ] || . /job/carryBack.sh
+fi
+
+if [ -f "$KEEP/returning" ]; then
+  for name in vault.db raft node-id; do aside "$DATA/$name"; done
+  exchange
+  sync "$DATA" "$ASIDE" "$ASIDE/file-storage" 2> /dev/null || sync
+  aside "$KEEP/returning"
 fi
 
 # Our own half copy of the file storage, which may have filled the volume (hazard F33), and the guards of guard.sh.
 if cmp -s "$KEEP/guard" "$DATA/vault.db"; then rm -f "$DATA/vault.db"; fi
 if cmp -s "$KEEP/lock" "$DATA/core/_migration"; then rm -f "$DATA/core/_migration"; fi
-rm -rf "$KEEP/incoming" "$KEEP/guard" "$KEEP/lock"
+rm -rf "$KEEP/incoming" "$KEEP/guard" "$KEEP/lock" "$KEEP/outgoing" "$KEEP/outgoing.folders" "$KEEP/file-tables"
 mkdir -p "$ASIDE" || finish 24 '{"problem":"no-space"}'
 aside "$DATA/vault.db"
 aside "$DATA/raft"
@@ -94,5 +107,9 @@ if [ "$ROLE" = first ]; then
   # Of the marks of step set-aside a later one would think that what lies here by then is its own.
   for name in promoting carried.partial carried carried.sum carried.manifest fresh setting-aside $stray; do aside "$KEEP/$name"; done
 fi
-sync
-finish 0 "{\"aside\":\"$(basename "$ASIDE")\",\"moved\":$moved,\"manifest\":\"$digest\"}"
+# Not the whole disk: the node's other volumes may have gigabytes to write, and the server is down.
+sync "$DATA" "$ASIDE" "$KEEP" 2> /dev/null || sync
+[ "$ROLE" != first ] || sync "$DATA/core" 2> /dev/null || sync
+kept=
+[ ! -f "$ASIDE/returning" ] || read -r kept < "$ASIDE/returning"
+finish 0 "{\"aside\":\"$(basename "$ASIDE")\",\"moved\":$moved,\"manifest\":\"$digest\"${kept:+,\"kept\":$kept}}"

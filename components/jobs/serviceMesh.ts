@@ -1,6 +1,6 @@
 import type { V1ObjectMeta, V1PodTemplateSpec } from "@kubernetes/client-node";
 
-type MeshWords = Required<Pick<V1ObjectMeta, "labels" | "annotations">>;
+export type MeshWords = Required<Pick<V1ObjectMeta, "labels" | "annotations">>;
 
 /** Of Istio, Linkerd, Kuma and Consul: whether a pod gets a proxy beside it, and which ports go past that. */
 const MESH = /(^|\.)(istio\.io|linkerd\.io|kuma\.io|consul\.hashicorp\.com)\//;
@@ -22,6 +22,17 @@ export const OUTSIDE_MESH: MeshWords = {
 export function meshWords(template: V1PodTemplateSpec | undefined): MeshWords {
   const { labels, annotations } = template?.metadata ?? {};
   return { labels: ofMesh(labels), annotations: ofMesh(annotations) };
+}
+
+/** Lets a pod in Istio's mesh reach these addresses outside it, also where the mesh allows only what it knows. */
+export function pastProxy({ labels, annotations }: MeshWords, addresses: readonly string[]): MeshWords {
+  const key = "traffic.sidecar.istio.io/excludeOutboundIPRanges";
+  const ranges = [...new Set(addresses)].map((one) => `${one}/${one.includes(":") ? 128 : 32}`);
+  if (ranges.length === 0) return { labels, annotations };
+  return {
+    labels,
+    annotations: { ...annotations, [key]: [annotations[key], ...ranges].filter(Boolean).join(",") },
+  };
 }
 
 function ofMesh(words: Readonly<Record<string, string>> = {}): Record<string, string> {

@@ -2,27 +2,16 @@
 # Moves an old Raft store aside on the volume of openbao-0, so that a server starts on an empty one beside it.
 # Before: no server runs. MIGRATION is the id of this migration. With LOOK_ONLY a server may run, and only tools are looked for.
 # After:  .openbao-raft-migration/old-raft holds what was Raft's, whole; the root holds no Raft state. Nothing is deleted;
-#         file storage at the root stays where it is. The file "fresh" says by whose hand, and how many files lie there.
-# The result goes to the termination message: 0 done, 20-29 refused, others failed.
+#         file storage at the root stays, and is fenced. The file "fresh" says by whose hand, and how many files lie there.
 set -eu
-umask 077
+. /job/prelude.sh
 : "${MIGRATION:?}"
-DATA=/openbao/data
-KEEP=$DATA/.openbao-raft-migration
 OLD=$KEEP/old-raft
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  echo "@result $1 $2"
-  exit "$1"
-}
-
-[ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
-# An image need not have them all. Those of finalSnapshot.sh and wipeFresh.sh are among them.
-for tool in awk cp find mkdir mv rm sleep stat sync wc; do
-  command -v "$tool" > /dev/null || finish 29 "{\"problem\":\"missing-tool\",\"tool\":\"$tool\"}"
-done
+# Also those of finalSnapshot.sh and wipeFresh.sh.
+require_tools 29 awk cmp cp find mkdir mv rm sleep stat sync wc
 [ -z "${LOOK_ONLY:-}" ] || finish 0 '{"tools":"all"}'
+. /job/guards.sh
 
 if [ -f "$KEEP/fresh" ]; then
   by= files=
@@ -37,11 +26,7 @@ fi
 
 # An old store from an earlier migration must not be mixed with this one.
 if [ -d "$OLD" ] && [ ! -f "$KEEP/setting-aside" ]; then finish 20 '{"problem":"old-raft-of-an-earlier-time"}'; fi
-# A server that was started since this Job was made holds a lock on its store. Alpine's image has the tool that tells.
-# Open for writing: NFS locks no file that is only read.
-if command -v flock > /dev/null && [ -w "$DATA/vault.db" ]; then
-  (flock -n 9) 9<> "$DATA/vault.db" || finish 22 '{"problem":"server-runs"}'
-fi
+require_no_server 22
 # The mark comes first: a kill between the two would leave a folder that the next run takes for another's.
 mkdir -p "$KEEP"
 : > "$KEEP/setting-aside"
@@ -53,6 +38,7 @@ for name in vault.db raft node-id; do
   [ ! -e "$DATA/$name" ] || [ ! -e "$OLD/$name" ] || twice="$twice $name"
 done
 [ -z "$twice" ] || finish 23 "{\"problem\":\"there-twice\",\"names\":\"${twice# }\"}"
+[ ! -f "$DATA/core/_keyring" ] || fence
 moved=0
 for name in vault.db raft node-id; do
   [ -e "$DATA/$name" ] || continue

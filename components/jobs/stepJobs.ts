@@ -1,5 +1,5 @@
 import { MEMORY_LIMIT_BYTES, type NodeJob, type ServerVolume } from "./nodeJob";
-import type { Opener } from "../openbao/seal/opener";
+import type { UnsealMethod } from "../openbao/keys/unsealMethod";
 import type { Facts } from "../run/step";
 import type { StepInput } from "../run/stepInput";
 
@@ -10,8 +10,21 @@ export function fileCopyJob({ copyTimeoutSeconds }: Bounds, node?: string): Node
   return {
     name: "openbao-raft-file-copy",
     script: "fileCopy.sh",
+    reads: ["migrate.sh"],
+    besideServer: true,
     timeoutSeconds: copyTimeoutSeconds,
     ...on(node),
+  };
+}
+
+/** @param port on its pod's loopback, where it gives the copy away */
+export function backupFileJob({ copyTimeoutSeconds }: Bounds, port: number): NodeJob {
+  return {
+    name: "openbao-raft-backup-file",
+    script: "backupFile.sh",
+    env: { PORT: String(port) },
+    readOnly: true,
+    timeoutSeconds: copyTimeoutSeconds,
   };
 }
 
@@ -27,6 +40,7 @@ export function keyProofJob({ podTimeoutSeconds }: Bounds, offset: number, node?
     files: { offset: String(offset) },
     env: { READ_SECONDS: String(Math.ceil(podTimeoutSeconds / 2)) },
     readOnly: true,
+    besideServer: true,
     timeoutSeconds: podTimeoutSeconds,
     ...on(node),
   };
@@ -37,7 +51,7 @@ export function keyProofJob({ podTimeoutSeconds }: Bounds, offset: number, node?
  * files and the way back are three times the bytes, and each entry takes 7 KiB besides, since it comes back as a file of
  * its own. So 250,000 small entries fit.
  */
-export function fitsMemory({ entries, bytes }: Facts = {}): boolean {
+export function fitsMemory({ entries, bytes }: Facts<"file-copy"> = {}): boolean {
   const needed = 3 * Number(bytes) + 7 * 1024 * Number(entries);
   return Number(bytes) > 0 && Number(entries) > 0 && needed < MEMORY_LIMIT_BYTES;
 }
@@ -47,29 +61,49 @@ export const TRIAL = "openbao-raft-trial";
 
 /**
  * Its server has the configs in `secretFiles`.
- * @param opener of the store: the Job waits for people twice, and talks to what keeps the key of an auto-unseal
+ * @param unsealMethod of the store: the Job waits for people twice
  */
 export function trialJob(
   { copyTimeoutSeconds, unsealTimeoutSeconds }: Bounds & Pick<StepInput, "unsealTimeoutSeconds">,
   {
     node,
-    opener,
+    unsealMethod,
     ...rest
-  }: { readonly node?: string | undefined; readonly opener: Opener } & Pick<
+  }: { readonly unsealMethod: UnsealMethod } & Pick<
     NodeJob,
-    "files" | "secretFiles" | "memory"
+    "node" | "files" | "secretFiles" | "memory" | "env" | "trial"
   >,
 ): NodeJob {
   return {
     name: TRIAL,
     script: "trial.sh",
-    reads: ["migrate.sh"],
+    reads: ["migrate.sh", "serve.sh"],
     sourceAt: "/openbao/source",
-    timeoutSeconds: copyTimeoutSeconds + (opener === "people" ? 2 * unsealTimeoutSeconds : 0),
-    ...(opener === "itself" && { autoUnseal: true, network: true }),
+    timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 2 * unsealTimeoutSeconds : 0),
+    besideServer: true,
+    network: true,
+    trial: { autoUnseal: unsealMethod === "itself" },
     ...rest,
     ...on(node),
   };
+}
+
+/** The trial of the way back has the pod and the name of the first one, so whatever lets that one in lets it in, too. */
+export function trialBackJob(...args: Parameters<typeof trialJob>): NodeJob {
+  const [{ unsealTimeoutSeconds }, { unsealMethod }] = args;
+  const job = trialJob(...args);
+  // People open it three times.
+  const timeoutSeconds = job.timeoutSeconds + (unsealMethod === "people" ? unsealTimeoutSeconds : 0);
+  return { ...job, script: "trialBack.sh", reads: [...(job.reads ?? []), "fromRaft.sh"], timeoutSeconds };
+}
+
+/** It has the trial's name and label, by which users let a copy reach its seal. Its store lies on the node's disk. */
+export function drillJob(
+  bounds: Parameters<typeof trialJob>[0],
+  { ordinal, ...rest }: Parameters<typeof trialJob>[1] & Pick<NodeJob, "ordinal">,
+): NodeJob {
+  const { sourceAt: _source, ...job } = trialJob(bounds, rest);
+  return { ...job, script: "drill.sh", reads: ["serve.sh"], ordinal, readOnly: true, memory: false };
 }
 
 /** The store on which no server may start; "none" lifts the guards of both. */
@@ -79,14 +113,25 @@ export type Guard = "raft" | "file" | "none";
 const NO_DATABASE =
   "openbao-raft-migration: this file keeps OpenBao from starting on an empty Raft store. It goes when the data is moved.";
 
+/** What a server logs, again and again, that is started on the fenced file storage. */
+export const FENCE_TEXT =
+  "openbao-raft-migration has fenced this file storage, because its data has moved to Raft and is out of date here. Apply the Helm values for Raft again, then delete this pod.";
+
+/**
+ * The lock of `bao operator migrate`, as an entry of file storage, with our text in place of its time. A server that cannot
+ * parse the time logs the text and does not start. With a real time it would advise to clear the lock.
+ */
+export const FENCE = JSON.stringify({
+  Value: Buffer.from(JSON.stringify({ start: FENCE_TEXT })).toString("base64"),
+});
+
 /** While the server may run: it reads neither file. */
 export function guardJob({ podTimeoutSeconds }: Bounds, guard: Guard, node?: string): NodeJob {
-  // As `bao operator migrate` sets it, in the form of an entry of file storage.
-  const lock = Buffer.from(JSON.stringify({ start: new Date().toISOString() })).toString("base64");
   return {
     name: "openbao-raft-guard",
     script: "guard.sh",
-    files: { guard: NO_DATABASE, lock: JSON.stringify({ Value: lock }) },
+    reads: ["guards.sh"],
+    files: { guard: NO_DATABASE, lock: FENCE },
     env: { GUARD: guard },
     timeoutSeconds: podTimeoutSeconds,
     ...on(node),
@@ -102,12 +147,18 @@ const FEWER_COLLECTIONS = { GOGC: "400", GOMEMLIMIT: "640MiB" };
 /** With `memory: false` it saves memory instead of time. */
 export function carryJob(
   { copyTimeoutSeconds }: Bounds,
-  { node, env, ...rest }: { readonly node?: string | undefined } & Pick<NodeJob, "files" | "memory" | "env">,
+  {
+    node,
+    env,
+    files,
+    ...rest
+  }: { readonly node?: string | undefined } & Pick<NodeJob, "files" | "memory" | "env">,
 ): NodeJob {
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    reads: ["migrate.sh"],
+    reads: ["migrate.sh", "guards.sh"],
+    files: { ...files, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },
     timeoutSeconds: copyTimeoutSeconds,
@@ -115,6 +166,15 @@ export function carryJob(
     ...on(node),
   };
 }
+
+/** @param aside the Job that sets Raft's files aside: it first carries their entries back into a new file storage */
+export function carryBackJob(aside: NodeJob, memory: boolean): NodeJob {
+  const env = { KEEP_WRITES: "yes", ...(memory && FEWER_COLLECTIONS) };
+  return { ...aside, reads: ["carryBack.sh", "fromRaft.sh", "migrate.sh"], env, memory };
+}
+
+/** Name of that Job, and the label `app` of its pod. */
+export const FINAL_SNAPSHOT = "openbao-raft-final-snapshot";
 
 /**
  * Its work folder is on the node's disk: it copies Raft's whole files, which never shrink, and nothing tells how large
@@ -129,7 +189,7 @@ export function finalSnapshotJob(
   }: { readonly node?: string | undefined } & Pick<NodeJob, "secretFiles" | "env" | "scratchAt">,
 ): NodeJob {
   return {
-    name: "openbao-raft-final-snapshot",
+    name: FINAL_SNAPSHOT,
     script: "finalSnapshot.sh",
     readOnly: true,
     memory: false,
@@ -147,6 +207,8 @@ export function oldRaftAsideJob(
   return {
     name: "openbao-raft-set-aside",
     script: "setOldRaftAside.sh",
+    reads: ["guards.sh"],
+    files: { lock: FENCE },
     timeoutSeconds: copyTimeoutSeconds,
     ...rest,
     ...on(node),
@@ -172,6 +234,7 @@ export function auditVolumeJob(
     ...(volumes.includes("data") && { env: { DATA: "/openbao/data" } }),
     volumes,
     ordinal,
+    besideServer: true,
     timeoutSeconds: podTimeoutSeconds,
     ...on(node),
   };

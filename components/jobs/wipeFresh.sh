@@ -6,18 +6,9 @@
 # After:  the root holds no Raft state. What was there lies in .openbao-raft-migration/unknown-stores/ASIDE, whole; only
 #         the migration's own is removed. The file storage and the old Raft store are not touched.
 set -eu
-umask 077
+. /job/prelude.sh
 : "${MIGRATION:?}" "${ASIDE?}"
-DATA=/openbao/data
-KEEP=$DATA/.openbao-raft-migration
 
-finish() { # code, JSON
-  printf '%s' "$2" > /dev/termination-log
-  echo "@result $1 $2"
-  exit "$1"
-}
-
-[ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
 [ -f "$KEEP/fresh" ] && [ ! -f "$KEEP/setting-aside" ] || finish 20 '{"problem":"not-set-aside"}'
 by= files=
 read -r by files < "$KEEP/fresh" || :
@@ -26,10 +17,8 @@ read -r by files < "$KEEP/fresh" || :
 there=0
 [ ! -d "$KEEP/old-raft" ] || there=$(find "$KEEP/old-raft" -type f | wc -l)
 [ "$there" -eq "$files" ] || finish 22 "{\"problem\":\"old-store-not-there\",\"files\":$((there))}"
-# As in setOldRaftAside.sh: the store that a server has open may be the restored one.
-if command -v flock > /dev/null && [ -w "$DATA/vault.db" ]; then
-  (flock -n 9) 9<> "$DATA/vault.db" || finish 23 '{"problem":"server-runs"}'
-fi
+# The store that a server has open may be the restored one.
+require_no_server 23
 if [ -n "$ASIDE" ]; then
   # By rename: a run that was killed in the middle is gone on with under the same name.
   to=$KEEP/unknown-stores/$ASIDE

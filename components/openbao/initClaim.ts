@@ -1,5 +1,6 @@
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
+import { OUR_LABELS } from "../cluster/fieldOwners";
 
 /** The create-only object that says who may initialise the store, and how far that went. It holds no secret. */
 export const CLAIM_NAME = "openbao-raft-migration-init";
@@ -51,7 +52,7 @@ export async function takeClaim(
 ): Promise<InitClaim> {
   if (seen?.state === "kept") throw new ClaimLost("the store was initialised and is in use");
   const data = { state: "calling", ...wanted };
-  const labels = { "app.kubernetes.io/managed-by": "openbao-raft-migration" };
+  const labels = OUR_LABELS;
   const made: ClaimObject = {
     apiVersion: "v1",
     kind: "ConfigMap",

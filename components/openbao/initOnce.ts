@@ -1,11 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { readClaim, takeClaim, moveClaim, type InitClaim } from "./initClaim";
-import { KeptBeside } from "./keySink";
+import { KeptBeside } from "./keys/keySecretWriter";
 import type { KubeClient } from "../cluster/kubeClient";
 import type { Fence } from "../cluster/lease";
 import { mutatingOpenBao, OpenBaoUnreachable, type OpenBao } from "./openBaoClient";
 import { record, sealStatus, settledStatus, unexpected } from "./openBaoStatus";
-import type { InitKeys } from "./keySecret";
+import type { InitKeys } from "./keys/keySecret";
 
 const INIT_TIMEOUT_MS = 60_000;
 /** How long the server may be silent after a lost reply. */

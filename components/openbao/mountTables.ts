@@ -1,6 +1,6 @@
 import { listNamespaces } from "./namespaces";
 import type { OpenBao, OpenBaoReply } from "./openBaoClient";
-import { record, unexpected } from "./openBaoStatus";
+import { record, sealStatus, unexpected } from "./openBaoStatus";
 
 /** Tables that a namespace has of its own. */
 const TABLES = ["mounts", "auth", "local-mounts", "local-auth"] as const;
@@ -34,6 +34,37 @@ export async function repairMountTables(bao: OpenBao, token: string): Promise<nu
     }
   }
   return repaired;
+}
+
+/**
+ * Writes each mount table as one entry, which is all that a server on file storage reads. Raft has an entry for each mount.
+ * @param bao a server with `raw_storage_endpoint` on a copy of a Raft store, which nobody else uses
+ */
+export async function joinMountTables(bao: OpenBao, token: string): Promise<void> {
+  const raw = new RawStorage(bao, token);
+  const [namespaces, { version }] = await Promise.all([listNamespaces(bao, token), sealStatus(bao)]);
+  // Before 2.6 the root namespace has the tables of all.
+  const groups = /^v?2\.[0-5]\./.test(version) ? [namespaces] : namespaces.map((one) => [one]);
+  for (const table of TABLES) {
+    const entries = new Map<string, { readonly namespace: string; readonly text: string }>();
+    for (const { storage } of namespaces) {
+      for (const mount of await raw.list(`${storage}core/${table}/`)) {
+        const value = await raw.read(`${storage}core/${table}/${mount}`);
+        entries.set(mount, {
+          namespace: namespaceOf(value),
+          text: Buffer.from(value, "base64").toString("utf8"),
+        });
+      }
+    }
+    const textsOf = new Map(namespaces.map(({ id }): [string, string[]] => [id, []]));
+    for (const { namespace, text } of entries.values()) textsOf.get(namespace)?.push(text);
+    for (const group of groups) {
+      // As text: a duration in nanoseconds is more than a number of JavaScript holds.
+      const texts = group.flatMap(({ id }) => textsOf.get(id) ?? []);
+      const joined = `{"type":"${table.replace("local-", "")}","entries":[${texts.join(",")}]}`;
+      await raw.write(`${group[0]!.storage}core/${table}`, Buffer.from(joined).toString("base64"));
+    }
+  }
 }
 
 function namespaceOf(value: string): string {

@@ -59,8 +59,8 @@ export interface OpenBaoStream {
   readonly token: string;
   /** Bound of the whole transfer, in milliseconds. */
   readonly timeoutMs: number;
-  /** What is sent, of `bytes` length. @default nothing */
-  readonly body?: { readonly source: Readable; readonly bytes: number };
+  /** What is sent, of `bytes` length if that is known. @default nothing */
+  readonly body?: { readonly source: Readable; readonly bytes?: number };
   /** Where the reply of a success goes. @default it is dropped */
   readonly sink?: Writable;
 }
@@ -117,7 +117,11 @@ class HttpOpenBao implements StreamingOpenBao {
         );
       const request = http.request(
         {
-          ...{ agent: this.agent, host: this.host, port: this.port, method, headers },
+          agent: this.agent,
+          host: this.host,
+          port: this.port,
+          method,
+          headers,
           path: within(call.namespace, path),
         },
         (response) => {
@@ -155,7 +159,7 @@ class HttpOpenBao implements StreamingOpenBao {
 
   async stream(method: string, path: string, call: OpenBaoStream): Promise<number> {
     const headers: http.OutgoingHttpHeaders = { "x-vault-request": "true", "x-vault-token": call.token };
-    if (call.body !== undefined) headers["content-length"] = call.body.bytes;
+    if (call.body?.bytes !== undefined) headers["content-length"] = call.body.bytes;
     const request = http.request({
       agent: this.agent,
       host: this.host,

@@ -11,6 +11,7 @@ import {
 } from "./openBaoClient";
 import { podAgent } from "../cluster/podSocket";
 import { podTrust, type TrustedServer } from "./podTrust";
+import { isMap } from "../cluster/fields";
 
 const API_PORT = 8200;
 /** Pause before a node is asked again that has answered with an error. */
@@ -46,9 +47,14 @@ export interface RaftPeer {
 }
 
 /** OpenBao in one pod, by name, over a port-forward; with TLS where the config says how it is trusted. */
-export function openBaoInPod(kube: KubeClient, server: TrustedServer, pod: string): StreamingOpenBao {
+export function openBaoInPod(
+  kube: KubeClient,
+  server: TrustedServer,
+  pod: string,
+  port = API_PORT,
+): StreamingOpenBao {
   const trust = podTrust(kube, server, pod);
-  return openBaoOver(podAgent(kube.config, server.namespace, pod, API_PORT, trust), pod);
+  return openBaoOver(podAgent(kube.config, server.namespace, pod, port, trust), pod);
 }
 
 /** @throws OpenBaoUnreachable; UnexpectedReply when the answer is not a seal status, as for a moment while 2.6 joins. */
@@ -77,7 +83,7 @@ export async function sealStatus(bao: OpenBao): Promise<SealStatus> {
 function loadedSeal({ status, body }: OpenBaoReply): string | undefined {
   const errors = record(body)["errors"];
   const said = status === 500 && Array.isArray(errors) ? String(errors[0]) : "";
-  return /^barrier seal type of "\w+" does not match loaded type of "(\w+)"/.exec(said)?.[1];
+  return /^barrier seal type of "[^"]+" does not match loaded type of "([^"]+)"/.exec(said)?.[1];
 }
 
 /** What such a node does not say itself. Only one of several is ever in between, and these are on Raft. */
@@ -241,7 +247,5 @@ export function unexpected(bao: OpenBao, what: string, reply: OpenBaoReply): Une
 
 /** Narrow an unknown JSON value to an object, an empty one when it is none. */
 export function record(value: unknown): Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value)
-    ? (value as Record<string, unknown>)
-    : {};
+  return isMap(value) ? value : {};
 }

@@ -1,6 +1,6 @@
 import { deliveryOf } from "./deliveryOf";
 import { readRelease } from "./releaseReader";
-import { isPaused } from "./pauseRecord";
+import { isPaused } from "./pause/pauseRecord";
 import { Refused, type StepContext } from "../run/step";
 import { APPLYING_ANNOTATION, helmReleaseOf, type HelmRelease } from "./helmRelease";
 
@@ -18,7 +18,7 @@ export async function applyRelease(
     const { namespace, name } = helmReleaseOf(ctx.input);
     throw new Refused(
       `somebody resumed the HelmRelease while this program worked on it, and Flux may undo that. ` +
-        `Type flux suspend helmrelease ${name} -n ${namespace}, then run pulumi up again [F53]`,
+        `Type flux suspend helmrelease ${name} -n ${namespace}, then run pulumi up again`,
       "F53",
     );
   }
@@ -30,7 +30,7 @@ export async function applyRelease(
  */
 export async function refuseObstacle(ctx: StepContext): Promise<void> {
   const why = await deliveryOf(ctx.input).obstacle(ctx);
-  if (why !== undefined) throw new Refused(`${why} [F54]`, "F54");
+  if (why !== undefined) throw new Refused(why, "F54");
 }
 
 /** True when a run has died while it let Flux apply the HelmRelease: Flux still may. */

@@ -1,4 +1,4 @@
-import type { PauseRecord } from "./pauseRecord";
+import type { PauseRecord } from "./pause/pauseRecord";
 import type { StepContext } from "../run/step";
 import type { DeliveryFacts } from "./deliveryFacts";
 import type { HelmRelease } from "./helmRelease";

@@ -38,8 +38,8 @@ export interface DeliveryFacts {
   foreignRevisions?(kube: KubeClient, name: ReleaseName, release: HelmRelease): Promise<string | undefined>;
   /** False where an upgrade by a run that was killed has to be done again. */
   isApplied(release: HelmRelease): boolean;
-  /** Whether the one that applies the chart here is this one. */
-  fits(seen: SeenDelivery, name: ReleaseName): Fit;
+  /** Whether the one that applies the chart here is this one. @param hasBegun a move is under way, which has to end as it began */
+  fits(seen: SeenDelivery, name: ReleaseName, hasBegun?: boolean): Fit;
   /** Command that has the values applied once more. */
   reapply(name: ReleaseName): string;
 }
@@ -67,4 +67,15 @@ export interface Fit {
   readonly fits: boolean | undefined;
   /** What was found, in words. */
   readonly found: string;
+  readonly remedy?: string;
+}
+
+/** Another tool applies the chart. */
+export function appliedBy(tool: string): Fit {
+  return {
+    fits: false,
+    found: `${tool} applies the chart: set openbao-migration:delivery to external`,
+    remedy:
+      "pulumi config set openbao-migration:delivery external. The program then shows the values, and you give them to that tool",
+  };
 }

@@ -1,7 +1,7 @@
 import type { Delivery } from "./delivery";
-import { externalDelivery } from "./externalDelivery";
-import { fluxDelivery } from "./fluxDelivery";
-import { helmDelivery } from "./helmDelivery";
+import { externalDelivery } from "./external/externalDelivery";
+import { fluxDelivery } from "./flux/fluxDelivery";
+import { helmDelivery } from "./helm/helmDelivery";
 import type { ReleaseName } from "./helmRelease";
 
 const DELIVERIES: Readonly<Record<NonNullable<ReleaseName["delivery"]>, Delivery>> = {

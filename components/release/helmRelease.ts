@@ -43,8 +43,6 @@ export function askedValues(release: HelmRelease): Record<string, unknown> {
   return release.merged?.values ?? release.spec?.values ?? {};
 }
 
-/** Helm marks what it applies with its own name of the release. */
-export const HELM_OWNER = "meta.helm.sh/release-name";
 /** Marks what this program paused, so that `resume` resumes that and nothing else. */
 export const PAUSED_ANNOTATION = "openbao-raft-migration/paused";
 /** Keeps the HelmRelease's own `spec.upgrade` while remediation is off. */
@@ -71,6 +69,7 @@ export function condition(release: HelmRelease | undefined, type: string) {
 /** Which release, and who delivers it. */
 export interface ReleaseName {
   readonly namespace: string;
+  /** The StatefulSet's name. Helm's own may be another: see `HelmName`. */
   readonly release: string;
   /** @default "flux" */
   readonly delivery?: Delivery;

@@ -2,12 +2,13 @@ import { labelsAt } from "../cluster/fields";
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { SeenDelivery } from "./deliveryFacts";
-import { factsOf } from "./factsOf";
-import { fluxFacts } from "./fluxFacts";
-import { helmRevisions } from "./helmRecord";
+import { deliveryInfo } from "./deliveryInfo";
+import { fluxFacts } from "./flux/fluxFacts";
+import { helmOwnerOf, plainRelease } from "./helm/helmName";
+import { helmRevisions } from "./helm/helmRecord";
 import { FLUX_OWNER } from "./locateRelease";
 import { helmReleaseOf, type ReleaseName } from "./helmRelease";
-import { seenTool } from "./seenTool";
+import { seenTool } from "./external/seenTool";
 
 /** Looks for the HelmRelease, and for Helm's own record where there is none. */
 export async function readDelivery(kube: KubeClient, name: ReleaseName): Promise<SeenDelivery> {
@@ -19,8 +20,9 @@ export async function readDelivery(kube: KubeClient, name: ReleaseName): Promise
   if (marked !== undefined) return { flux: `${labels[`${FLUX_OWNER}/namespace`] ?? namespace}/${marked}` };
   const ours = helmReleaseOf(name);
   if (await hasHelmRelease(kube, name)) return { flux: `${ours.namespace}/${ours.name}` };
-  const newest = (await helmRevisions(kube, name)).at(-1);
-  const tool = await seenTool(kube, name, object);
+  const inHelm = helmOwnerOf(object) ?? plainRelease(name).name;
+  const newest = (await helmRevisions(kube, { namespace, name: inHelm })).at(-1);
+  const tool = await seenTool(kube, name, object, newest?.secret);
   return {
     ...(newest !== undefined && { helm: `revision ${newest.revision}, ${newest.status}` }),
     ...(tool !== undefined && { tool }),
@@ -32,7 +34,8 @@ async function hasHelmRelease(kube: KubeClient, name: ReleaseName): Promise<bool
   try {
     return (await fluxFacts.find(kube, name)) !== undefined;
   } catch (error) {
-    if (!factsOf(name).hasHelmRelease && error instanceof KubeError && error.status === 403) return false;
+    if (!deliveryInfo(name).hasHelmRelease && error instanceof KubeError && error.status === 403)
+      return false;
     throw error;
   }
 }

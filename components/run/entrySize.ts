@@ -1,4 +1,4 @@
-import type { JournalEntry } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal";
 
 /** OpenBao's own limit of one Raft entry, in bytes. */
 export const DEFAULT_MAX_ENTRY_BYTES = 1_048_576;
@@ -16,12 +16,12 @@ export function maxEntryBytes(largestFileBytes: number): number {
 }
 
 /** Steps that look at each file: in stage backup, and once more while the server still serves. */
-const SEEN_BY: readonly string[] = ["file-copy", "key-proof-cutover"];
+const SEEN_BY = ["file-copy", "key-proof-cutover"] as const;
 
 /** Bytes of the largest file that a step saw, by the journal; 0 before one has looked. */
 export function largestFile(journal: readonly JournalEntry[]): number {
-  const seen = journal.filter(({ step, beat }) => beat === "done" && SEEN_BY.includes(step));
-  return Math.max(0, ...seen.map(({ observed }) => Number(observed["largest"] ?? 0)));
+  const seen = journal.filter(isEntryOf(SEEN_BY, "done"));
+  return Math.max(0, ...seen.map(({ observed }) => Number(observed.largest ?? 0)));
 }
 
 /** What a step refuses with when the planned server config takes less than the largest entry needs (hazard I13). */

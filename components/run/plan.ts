@@ -1,5 +1,6 @@
 import type { MigrationConfig, Stage } from "../config/configSchema";
 import { DATA_PATHS, dataPath, type DataPath } from "../config/dataPath";
+import { KEEPING_WAYS, TO_FILE_STORAGE, wayBackOf } from "../config/wayBack";
 import { type StepRecord, type PlanStage, RESOURCES } from "./stepRecord";
 
 /** One step of the plan. On its data paths it comes after the step above it in its stage, unless `after` says otherwise. */
@@ -13,8 +14,13 @@ type Row = readonly [
   touches: "keys" | "",
   where: Where,
   hazards: string,
-  more?: Partial<Pick<StepRecord, "after" | "needs">>,
+  more?: Partial<Pick<StepRecord, "after" | "needs" | "ways">> & { readonly inStop?: InStop },
 ];
+
+/** The process of step stop runs such a step, too: before the stop if an earlier run did it, or during the outage. */
+type InStop = "repeated" | "outage";
+
+export type StepName = Pick<StepRecord, "id" | "script">;
 
 /** The data paths that have a step. */
 type Where = (path: DataPath) => boolean;
@@ -23,8 +29,8 @@ const EVERY: Where = () => true;
 const FILES: Where = (path) => path.fromFileStorage;
 const RESEED: Where = (path) => path.makesNewKeys;
 const SNAPSHOT: Where = (path) => path.usesSnapshot;
-const AT_HAND: Where = (path) => path.snapshotAtHand;
-const SOURCE: Where = (path) => !path.snapshotAtHand;
+const FROM_FILE: Where = (path) => path.fromSnapshotFile;
+const SOURCE: Where = (path) => !path.fromSnapshotFile;
 const STOPPED: Where = (path) => !path.keepsStore;
 const EMPTY: Where = (path) => path.startsEmpty;
 const RESTORED: Where = (path) => path.startsEmpty && path.usesSnapshot;
@@ -33,6 +39,9 @@ const FINAL: Where = (path) => path.finalSnapshot;
 const SAME: Where = (path) => path.fromFileStorage || path.finalSnapshot;
 
 const POLICIES = [RESOURCES.networkPolicy, RESOURCES.ciliumPolicy];
+const REPEATED = { inStop: "repeated" } as const;
+const OUTAGE = { inStop: "outage" } as const;
+const TO_FILES = { ways: TO_FILE_STORAGE };
 
 /** All steps in their order. A line here and a file below components/steps make a new one. */
 // prettier-ignore
@@ -48,32 +57,35 @@ const PLAN: Readonly<Record<PlanStage, readonly Row[]>> = {
     ["file-copy",            "fileCopy",          "0",   "",     FILES,    "I17 I18 F17 F19 F20 F33"],
     ["key-proof",            "keyProof",          "0",   "keys", FILES,    "F24 F26 F33 I18"],
     ["trial",                "trial",             "0",   "keys", FILES,    "F23 I11 I18"],
+    ["backup-file",          "backupFile",        "0",   "",     FILES,    "F38 F65 I18", { needs: "backup.file" }],
     ["snapshot",             "snapshot",          "0",   "keys", SNAPSHOT, "I23 I24 F28 F29 F30 F65"],
     ["reseed-check-backup",  "reseedCheck",       "0",   "",     RESEED,   "I48"],
   ],
   cutover: [
     ["pause",                "pause",             "",    "",     EVERY,    "I1 I8 I38 F5 F53 F54"],
-    ["inventory-cutover",    "cutoverInventory",  "0",   "keys", SOURCE,   "F23"],
+    ["inventory-cutover",    "cutoverInventory",  "0",   "keys", SOURCE,   "F23", REPEATED],
     // Repeated, because the store may have been rekeyed between the two stages.
-    ["key-proof-cutover",    "keyProof",          "0",   "keys", FILES,    "F24 F26 F33"],
-    ["trial-cutover",        "trial",             "0",   "keys", FILES,    "F23 I11 I18"],
-    ["reseed-check",         "reseedCheck",       "0",   "",     RESEED,   "I48"],
+    ["key-proof-cutover",    "keyProof",          "0",   "keys", FILES,    "F24 F26 F33", REPEATED],
+    ["trial-cutover",        "trial",             "0",   "keys", FILES,    "F23 I11 I18", REPEATED],
+    ["reseed-check",         "reseedCheck",       "0",   "",     RESEED,   "I48", REPEATED],
     ["ask-raft-values",      "askRaftValues",     "0",   "",     FILES,    "F40 F53 F56 H5", { needs: "delivery external" }],
     // One step in two lines, since only file storage needs the proof of the key, and has the values applied by this step.
     ["stop",                 "stop",              "0",   "keys", FILES,    "F22 F23 F24 F40 F54 H5"],
     ["stop",                 "stop",              "0",   "keys", EMPTY,    "F22 F23"],
-    ["carry",                "carry",             "0",   "",     FILES,    "I14 I15 F16 F17 F18 F19 F20 F33"],
+    ["carry",                "carry",             "0",   "",     FILES,    "I14 I15 F16 F17 F18 F19 F20 F33", OUTAGE],
     ["final-snapshot",       "finalSnapshot",     "0",   "keys", FINAL,    "F17 F23 F28 F29 F65"],
     ["set-aside",            "setAside",          "0",   "keys", EMPTY,    "F19 F22 F26 F68"],
-    ["flip",                 "flip",              "0",   "",     FILES,    "I4 I35 I40 F40", { after: ["carry", RESOURCES.release] }],
+    ["flip",                 "flip",              "0",   "",     FILES,    "I4 I35 I40 F40",
+      { ...OUTAGE, after: ["carry", RESOURCES.release] }],
     ["flip",                 "flip",              "0",   "",     EMPTY,    "I4 I35 I40 F40", { after: [RESOURCES.release] }],
-    ["roll",                 "roll",              "0",   "",     STOPPED,  "I2 I4 F56"],
+    ["roll",                 "roll",              "0",   "",     STOPPED,  "I2 I4 F56", OUTAGE],
     ["restore",              "restore",           "0",   "keys", RESTORED, "H1 H3 I19 I21 F15 F26 F28 F29 F57 F68"],
     ["init",                 "init",              "0",   "keys", RESEED,   "I2 I29 F11 F13 F15 F25 F26 F51 F57"],
     ["git-keys",             "gitKeys",           "",    "keys", RESEED,   "H6 I49 F26 F69", { needs: "git.keySecret" }],
-    ["unseal-0",             "unseal",            "0",   "keys", STOPPED,  "I2 I3 I15 F24"],
+    ["unseal-0",             "unseal",            "0",   "keys", STOPPED,  "I2 I3 I15 F24", OUTAGE],
+    ["fence-file-storage",   "fenceFileStorage",  "0",   "",     STOPPED,  "I1 F68"],
     ["compare-cutover",      "compareCutover",    "0",   "keys", SAME,     "F23 F68"],
-    ["inventory-restored",   "restoredInventory", "0",   "keys", AT_HAND,  "F23"],
+    ["inventory-restored",   "restoredInventory", "0",   "keys", FROM_FILE,  "F23"],
     ["reseed-jobs",          "reseedJobs",        "",    "",     RESEED,   "I48"],
     ["inventory-reseeded",   "reseededInventory", "0",   "keys", RESEED,   "F23"],
   ],
@@ -90,12 +102,14 @@ const PLAN: Readonly<Record<PlanStage, readonly Row[]>> = {
     ["external-secrets",     "externalSecrets",   "",    "",     EVERY,    "I7 I9", { needs: "externalSecrets" }],
     ["services",             "services",          "all", "keys", EVERY,    "I9 I34 F34 F35 F36",
       { after: ["compare-restarted", "external-secrets"] }],
+    ["snapshot-drill",       "snapshotDrill",     "all", "keys", EVERY,    "F28 F29 F65 I23", { needs: "backup.snapshotFile" }],
   ],
   land: [
     ["git-keys-land",        "gitKeys",           "",    "keys", EVERY,    "H6 I49 F69", { needs: "git.keySecret" }],
     ["land-git",             "landGit",           "",    "",     EVERY,    "F69"],
     ["resume",               "resume",            "all", "",     EVERY,    "I39 F53 F69"],
     ["zero-drift",           "zeroDrift",         "",    "",     EVERY,    "I39 I1 F53 F69"],
+    ["ending",               "ending",            "all", "keys", EVERY,    "F38 I12"],
   ],
   harden: [
     ["inventory-harden",     "hardenInventory",   "0",   "keys", EVERY,    "F23", { needs: "harden" }],
@@ -103,6 +117,7 @@ const PLAN: Readonly<Record<PlanStage, readonly Row[]>> = {
     ["seal-migration",       "sealMigration",     "all", "keys", EVERY,    "I45 F24 F70", { needs: "harden.seal" }],
     ["harden-shares",        "hardenShares",      "all", "keys", EVERY,    "I43 I44 F24 F70", { needs: "harden.shares" }],
     ["restart-sealed",       "restartSealed",     "all", "keys", EVERY,    "I45 F70", { needs: "harden.seal or shares" }],
+    ["rotate-key",           "rotateKey",         "all", "keys", EVERY,    "F24 F27", { needs: "harden.seal or shares" }],
     ["compare-hardened",     "compareHardened",   "all", "keys", EVERY,    "F23", { needs: "harden" }],
     ["remove-old-key",       "removeOldKey",      "all", "keys", EVERY,    "F24 F26", { needs: "harden.seal or shares" }],
     ["revoke-root-token",    "revokeRootToken",   "all", "keys", EVERY,    "I44", { needs: "harden.rootToken" }],
@@ -112,21 +127,25 @@ const PLAN: Readonly<Record<PlanStage, readonly Row[]>> = {
   ],
   rollback: [
     ["rollback-begin",       "rollbackBegin",     "",    "",     EVERY,    "F67 I1 F53"],
-    ["rollback-inventory",   "rollbackInventory", "all", "keys", EVERY,    "F67"],
-    ["rollback-ask-values",  "rollbackAskValues", "0",   "",     FILES,    "F40 F53 F67", { needs: "delivery external" }],
+    ["rollback-inventory",   "rollbackInventory", "all", "keys", EVERY,    "F67", { ways: ["discard-writes"] }],
+    ["rollback-trial",       "rollbackTrial",     "all", "keys", FILES,    "F23 F33 F67", { ways: ["keep-writes"] }],
+    ["rollback-one-voter",   "rollbackOneVoter",  "all", "keys", EVERY,    "F27 F67 F70", { ways: KEEPING_WAYS }],
+    // Ends that way back in the journal.
+    ["rollback-one-node",    "rollbackOneNode",   "all", "keys", EVERY,    "I33 I35 F54", { ways: ["one-node"] }],
+    ["rollback-ask-values",  "rollbackAskValues", "0",   "",     FILES,    "F40 F53 F67", { ...TO_FILES, needs: "delivery external" }],
     // Not for path migrate, whose key step key-proof has proved.
-    ["rollback-key",         "rollbackKey",       "",    "keys", EMPTY,    "F24 F26 I18"],
-    ["rollback-stop",        "rollbackStop",      "all", "keys", EVERY,    "I1 F22 F24"],
-    ["rollback-swap",        "rollbackSwap",      "0",   "",     EVERY,    "F17 F22 F33 F68 I18"],
+    ["rollback-key",         "rollbackKey",       "",    "keys", EMPTY,    "F24 F26 I18", TO_FILES],
+    ["rollback-stop",        "rollbackStop",      "all", "keys", EVERY,    "I1 F22 F24", TO_FILES],
+    ["rollback-swap",        "rollbackSwap",      "0",   "keys", EVERY,    "F17 F22 F33 F68 I18", TO_FILES],
     // Before the old server starts: its hook reads the key Secret.
-    ["rollback-init",        "rollbackInit",      "",    "keys", EMPTY,    "F26 F67"],
-    ["rollback-values",      "rollbackValues",    "0",   "",     EVERY,    "I1 I35 F40 F54"],
-    ["rollback-unseal",      "rollbackUnseal",    "0",   "keys", EVERY,    "I2 F24 I28"],
-    ["rollback-compare",     "rollbackCompare",   "0",   "keys", EVERY,    "F23 F67"],
+    ["rollback-init",        "rollbackInit",      "",    "keys", EMPTY,    "F26 F67", TO_FILES],
+    ["rollback-values",      "rollbackValues",    "0",   "",     EVERY,    "I1 I35 F40 F54", TO_FILES],
+    ["rollback-unseal",      "rollbackUnseal",    "0",   "keys", EVERY,    "I2 F24 I28", TO_FILES],
+    ["rollback-compare",     "rollbackCompare",   "0",   "keys", EVERY,    "F23 F67", TO_FILES],
     // Ends the rollback in the journal: what comes after it is for a later try, or waits for Git.
-    ["rollback-resume",      "rollbackResume",    "0",   "",     EVERY,    "I1 F53 F69"],
+    ["rollback-resume",      "rollbackResume",    "0",   "",     EVERY,    "I1 F53 F69", TO_FILES],
     ["rollback-set-aside-N", "rollbackSetAside",  "",    "",     EVERY,    "I32 I33 F68"],
-    ["rollback-flux",        "rollbackFlux",      "",    "",     EVERY,    "I1 F53 F69"],
+    ["rollback-flux",        "rollbackFlux",      "",    "",     EVERY,    "I1 F53 F69", TO_FILES],
   ],
 };
 
@@ -159,16 +178,17 @@ function recordOf(
   before: string | undefined,
   all: readonly string[],
 ): StepRecord {
-  const [id, script, pods, touches, , hazards, more] = row;
+  const [id, script, pods, touches, , hazards, { after, needs, ways } = {}] = row;
   return {
     id,
     stage,
-    after: before === undefined ? [] : [before],
+    after: after ?? (before === undefined ? [] : [before]),
     script,
     targets: pods === "all" ? all : all.filter((_, ordinal) => pods === String(ordinal)),
     hazards: hazards.split(" "),
     touchesKey: touches === "keys",
-    ...more,
+    ...(needs !== undefined && { needs }),
+    ...(ways !== undefined && { ways }),
   };
 }
 
@@ -178,6 +198,8 @@ export function stepsOf(config: MigrationConfig): StepRecord[] {
     "talos.nodes": (config.talos?.nodes.length ?? 0) > 0,
     externalSecrets: config.externalSecrets.length > 0,
     "git.keySecret": config.git?.keySecret !== undefined,
+    "backup.file": config.backup?.file !== undefined,
+    "backup.snapshotFile": config.backup?.snapshotFile !== undefined,
     "delivery external": config.delivery === "external",
     harden: config.harden !== undefined,
     "harden.seal": config.harden?.seal !== undefined,
@@ -186,13 +208,31 @@ export function stepsOf(config: MigrationConfig): StepRecord[] {
     "harden.rootToken": config.harden?.rootToken !== undefined,
   };
   const all = planSteps(config.release, config.replicas, dataPath(config));
-  const out = new Set(all.filter(({ needs }) => needs !== undefined && !wanted[needs]).map(({ id }) => id));
+  const way = wayBackOf(config) ?? "discard-writes";
+  const isOut = ({ needs, ways }: StepRecord) =>
+    (needs !== undefined && !wanted[needs]) || ways?.includes(way) === false;
+  const out = new Set(all.filter(isOut).map(({ id }) => id));
   // If a step is left out, those that waited for it wait for its predecessors instead.
   const inPlace = (id: string): readonly string[] =>
     out.has(id) ? stepRecord(all, id).after.flatMap(inPlace) : [id];
   return all
     .filter(({ id }) => !out.has(id))
     .map((record) => ({ ...record, after: [...new Set(record.after.flatMap(inPlace))] }));
+}
+
+/** The steps that step stop repeats if an earlier run did them, in their order. */
+export function preStopSteps(path: DataPath): StepName[] {
+  return stepsInStop(path, "repeated");
+}
+
+/** The steps that the process of step stop goes on with, in their order. Only a move from file storage has any. */
+export function outageSteps(path: DataPath): StepName[] {
+  return path.fromFileStorage ? stepsInStop(path, "outage") : [];
+}
+
+function stepsInStop(path: DataPath, when: InStop): StepName[] {
+  const rows = PLAN.cutover.filter(([, , , , where, , more]) => where(path) && more?.inStop === when);
+  return rows.map(([id, script]) => ({ id, script }));
 }
 
 /** The step after a stage's last: it writes into the journal that the stage was passed. It is in no plan of a stage. */

@@ -1,5 +1,14 @@
-import { ROLLBACK_END, type JournalEntry } from "../cluster/journal";
+import {
+  ONE_NODE_END,
+  ROLLBACK_END,
+  isEntryOf,
+  isForward,
+  lastDone,
+  type JournalEntry,
+} from "../cluster/journal";
+import type { MigrationConfig } from "../config/configSchema";
 import type { DataPath } from "../config/dataPath";
+import type { WayBack } from "../config/wayBack";
 
 /**
  * "now": it has changed nothing. "when-serving": it has stopped the server and moved no file, so Raft can serve again.
@@ -26,20 +35,18 @@ export interface RollbackState {
 }
 
 export function rollbackState(entries: readonly JournalEntry[]): RollbackState {
-  const newest = (step: string, ...beats: JournalEntry["beat"][]) =>
-    entries.findLast((entry) => entry.step === step && beats.includes(entry.beat));
   const landed = landing(entries);
-  const stopped = newest("stop", "done") ?? newest("stop", "act");
+  const stopped = lastDone(entries, "stop") ?? entries.findLast(isEntryOf("stop", "act"));
   // The first: a killed try may have come as far as to another config.
-  const from = entries.find(({ step, beat }) => step === "set-aside" && beat === "act")?.observed["storage"];
+  const from = entries.find(isEntryOf("set-aside", "act"))?.observed.storage;
   return {
-    underWay: landed === undefined && newest("rollback-begin", "act") !== undefined,
+    underWay: landed === undefined && entries.some(isEntryOf("rollback-begin", "act")),
     callOff: callOff(entries),
     ...(landed !== undefined && { landedAt: landed.time }),
     ...(stopped !== undefined && { fileDataAsOf: stopped.time }),
-    otherPath: ["set-aside", "restore", "init"].some((step) => newest(step, "act") !== undefined),
+    otherPath: entries.some(isEntryOf(["set-aside", "restore", "init"], "act")),
     ...((from === "file" || from === "raft") && { setAsideFrom: from }),
-    cleanedUp: newest("cleanup-file-data", "act", "done") !== undefined,
+    cleanedUp: entries.some(isEntryOf("cleanup-file-data", "act", "done")),
   };
 }
 
@@ -48,26 +55,32 @@ export function rollbackState(entries: readonly JournalEntry[]): RollbackState {
  * that paused Flux again has noted that.
  */
 function landing(entries: readonly JournalEntry[]): JournalEntry | undefined {
-  const resumes = entries.filter(({ step }) => step === "resume");
-  const pausedAgain = resumes.findLastIndex(({ observed }) => observed["pausedAgain"] === true);
-  return resumes.slice(pausedAgain + 1).find(({ beat }) => ["act", "done"].includes(beat));
+  const resumes = entries.filter(isEntryOf("resume"));
+  const pausedAgain = resumes.findLastIndex(({ observed }) => observed.pausedAgain === true);
+  return resumes.slice(pausedAgain + 1).find(isEntryOf("resume", "act", "done"));
 }
 
 function callOff(entries: readonly JournalEntry[]): CallOff {
-  const begun = entries.findIndex((entry) => entry.step === "rollback-begin" && entry.beat === "act");
-  const own = entries.slice(Math.max(0, begun)).filter(({ step }) => step.startsWith("rollback-"));
-  const acts = own.filter((entry, at) => entry.beat === "act" && !changedNothing(entry, own.slice(at + 1)));
+  const acts = lastingActs(entries);
   if (acts.length === 0) return "now";
   return acts.every(({ step }) => step === "rollback-stop") ? "when-serving" : "never";
 }
 
-function changedNothing({ step, observed }: JournalEntry, later: readonly JournalEntry[]): boolean {
+/** The acts of the present rollback that have changed something, or may have. */
+function lastingActs(entries: readonly JournalEntry[]): JournalEntry[] {
+  const begun = entries.findIndex(isEntryOf("rollback-begin", "act"));
+  const own = entries.slice(Math.max(0, begun)).filter(({ step }) => step.startsWith("rollback-"));
+  return own.filter((entry, at) => entry.beat === "act" && !changedNothing(entry, own.slice(at + 1)));
+}
+
+function changedNothing(act: JournalEntry, later: readonly JournalEntry[]): boolean {
   // Before the cutover a rollback pauses Flux by itself. Only rollback-resume ends that pause, and it costs no write.
-  if (step === "rollback-begin") return observed["before"] === undefined || observed["flipped"] === true;
+  if (isEntryOf("rollback-begin")(act))
+    return act.observed.before === undefined || act.observed.flipped === true;
   // The Job refuses only if no earlier try has moved a file. If it ends well, a run that died may have moved them all.
-  if (step === "rollback-swap")
-    return later.some((one) => one.step === step && one.beat === "refused" && one.observed["moved"] === 0);
-  return ["rollback-inventory", "rollback-ask-values", "rollback-key"].includes(step);
+  if (act.step === "rollback-swap")
+    return later.filter(isEntryOf("rollback-swap", "refused")).some(({ observed }) => observed.moved === 0);
+  return ["rollback-inventory", "rollback-trial", "rollback-ask-values", "rollback-key"].includes(act.step);
 }
 
 /**
@@ -84,13 +97,56 @@ export function lastForward(entries: readonly JournalEntry[]): string | undefine
  * @param entries all entries, also those from before a rollback
  */
 export function stageName(stage: string, entries: readonly JournalEntry[]): string {
-  const finished = entries.filter(({ step, beat }) => step === ROLLBACK_END && beat === "done").length;
+  const undoesIt = ["network", "backup", "cutover"].includes(stage) ? [] : ([ONE_NODE_END] as const);
+  const finished = entries.filter(isEntryOf([ROLLBACK_END, ...undoesIt], "done")).length;
   return finished === 0 ? stage : `${stage}-try-${finished + 1}`;
 }
 
-/** True for an entry of the way forward. */
-export function isForward({ step }: JournalEntry): boolean {
-  return !step.startsWith("rollback-");
+/**
+ * True if the volume of openbao-0 has every write that Raft has acknowledged, whether a server answers or not: no other
+ * node has had a vote, or none has one any more.
+ */
+export function firstHasEveryWrite(entries: readonly JournalEntry[]): boolean {
+  const joined = entries.findLastIndex(({ step }) => /^(?:ask-replicas|follower-\d+)$/.test(step));
+  const alone = entries.findLastIndex(
+    (entry) => isEntryOf("rollback-one-voter", "done", "found")(entry) && entry.observed.voters === 1,
+  );
+  // A journal that was lost knows of no follower.
+  return alone > joined || (joined < 0 && entries.some(isEntryOf("pause")));
+}
+
+/** True from the last step of the way back that the config asks for, until a step goes forward again. */
+export function isTakenBack(
+  entries: readonly JournalEntry[],
+  { rollback, replicas }: MigrationConfig,
+): boolean {
+  const ofOneNode = replicas > 1 ? (`rollback-set-aside-${replicas - 1}` as const) : ONE_NODE_END;
+  const last = entries.findLastIndex(
+    isEntryOf([rollback === "one-node" ? ofOneNode : "rollback-flux"], "done", "found"),
+  );
+  return rollback !== false && last > entries.findLastIndex(isForward) && !rollbackState(entries).underWay;
+}
+
+/** True from the stop of the cutover until its first unseal. */
+export function isInOutage(entries: readonly JournalEntry[]): boolean {
+  return entries.some(isEntryOf("stop", "act")) && !entries.some(isEntryOf("unseal-0", "done", "found"));
+}
+
+/** Why this way cannot end the rollback that another way has begun; undefined if it can. */
+export function otherWayRefusal(entries: readonly JournalEntry[], way: WayBack): string | undefined {
+  const acts = lastingActs(entries);
+  const swap = acts.find(isEntryOf("rollback-swap"));
+  if (way === "keep-writes" && swap !== undefined && swap.observed.keepsWrites !== true)
+    return "a rollback that discards the writes on Raft has begun to move files. Let it end: npm run rollback -- STACK --discard-writes";
+  const asked = entries.some(isEntryOf("rollback-ask-values", "act"));
+  if (way !== "one-node" || (swap === undefined && !asked)) return undefined;
+  const flag = wayUnderWay(entries) === "discard-writes" ? " --discard-writes" : "";
+  return `a rollback to file storage has gone too far to stay on Raft. Let it end: npm run rollback -- STACK${flag}`;
+}
+
+/** The way by which the last try of the present rollback went. */
+export function wayUnderWay(entries: readonly JournalEntry[]): WayBack {
+  return entries.findLast(isEntryOf("rollback-begin", "act", "done"))?.observed.way ?? "discard-writes";
 }
 
 /** "2026-11-24T12:00:00Z, 3.5 hours ago", or that it is not known. */
@@ -101,6 +157,10 @@ export function ageWords(time: string | undefined, now: Date): string {
   const age = minutes < 120 ? `${Math.round(minutes)} minutes` : `${(minutes / 60).toFixed(1)} hours`;
   return `${time}, ${age} ago`;
 }
+
+/** What to do where a way back that keeps the writes finds no leader. */
+export const NEEDS_LEADER =
+  "Only a leader knows which volume has every write: scale the StatefulSet to the replicas it had, and unseal the servers. If Raft is beyond repair, this gives up its writes: npm run rollback -- STACK --discard-writes";
 
 /** Of the key Secret, before a rollback stops the server. */
 export const OTHER_KEY =
@@ -122,7 +182,7 @@ export function pathRefusal(
 
 /** Holds for every source, and makes clear that the old store still exists. */
 const OTHER_PATH =
-  'rollback: true works only for a move from file storage, with the same carry in the config as for the move. The old store is still complete on the volume of the first server: file storage at its root, a Raft store in .openbao-raft-migration/old-raft (with carry none it never moved). Do not delete it; docs/carry.md, "Going back", has the way by hand';
+  'rollback: true works only for a move from file storage, with the same carry in the config as for the move. The old store is still complete on the volume of the first server: file storage at its root, a Raft store in .openbao-raft-migration/old-raft (with carry none it never moved). Do not delete it; docs/data-paths.md, "Going back", has the way by hand';
 
 /** What to do where Raft serves, and neither a pause nor the journal tells of a move by carry migrate. */
 export const ALREADY_MOVED =

@@ -1,4 +1,4 @@
-import type { JournalEntry } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal";
 
 /** Refusal of rollbackAside.sh and wipeFresh.sh, which move files by rename and need room for one folder. */
 export const VOLUME_FULL: [text: string, hazard: string] = [
@@ -20,7 +20,7 @@ export const SERVER_RUNS: [text: string, hazard: string] = [
  * same.
  */
 export function asideName(entries: readonly JournalEntry[]): string {
-  const begun = entries.findLast((entry) => entry.step === "rollback-begin" && entry.beat === "act");
+  const begun = entries.findLast(isEntryOf("rollback-begin", "act"));
   return timeName(begun?.time ?? new Date().toISOString());
 }
 
@@ -32,7 +32,7 @@ export function timeName(time: string): string {
 /** True when a follower of this ordinal has run in this migration: its claim holds a node of the live Raft cluster. */
 export function hasRun(entries: readonly JournalEntry[], ordinal: number): boolean {
   // "found": somebody had started it before the step came.
-  return entries.some(({ step, beat }) => step === `follower-${ordinal}` && ["act", "found"].includes(beat));
+  return entries.some(isEntryOf(`follower-${ordinal}`, "act", "found"));
 }
 
 /**
@@ -40,12 +40,8 @@ export function hasRun(entries: readonly JournalEntry[], ordinal: number): boole
  * since: a follower starts on it as on an empty one (hazard I33).
  */
 export function isSetAside(entries: readonly JournalEntry[], ordinal: number, claimUid: string): boolean {
-  const aside = entries.findLastIndex(
-    (entry) =>
-      entry.step === `rollback-set-aside-${ordinal}` &&
-      entry.beat === "done" &&
-      entry.observed["claimUid"] === claimUid,
-  );
+  const isDone = isEntryOf(`rollback-set-aside-${ordinal}`, "done");
+  const aside = entries.findLastIndex((entry) => isDone(entry) && entry.observed.claimUid === claimUid);
   if (aside < 0 || claimUid === "") return false;
   return !hasRun(entries.slice(aside), ordinal);
 }

@@ -5,13 +5,18 @@ import { reseedSchema, snapshotSchema } from "../config/carryConfig";
 import { DELIVERIES } from "../config/deliveryConfig";
 import { DEFAULT_PEOPLE_SECONDS, UNSEALS } from "../config/keyConfig";
 import { hardenSchema } from "../config/hardenConfig";
+import { jobResourcesSchema, trialSchema } from "../config/jobConfig";
 import { planParts } from "./evidence/planDigest";
 import { helmReleaseSchema, tlsSchema } from "../config/platformConfig";
 import { raftTiming } from "../config/raftClusterConfig";
+import { KEEPING_WAYS } from "../config/wayBack";
 import type { PlanStage } from "./stepRecord";
 
 /** Environment variable that carries a step's values, as JSON. None of them is a secret. */
 export const STEP_INPUT = "OPENBAO_MIGRATION_STEP";
+
+/** Id of the gate's check whether the server's next pod is admitted; step stop asks again. */
+export const NEXT_POD_CHECK = "server-pod-admitted";
 
 const schema = z.strictObject({
   step: z.string(),
@@ -37,6 +42,8 @@ const schema = z.strictObject({
   volatile: z.array(z.string()),
   /** Image of the Jobs; absent means the server's. */
   jobImage: z.string().optional(),
+  jobResources: jobResourcesSchema.optional(),
+  trial: trialSchema.optional(),
   /** Only for the steps that compare the content. */
   namesFile: z.string().optional(),
   accepted: z.array(z.string()).optional(),
@@ -49,10 +56,14 @@ const schema = z.strictObject({
     .transform((name) => DATA_PATHS[name]),
   snapshot: snapshotSchema.optional(),
   reseed: reseedSchema.optional(),
+  /** Only for the steps backup-file and snapshot-drill: the file that it writes on this machine. */
+  file: z.string().optional(),
   /** Only for step carry, in bytes. */
   maxEntryBytes: z.number().int().optional(),
-  /** Only for step stop on file storage: its process goes on until the server serves again. */
+  /** Only for step stop on file storage, and for the stop of a rollback that keeps the writes: its process goes on until the server serves again. */
   withNext: z.boolean().optional(),
+  /** Only for step stop: a waiver says that the dry run of its pod errs. */
+  nextPodWaived: z.boolean().optional(),
   /** Only for the steps passed-STAGE: the plan that the gate let through. */
   plan: planParts.optional(),
   /** Only for the same: ids of the stage's steps that this config asks for, in their order. */
@@ -84,6 +95,8 @@ const schema = z.strictObject({
   chart: z.string().optional(),
   /** Only for stage rollback: when a step forward was last at work. It makes a later rollback run each step again. */
   movedAt: z.string().optional(),
+  /** Only for stage rollback; absent where it discards the writes on Raft. */
+  way: z.enum(KEEPING_WAYS).optional(),
   /** Only for stage cleanup. */
   cleanup: z.strictObject({ fileData: z.string() }).optional(),
   /** Only for stage harden. */
@@ -95,6 +108,9 @@ export type StepInput = z.output<typeof schema>;
 /** The input as the stack stores it. If a value changes, the step runs again. */
 export type WrittenInput = z.input<typeof schema>;
 
+/** Steps that compare the content. Step stop repeats the trial of an earlier run. */
+const COMPARING = /compare|^trial|^stop$|^rollback-trial$|^snapshot-/;
+
 /** Stages whose steps look at the Git checkout. */
 const WITH_GIT: readonly PlanStage[] = ["land", "rollback", "harden"];
 
@@ -104,6 +120,8 @@ const WITH_GIT: readonly PlanStage[] = ["land", "rollback", "harden"];
  */
 export function stepInput(step: string, config: MigrationConfig, stage: PlanStage): WrittenInput {
   const path = dataPath(config).name;
+  // After step harden-shares people unseal the servers, whatever the config says of the time before.
+  const unseal = step === "restart-sealed" && config.harden?.shares !== undefined ? "people" : config.unseal;
   return {
     step,
     ...(config.context !== undefined && { context: config.context }),
@@ -113,7 +131,7 @@ export function stepInput(step: string, config: MigrationConfig, stage: PlanStag
     ...(config.helmRelease !== undefined && { helmRelease: config.helmRelease }),
     replicas: config.replicas,
     keySecret: config.keySecret,
-    ...(openedBy(step, config) !== "secret" && { unseal: openedBy(step, config) }),
+    ...(unseal !== "secret" && { unseal }),
     ...(config.unsealTimeoutSeconds !== DEFAULT_PEOPLE_SECONDS && {
       unsealTimeoutSeconds: config.unsealTimeoutSeconds,
     }),
@@ -122,7 +140,9 @@ export function stepInput(step: string, config: MigrationConfig, stage: PlanStag
     copyTimeoutSeconds: config.copyTimeoutSeconds,
     volatile: config.inventory.volatile,
     ...(config.jobImage !== undefined && { jobImage: config.jobImage }),
-    ...(step.includes("compare") && comparingInput(config.inventory)),
+    ...(config.jobResources !== undefined && { jobResources: config.jobResources }),
+    ...(config.trial !== undefined && { trial: config.trial }),
+    ...(COMPARING.test(step) && comparingInput(config.inventory)),
     // Left out for migrate, as it was before there were other paths: every finished step of an older stack would run
     // again.
     ...(path !== "migrate" && { path }),
@@ -132,17 +152,20 @@ export function stepInput(step: string, config: MigrationConfig, stage: PlanStag
     ...((WITH_GIT.includes(stage) || step === "git-keys") && config.git !== undefined && { git: config.git }),
     ...(stage === "land" && config.valuesFile !== undefined && { valuesFile: config.valuesFile }),
     ...((step === "stop" || stage === "land") && raftTiming(config.performanceMultiplier)),
+    ...(stage === "rollback" && typeof config.rollback === "string" && { way: config.rollback }),
+    // Its process goes on until the server serves again, and may repeat the trial.
+    ...(step === "rollback-stop" &&
+      config.rollback === "keep-writes" && { withNext: true, ...comparingInput(config.inventory) }),
     ...(stage === "cleanup" && config.cleanup !== undefined && { cleanup: config.cleanup }),
     ...(stage === "harden" && config.harden !== undefined && { harden: config.harden }),
     ...((step === "talos-firewall" || stage === "land") &&
       config.talos !== undefined && { talos: config.talos }),
+    ...(step === "stop" &&
+      config.waivers.some(({ check }) => check === NEXT_POD_CHECK) && { nextPodWaived: true }),
+    ...(step === "backup-file" && { file: config.backup?.file }),
+    ...(step === "snapshot-drill" && { file: config.backup?.snapshotFile }),
     ...(step === "external-secrets" && { externalSecrets: config.externalSecrets }),
   };
-}
-
-/** After step harden-shares people open the servers, whatever the config says of the time before. */
-function openedBy(step: string, { unseal, harden }: MigrationConfig): MigrationConfig["unseal"] {
-  return step === "restart-sealed" && harden?.shares !== undefined ? "people" : unseal;
 }
 
 function comparingInput({

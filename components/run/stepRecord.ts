@@ -1,4 +1,5 @@
 import type { Stage } from "../config/configSchema";
+import type { WayBack } from "../config/wayBack";
 
 /** A stage of the config key `stage`, or `rollback` or `cleanup`, which have their own keys. */
 export type PlanStage = Stage | "cleanup" | "rollback";
@@ -14,7 +15,7 @@ export interface StepRecord {
   readonly script: string;
   /** Pods that the step talks to. */
   readonly targets: readonly string[];
-  /** Hazards of docs/incidents.md and docs/faults.md that its refusals and proofs guard against. */
+  /** Hazards of docs/codes.md that its refusals and proofs guard against. */
   readonly hazards: readonly string[];
   /** True when the step reads the unseal key or the root token: its result is then a secret of the stack, and only its progress is logged. */
   readonly touchesKey: boolean;
@@ -23,12 +24,16 @@ export interface StepRecord {
     | "talos.nodes"
     | "externalSecrets"
     | "git.keySecret"
+    | "backup.file"
+    | "backup.snapshotFile"
     | "delivery external"
     | "harden"
     | "harden.seal"
     | "harden.seal or shares"
     | "harden.shares"
     | "harden.rootToken";
+  /** The ways back that have this step of stage rollback; absent: all. */
+  readonly ways?: readonly WayBack[];
 }
 
 /** Ids of the resources that stand between steps. */

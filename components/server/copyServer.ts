@@ -2,36 +2,49 @@ import type { V1Pod } from "@kubernetes/client-node";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
 import { SCRIPT } from "../jobs/jobResult";
-import type { UnsealKey } from "../openbao/keySecret";
+import { COPY_PORT } from "../openbao/config/loopbackConfig";
+import type { UnsealKey } from "../openbao/keys/keySecret";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
-import { untilServer } from "./lastWords";
-import { openInJob } from "./opening";
-import { untilActive } from "./world";
-
-/** Where loopbackConfig.ts lets the server listen. */
-const SERVER = { container: SCRIPT, address: "http://127.0.0.1:8200" };
+import { untilServer } from "./crashLog";
+import { unsealInJob } from "./unseal/unseal";
+import { untilActive } from "./serverState";
 
 /** The pod in which a Job serves a copy of the store, once it runs. */
 export async function copyPod(ctx: StepContext, job: string): Promise<string> {
-  return until<string>("the pod with the copy to run", ctx.input.podTimeoutSeconds, async () => {
-    const pods = await ctx.kube.list<V1Pod & KubeObject>(podsPath(ctx.input.namespace), {
-      labelSelector: `app=${job}`,
-    });
-    const pod = pods.find((one) => one.metadata?.deletionTimestamp === undefined);
-    const phase = pod?.status?.phase ?? "no pod yet";
+  const seconds = ctx.input.podTimeoutSeconds;
+  const name = await until<string>(`Job ${job} to make its pod`, seconds, async () => {
+    const value = (await podOfJob(ctx, job))?.metadata?.name;
+    return value === undefined ? { seen: "no pod yet" } : { value };
+  });
+  return untilServer<string>(ctx, name, "the pod with the copy to run", seconds, async () => {
+    const pod = await podOfJob(ctx, job);
+    const phase = pod?.status?.phase ?? "no pod";
     if (phase === "Failed") throw new Error(`the pod of Job ${job} failed; look at its log`);
     return phase === "Running" ? { value: pod?.metadata?.name ?? "" } : { seen: phase };
   });
+}
+
+export async function podOfJob(ctx: StepContext, job: string): Promise<V1Pod | undefined> {
+  const pods = await ctx.kube.list<V1Pod & KubeObject>(podsPath(ctx.input.namespace), {
+    labelSelector: `app=${job}`,
+  });
+  return pods.find((one) => one.metadata?.deletionTimestamp === undefined);
 }
 
 /**
  * Opens the server on the copy and waits until it serves.
  * @param key reads the key of the key Secret, where that opens it
  */
-export async function openCopy(ctx: StepContext, pod: string, key: () => Promise<UnsealKey>): Promise<void> {
+export async function openCopy(
+  step: StepContext,
+  pod: string,
+  key: () => Promise<UnsealKey>,
+  port = COPY_PORT,
+): Promise<void> {
+  const ctx: StepContext = { ...step, bao: (name) => step.bao(name, name === pod ? port : undefined) };
   const bao = ctx.bao(pod);
   const what = `the copy in ${pod} to answer`;
   const answered = await untilServer<SealStatus>(ctx, pod, what, ctx.input.podTimeoutSeconds, async () => {
@@ -39,7 +52,8 @@ export async function openCopy(ctx: StepContext, pod: string, key: () => Promise
     if (status?.initialized === true) return { value: status };
     return { seen: status === undefined ? "no answer" : "not initialised" };
   });
-  await openInJob(ctx, pod, answered, { ...SERVER, key }).catch((error: unknown) => {
+  const server = { container: SCRIPT, address: `http://127.0.0.1:${port}` };
+  await unsealInJob(ctx, pod, answered, { ...server, key }).catch((error: unknown) => {
     // A large store opens late: whether it does, the next wait tells.
     if (!(error instanceof OpenBaoUnreachable)) throw error;
   });

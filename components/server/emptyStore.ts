@@ -1,7 +1,8 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
+import { isEntryOf } from "../cluster/journal";
 import { ClaimLost, type InitClaim, readClaim } from "../openbao/initClaim";
 import { InitHeld, type InitPlace } from "../openbao/initOnce";
-import { SinkTaken } from "../openbao/keySink";
+import { SinkTaken } from "../openbao/keys/keySecretWriter";
 import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
 import { refuseOnCode } from "../jobs/jobResult";
 import { removeJob, runJob } from "../jobs/nodeJob";
@@ -9,12 +10,15 @@ import { Refused, type Facts, type Observation, type Step, type StepContext } fr
 import { stopServer, waitUntilGone } from "./serverPods";
 import { SERVER_RUNS, timeName, VOLUME_FULL } from "../run/setAside";
 import { finalSnapshotJob } from "../jobs/stepJobs";
-import { untilServer } from "./lastWords";
-import { answeredStatus, observeWorld, scale, waitForPod } from "./world";
+import { untilServer } from "./crashLog";
+import { answeredStatus, readServerState, scale, waitForPod } from "./serverState";
 
 const WIPE = "openbao-raft-wipe-fresh";
 /** An init takes a few seconds; a busy node may need longer. */
 const INIT_DOUBT_SECONDS = 30;
+
+/** The steps that initialise a store. */
+type Initialising = "restore" | "init";
 
 /** What the one server and the claim say together, before a step that initialises acts. */
 export interface EmptyStore {
@@ -26,9 +30,9 @@ export interface EmptyStore {
  * Looks at openbao-0 for a step that needs an empty Raft store, or one that an earlier run of it has begun.
  * @returns the refusal; "todo" while the server is stopped, which startAgain ends; or what was seen
  */
-export async function observeEmptyStore(ctx: StepContext): Promise<Observation | EmptyStore> {
+export async function observeEmptyStore(ctx: StepContext): Promise<Observation<Initialising> | EmptyStore> {
   const pod = `${ctx.input.release}-0`;
-  const { status0, statefulSet } = await observeWorld(ctx);
+  const { status0, statefulSet } = await readServerState(ctx);
   const replicas = statefulSet.spec?.replicas ?? 0;
   if (replicas > 1) {
     return refuse(
@@ -61,7 +65,9 @@ export function initPlace(ctx: StepContext): InitPlace {
   return { kube: ctx.kube, namespace, fence: ctx.fence, pod, bao: ctx.bao(pod), doubtSeconds };
 }
 
-export function isObservation(seen: Observation | EmptyStore): seen is Observation {
+export function isObservation(
+  seen: Observation<Initialising> | EmptyStore,
+): seen is Observation<Initialising> {
   return "state" in seen;
 }
 
@@ -73,7 +79,7 @@ export async function migrationEnv(ctx: StepContext): Promise<{ readonly MIGRATI
   const id = (await ctx.journal.run())?.id ?? "";
   if (id === "")
     throw new Refused(
-      "the journal has no id, so the program cannot tell whose files are on the volume [F68]",
+      "the journal has no id, so the program cannot tell whose files are on the volume",
       "F68",
     );
   return { MIGRATION: id };
@@ -81,7 +87,7 @@ export async function migrationEnv(ctx: StepContext): Promise<{ readonly MIGRATI
 
 /** The message about a mark on the volume of openbao-0 that another migration has left. */
 export function strangeMark(id: string): string {
-  return `the file .openbao-raft-migration/fresh on the volume is not from this migration (${id}). Nothing was moved or removed. If an earlier migration left it and you went back: finish that by docs/carry.md, "Going back", which removes it. If only the journal was lost and the old store lies in old-raft: put this id in place of the first word of that file`;
+  return `the file .openbao-raft-migration/fresh on the volume is not from this migration (${id}). Nothing was moved or removed. If an earlier migration left it and you went back: finish that by docs/data-paths.md, "Going back", which removes it. If only the journal was lost and the old store lies in old-raft: put this id in place of the first word of that file`;
 }
 
 /** How an empty store whose keys are lost is emptied by hand. */
@@ -102,17 +108,17 @@ export async function emptyAgain(ctx: StepContext): Promise<void> {
   const claim = await readClaim(ctx.kube, ctx.input.namespace);
   if (claim?.state === "kept") {
     throw new Refused(
-      `the key in the key Secret does not open ${pod}. Its store was filled by this migration and clients write to it, so nothing was removed. Put back the key that opens it, then run again [F26]`,
+      `the key in the key Secret does not open ${pod}. Its store was filled by this migration and clients write to it, so nothing was removed. Put back the key that opens it, then run again`,
       "F26",
     );
   }
-  const { pod0 } = await observeWorld(ctx);
+  const { pod0 } = await readServerState(ctx);
   const aside = claim?.state === "initialised" ? "" : timeName(new Date().toISOString());
   const how = aside === "" ? "removed" : `set aside in .openbao-raft-migration/unknown-stores/${aside}`;
   ctx.log(`the keys of the store of ${pod} are lost: the store is ${how}, and a new one is made`);
   await stopServer(ctx);
-  const emptying = scaledTo((await observeWorld(ctx)).statefulSet);
-  const begun = { emptying, aside, node: pod0?.spec?.nodeName };
+  const emptying = scaledTo((await readServerState(ctx)).statefulSet);
+  const begun: Facts<Initialising> = { emptying, aside, node: pod0?.spec?.nodeName };
   await ctx.journal.append({ step: ctx.input.step, beat: "act", observed: begun });
   await wipe(ctx, begun);
   await start(ctx);
@@ -129,7 +135,7 @@ export async function emptyAgain(ctx: StepContext): Promise<void> {
  * @throws Refused where `step` refuses what it sees
  */
 export async function startAgain(ctx: StepContext, step: Step): Promise<void> {
-  const { statefulSet } = await observeWorld(ctx);
+  const { statefulSet } = await readServerState(ctx);
   if ((statefulSet.spec?.replicas ?? 0) > 0) return;
   const pod = `${ctx.input.release}-0`;
   ctx.log(`${pod} is stopped; the program starts it again`);
@@ -137,9 +143,10 @@ export async function startAgain(ctx: StepContext, step: Step): Promise<void> {
   await ctx.fence.assertHeld();
   // A Job of a killed run may still use the volume on another node.
   await removeJob(ctx.kube, ctx.input.namespace, finalSnapshotJob(ctx.input, {}).name);
-  const begun = (await ctx.journal.entries()).findLast(({ observed }) => observed["emptying"] !== undefined);
+  const acts = (await ctx.journal.entries()).filter(isEntryOf(["restore", "init"], "act"));
+  const begun = acts.findLast(({ observed }) => observed.emptying !== undefined);
   await ctx.fence.assertHeld();
-  if (begun?.observed["emptying"] === scaledTo(statefulSet)) await wipe(ctx, begun.observed);
+  if (begun?.observed.emptying === scaledTo(statefulSet)) await wipe(ctx, begun.observed);
   else await removeJob(ctx.kube, ctx.input.namespace, WIPE);
   await start(ctx);
   await answeredStatus(ctx, pod);
@@ -149,7 +156,7 @@ export async function startAgain(ctx: StepContext, step: Step): Promise<void> {
 /** The world may have changed since the step began. @throws Refused where `step` refuses what it sees now */
 export async function lookAgain(ctx: StepContext, step: Step): Promise<void> {
   const seen = await step.observe(ctx);
-  if (seen.state === "refuse") throw new Refused(`${seen.why} [${seen.hazard}]`, seen.hazard);
+  if (seen.state === "refuse") throw new Refused(seen.why, seen.hazard);
 }
 
 /** The generation, which each scaling increases: while it is the same, no server has been started. */
@@ -164,7 +171,7 @@ async function start(ctx: StepContext): Promise<void> {
 }
 
 /** @param aside of the journal, where it names one: a run that goes on uses the same folder. */
-async function wipe(ctx: StepContext, { node, aside }: Facts): Promise<void> {
+async function wipe(ctx: StepContext, { node, aside }: Facts<Initialising>): Promise<void> {
   await ctx.fence.assertHeld();
   const env = { ...(await migrationEnv(ctx)), ASIDE: String(aside) };
   const result = await runJob(ctx, {
@@ -196,17 +203,14 @@ export async function heldAsRefusal<T>(ctx: StepContext, work: () => Promise<T>)
         error.hazard === "F15"
           ? "run again: the program sets it aside and makes a new one"
           : `find out whether another program initialises it. Then ${byHand(ctx)}, and run again`;
-      throw new Refused(
-        `${error.message}. That store has no data of yours: ${next} [${error.hazard}]`,
-        error.hazard,
-      );
+      throw new Refused(`${error.message}. That store has no data of yours: ${next}`, error.hazard);
     }
-    if (error instanceof SinkTaken) throw new Refused(`${error.message} [F26]`, "F26");
-    if (error instanceof ClaimLost) throw new Refused(`${error.message} [F51]`, "F51");
+    if (error instanceof SinkTaken) throw new Refused(error.message, "F26");
+    if (error instanceof ClaimLost) throw new Refused(error.message, "F51");
     throw error;
   }
 }
 
-function refuse(hazard: string, why: string): Observation {
+function refuse(hazard: string, why: string): Observation<Initialising> {
   return { state: "refuse", hazard, why };
 }

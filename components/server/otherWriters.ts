@@ -1,6 +1,7 @@
 import type { V1Pod } from "@kubernetes/client-node";
+import { podUse } from "../cluster/claimUse";
 import type { KubeObject } from "../cluster/kubeObject";
-import type { Observation, StepContext } from "../run/step";
+import type { Refusal, StepContext } from "../run/step";
 import { podsPath } from "../cluster/paths";
 
 /**
@@ -8,11 +9,11 @@ import { podsPath } from "../cluster/paths";
  * started to look at it. Nobody would check what it writes during the move. This program's own Jobs are waited for
  * elsewhere.
  */
-export async function otherWriters({ kube, input }: StepContext): Promise<Observation | undefined> {
+export async function otherWriters({ kube, input }: StepContext): Promise<Refusal | undefined> {
   const server = `${input.release}-0`;
   const pods = await kube.list<V1Pod & KubeObject>(podsPath(input.namespace));
   const names = pods
-    .filter((pod) => pod.metadata?.name !== server && writesTo(pod, `data-${server}`))
+    .filter((pod) => pod.metadata?.name !== server && podUse(pod, `data-${server}`) === "writes")
     .map(({ metadata }) => metadata?.name);
   if (names.length === 0) return undefined;
   return {
@@ -20,17 +21,4 @@ export async function otherWriters({ kube, input }: StepContext): Promise<Observ
     hazard: "F22",
     why: `${names.join(", ")} can also write to the data volume of ${server}, which would damage the store while it is moved. Stop them, then run again`,
   };
-}
-
-function writesTo({ metadata, spec, status }: V1Pod, claim: string): boolean {
-  const ours = metadata?.labels?.["app.kubernetes.io/managed-by"] === "openbao-raft-migration";
-  if (ours || ["Succeeded", "Failed"].includes(status?.phase ?? "")) return false;
-  const sidecars = (spec?.initContainers ?? []).filter((one) => one.restartPolicy === "Always");
-  const volume = spec?.volumes?.find(({ persistentVolumeClaim: one }) => one?.claimName === claim);
-  return (
-    volume?.persistentVolumeClaim?.readOnly !== true &&
-    [...(spec?.containers ?? []), ...sidecars].some(({ volumeMounts = [] }) =>
-      volumeMounts.some(({ name, readOnly }) => name === volume?.name && readOnly !== true),
-    )
-  );
 }

@@ -4,6 +4,10 @@ import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
 import { podsPath } from "../cluster/paths";
 
+/** What a step says before it runs a Job again that has run out of memory. */
+export const AGAIN_ON_DISK =
+  "the Job had too little memory for its files. It runs again and keeps them on the node's disk";
+
 /**
  * Reads from a server, and says so where that has killed it: the server keeps the last 131,072 entries that were read
  * (physical/cache.go of OpenBao 2.4.0), and a memory limit that was enough for its clients may not be for all of them.

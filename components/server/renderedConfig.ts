@@ -4,7 +4,7 @@ import { statefulSetsPath } from "../cluster/paths";
 import { parsedConfig, type ServerConfig } from "../openbao/config/configBlocks";
 import { readBesideConfig } from "../openbao/config/configFiles";
 import { hasStorage, mergedConfig } from "../openbao/config/mergedConfig";
-import { withAuditOf } from "../openbao/config/podWords";
+import { withAuditOf } from "../openbao/config/chartPlaceholders";
 import { sourceStorage } from "../openbao/config/serverConfig";
 import type { StepContext } from "../run/step";
 

@@ -1,47 +1,62 @@
 // One node after the other, the leader last, and none while another one does not serve: clients notice no more than an
 // election. Of an only node they notice the restart, which is timed.
 import { health, raftPeers } from "../openbao/openBaoStatus";
-import type { Facts, StepContext } from "../run/step";
+import { Refused, type Facts, type StepContext } from "../run/step";
 import { until } from "../run/until";
-import { handOver } from "./handOver";
+import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { leaderOf } from "./leader";
-import { podUids } from "./podUids";
-import { serverPods } from "./serverPods";
-import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./world";
+import { serverPods, podUids } from "./serverPods";
+import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
 
 /** Autopilot takes ten seconds to call a node stable again; the rest is head-room. */
 const SETTLED_SECONDS = 120;
+/** So often the leader is asked to step down. */
+const HAND_OVERS = 3;
 /** sys/health of a node that serves: as the leader, or as a standby. */
 const SERVING = [200, 429];
 
 /**
- * Restarts nodes until none is left, and opens each before the next one.
+ * Restarts each node that is left once, and opens it before the next one.
  * @param left names those that are still to be restarted, of the pods and their identities as they are now
  * @returns how long clients waited for an only node
+ * @throws Refused when a node is still left after its restart
  */
 export async function restartInTurn(
   ctx: StepContext,
   left: (pods: ReadonlyMap<string, string>) => readonly string[] | Promise<readonly string[]>,
-): Promise<Facts> {
+): Promise<Facts<"restart-nodes">> {
   // A run that was killed may have left one sealed, and one may have lost its seal's key for a while.
   for (const pod of (await podUids(ctx)).keys()) {
     await endBackOff(ctx, pod);
     await joinPod(ctx, pod, hookSeconds(ctx));
   }
+  const restarted = new Set<string>();
+  let handedOver = 0;
   for (;;) {
     const now = await podUids(ctx);
     const waiting = await left(now);
     if (waiting.length === 0) return {};
+    const again = waiting.find((pod) => restarted.has(pod));
+    if (again !== undefined) throw unchanged(ctx, again);
     await allServe(ctx, now.size);
     const leader = await leaderOf(ctx);
-    const standby = waiting.find((pod) => pod !== leader);
+    const next = waiting.find((pod) => pod !== leader) ?? leader;
     await ctx.fence.assertHeld();
-    if (standby !== undefined) await restart(ctx, standby);
-    else if (now.size === 1) return restartAlone(ctx, leader);
-    // It is restarted once another one leads.
-    else if ((await handOver(ctx, [...now.keys()], leader)) === leader) await restart(ctx, leader);
+    if (now.size === 1) return restartAlone(ctx, leader);
+    // The leader is restarted once another one leads, or if it is elected again and again.
+    const handsOver = next === leader && handedOver++ < HAND_OVERS;
+    if (handsOver && (await stepDown(ctx, [...now.keys()], leader)) !== leader) continue;
+    await restart(ctx, next);
+    restarted.add(next);
   }
+}
+
+function unchanged({ input }: StepContext, pod: string): Refused {
+  return new Refused(
+    `${pod} was restarted, and runs as it did before. No other server was restarted after it. Find out why it has not taken up the new values (kubectl -n ${input.namespace} logs ${pod}), then run again`,
+    "I45",
+  );
 }
 
 async function restart(ctx: StepContext, pod: string): Promise<void> {
@@ -52,7 +67,7 @@ async function restart(ctx: StepContext, pod: string): Promise<void> {
 }
 
 /** There is nobody to hand over to: clients wait until it serves again. */
-async function restartAlone(ctx: StepContext, pod: string): Promise<Facts> {
+async function restartAlone(ctx: StepContext, pod: string): Promise<Facts<"restart-nodes">> {
   const uid = await uidOf(ctx, pod);
   ctx.log(`${pod} is restarted. It is the only node, so clients wait until it serves again`);
   const started = performance.now();

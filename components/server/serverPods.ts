@@ -1,9 +1,10 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import { isEntryOf } from "../cluster/journal";
 import { KubeError } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { nodeView } from "../cluster/readWorkload";
 import type { StepContext } from "../run/step";
-import { scale } from "./world";
+import { scale } from "./serverState";
 import { podsPath } from "../cluster/paths";
 import { until } from "../run/until";
 
@@ -58,8 +59,8 @@ export async function waitUntilStopped(ctx: StepContext): Promise<void> {
 }
 
 /**
- * Stops pods all at once: an ordered StatefulSet would stop them one after another. Only for a replica count of 0,
- * with which nothing starts them again. The uid is the precondition: a pod of the same name is not meant.
+ * Stops pods all at once: an ordered StatefulSet would stop them one after another. Only for pods beyond the replica
+ * count, which nothing starts again. The uid is the precondition: a pod of the same name is not meant.
  */
 export async function stopPods(ctx: StepContext, pods: readonly ServerPod[]): Promise<void> {
   await Promise.all(
@@ -85,8 +86,8 @@ export async function stopServer(ctx: StepContext): Promise<void> {
 
 /** The node of openbao-0 when step stop began: its volume may be tied to that node. */
 export async function nodeAtStop(ctx: StepContext): Promise<string | undefined> {
-  const stops = (await ctx.journal.entries()).filter(({ step, beat }) => step === "stop" && beat === "act");
-  const node = stops.at(-1)?.observed["node"];
+  const stops = (await ctx.journal.entries()).filter(isEntryOf("stop", "act"));
+  const node = stops.at(-1)?.observed.node;
   return typeof node === "string" ? node : undefined;
 }
 
@@ -100,4 +101,22 @@ export async function waitUntilGone(ctx: StepContext, pods: readonly string[]): 
       }),
     ),
   );
+}
+
+/** Pod name -> uid and restart count: equal before and after means that nothing was restarted. */
+export async function podUids(ctx: StepContext): Promise<Map<string, string>> {
+  const pods = await serverPods(ctx);
+  return new Map(
+    pods.map((pod) => {
+      const restarts = (pod.status?.containerStatuses ?? []).reduce((sum, c) => sum + c.restartCount, 0);
+      return [pod.metadata?.name ?? "", `${pod.metadata?.uid}/${restarts}`];
+    }),
+  );
+}
+
+export function restartedPods(
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): string[] {
+  return [...before].filter(([name, identity]) => after.get(name) !== identity).map(([name]) => name);
 }

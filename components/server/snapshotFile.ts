@@ -1,11 +1,11 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import type { JournalEntry } from "../cluster/journal";
-import { keyFingerprint } from "../openbao/seal/proveKey";
+import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import { keyFingerprint } from "../openbao/keys/proveKey";
 import {
   assertFresh,
   readSnapshot,
-  SnapshotFault,
+  SnapshotProblem,
   type SnapshotFacts,
 } from "../openbao/snapshot/readSnapshot";
 import { assertKeyOpens } from "../openbao/snapshot/snapshotKey";
@@ -15,8 +15,7 @@ import { Refused, type Facts, type StepContext } from "../run/step";
 /** The snapshot's path from the config; a relative one counts from the user's project, where Pulumi runs each step. */
 export function snapshotPath(ctx: StepContext): string {
   const file = ctx.input.snapshot?.file;
-  if (file === undefined)
-    throw new Refused('the config names no "openbao-migration:snapshot.file" [F28]', "F28");
+  if (file === undefined) throw new Refused('the config names no "openbao-migration:snapshot.file"', "F28");
   return resolve(file);
 }
 
@@ -24,12 +23,13 @@ export function snapshotPath(ctx: StepContext): string {
  * The journal entry of step snapshot for this data path. A snapshot from the config's file names no node, because it
  * may be from another store.
  */
-export async function notedSnapshot({ input, journal }: StepContext): Promise<JournalEntry | undefined> {
-  if (input.path.snapshotAtHand) return journal.done("snapshot");
-  return (await journal.entries()).findLast(
-    ({ step, beat, observed }) =>
-      step === "snapshot" && beat === "done" && typeof observed["nodeId"] === "string",
-  );
+export async function notedSnapshot({
+  input,
+  journal,
+}: StepContext): Promise<JournalEntry<"snapshot"> | undefined> {
+  if (input.path.fromSnapshotFile) return journal.done("snapshot");
+  const taken = (await journal.entries()).filter(isEntryOf("snapshot", "done"));
+  return taken.findLast(({ observed }) => typeof observed.nodeId === "string");
 }
 
 /** What the journal has of a step that is done; step snapshot counts only for the data path that it was done for. */
@@ -46,7 +46,7 @@ export async function refuseUnwritable(file: string): Promise<void> {
 export async function wholeSnapshot(file: string): Promise<SnapshotFacts> {
   if (!existsSync(file)) {
     throw new Refused(
-      `there is no snapshot at "${file}" on this machine. Copy it there, then run again [F28]`,
+      `there is no snapshot at "${file}" on this machine. Copy it there, then run again`,
       "F28",
     );
   }
@@ -67,7 +67,7 @@ export async function provedSnapshot(
   await refused(file, async () => assertKeyOpens(facts, (await ctx.keys()).unsealKey));
   if (sha256 !== undefined && facts.sha256 !== sha256) {
     throw new Refused(
-      `"${file}" has the digest ${facts.sha256.slice(0, 12)}, but the journal says ${sha256.slice(0, 12)}: somebody has replaced the file. Put the right one back [F64]`,
+      `"${file}" has the digest ${facts.sha256.slice(0, 12)}, but the journal says ${sha256.slice(0, 12)}: somebody has replaced the file. Put the right one back`,
       "F64",
     );
   }
@@ -83,12 +83,16 @@ export async function refuseOld(ctx: StepContext, file: string, facts: SnapshotF
 }
 
 /** Tells the proven key from another, and nothing else of it. */
-export function keyFacts(unsealKey: string, store: string): Facts {
+export function keyFacts(unsealKey: string, store: string): Pick<Facts<"init">, "store" | "fingerprint"> {
   return { store, fingerprint: keyFingerprint(unsealKey, store) };
 }
 
 /** What the journal keeps of a snapshot, and of the key that was proved to open it. @param unsealKey if one was */
-export function snapshotFacts(file: string, facts: SnapshotFacts, unsealKey?: string): Facts {
+export function snapshotFacts(
+  file: string,
+  facts: SnapshotFacts,
+  unsealKey?: string,
+): Facts<"final-snapshot"> {
   const { sha256, bytes, stateBytes, index, term, createdAt, nodes } = facts;
   const read = { file, sha256, bytes, stateBytes, index, term, createdAt, nodes };
   if (unsealKey === undefined) return { ...read, keyProved: false };
@@ -99,10 +103,7 @@ async function refused<T>(file: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    if (!(error instanceof SnapshotFault)) throw error;
-    throw new Refused(
-      `the snapshot "${file}" cannot be used: ${error.message} [${error.hazard}]`,
-      error.hazard,
-    );
+    if (!(error instanceof SnapshotProblem)) throw error;
+    throw new Refused(`the snapshot "${file}" cannot be used: ${error.message}`, error.hazard);
   }
 }

@@ -1,36 +1,27 @@
-import { setTimeout as delay } from "node:timers/promises";
-import { MISSING_TOOL, refuseOnCode, type JobResult } from "../jobs/jobResult";
 import { migrateConfigs } from "../jobs/migrateConfigs";
-import { removeOwnJob, runJob } from "../jobs/nodeJob";
-import { fitsMemory, TRIAL, trialJob } from "../jobs/stepJobs";
+import { fitsMemory, trialJob } from "../jobs/stepJobs";
 import { trialConfig } from "../openbao/config/loopbackConfig";
 import { repairMountTables } from "../openbao/mountTables";
-import type { Opener } from "../openbao/seal/opener";
-import { newestProof } from "../openbao/seal/proveKey";
-import type { OpenBao } from "../openbao/openBaoClient";
+import type { UnsealKey } from "../openbao/keys/keySecret";
+import { newestProof } from "../openbao/keys/unsealMethod";
+import { OpenBaoUnreachable, type OpenBao } from "../openbao/openBaoClient";
 import { unexpected } from "../openbao/openBaoStatus";
 import { largestFile, maxEntryBytes } from "../run/entrySize";
-import { Refused, type Facts, type StepContext } from "../run/step";
-import { until } from "../run/until";
-import { copyPod, openCopy } from "./copyServer";
-import { openerNow } from "./opening";
-import { provenKey } from "./provenKey";
-import { serverConfig } from "./renderedConfig";
+import type { Facts, StepContext } from "../run/step";
+import { openCopy } from "./copyServer";
+import { planCopyPod, serveCopy, type Copy, type RunningCopy } from "./shutInCopy";
+import { readUnsealMethod } from "./unseal/unseal";
+import { provenKey } from "./unseal/provenKey";
 
-/** Exit code of the Job where the server ended by itself. */
-const SERVER_ENDED = 28;
-/** Exit code of the Job where its server could not unseal itself. */
-const SEAL_OUT_OF_REACH = 27;
-/** So long the Job may take to tell why its server went away. */
-const LAST_LINE_MS = 15_000;
+type Read<T> = (bao: OpenBao, token: string) => Promise<T>;
 
 export interface TrialOptions<T> {
   /** Node that has the volume. */
   readonly node: string | undefined;
-  /** Storage paths of the engines whose data the copy may have. */
+  /** Storage paths of the mounts whose data the copy may have. */
   readonly quiet: readonly string[];
-  /** Reads the store once it has been opened for the second time. */
-  readonly read: (bao: OpenBao, token: string) => Promise<T>;
+  /** Reads the store once it has been opened for the last time. */
+  readonly read: Read<T>;
 }
 
 /**
@@ -41,122 +32,93 @@ export interface TrialOptions<T> {
 export async function tryMove<T>(
   ctx: StepContext,
   options: TrialOptions<T>,
-): Promise<{ readonly facts: Facts; readonly read: T }> {
-  const opener = await openerNow(ctx);
-  const job = trialJob(ctx.input, {
-    opener,
-    files: { ...(await migrateFiles(ctx)), quiet: options.quiet.map((path) => `${path}\n`).join("") },
-    secretFiles: await serverConfigs(ctx),
-    memory: fitsMemory((await ctx.journal.done("file-copy"))?.observed),
-    node: options.node,
-  });
-  // The pod of a run that was killed would be taken for the new one.
-  await removeOwnJob(ctx, job.name);
-  const seen = new Set<string>();
-  const ended = runJob(ctx, job, (line) => void seen.add(line));
-  const opened = openTwice(ctx, job.name, seen, options.read, opener);
-  try {
-    const done = opened.then(
-      () => ended,
-      (error: unknown) => lastWords(error, ended),
-    );
-    const result = await Promise.race([ended, done]);
-    for (const line of seen)
-      if (line.startsWith("@said ")) ctx.log(`the server of the trial: ${line.slice(6)}`);
-    refuseFailed(result, opener === "itself");
-    const { repaired, read } = await opened;
-    const { store, version } = newestProof(await ctx.journal.entries())?.observed ?? {};
-    const about = opener === "secret" ? {} : { opener, store, version };
-    return { facts: { ...result.facts, repaired, ...about }, read };
-  } finally {
-    for (const one of [opened, ended]) one.catch(() => undefined);
-    await removeOwnJob(ctx, job.name);
-  }
+): Promise<{ readonly facts: Facts<"trial">; readonly read: T }> {
+  const copy = await plannedCopy(ctx, options, false);
+  const { facts, found } = await serve(ctx, copy, async (during) => ({
+    repaired: await during(1, repairMountTables),
+    read: await during(2, options.read),
+  }));
+  const { unsealMethod } = copy;
+  const { store, version } = newestProof(await ctx.journal.entries())?.observed ?? {};
+  const about: Facts<"trial"> = unsealMethod === "secret" ? {} : { opener: unsealMethod, store, version };
+  return { facts: { ...facts, repaired: found.repaired, ...about }, read: found.read };
 }
 
-async function entryBytes(ctx: StepContext): Promise<number> {
-  return maxEntryBytes(largestFile(await ctx.journal.entries()));
+/** Reads a copy that is not moved, in the same pod. What it shows otherwise than the real server does not come of the move. */
+export async function readUnmoved<T>(ctx: StepContext, options: TrialOptions<T>): Promise<T> {
+  const copy = await plannedCopy(ctx, options, true);
+  return (await serve(ctx, copy, (during) => during(1, options.read))).found;
 }
 
-async function migrateFiles(ctx: StepContext): Promise<Record<string, string>> {
-  return migrateConfigs(ctx.input.release, await entryBytes(ctx));
-}
-
-/** Of both starts: the first gives its storage away, so that the mount tables can be put right. */
-async function serverConfigs(ctx: StepContext): Promise<Record<string, string>> {
-  const { release } = ctx.input;
-  const source = await serverConfig(ctx);
+async function plannedCopy<T>(ctx: StepContext, options: TrialOptions<T>, onFile: boolean): Promise<Copy> {
+  const { input } = ctx;
+  const { release } = input;
+  const [{ source, trial, ...pod }, entries, copied] = await Promise.all([
+    readUnsealMethod(ctx).then((method) => planCopyPod(ctx, method)),
+    ctx.journal.entries(),
+    ctx.journal.done("file-copy"),
+  ]);
   const server = {
-    path: "/scratch/raft",
+    path: onFile ? "/scratch/file" : "/scratch/raft",
     nodeId: `${release}-0`,
     address: `${release}-0.${release}-internal:8201`,
-    maxEntryBytes: await entryBytes(ctx),
+    port: pod.port,
+    maxEntryBytes: maxEntryBytes(largestFile(entries)),
+    onFile,
   };
-  return {
-    "start-1.hcl": trialConfig(source, { ...server, rawStorage: true }),
-    "start-2.hcl": trialConfig(source, { ...server, rawStorage: false }),
-  };
+  const job = trialJob(input, {
+    unsealMethod: pod.unsealMethod,
+    trial,
+    files: {
+      ...migrateConfigs(release, server.maxEntryBytes),
+      quiet: options.quiet.map((path) => `${path}\n`).join(""),
+    },
+    secretFiles: {
+      // It gives its storage away, so that the mount tables can be put right.
+      "start-1.hcl": trialConfig(source, { ...server, rawStorage: !onFile }),
+      "start-2.hcl": trialConfig(source, { ...server, rawStorage: false }),
+    },
+    env: { TRIAL_ADDRESS: `127.0.0.1:${server.port}`, TRIAL_ON: onFile ? "file" : "raft" },
+    memory: fitsMemory(copied?.observed),
+    node: options.node,
+  });
+  return { name: "trial", job, ...pod };
 }
 
-/** A server that has gone away shows as a connection that is cut; its Job knows why. */
-async function lastWords(error: unknown, ended: Promise<JobResult>): Promise<JobResult> {
-  const told = await Promise.race([ended, delay(LAST_LINE_MS, undefined)]);
-  if (told === undefined || told.exitCode === 0) throw error;
-  return told;
-}
-
-/** @param seen the lines of the Job's log so far: it says when a server is up, and when it has noticed that one is open */
-async function openTwice<T>(
+/** Runs the Job while `starts` works on its server. */
+function serve<T>(
   ctx: StepContext,
-  job: string,
-  seen: ReadonlySet<string>,
-  read: (bao: OpenBao, token: string) => Promise<T>,
-  opener: Opener,
-): Promise<{ readonly repaired: number; readonly read: T }> {
-  const held = opener === "secret" ? await provenKey(ctx) : undefined;
-  const key = () => (held === undefined ? provenKey(ctx) : Promise.resolve(held));
-  const rootToken = await ctx.token();
-  const pod = await copyPod(ctx, job);
-  const bao = ctx.bao(pod);
-  const told = (line: string, seconds: number) =>
-    until(`the trial's Job to say "${line}"`, seconds, () =>
-      Promise.resolve(seen.has(line) ? { value: true } : { seen: [...seen].at(-1) ?? "nothing" }),
-    );
-  const during = async <R>(start: number, work: () => Promise<R>): Promise<R> => {
+  copy: Copy,
+  starts: (during: During) => Promise<T>,
+): Promise<{ readonly facts: Facts<"trial">; readonly found: T }> {
+  return serveCopy(ctx, copy, async (running) => {
+    const held = copy.unsealMethod === "secret" ? await provenKey(ctx) : undefined;
+    const key = () => (held === undefined ? provenKey(ctx) : Promise.resolve(held));
+    return starts(await startsOf(ctx, copy, running, key));
+  });
+}
+
+/** Opens the copy at one start of its server, lets `work` read it, and ends that start. */
+type During = <R>(start: number, work: Read<R>) => Promise<R>;
+
+/** @param key reads the key of the key Secret, where that opens the copy */
+export async function startsOf(
+  ctx: StepContext,
+  { port }: Copy,
+  { pod, bao, told }: RunningCopy,
+  key: () => Promise<UnsealKey>,
+): Promise<During> {
+  const token = await ctx.token();
+  return async (start, work) => {
     await told(`@start ${start}`, ctx.input.copyTimeoutSeconds);
-    await openCopy(ctx, pod, key);
-    const result = await work();
+    await openCopy(ctx, pod, key, port);
+    const result = await work(bao, token);
     await told(`@open ${start}`, ctx.input.podTimeoutSeconds);
-    const reply = await bao.request("PUT", "/v1/sys/seal", { token: rootToken });
-    if (reply.status >= 300) throw unexpected(bao, "the seal of the copy", reply);
+    // The Job ends a server that has begun to seal, which may be before its answer. It also ends one that nobody asks.
+    const reply = await bao.request("PUT", "/v1/sys/seal", { token }).catch((error: unknown) => {
+      if (!(error instanceof OpenBaoUnreachable)) throw error;
+    });
+    if (reply !== undefined && reply.status >= 300) throw unexpected(bao, "the seal of the copy", reply);
     return result;
   };
-  const repaired = await during(1, () => repairMountTables(bao, rootToken));
-  return { repaired, read: await during(2, () => read(bao, rootToken)) };
-}
-
-/** @param opensItself the server of the copy, by an auto-unseal */
-function refuseFailed(result: JobResult, opensItself: boolean): void {
-  const { start, said } = result.facts;
-  if (result.exitCode === SEAL_OUT_OF_REACH || (opensItself && /\bseal\b/i.test(String(said)))) {
-    throw new Refused(
-      `the server of the trial could not unseal itself. Its message: ${String(said)}. The real server keeps running, and nothing was moved. ` +
-        "First make sure that the seal's key is there: the real server needs it at its next start, too. " +
-        `If it is, the copy does not reach it. Its pod has the label app=${TRIAL}, and the variables, mounts and ServiceAccount of the server's pods. ` +
-        "A NetworkPolicy or a cloud identity probably lets in the server's pods alone: let in that pod, too, then run again [I11]",
-      "I11",
-    );
-  }
-  if (result.exitCode === SERVER_ENDED) {
-    throw new Refused(
-      `OpenBao cannot open this store on Raft: in the trial on a copy, the server ended at start ${String(start)}. Its message: ${String(said)}. ` +
-        "The real server keeps running, and nothing was moved. Fix what the message names, then run again [I11]",
-      "I11",
-    );
-  }
-  refuseOnCode(result, {
-    22: ["no core/_keyring was found: the volume does not hold the file storage at its root", "I17"],
-    24: ["the volume has no room for the mount tables. Enlarge it, then run again", "F33"],
-    29: MISSING_TOOL,
-  });
 }

@@ -3,11 +3,11 @@ import { runJob } from "../jobs/nodeJob";
 import { guardJob, type Guard } from "../jobs/stepJobs";
 import type { StepContext } from "../run/step";
 import { VOLUME_FULL } from "../run/setAside";
-import type { World } from "./world";
+import type { ServerState } from "./serverState";
 
 /**
- * Sets a guard on the volume of openbao-0, or lifts both: between the change of the values and the stop any restart would
- * start a server on the other store, which is empty or old. With the guard that server ends at its start.
+ * Keeps servers from starting on one store of the volume of openbao-0, or allows both again. Without that, a restart with
+ * the other values would serve a store that is empty or out of date.
  */
 export async function setGuard(ctx: StepContext, guard: Guard, node: string | undefined): Promise<void> {
   refuseOnCode(await runJob(ctx, guardJob(ctx.input, guard, node)), {
@@ -22,6 +22,6 @@ export async function setGuard(ctx: StepContext, guard: Guard, node: string | un
 }
 
 /** True when openbao-0 was restarted with the values for Raft before its data was moved: the guard keeps it down. */
-export function isKeptDown({ input }: StepContext, { moved, flipped, status0 }: World): boolean {
+export function isKeptDown({ input }: StepContext, { moved, flipped, status0 }: ServerState): boolean {
   return input.path.fromFileStorage && flipped && !moved && status0 === undefined;
 }

@@ -1,5 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { MigrationStage, type StageArgs } from "./stage";
+import { valueOr } from "../gate/read/observed";
+import type { ClusterState } from "../gate/read/clusterState";
 
 export interface BackupStageArgs extends StageArgs {
   /** resourceVersion of the key Secret: a changed one runs the step again that proves the key. */
@@ -24,4 +26,10 @@ export class BackupStage extends MigrationStage {
     );
     this.registerOutputs({});
   }
+}
+
+/** Version of the key Secret as the gate saw it; the proof of the key follows it (hazard F26). */
+export function keySecretVersion(snapshot: ClusterState): { readonly keySecretVersion?: string } {
+  const version = valueOr(snapshot.keySecret, undefined)?.resourceVersion;
+  return version === undefined ? {} : { keySecretVersion: version };
 }

@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { OpenBaoRelease } from "./resources/openBaoRelease";
 import { deliveryOf } from "../release/deliveryOf";
 import { dataPath } from "../config/dataPath";
+import { outageSteps } from "../run/plan";
 import { RESOURCES } from "../run/stepRecord";
 import { MigrationStage, type StageArgs } from "./stage";
 
@@ -21,7 +22,8 @@ export class CutoverStage extends MigrationStage {
     const { namespace, release, delivery, helmRelease } = args.config;
     const limit = { maxEntryBytes: args.maxEntryBytes };
     const { raftConfig } = args;
-    const { fromFileStorage, readyBy } = dataPath(args.config);
+    const path = dataPath(args.config);
+    const { fromFileStorage, readyBy } = path;
     const asksPeople = deliveryOf(args.config).asksPeople && fromFileStorage;
     const layer = (raft: pulumi.Input<string | object>, after: pulumi.Resource) =>
       new OpenBaoRelease(
@@ -34,7 +36,8 @@ export class CutoverStage extends MigrationStage {
       // People are shown it while the server still serves: what comes after the trial comes after it.
       this.place("trial-cutover", layer(raftConfig, this.resource("trial-cutover")));
     }
-    this.steps("flip", { stop: { ...limit, ...(fromFileStorage && { withNext: true }) }, carry: limit });
+    const stop = { ...limit, ...(outageSteps(path).length > 0 && { withNext: true }) };
+    this.steps("flip", { stop, carry: limit });
     // Step stop has the same values applied. Here Pulumi takes them into its state.
     const before = this.resource(fromFileStorage ? "stop" : readyBy);
     // A source on Raft has its values: what names them comes right after the step before.

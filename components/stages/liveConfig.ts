@@ -5,7 +5,7 @@ import { OUR_MANAGERS } from "../cluster/fieldOwners";
 import type { JournalEntry } from "../cluster/journal";
 import type { KubeClient } from "../cluster/kubeClient";
 import { holdsCredential } from "../openbao/config/targetValues";
-import { madeConfig, raftTarget } from "../release/raftTarget";
+import { madeConfig, raftTarget } from "../release/values/raftTarget";
 import { readRelease } from "../release/releaseReader";
 import { DEFAULT_MAX_ENTRY_BYTES, largestFile, maxEntryBytes } from "../run/entrySize";
 import { rollbackState } from "../run/rollbackState";

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { valueOr } from "../gate/look/observed";
-import type { PolicyView } from "../gate/look/readPolicies";
+import { valueOr } from "../gate/read/observed";
+import type { PolicyView } from "../gate/read/readPolicies";
 import { type Direction, POLICY_NAME, serverLabels } from "../cluster/raftPolicyObjects";
-import type { ClusterSnapshot } from "../gate/look/snapshot";
+import type { ClusterState } from "../gate/read/clusterState";
 
 /** Directions that policies other than ours restrict, apart for the two kinds: each is opened in its own. */
 export interface RestrictedDirections {
@@ -12,7 +12,7 @@ export interface RestrictedDirections {
 }
 
 /** The directions in which policies other than ours restrict the server's pods. */
-export function restrictedDirections(snapshot: ClusterSnapshot): RestrictedDirections {
+export function restrictedDirections(snapshot: ClusterState): RestrictedDirections {
   return {
     kubernetes: isolatedBy(valueOr(snapshot.policies, [])),
     cilium: isolatedBy(valueOr(snapshot.ciliumPolicies, undefined) ?? []),
@@ -21,7 +21,7 @@ export function restrictedDirections(snapshot: ClusterSnapshot): RestrictedDirec
 
 /** Given to the policies only where they are not the usual ones: the stacks of others would show a change. */
 export function unusualLabels(
-  { statefulSet }: ClusterSnapshot,
+  { statefulSet }: ClusterState,
   release: string,
 ): { readonly podLabels?: Readonly<Record<string, string>> } {
   const own = serverLabels(release, valueOr(statefulSet, undefined)?.podLabels);

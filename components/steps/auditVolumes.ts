@@ -9,9 +9,9 @@ import { auditDevices } from "../openbao/config/serverConfig";
 import { MISSING_TOOL, refuseOnCode } from "../jobs/jobResult";
 import { removeOwnJob, runJob, type ServerVolume } from "../jobs/nodeJob";
 import { serverConfig } from "../server/renderedConfig";
-import { Refused, type Facts, type StepContext } from "../run/step";
+import { Refused, throwAll, type Facts, type StepContext } from "../run/step";
 import { auditVolumeJob } from "../jobs/stepJobs";
-import { podNames } from "../server/world";
+import { podNames } from "../server/serverState";
 import { podsPath, statefulSetsPath } from "../cluster/paths";
 
 const AUDIT = "audit";
@@ -35,7 +35,7 @@ function useOf({ spec }: V1StatefulSet, name: ServerVolume): "none" | "shared" |
  * @returns what was tried, for the journal
  * @throws Refused F34, F35 or F36 that names each volume on which a server could not write
  */
-export async function tryVolumes(ctx: StepContext, statefulSet: V1StatefulSet): Promise<Facts> {
+export async function tryVolumes(ctx: StepContext, statefulSet: V1StatefulSet): Promise<Facts<"services">> {
   const pods = podNames(statefulSet);
   const shared = sharedVolumes(statefulSet);
   const untried = shared.length === 0 ? undefined : await tryShared(ctx, statefulSet, shared);
@@ -50,7 +50,7 @@ export async function tryVolumes(ctx: StepContext, statefulSet: V1StatefulSet): 
     );
     return "not tried: ReadWriteOncePod";
   };
-  return Object.fromEntries(VOLUMES.map((name) => [`${name}Volumes`, seen(name)]));
+  return { auditVolumes: seen(AUDIT), dataVolumes: seen("data") };
 }
 
 /**
@@ -86,8 +86,7 @@ async function tryShared(
   );
   const failures = tries.flatMap((one) => (one.status === "rejected" ? [one.reason as Error] : []));
   const refusals = failures.filter((one) => one instanceof Refused);
-  if (refusals[0] !== undefined)
-    throw new Refused(refusals.map(({ message }) => message).join("; "), refusals[0].hazard);
+  throwAll(refusals, "; ");
   const other = failures.find((one) => !cannotRun(one));
   if (other !== undefined) throw other;
   if (failures[0] === undefined) return undefined;

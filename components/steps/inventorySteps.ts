@@ -1,3 +1,4 @@
+import type { StepId } from "../cluster/stepFacts";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import {
   compareInventory,
@@ -13,27 +14,34 @@ import { NotActive } from "../openbao/inventory/inventoryReader";
 import { inventoryKey, loadInventory, saveInventory } from "../openbao/inventory/inventoryStore";
 import { writeNames } from "./namesFile";
 import { withinMemory } from "../server/outOfMemory";
-import { Refused, type Facts, type Step, type StepContext } from "../run/step";
-import { activePod, answeredStatus, observeWorld, podNames } from "../server/world";
+import { provedByAct, Refused, type Facts, type Step, type StepContext, type Observation } from "../run/step";
+import { activePod, answeredStatus, readServerState, podNames } from "../server/serverState";
 
 /** So many are asked in one run; a cluster that elects more often has another fault. */
 const LEADERS = 4;
 const OLD_STORE = "the old store is untouched";
-const HOW_TO_ACCEPT =
+export const HOW_TO_ACCEPT =
   "With openbao-migration:inventory.namesFile set to a path, the next run writes their ids and names there. The ids of those that";
+
+type InventoryStep = Extract<StepId, `inventory-${string}`>;
+type CompareStep = Extract<StepId, `compare-${string}`>;
 
 /**
  * A step that stores an inventory under `label`, once: of the source before it moves, or of what a restore or a
  * reseed has brought.
  */
-export function inventoryStep(id: string, label: string, of: "source" | "moved" = "source"): Step {
+export function inventoryStep(
+  id: InventoryStep,
+  label: string,
+  of: "source" | "moved" = "source",
+): Step<InventoryStep> {
   return {
     id,
 
-    async observe(ctx) {
+    async observe(ctx): Promise<Observation<InventoryStep>> {
       const done = await ctx.journal.done(id);
       if (done !== undefined) return { state: "done", observed: done.observed };
-      const { moved, status0 } = await observeWorld(ctx);
+      const { moved, status0 } = await readServerState(ctx);
       // A later inventory would compare the moved store with itself.
       if (moved && of === "source")
         return {
@@ -62,7 +70,7 @@ export function inventoryStep(id: string, label: string, of: "source" | "moved" 
       await saveInventory(ctx.kube, ctx.input.namespace, label, inventory);
     },
 
-    async verify(ctx) {
+    async verify(ctx): Promise<Facts<InventoryStep>> {
       const stored = await loadInventory(ctx.kube, ctx.input.namespace, label);
       if (stored === undefined) throw new Error(`the inventory "${label}" was not found after it was stored`);
       const status = await answeredStatus(ctx, `${ctx.input.release}-0`);
@@ -73,7 +81,7 @@ export function inventoryStep(id: string, label: string, of: "source" | "moved" 
 
 /** An inventory that the step `inventory-LABEL` takes after the move has landed. */
 interface LaterInventory {
-  readonly label: string;
+  readonly label: "harden";
   /** Paths of what the program itself removes afterwards. */
   readonly removed: readonly string[];
 }
@@ -83,12 +91,15 @@ interface LaterInventory {
  * @param at "cutover": only clients may have changed something since the inventory, as the other writers are paused
  * @param later another inventory
  */
-export function compareStep(id: string, at: "cutover" | "later" = "later", later?: LaterInventory): Step {
-  let facts: Facts = {};
+export function compareStep(
+  id: string,
+  at: "cutover" | "later" = "later",
+  later?: LaterInventory,
+): Step<CompareStep, Facts<CompareStep>> {
   return {
     id,
 
-    async observe(ctx) {
+    async observe(ctx): Promise<Observation<CompareStep>> {
       const done = await ctx.journal.done(id);
       const taken = later && (await ctx.journal.done(`inventory-${later.label}`));
       // A stage that is done once more has taken another inventory.
@@ -96,16 +107,16 @@ export function compareStep(id: string, at: "cutover" | "later" = "later", later
       return isCompared ? { state: "done", observed: done.observed } : { state: "todo", observed: {} };
     },
 
-    async act(ctx) {
+    async act(ctx): Promise<Facts<CompareStep>> {
       const label = later?.label ?? ctx.input.path.comparedWith;
       const before = await loadInventory(ctx.kube, ctx.input.namespace, label);
       if (before === undefined) {
         throw new Refused(
-          `no inventory "${label}" is stored in "${ctx.input.namespace}"; nothing to compare with [F23]`,
+          `no inventory "${label}" is stored in "${ctx.input.namespace}"; nothing to compare with`,
           "F23",
         );
       }
-      const { statefulSet } = await observeWorld(ctx);
+      const { statefulSet } = await readServerState(ctx);
       const after = await takeFromLeader(ctx, podNames(statefulSet), before);
       // A later inventory is of the new store, and lists tokens that were to run out: those of a snapshot, or of the Jobs.
       const mayRunOut = label === "cutover" ? [] : [TOKENS];
@@ -114,17 +125,16 @@ export function compareStep(id: string, at: "cutover" | "later" = "later", later
       const comparison = compareInventory(before, after, options);
       writeNames(ctx, () => differenceNames(before, after, options));
       const warnings = fallenLines(comparison);
-      facts = { ...factsOf(comparison), ...(warnings.length > 0 && { warnings }) };
       const { entries, mounts } = comparison.notCompared;
       const left = notComparedLines(mounts, entries.length);
       for (const line of [...differenceLines(comparison), ...left, ...warnings]) ctx.log(line);
+      if (at === "cutover") ctx.log(unreadLine(ctx));
       assertKept(comparison, later === undefined ? OLD_STORE : "the key Secret is untouched");
       if (at === "cutover") assertUnchanged(comparison);
+      return { ...factsOf(comparison), warnings: warnings.length > 0 ? warnings : undefined };
     },
 
-    verify() {
-      return Promise.resolve(facts);
-    },
+    verify: provedByAct,
   };
 }
 
@@ -132,11 +142,11 @@ export function compareStep(id: string, at: "cutover" | "later" = "later", later
  * @param left what the user still has
  * @throws Refused when an entry is lost or older than before, or the tokens are lost; the rollback is open until stage land.
  */
-function assertKept(comparison: Comparison, left: string): void {
+export function assertKept(comparison: Comparison, left: string): void {
   if (comparison.lost.length + comparison.regressed.length === 0) return assertTokens(comparison, left);
   throw new Refused(
-    `${comparison.lost.length} entries are lost and ${comparison.regressed.length} are older than in the inventory; expected none (${JSON.stringify(factsOf(comparison))}). ` +
-      `${HOW_TO_ACCEPT} clients removed or replaced on purpose go into inventory.accepted. If there are others, stop here: ${left} [F23]`,
+    `${comparison.lost.length} entries are lost and ${comparison.regressed.length} are older than in the inventory; expected none. ` +
+      `${HOW_TO_ACCEPT} clients removed or replaced on purpose go into inventory.accepted (docs/troubleshooting.md#the-content-differs has the commands). If there are others, stop here: ${left}`,
     "F23",
   );
 }
@@ -149,7 +159,7 @@ function assertUnchanged({ changed }: Comparison): void {
   throw new Refused(
     `${strange.length} entries (${kinds}) changed since the inventory just before the stop. Only an administrator ` +
       `can change these, or another version of the server shows them differently. ${HOW_TO_ACCEPT} changed on purpose go into inventory.accepted, ` +
-      `or, for many, the path above them into inventory.volatile. If there are others, stop here: ${OLD_STORE} [F23]`,
+      `or, for many, the path above them into inventory.volatile. If there are others, stop here: ${OLD_STORE}`,
     "F23",
   );
 }
@@ -161,13 +171,13 @@ function assertTokens({ tokensLost, counts: { tokens } }: Comparison, left: stri
     throw new Refused(
       `the server lists one token, that in use, and listed ${tokens.before} for the inventory; expected more than one in ten of them. Where all ` +
         `others have run out or were revoked, put "${TOKENS}" into openbao-migration:inventory.volatile, and run again. Else clients have ` +
-        `lost their tokens: stop here, ${left} [F23]`,
+        `lost their tokens: stop here, ${left}`,
       "F23",
     );
   throw new Refused(
     `the server lists no token, and listed ${tokens.before} for the inventory; expected at least the one in use. Its list of tokens ` +
       `cannot be read, or it is that of another store: look at \`bao list auth/token/accessors\` and at the server's log. (A batch ` +
-      `token is in no list: put a service token into the key Secret.) Then run again; ${left} [F23]`,
+      `token is in no list: put a service token into the key Secret.) Then run again; ${left}`,
     "F23",
   );
 }
@@ -231,8 +241,19 @@ function notComparedLines(mounts: readonly string[], unreadable = 0): string[] {
   const inMounts = `the content of ${mounts.length} mount(s) (${typesOf(mounts)}), which this program cannot read`;
   return [
     ...(mounts.length === 0 ? [] : [`not compared: ${inMounts}. Check it yourself`]),
-    ...(unreadable === 0 ? [] : [`not compared: ${unreadable} entries, unreadable before and after`]),
+    ...(unreadable === 0 ? [] : [`not compared: ${unreadable} entries that could not be read`]),
   ];
+}
+
+/** What no comparison sees, and which proof has it instead. */
+function unreadLine({ input: { path } }: StepContext): string {
+  const unread =
+    "not compared through the API: passwords, AppRole secret ids, cubbyholes, issued and revoked certificates, and the settings of databases";
+  if (path.fromFileStorage)
+    return `${unread}. Step carry has proved the ciphertext of every entry, also of these`;
+  return path.finalSnapshot || path.fromSnapshotFile
+    ? `${unread}. They are in the snapshot, whose checksums were proved`
+    : unread;
 }
 
 /** No refusal: they may have run out. */
@@ -252,7 +273,7 @@ function typesOf(mounts: readonly string[]): string {
 }
 
 /** Counts and keyed digests for the journal. */
-export function factsOf(comparison: Comparison): Facts {
+export function factsOf(comparison: Comparison): Facts<CompareStep> {
   const { notCompared, counts } = comparison;
   return {
     equal: comparison.equal,
@@ -265,7 +286,7 @@ export function factsOf(comparison: Comparison): Facts {
     excused: comparison.excused.length,
     entriesNotCompared: notCompared.entries.length,
     mountsNotCompared: notCompared.mounts.length,
-    ...(notCompared.mounts.length > 0 && { typesNotCompared: typesOf(notCompared.mounts) }),
+    typesNotCompared: notCompared.mounts.length > 0 ? typesOf(notCompared.mounts) : undefined,
     tokensBefore: counts.tokens.before,
     tokensAfter: counts.tokens.after,
     leasesBefore: counts.leases.before,

@@ -6,7 +6,7 @@ import { basename } from "node:path";
 
 const STEPS = "components/steps";
 const require = createRequire(import.meta.url);
-const { oneFile, run, sourcesIn } = require("../run/oneFile.cjs");
+const { bundle, run, sourcesIn } = require("../run/bundle.cjs");
 
 const sources = sourcesIn(STEPS).filter((path) => path.endsWith(".ts"));
 const files = new Map(sources.map((path) => [basename(path, ".ts"), path]));
@@ -16,7 +16,7 @@ function stepsFile() {
     ([name, path]) => `  ${name}: () => require(${JSON.stringify(path)}).default,`,
   );
   const contents = `export { main } from "./runStep";\nexport const steps = {\n${steps.join("\n")}\n};`;
-  return oneFile({ name: "steps", contents, resolveDir: STEPS });
+  return bundle({ name: "steps", contents, resolveDir: STEPS });
 }
 
 function load(name) {

@@ -1,16 +1,16 @@
-// Before: the steps of a stage have run. After: the journal says that the stage was passed, with which plan and in
-// which run; or it says nothing, when a step was not done by this run and this program.
+// Before: the steps of a stage have run.
+// After: the journal says that the stage was passed, with which plan and in which run: this is the evidence that another
+// stack reads. It says nothing if this run and this program did not do each step.
 import type { JournalRun } from "../cluster/journal";
-import { entriesOf, evidenceOf, linkBefore, linkOf } from "../run/evidence/evidence";
+import { entriesOf, evidenceOf, linkBefore, linkOf, notPassed } from "../run/evidence/evidence";
 import { planDigest } from "../run/evidence/planDigest";
-import { notPassed } from "../run/evidence/notPassed";
 import { STAGES, type Stage } from "../config/configSchema";
-import type { Facts, Step, StepContext } from "../run/step";
+import type { Facts, Step, StepContext, Observation } from "../run/step";
 
-export const passed: Step = {
+export const passed: Step<`passed-${Stage}`> = {
   id: "passed",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<`passed-${Stage}`>> {
     const run = await ctx.journal.run();
     const told = run === undefined ? undefined : evidenceOf(run).stages[stageOf(ctx)];
     if (told !== undefined) return { state: "done", observed: { passedAt: told.passedAt } };
@@ -24,7 +24,7 @@ export const passed: Step = {
   // The journal entry of verify is the act.
   act: () => Promise.resolve(),
 
-  async verify(ctx): Promise<Facts> {
+  async verify(ctx): Promise<Facts<`passed-${Stage}`>> {
     const run = await ctx.journal.run();
     const why = whyNot(ctx, run);
     if (run === undefined || why !== undefined) throw new Error(`the journal changed meanwhile: ${why}`);

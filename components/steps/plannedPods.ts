@@ -1,4 +1,4 @@
-import type { V1Job, V1Node, V1Pod, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
+import type { V1Job, V1Node, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import type { MigrationConfig } from "../config/configSchema";
 import { sharedVolumes } from "./auditVolumes";
 import { dataPath, type DataPath } from "../config/dataPath";
@@ -15,7 +15,7 @@ export interface PlannedObject {
 }
 
 type Settings = Pick<MigrationConfig, "release" | "podTimeoutSeconds" | "copyTimeoutSeconds"> &
-  Partial<Pick<MigrationConfig, "tls" | "jobImage">>;
+  Partial<Pick<MigrationConfig, "tls" | "jobImage" | "jobResources" | "trial">>;
 
 /** Pure: the probe pods of stage network, servers and clients; they run at the same time. */
 export function plannedProbes(
@@ -71,16 +71,16 @@ function planned(
   statefulSet: V1StatefulSet,
   use: PlannedObject["use"],
   job: NodeJob,
-  { jobImage }: Settings,
+  settings: Settings,
 ): PlannedObject[] {
-  const manifest = buildJob(statefulSet, { ...job, image: jobImage });
+  const manifest = buildJob(statefulSet, job, settings);
   return [manifest, podOf(manifest)].map((one) => ({ use, manifest: one }));
 }
 
 function jobsOf({ fromFileStorage, finalSnapshot, startsEmpty }: DataPath, config: Settings, node?: string) {
   if (fromFileStorage) {
     return {
-      backup: [jobs.fileCopyJob(config, node), jobs.keyProofJob(config, 0, node)],
+      backup: [jobs.fileCopyJob(config, node), jobs.keyProofJob(config, 0, node), plannedTrial(config, node)],
       cutover: [jobs.carryJob(config, { node })],
     };
   }
@@ -91,47 +91,19 @@ function jobsOf({ fromFileStorage, finalSnapshot, startsEmpty }: DataPath, confi
   return { backup: [], cutover };
 }
 
+/** As any seal has it. The step adds what an auto-unseal needs, and what the server's config names. */
+function plannedTrial(config: Settings, node: string | undefined): NodeJob {
+  const trial = { autoUnseal: false, containers: config.trial?.containers };
+  return jobs.trialJob({ ...config, unsealTimeoutSeconds: 0 }, { node, unsealMethod: "secret", trial });
+}
+
 function podOf({ metadata, spec }: V1Job): V1Pod {
   const name = metadata?.name ?? "";
   const labels = { ...spec?.template.metadata?.labels, "batch.kubernetes.io/job-name": name };
   return {
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { generateName: `${name}-`, labels },
+    metadata: { ...spec?.template.metadata, generateName: `${name}-`, labels },
     ...(spec?.template.spec && { spec: spec.template.spec }),
-  };
-}
-
-/**
- * Pure: the pod that the StatefulSet's controller makes for `ordinal`, but under a generated name, and without
- * `component`, by which each Service of the server selects.
- */
-export function followerPod(statefulSet: V1StatefulSet, ordinal: number): PlannedObject {
-  const { template, serviceName, volumeClaimTemplates = [] } = statefulSet.spec ?? {};
-  const name = `${statefulSet.metadata?.name}-${ordinal}`;
-  const { component: _component, ...labels } = template?.metadata?.labels ?? {};
-  const claims = volumeClaimTemplates.map((one) => one.metadata?.name ?? "");
-  const volumes: V1Volume[] = [
-    ...claims.map((claim) => ({
-      name: claim,
-      persistentVolumeClaim: { claimName: `${claim}-${name}` },
-    })),
-    ...(template?.spec?.volumes ?? []).filter((volume) => !claims.includes(volume.name)),
-  ];
-  const annotations = template?.metadata?.annotations;
-  return {
-    use: "follower",
-    manifest: {
-      apiVersion: "v1",
-      kind: "Pod",
-      metadata: { generateName: `${name}-admission-`, labels, ...(annotations && { annotations }) },
-      spec: {
-        ...template?.spec,
-        containers: template?.spec?.containers ?? [],
-        hostname: name,
-        ...(serviceName !== undefined && { subdomain: serviceName }),
-        volumes,
-      },
-    },
   };
 }

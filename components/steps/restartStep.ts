@@ -1,31 +1,36 @@
-import type { Facts, Step, StepContext } from "../run/step";
-import { podUids } from "../server/podUids";
+import { isEntryOf } from "../cluster/journal";
+import type { PodIdentities } from "../cluster/stepFacts";
+import type { Facts, Step, StepContext, Observation } from "../run/step";
 import { allServe, restartInTurn } from "../server/restartInTurn";
+import { podUids } from "../server/serverPods";
+
+type RestartStep = "restart-nodes" | "restart-sealed";
 
 /** A step that restarts each node once. */
-export function restartStep(id: string, { needsPause = false }: Pick<Step, "needsPause"> = {}): Step {
-  /** How long clients waited for the only node. */
-  let outage: Facts = {};
+export function restartStep(
+  id: RestartStep,
+  { needsPause = false }: Pick<Step, "needsPause"> = {},
+): Step<RestartStep, Facts<RestartStep>> {
   return {
     id,
     ...(needsPause && { needsPause }),
 
-    async observe(ctx) {
+    async observe(ctx): Promise<Observation<RestartStep>> {
       const done = await ctx.journal.done(id);
       // Followers may have come to an only node since.
-      const hasGrown = done?.observed["restarted"] === 1 && ctx.input.replicas > 1;
+      const hasGrown = done?.observed.restarted === 1 && ctx.input.replicas > 1;
       if (done !== undefined && !hasGrown) return { state: "done", observed: done.observed };
       return { state: "todo", observed: { pods: Object.fromEntries(await podUids(ctx)) } };
     },
 
-    async act(ctx) {
+    async act(ctx): Promise<Facts<RestartStep>> {
       const first = await firstPods(ctx, id);
-      outage = await restartInTurn(ctx, (now) =>
+      return restartInTurn(ctx, (now) =>
         [...now].filter(([pod, uid]) => first[pod] === uid).map(([pod]) => pod),
       );
     },
 
-    async verify(ctx) {
+    async verify(ctx, outage): Promise<Facts<RestartStep>> {
       const pods = await podUids(ctx);
       await allServe(ctx, pods.size);
       return { restarted: pods.size, ...outage };
@@ -34,10 +39,8 @@ export function restartStep(id: string, { needsPause = false }: Pick<Step, "need
 }
 
 /** The pods as the first run of this step saw them: one that died has restarted some already. */
-async function firstPods(ctx: StepContext, id: string): Promise<Record<string, unknown>> {
-  const own = (await ctx.journal.entries()).filter(({ step }) => step === id);
-  const begun = own
-    .slice(own.findLastIndex(({ beat }) => beat === "done") + 1)
-    .find(({ beat }) => beat === "act");
-  return (begun?.observed["pods"] ?? {}) as Record<string, unknown>;
+async function firstPods(ctx: StepContext, id: RestartStep): Promise<PodIdentities> {
+  const entries = await ctx.journal.entries();
+  const since = entries.slice(entries.findLastIndex(isEntryOf(id, "done")) + 1);
+  return since.find(isEntryOf(id, "act"))?.observed.pods ?? {};
 }

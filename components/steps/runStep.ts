@@ -1,19 +1,23 @@
+import type { EveryStep } from "../cluster/stepFacts";
 import { loadKubeConfig, kubeClient, KubeError, type KubeClient } from "../cluster/kubeClient";
 import { armFailpoint } from "../cluster/failpoint";
-import { Journal } from "../cluster/journal";
+import { Journal, isEntryOf } from "../cluster/journal";
 import { cutLines, reportLine } from "../cluster/text";
-import { readRootToken, readUnsealKey } from "../openbao/keySecret";
-import { readTokenFile } from "../openbao/tokenFile";
+import { readRootToken, readUnsealKey } from "../openbao/keys/keySecret";
+import { readTokenFile } from "../openbao/keys/tokenFile";
 import { LeaseHeld, runIdentity, withLease, type Fence } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
 import { openBaoInPod } from "../openbao/openBaoStatus";
 import { programDigest } from "../run/evidence/programDigest";
-import { whilePaused, type StillPaused } from "../release/pauseWatch";
+import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
 import { readStepInput, type StepInput } from "../run/stepInput";
 import { assertMayWait } from "../run/waitGuard";
-import { type Step, type Facts, Refused, type StepContext } from "../run/step";
+import { BEGINS, NOTHING_TO_DO, type Step, Refused, type StepContext } from "../run/step";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
+
+/** What a step's JSON line says of it. */
+type StepResult = { result: string; observed: Readonly<Record<string, unknown>> };
 
 /** Entry point of launch.mjs: runs the step, prints one JSON line, and sets the exit code. */
 export function main(step: Step): void {
@@ -21,9 +25,16 @@ export function main(step: Step): void {
   // Until the step's end is reported, a process that runs out of work has failed.
   process.exitCode = EXIT.unexpected;
   let atWork = step;
-  run(step, (next) => (atWork = next))
+  const onNext = (next: Step) => {
+    atWork = next;
+    process.stderr.write(`${next.id}: ${BEGINS}\n`);
+  };
+  run(step, onNext)
     .then(
-      (result) => report({ step: step.id, ...result, seconds: (Date.now() - started) / 1000 }, EXIT.done),
+      (result) => {
+        if (result.result === "already-done") process.stderr.write(`${step.id}: ${NOTHING_TO_DO}\n`);
+        report({ step: step.id, ...result, seconds: (Date.now() - started) / 1000 }, EXIT.done);
+      },
       (error: unknown) => {
         const code = exitCodeOf(error);
         const why = error instanceof Error ? error.message : String(error);
@@ -33,16 +44,27 @@ export function main(step: Step): void {
     .catch(() => undefined);
 }
 
-async function run(step: Step, onNext: (next: Step) => void): Promise<{ result: string; observed: Facts }> {
+async function run(step: Step, onNext: (next: Step) => void): Promise<StepResult> {
   const input = readStepInput(process.env);
   armFailpoint(input.step);
   const kube = kubeClient(loadKubeConfig(input.context));
-  return withLease(kube, input.namespace, runIdentity(), async (fence) => {
+  return withContexts(kube, input, runIdentity(), (contextOf) =>
+    runWithNext(step, input.step, contextOf, onNext),
+  );
+}
+
+/** Holds the Lease as `holder`, and gives `work` the context of a step by the step's id. */
+export function withContexts<T>(
+  kube: KubeClient,
+  input: StepInput,
+  holder: string,
+  work: (contextOf: (id: string) => StepContext) => Promise<T>,
+): Promise<T> {
+  return withLease(kube, input.namespace, holder, async (fence) => {
     const pods = new Map<string, OpenBao>();
     const journal = new Journal(kube, input.namespace, fence.holder, programDigest());
-    const contextOf = (id: string) => context({ ...input, step: id }, kube, journal, fence, pods);
     try {
-      return await runWithNext(step, input.step, contextOf, onNext);
+      return await work((id) => context({ ...input, step: id }, kube, journal, fence, pods));
     } finally {
       for (const bao of pods.values()) bao.close();
     }
@@ -59,11 +81,11 @@ export async function runWithNext(
   id: string,
   contextOf: (id: string) => StepContext,
   onNext: (next: Step) => void,
-): Promise<{ result: string; observed: Facts }> {
+): Promise<StepResult> {
   const first = contextOf(id);
   const result = await runJournalled(step, first);
   if (first.input.withNext !== true || result.result !== "done") return result;
-  for (const next of step.next ?? []) {
+  for (const next of step.next?.(first.input.path) ?? []) {
     onNext(next);
     armFailpoint(next.id);
     const ctx = contextOf(next.id);
@@ -74,26 +96,26 @@ export async function runWithNext(
   return result;
 }
 
-async function runJournalled(step: Step, ctx: StepContext): Promise<{ result: string; observed: Facts }> {
+async function runJournalled(step: Step, ctx: StepContext): Promise<StepResult> {
   const { journal, input } = ctx;
   try {
-    const result = await runBeats(step, ctx);
+    const result = await runPhases(step, ctx);
     if (result.result === "already-done") await noteFound(journal, input.step, result.observed);
     return result;
   } catch (error) {
     const beat = error instanceof Refused ? "refused" : "failed";
     await journal
-      .append({ step: input.step, beat, observed: { why: (error as Error).message } })
+      .append({ step: input.step, beat, observed: { why: (error as Error).message } satisfies EveryStep })
       .catch(() => undefined);
     throw error;
   }
 }
 
 /** The beats in their order; exported for tests, which bring their own context. */
-export async function runBeats(step: Step, ctx: StepContext): Promise<{ result: string; observed: Facts }> {
+export async function runPhases(step: Step, ctx: StepContext): Promise<StepResult> {
   const seen = await step.observe(ctx);
-  if (seen.state === "refuse") throw new Refused(`${seen.why} [${seen.hazard}]`, seen.hazard);
-  if (seen.state === "done") return { result: "already-done", observed: seen.observed };
+  if (seen.state === "refuse") throw new Refused(seen.why, seen.hazard);
+  if (seen.state === "done") return { result: "already-done", observed: { ...seen.observed } };
   await ctx.fence.assertHeld();
   if (step.needsPause !== true) return acted(step, ctx, seen.observed, () => Promise.resolve());
   return whilePaused(ctx, (watched, stillPaused) => acted(step, watched, seen.observed, stillPaused));
@@ -102,24 +124,30 @@ export async function runBeats(step: Step, ctx: StepContext): Promise<{ result: 
 async function acted(
   step: Step,
   ctx: StepContext,
-  before: Facts,
+  before: object,
   stillPaused: StillPaused,
-): Promise<{ result: string; observed: Facts }> {
+): Promise<StepResult> {
   await stillPaused();
   await ctx.journal.append({ step: ctx.input.step, beat: "act", observed: before });
-  await step.act(ctx);
-  await stillPaused();
-  const observed = await step.verify(ctx);
-  assertMayWait();
+  return { result: "done", observed: { ...(await actAndRecord(step, ctx, stillPaused)) } };
+}
+
+/**
+ * Acts, verifies, and records the step as done.
+ * @param stillPaused absent for a step that runs inside another step's act: that step checks the pause
+ */
+export async function actAndRecord(step: Step, ctx: StepContext, stillPaused?: StillPaused): Promise<object> {
+  const result = await step.act(ctx);
+  await stillPaused?.();
+  const observed = await step.verify(ctx, result);
+  if (stillPaused !== undefined) assertMayWait();
   await ctx.journal.append({ step: ctx.input.step, beat: "done", observed });
-  return { result: "done", observed };
+  return observed;
 }
 
 /** The evidence asks who did a step: one whose work was found done after a kill is told once, as such. */
-async function noteFound(journal: Journal, step: string, observed: Facts): Promise<void> {
-  const told = (await journal.entries()).some(
-    (entry) => entry.step === step && ["done", "found"].includes(entry.beat),
-  );
+async function noteFound(journal: Journal, step: string, observed: object): Promise<void> {
+  const told = (await journal.entries()).some(isEntryOf(step, "done", "found"));
   if (!told) await journal.append({ step, beat: "found", observed });
 }
 
@@ -135,8 +163,8 @@ function context(
     kube,
     journal,
     fence,
-    bao(pod) {
-      const open = pods.get(pod) ?? openBaoInPod(kube, input, pod);
+    bao(pod, port) {
+      const open = pods.get(pod) ?? openBaoInPod(kube, input, pod, port);
       pods.set(pod, open);
       return open;
     },
@@ -149,7 +177,7 @@ function context(
   };
 }
 
-function exitCodeOf(error: unknown): number {
+export function exitCodeOf(error: unknown): number {
   if (error instanceof Refused || error instanceof LeaseHeld) return EXIT.refused;
   if (error instanceof KubeError && error.reason === "Timeout") return EXIT.timedOut;
   return EXIT.unexpected;

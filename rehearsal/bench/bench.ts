@@ -3,42 +3,49 @@ import { cpus, loadavg } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import { readJournal } from "../../components/cluster/journal";
-import { cacheDir } from "../cache";
-import { kubeconfigPath, up } from "../cluster/cluster";
+import { readJournal, isEntryOf } from "../../components/cluster/journal";
 import { DEFAULT_PERFORMANCE_MULTIPLIER, raftClusterKeys } from "../../components/config/raftClusterConfig";
 import { until } from "../../components/run/until";
-import { endThrowAwayOnSignal } from "../interrupt";
-import { leakedPlaces } from "../leaks/leakedPlaces";
+import { cacheDir } from "../tools/cache";
+import { kubeconfigPath, up } from "../cluster/cluster";
+import { endThrowAwayOnSignal } from "../scenarios/interrupt";
+import { leakedPlaces } from "../claims/leaks/leakedPlaces";
 import { readLoadLog, startLoad, type RunningLoad } from "../load/clientLoad";
 import { longestOutage, type LoadLog } from "../load/loadLog";
-import { moveThroughStages } from "../move";
-import { PulumiStack } from "../pulumiStack";
+import { reasonOf } from "../pulumi/errorLines";
+import { moveThroughStages } from "../pulumi/runStages";
+import { PulumiStack } from "../pulumi/pulumiStack";
 import { installSource, removeSource } from "../source/install";
-import { SOURCE_NAMESPACE } from "../source/sourceCluster";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { installCrds } from "../standins/crds/installCrds";
 import { startHelmController } from "../standins/helmController/start";
 import { ensureTools, toolPath } from "../tools/tools";
-import { outageParts } from "./outageParts";
-import { benchTable, copyLine, type BenchRow, type Measured } from "./benchTable";
+import { outageParts, benchTable, copyLine, type BenchRow, type Measured } from "./benchTable";
 import { moveByHand, readServerConfig } from "./handMove";
 import { prepareRepeat } from "./repeatOutage";
+import { runCommand } from "../tools/runCommand";
 
 const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--performance-multiplier N]
 Measures the cutover at each number of KV keys on the throw-away cluster: the client's write outage and the copy
 rate, of this program and of the bare sequence by hand (scale 0, bao operator migrate, start, unseal, with OpenBao's own
-Raft timing). --runs (1 to 100, default 1) repeats the program's move, each time on a new store; the median counts.
+Raft timing); then the outage of the way back that keeps every write. --runs (1 to 100, default 1) repeats the program's move, each time on a new store; the median counts.
 --same-store makes one whole move, and then repeats only the steps from the stop to the unseal on its store.
 --performance-multiplier is the program's config key (1 to 10, default 1; 5 is OpenBao's own).`;
 const started = Date.now();
-/** As docs/outage.md advises: otherwise the kubelet sets the owner of every file at each start. */
+/** The move by hand changes no Helm values, and so no Ingress: both moves are measured by OpenBao's own Service. */
+const SAME_ROAD = { byIngress: false };
+/** As docs/performance.md advises: otherwise the kubelet sets the owner of every file at each start. */
 const QUICK_START = {
   server: {
     statefulSet: {
       securityContext: {
         pod: {
-          ...{ runAsNonRoot: true, runAsUser: 100, runAsGroup: 1000, fsGroup: 1000 },
-          ...{ seccompProfile: { type: "RuntimeDefault" }, fsGroupChangePolicy: "OnRootMismatch" },
+          runAsNonRoot: true,
+          runAsUser: 100,
+          runAsGroup: 1000,
+          fsGroup: 1000,
+          seccompProfile: { type: "RuntimeDefault" },
+          fsGroupChangePolicy: "OnRootMismatch",
         },
       },
     },
@@ -145,9 +152,27 @@ async function measure(
     log(`${keys} keys by program: outage ${(one.outageMs / 1000).toFixed(1)} s, copy ${one.copySeconds} s`);
     program.push(one);
   }
-  const row = { keys, entries: program[0]!.entries, hand, program };
+  const wayBackMs = await keepingWrites(kube, join(runDir, "back"), stack!);
+  const row = { keys, entries: program[0]!.entries, hand, program, wayBackMs };
   writeFileSync(join(runDir, "bench.json"), JSON.stringify(row), { mode: 0o600 });
   return row;
+}
+
+/** @returns the outage of the way back that keeps every write, on the store of the last move, in milliseconds */
+async function keepingWrites(kube: KubeClient, runDir: string, stack: PulumiStack): Promise<number> {
+  const load = await startLoad(runDir, { kube, ...SAME_ROAD });
+  let seen: LoadLog;
+  try {
+    await stack.select("cutover", { rollback: "keep-writes" });
+    const { code, output } = await stack.up();
+    if (code !== 0) throw new Error(`the way back ended with ${code}: ${reasonOf(output)}`);
+    await untilWritten(load);
+  } finally {
+    seen = await load.stop();
+  }
+  const outage = longestOutage(seen);
+  log(`the way back by step: ${outageParts(await readJournal(kube, SOURCE_NAMESPACE), outage)}`);
+  return outage.lengthMs;
 }
 
 async function newSource(kube: KubeClient, keys: number): Promise<void> {
@@ -158,7 +183,7 @@ async function newSource(kube: KubeClient, keys: number): Promise<void> {
 
 async function untilWritten(load: RunningLoad): Promise<void> {
   const from = Date.now();
-  await until("a write on Raft to be acknowledged", WRITE_SECONDS, () => {
+  await until("a write to be acknowledged", WRITE_SECONDS, () => {
     const { attempts } = readLoadLog(load.file);
     const written = attempts.some(({ op, ok, startMs }) => op === "write" && ok && startMs > from);
     return Promise.resolve(written ? { value: true } : { seen: "none yet" });
@@ -171,7 +196,7 @@ function newStack(runDir: string, more: Wanted["config"]): PulumiStack {
 }
 
 async function byHand(kube: KubeClient, runDir: string): Promise<Measured> {
-  const load = await startLoad(runDir, { kube });
+  const load = await startLoad(runDir, { kube, ...SAME_ROAD });
   let seen: LoadLog | undefined;
   try {
     // The load ends while the server is on Raft: the way back is no part of the measurement.
@@ -191,7 +216,7 @@ async function byProgram(
   runDir: string,
   move: () => Promise<unknown>,
 ): Promise<Measured & { readonly entries: number }> {
-  const load = await startLoad(runDir, { kube });
+  const load = await startLoad(runDir, { kube, ...SAME_ROAD });
   let seen: LoadLog;
   try {
     await move();
@@ -200,7 +225,7 @@ async function byProgram(
     seen = await load.stop();
   }
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
-  const carried = journal.find(({ step, beat }) => step === "carry" && beat === "done")?.observed ?? {};
+  const carried = journal.find(isEntryOf("carry", "done"))?.observed ?? {};
   const outage = longestOutage(seen);
   log(`the outage by step: ${outageParts(journal, outage)}`);
   // Without the watches of the cluster's tests: they would be measured, too.
@@ -208,20 +233,14 @@ async function byProgram(
   if (leaked.length > 0) throw new Error(`a secret leaked into ${leaked.join(", ")}`);
   return {
     outageMs: outage.lengthMs,
-    copySeconds: Number(carried["copySeconds"]),
-    entries: Number(carried["copied"]),
+    copySeconds: Number(carried.copySeconds),
+    entries: Number(carried.copied),
   };
 }
 
-void (async () => {
-  const words = process.argv.slice(2);
+runCommand(async (words) => {
   if (words.includes("--help")) return console.log(USAGE);
-  try {
-    const wanted = wantedOf(words);
-    endThrowAwayOnSignal(log);
-    await bench(wanted);
-  } catch (error) {
-    console.error(error instanceof Error ? error.message : String(error));
-    process.exitCode = 1;
-  }
-})();
+  const wanted = wantedOf(words);
+  endThrowAwayOnSignal(log);
+  await bench(wanted);
+});

@@ -1,4 +1,6 @@
 import { expectedOutageSeconds } from "../../components/run/expectedOutage";
+import { lastDone, type JournalEntry } from "../../components/cluster/journal";
+import type { Outage } from "../load/loadLog";
 
 /** What was measured at one size. */
 export interface BenchRow {
@@ -9,6 +11,8 @@ export interface BenchRow {
   readonly hand: Measured;
   /** One for each run. */
   readonly program: readonly Measured[];
+  /** Outage of the way back that keeps every write, in milliseconds. */
+  readonly wayBackMs: number;
 }
 
 export interface Measured {
@@ -47,11 +51,12 @@ export function benchTable(rows: readonly BenchRow[]): string {
       rate(row, program),
       outageGoal(row.keys),
       GOAL_ENTRIES_PER_SECOND,
+      seconds(row.wayBackMs),
     ].join(" | ");
   });
   return [
-    "| KV keys | entries | by hand: outage s | by hand: entries/s | program: outage s | as the gate expects it | program: entries/s | goal: outage s | goal: entries/s |",
-    "| --- | --- | --- | --- | --- | --- | --- | --- | --- |",
+    "| KV keys | entries | by hand: outage s | by hand: entries/s | program: outage s | as the gate expects it | program: entries/s | goal: outage s | goal: entries/s | way back: outage s |",
+    "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |",
     ...lines.map((line) => `| ${line} |`),
   ].join("\n");
 }
@@ -86,4 +91,19 @@ function seconds(ms: number): string {
 /** A copy of under a second has no rate: the clock has whole seconds. */
 function rate({ entries }: BenchRow, { copySeconds }: Measured): string {
   return copySeconds < 1 ? `over ${entries}` : String(Math.round(entries / copySeconds));
+}
+
+/** Pure: how long each step worked within the outage; the rest is Pulumi between two steps, and the client's next try. */
+export function outageParts(journal: readonly JournalEntry[], outage: Outage): string {
+  const parts = journal.flatMap(({ step, beat, time }) => {
+    if (beat !== "act") return [];
+    const end = lastDone(journal, step)?.time ?? time;
+    const from = Math.max(Date.parse(time), outage.startMs);
+    const ms = Math.min(Date.parse(end), outage.endMs) - from;
+    return ms > 0 ? [{ step, ms }] : [];
+  });
+  const rest = outage.lengthMs - parts.reduce((sum, { ms }) => sum + ms, 0);
+  return [...parts, { step: "the rest", ms: rest }]
+    .map(({ step, ms }) => `${step} ${(ms / 1000).toFixed(1)} s`)
+    .join(", ");
 }

@@ -6,14 +6,15 @@ import { Journal, JOURNAL_NAME, readJournal } from "../../components/cluster/jou
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { removeJob } from "../../components/jobs/nodeJob";
-import { stop } from "../../components/steps/cutover/stop";
-import type { PulumiStack } from "../pulumiStack";
-import { SOURCE_NAMESPACE as NS } from "../source/sourceCluster";
+import { DATA_PATHS } from "../../components/config/dataPath";
+import { outageSteps } from "../../components/run/plan";
+import type { PulumiStack } from "../pulumi/pulumiStack";
+import { SOURCE_NAMESPACE as NS } from "../objects/namespaces";
 import { toolPath } from "../tools/tools";
 import { backToFiles, readServerConfig, writeServerConfig } from "./handMove";
 
 const JOURNAL = `/api/v1/namespaces/${NS}/configmaps/${JOURNAL_NAME}`;
-const OUTAGE_STEPS = [stop, ...(stop.next ?? [])].map(({ id }) => id);
+const OUTAGE_STEPS = ["stop", ...outageSteps(DATA_PATHS.migrate).map(({ id }) => id)];
 /** It runs again, because it reads the entries into the node's memory. */
 const KEY_PROOF = "key-proof-cutover";
 /** Step stop repeats these unless its own run has done them. */

@@ -12,20 +12,19 @@ import {
 import { listensForDevicePlugins } from "./devicePluginSocket";
 import { allNodesReady, apiIsReady, dnsAnswers } from "./health";
 import { buildImage, importImage, type BuiltImage } from "./images";
-import { COREDNS_IMAGE, imageSpecs, PAUSE_IMAGE, serverImages } from "./imageSpecs";
+import { COREDNS_IMAGE, imageSpecs, PAUSE_IMAGE, workloadImages } from "./imageSpecs";
 import { recordMachine } from "./kernelSettings";
 import { componentKubeconfig, writeKubeconfigs } from "./kubeconfigs";
 import { nodeLayouts, type NodeLayout } from "./layout";
 import { makeNetwork, networkExists, networkLeftovers } from "./network";
-import { containerdSocket, writeNodeFiles } from "./nodeFiles";
-import { containerdSpec, kubeletSpec, kubeProxySpec } from "./nodeProcesses";
+import { containerdSocket, writeNodeFiles, containerdSpec, kubeletSpec, kubeProxySpec } from "./nodeFiles";
 import { makePki, RUNNER } from "./pki";
 import { isAlive, isRunning, logTail, startProcess, stopProcess, type ProcessSpec } from "./processes";
 import { run, type Log } from "./run";
 import { clearReady, isReady, standInSpecs } from "./standIns";
 import { currentBootId, emptyState, nodesOf, readState, writeState, type ClusterState } from "./state";
 import { removeCluster } from "./teardown";
-import type { OpenBaoBuild } from "../source/openBaoBuild";
+import type { OpenBaoBuild } from "./openBaoBuild";
 import { toolPath } from "../tools/tools";
 import { GiveUp, waitFor } from "./waitFor";
 
@@ -63,7 +62,7 @@ export async function bringUp(
       writeKubeconfigs();
     }
     // An earlier run may have had another OpenBao, also of the same version.
-    const images = serverImages(builds).map(buildImage);
+    const images = workloadImages(builds).map(buildImage);
     await Promise.all(nodesOf(state).map((node) => ensureAllImported(state, node, images)));
     log("The rehearsal cluster is up already.");
     return;

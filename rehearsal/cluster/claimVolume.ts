@@ -1,7 +1,7 @@
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { SOURCE_NAMESPACE } from "../source/sourceCluster";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
 
 /** The volume of one of the source's claims. @throws KubeError when one of the two is not there */
 export async function claimVolume(kube: KubeClient, claim: string): Promise<V1PersistentVolume> {

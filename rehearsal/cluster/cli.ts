@@ -1,4 +1,5 @@
 import { down, kubeconfigPath, status, up, type ClusterStatus } from "./cluster";
+import { runCommand } from "../tools/runCommand";
 
 const USAGE = `Usage: npm run cluster -- up | status | down
   up      brings the three-node throw-away Kubernetes up, or repairs it
@@ -74,10 +75,4 @@ async function main(args: readonly string[]): Promise<number> {
 // A reader that has seen enough (`| head`) closes the pipe; that is no failure of the cluster.
 process.stdout.on("error", () => undefined);
 
-main(process.argv.slice(2)).then(
-  (code) => (process.exitCode = code),
-  (error: unknown) => {
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
-    process.exitCode = 1;
-  },
-);
+runCommand(main);

@@ -1,11 +1,9 @@
 import { existsSync } from "node:fs";
 import { kubeClient } from "../../components/cluster/kubeClient";
 import { KubeConfig } from "../../components/cluster/kubernetesLibrary";
-import { cacheDir } from "../cache";
-import { uncordonOurs } from "../injected/cordon";
-import { removeFullDisks } from "../injected/fullDisk";
-import { healMachine } from "../injected/healMachine";
-import type { OpenBaoBuild } from "../source/openBaoBuild";
+import { cacheDir } from "../tools/cache";
+import { uncordonOurs, healMachine, removeFullDisks } from "./healMachine";
+import type { OpenBaoBuild } from "./openBaoBuild";
 import { takeLock } from "../tools/lock";
 import { ensureTools } from "../tools/tools";
 import { Api } from "./api";

@@ -1,6 +1,8 @@
 import { execFileSync } from "node:child_process";
-import { OPENBAO_VERSION, openBaoImage } from "../source/names";
-import type { OpenBaoBuild } from "../source/openBaoBuild";
+import { existsSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { NODE_IMAGE, OPENBAO_VERSION, openBaoImage } from "../objects/names";
+import type { OpenBaoBuild } from "./openBaoBuild";
 import { toolPath } from "../tools/tools";
 import type { TarEntry } from "./tar";
 
@@ -18,12 +20,51 @@ export interface ImageSpec {
 export const PAUSE_IMAGE = "rehearsal.local/pause:1";
 export const COREDNS_IMAGE = "rehearsal.local/coredns:1.13.1";
 
+/** Debian's own build of Node reads these parts of itself at each start. */
+const DEBIAN_BUILTINS = [
+  "cjs-module-lexer/lexer.js",
+  "cjs-module-lexer/dist/lexer.js",
+  "undici/undici-fetch.js",
+  "acorn/dist/acorn.js",
+  "acorn-walk/dist/walk.js",
+  "minimatch/dist/cjs/index.bundle.js",
+].map((file) => `/usr/share/nodejs/${file}`);
+
 /** What the cluster has where nobody asks for another OpenBao. */
 export const DEFAULT_BUILDS: readonly OpenBaoBuild[] = [{ version: OPENBAO_VERSION }];
 
 /** Every image of the cluster; the first ones are needed before any pod can run. */
 export function imageSpecs(builds: readonly OpenBaoBuild[]): ImageSpec[] {
-  return [pauseImage(), corednsImage(), ...serverImages(builds)];
+  return [pauseImage(), corednsImage(), ...workloadImages(builds)];
+}
+
+/** Those of the pods that a rehearsal starts. */
+export function workloadImages(builds: readonly OpenBaoBuild[]): ImageSpec[] {
+  return [...serverImages(builds), nodeImage()];
+}
+
+/** In the place of Node's official image: the Node of this machine, with the libraries that it loads. */
+function nodeImage(): ImageSpec {
+  const listed = execFileSync("ldd", [process.execPath], { encoding: "utf8" });
+  const loaded = [...listed.matchAll(/(\/\S+) \(0x/g)].map(([, path = ""]) => path);
+  const loader = loaded.filter((path) => basename(path).startsWith("ld-"));
+  const libc = dirname(loaded.find((path) => basename(path).startsWith("libc.")) ?? "/");
+  // Before glibc 2.34 these are loaded only when a name is looked up.
+  const resolvers = ["libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2"].map((name) =>
+    join(libc, name),
+  );
+  const libraries = new Map(
+    [...resolvers.filter(existsSync), ...loaded].map((path) => [basename(path), path]),
+  );
+  const entries = [
+    ...["etc", "usr", "usr/bin", "usr/lib"].map((name) => directory(name)),
+    text("etc/nsswitch.conf", "hosts: files dns\n"),
+    copy("usr/bin/node", process.execPath),
+    ...[...libraries].map(([name, path]) => copy(`usr/lib/${name}`, path)),
+    ...loader.map((path) => copy(path.slice(1), path)),
+    ...DEBIAN_BUILTINS.filter(existsSync).map((path) => copy(path.slice(1), path)),
+  ];
+  return { name: NODE_IMAGE, entries, entrypoint: ["node"] };
 }
 
 function pauseImage(): ImageSpec {
@@ -40,7 +81,7 @@ function corednsImage(): ImageSpec {
 }
 
 /** The official image of each build, and openbao-ubi where the build asks for it. */
-export function serverImages(builds: readonly OpenBaoBuild[]): ImageSpec[] {
+function serverImages(builds: readonly OpenBaoBuild[]): ImageSpec[] {
   return builds.flatMap((build) => {
     const image = serverImage(build);
     return build.ubi === true ? [image, ubiImage(image)] : [image];

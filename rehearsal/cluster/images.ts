@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { cacheDir } from "../cache";
+import { cacheDir } from "../tools/cache";
 import { toolPath } from "../tools/tools";
 import type { ImageSpec } from "./imageSpecs";
 import type { NodeLayout } from "./layout";

@@ -1,4 +1,4 @@
-import { cacheDir } from "../cache";
+import { cacheDir } from "../tools/cache";
 
 /** One node of the rehearsal cluster: its names, addresses and folders. */
 export interface NodeLayout {
@@ -16,7 +16,7 @@ export interface NodeLayout {
 }
 
 /** Names that everything of this cluster starts with, so that `down` can find leftovers. */
-export const PREFIX = "obr";
+const PREFIX = "obr";
 /** StorageClass of volumes that are small file systems of their own, for faults that fill one. */
 export const SMALL_STORAGE_CLASS = "rehearsal-small";
 const NODE_COUNT = 3;

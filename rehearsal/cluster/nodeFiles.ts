@@ -6,13 +6,14 @@ import { PAUSE_IMAGE } from "./imageSpecs";
 import { componentKubeconfig } from "./kubeconfigs";
 import { CLUSTER_DOMAIN, DNS_ADDRESS, POD_CIDR, type NodeLayout } from "./layout";
 import { pkiFile } from "./pki";
+import type { ProcessSpec } from "./processes";
 
 export function containerdSocket(node: NodeLayout): string {
   return join(node.dir, "containerd.sock");
 }
 
 /** Text of containerd's configuration. @returns TOML */
-export function containerdConfig(node: NodeLayout): string {
+function containerdConfig(node: NodeLayout): string {
   const quote = JSON.stringify;
   const cri = `plugins."io.containerd.grpc.v1.cri"`;
   return `version = 2
@@ -104,7 +105,7 @@ export function kubeletConfig(node: NodeLayout): object {
 }
 
 /** KubeProxyConfiguration of one node. */
-export function kubeProxyConfig(node: NodeLayout): object {
+function kubeProxyConfig(node: NodeLayout): object {
   return {
     apiVersion: "kubeproxy.config.k8s.io/v1alpha1",
     kind: "KubeProxyConfiguration",
@@ -140,4 +141,40 @@ export function writeNodeFiles(node: NodeLayout): void {
 function writeChanged(path: string, text: string): void {
   if (existsSync(path) && readFileSync(path, "utf8") === text) return;
   writeFileSync(path, text);
+}
+
+export function containerdSpec(node: NodeLayout): ProcessSpec {
+  return {
+    name: `${node.name}-containerd`,
+    netns: node.netns,
+    argv: [toolPath("containerd"), "--config", join(node.dir, "containerd.toml")],
+    inputs: [containerdConfig(node)],
+  };
+}
+
+export function kubeletSpec(node: NodeLayout): ProcessSpec {
+  const flags = [
+    `--config=${join(node.dir, "kubelet.yaml")}`,
+    `--kubeconfig=${componentKubeconfig(`${node.name}-client`)}`,
+    `--root-dir=${join(node.dir, "kubelet")}`,
+    `--cert-dir=${join(node.dir, "kubelet", "pki")}`,
+    `--hostname-override=${node.name}`,
+    `--node-ip=${node.address}`,
+    "--v=0",
+  ];
+  return {
+    name: `${node.name}-kubelet`,
+    netns: node.netns,
+    argv: [toolPath("kubelet"), ...flags],
+    inputs: [JSON.stringify(kubeletConfig(node))],
+  };
+}
+
+export function kubeProxySpec(node: NodeLayout): ProcessSpec {
+  return {
+    name: `${node.name}-kube-proxy`,
+    netns: node.netns,
+    argv: [toolPath("kube-proxy"), `--config=${join(node.dir, "kube-proxy.yaml")}`, "--v=0"],
+    inputs: [JSON.stringify(kubeProxyConfig(node))],
+  };
 }

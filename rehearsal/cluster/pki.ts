@@ -1,7 +1,8 @@
-import { generateKeyPairSync } from "node:crypto";
+import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { API_SERVICE_ADDRESS, CLUSTER_DOMAIN, clusterDir, HOST_ADDRESS, nodeLayouts } from "./layout";
+import { toolPath } from "../tools/locate";
 import { run } from "./run";
 
 /** Who runs Pulumi in a rehearsal: a user without a group. */
@@ -111,25 +112,41 @@ function certifyLeaf(config: string, spec: CertificateSpec, folder = clusterDir(
     "basicConstraints=CA:FALSE",
     "keyUsage=critical,digitalSignature",
     `extendedKeyUsage=${spec.usage}`,
+    "authorityKeyIdentifier=keyid",
   ];
   if (spec.names) extensions.push(`subjectAltName=${spec.names.join(",")}`);
   const signer = ["-CA", join(folder, "ca.crt"), "-CAkey", join(folder, "ca.key")];
   return certify(config, folder, spec.file, subject(spec), extensions, signer);
 }
 
+/** In two steps, which LibreSSL knows too: that is the `openssl` of macOS. @param signer none signs it with its own key */
 async function certify(
   config: string,
   folder: string,
   file: string,
   name: string,
   extensions: string[],
-  signer: string[] = [],
+  signer?: string[],
 ) {
-  const curve = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
-  const key = [...curve, "-keyout", join(folder, `${file}.key`)];
-  const output = ["-days", String(VALID_DAYS), "-subj", name, "-out", join(folder, `${file}.crt`)];
-  const added = extensions.flatMap((extension) => ["-addext", extension]);
-  await run(["openssl", "req", "-x509", "-config", config, ...key, ...signer, ...output, ...added]);
+  const [key, extensionFile] = [join(folder, `${file}.key`), join(folder, `${file}.ext`)];
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  writeFileSync(key, privateKey.export({ type: "pkcs8", format: "pem" }), { mode: 0o600 });
+  writeFileSync(extensionFile, `${extensions.join("\n")}\n`);
+  const openssl = toolPath("openssl");
+  const input = await run([openssl, "req", "-new", "-sha256", "-config", config, "-key", key, "-subj", name]);
+  const serial = ["-set_serial", `0x${randomBytes(16).toString("hex")}`];
+  const output = [
+    "-days",
+    String(VALID_DAYS),
+    "-extfile",
+    extensionFile,
+    "-out",
+    join(folder, `${file}.crt`),
+  ];
+  await run([openssl, "x509", "-req", "-sha256", ...(signer ?? ["-signkey", key]), ...serial, ...output], {
+    input,
+  });
+  rmSync(extensionFile);
 }
 
 function makeServiceAccountKeys(): void {

@@ -1,6 +1,6 @@
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { stopHelmController } from "../standins/helmController/start";
+import { stopHelmController } from "./standIns";
 import { clusterPids, removeCgroups } from "./cgroups";
 import { restoreMachine } from "./kernelSettings";
 import { clusterDir, HOST_LINK, nodeLayouts } from "./layout";

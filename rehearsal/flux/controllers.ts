@@ -15,7 +15,7 @@ import { GiveUp, waitFor } from "../cluster/waitFor";
 import { executablesOnPath, partDir } from "../tools/locate";
 import { partOf } from "../tools/toolList";
 import { toolPath } from "../tools/tools";
-import { FLUX_NAMESPACE } from "./objects";
+import { FLUX_NAMESPACE } from "../objects/gitOps";
 
 /** What the project builds. */
 const BUILT = ["source-controller", "kustomize-controller"] as const;

@@ -1,15 +1,12 @@
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { OWNED_LABEL } from "../source/sourceCluster";
+import { OWNED_LABEL } from "../objects/namespaces";
 import { MAIN } from "./reviewedRepository";
+import { FLUX_NAMESPACE, SOURCE, KUSTOMIZATIONS } from "../objects/gitOps";
 
-export const FLUX_NAMESPACE = "flux-system";
 /** The Kustomization that applies OpenBao's HelmRelease; it comes from Git itself. */
 export const OWNER = "infrastructure-controllers";
 /** The Kustomization above it. */
 export const PARENT = "flux-system";
-export const SOURCE = `/apis/source.toolkit.fluxcd.io/v1/namespaces/${FLUX_NAMESPACE}/gitrepositories`;
-export const KUSTOMIZATIONS = `/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/${FLUX_NAMESPACE}/kustomizations`;
-
 export interface Placed {
   readonly collection: string;
   readonly object: KubeObject;

@@ -1,6 +1,4 @@
-import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
-import { promisify } from "node:util";
 import { renderValues, variablesOf } from "../../components/checkout/renderedValues";
 import {
   HELM_RELEASE_FILE,
@@ -8,8 +6,9 @@ import {
   VARIABLES_FILE,
   type SourceVariant,
 } from "../source/platformFiles";
+import { gitAs } from "../source/platformCheckout";
 
-const GIT_SECONDS = 30;
+const git = gitAs("Reviewer");
 /** The branch that Flux follows. */
 export const MAIN = "main";
 
@@ -63,19 +62,4 @@ function serverWords(values: object): string {
   const raft = server?.ha?.enabled === true && server.ha.raft?.enabled === true;
   if (raft && server?.standalone?.enabled === true) return "raft and standalone";
   return raft ? `raft with ${String(server?.ha?.replicas)} replicas` : "standalone";
-}
-
-async function git(folder: string | undefined, ...args: string[]): Promise<string> {
-  const env = {
-    PATH: process.env["PATH"],
-    GIT_CONFIG_GLOBAL: "/dev/null",
-    GIT_CONFIG_SYSTEM: "/dev/null",
-    GIT_AUTHOR_NAME: "Reviewer",
-    GIT_AUTHOR_EMAIL: "reviewer@rehearsal.example",
-    GIT_COMMITTER_NAME: "Reviewer",
-    GIT_COMMITTER_EMAIL: "reviewer@rehearsal.example",
-  };
-  const where = folder === undefined ? [] : ["-C", folder];
-  const done = await promisify(execFile)("git", [...where, ...args], { env, timeout: GIT_SECONDS * 1000 });
-  return done.stdout.trim();
 }

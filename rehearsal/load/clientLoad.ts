@@ -1,17 +1,24 @@
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeError, kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { openBaoImage } from "../source/names";
-import { serviceAddress } from "../source/sourceCluster";
-import { clientBinary } from "./clientBinary";
-import { clientParts, clientPod, LOAD_NAMESPACE, LOAD_POD, type LoadSettings } from "./clientObjects";
+import { PLATFORM_NAMES, type SourceNames } from "../objects/names";
+import { serviceAddress, SOURCE_NAMESPACE } from "../objects/namespaces";
+import {
+  clientPod,
+  LOAD_NAMESPACE,
+  LOAD_POD,
+  LOAD_SCRIPT,
+  type LoadSettings,
+} from "../objects/clientObjects";
 import { followPodLog, type FollowedPodLog } from "./followedPodLog";
 import { acknowledged, parseLoadLog, type LoadLog } from "./loadLog";
+import { placeScript } from "../cluster/placeProgram";
+import { ignoreStatus } from "../objects/requests";
 
 const PODS = `/api/v1/namespaces/${LOAD_NAMESPACE}/pods`;
-const CONFIG_MAPS = `/api/v1/namespaces/${LOAD_NAMESPACE}/configmaps`;
+const INGRESSES = `/apis/networking.k8s.io/v1/namespaces/${SOURCE_NAMESPACE}/ingresses`;
 const POD_SECONDS = 120;
 const FIRST_WRITE_SECONDS = 60;
 const END_SECONDS = 30;
@@ -19,12 +26,14 @@ const END_SECONDS = 30;
 export interface LoadOptions {
   /** @default the kubeconfig's current context */
   readonly kube?: KubeClient;
+  /** @default PLATFORM_NAMES */
+  readonly names?: SourceNames;
   /** Milliseconds between two writes. @default 50 */
   readonly intervalMs?: number;
-  /** @default OpenBao's image, which every cluster here has */
-  readonly image?: string;
   /** Whether the server's listener has TLS. @default false */
   readonly tls?: boolean;
+  /** Whether it goes through the Service that the chart's Ingress names, if there is one. @default true */
+  readonly byIngress?: boolean;
 }
 
 /** A client load that runs on the cluster. */
@@ -48,9 +57,12 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   const kube = options.kube ?? kubeClient(loadKubeConfig());
   // A path and a file of its own for each load: sequence numbers start at 1 again.
   const id = Date.now().toString(36);
+  const { names = PLATFORM_NAMES, byIngress = true } = options;
+  // The user's own values may switch it off.
+  const follows = byIngress && (await kube.find(`${INGRESSES}/${names.statefulSet}`)) !== undefined;
   const settings: LoadSettings = {
-    image: options.image ?? openBaoImage(),
-    address: await serviceAddress(kube),
+    address: await serviceAddress(kube, names),
+    ...(follows && { ingress: names.statefulSet }),
     prefix: `secret/load/${id}`,
     intervalMs: options.intervalMs ?? 50,
     timeoutMs: 500,
@@ -58,9 +70,8 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   };
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
   await removeLoad(kube);
-  const parts = clientParts(readFileSync(await clientBinary(await nodeArch(kube))));
-  for (const part of parts) await createOrReplace(kube, part);
-  await kube.create(PODS, clientPod(parts.length, settings));
+  await placeScript(kube, join(__dirname, "client", "main.ts"), LOAD_SCRIPT);
+  await kube.create(PODS, clientPod(settings));
   await kube.waitFor<Pod>(PODS, LOAD_POD, (seen) => started(seen), {
     what: `pod ${LOAD_POD} in ${LOAD_NAMESPACE} to run`,
     timeoutSeconds: POD_SECONDS,
@@ -120,11 +131,7 @@ async function removeLoad(kube: KubeClient): Promise<void> {
 }
 
 async function endPod(kube: KubeClient): Promise<void> {
-  try {
-    await kube.remove(`${PODS}/${LOAD_POD}`);
-  } catch (error) {
-    if (!(error instanceof KubeError && error.status === 404)) throw error;
-  }
+  await ignoreStatus(404, kube.remove(`${PODS}/${LOAD_POD}`));
 }
 
 function completeLog(log: LoadLog, file: string): LoadLog {
@@ -144,25 +151,4 @@ function completeLog(log: LoadLog, file: string): LoadLog {
 
 function started(pod: Pod | undefined): boolean {
   return ["Running", "Failed", "Succeeded"].includes(pod?.status?.phase ?? "");
-}
-
-/** Architecture of the first node. @throws Error when none says it. */
-export async function nodeArch(kube: KubeClient): Promise<string> {
-  const nodes = await kube.list<KubeObject & { status?: { nodeInfo?: { architecture?: string } } }>(
-    "/api/v1/nodes",
-  );
-  const arch = nodes[0]?.status?.nodeInfo?.architecture;
-  if (arch === undefined)
-    throw new Error("no node of the cluster says its architecture; expected at least one node");
-  return arch;
-}
-
-/** For ConfigMaps of the client namespace. */
-export async function createOrReplace(kube: KubeClient, object: KubeObject): Promise<void> {
-  try {
-    await kube.create(CONFIG_MAPS, object);
-  } catch (error) {
-    if (!(error instanceof KubeError && error.status === 409)) throw error;
-    await kube.replace(`${CONFIG_MAPS}/${object.metadata?.name}`, object);
-  }
 }

@@ -20,6 +20,16 @@ export interface LoadLog {
   readonly attempts: readonly Attempt[];
   /** How many acknowledged writes the client counted at its end; undefined when its end was not seen. */
   readonly counted?: number;
+  /** Each Service that the Ingress has named, in order; none where the client followed no Ingress. */
+  readonly roads?: readonly Road[];
+  /** When a server answered by OpenBao's own Service, wherever the Ingress led; in ascending order. */
+  readonly serverUpMs?: readonly number[];
+}
+
+/** Where the Ingress led from a moment on. */
+export interface Road {
+  readonly sinceMs: number;
+  readonly service: string;
 }
 
 /** A time without an acknowledged write: from the end of the last one before to the end of the first one after. */
@@ -31,7 +41,7 @@ export interface Outage {
 
 /** One bucket of the availability series. */
 export interface Availability {
-  /** Start of the bucket. */
+  /** Start of the bucket, milliseconds since 1970. */
   readonly atMs: number;
   readonly ok: number;
   readonly failed: number;
@@ -55,22 +65,34 @@ interface Line {
   why?: unknown;
   acknowledged?: unknown;
   prefix?: unknown;
+  address?: unknown;
 }
 
 /** Reads the client's JSON lines; lines that come twice (a log that was read again) count once, others are skipped. */
 export function parseLoadLog(lines: Iterable<string>): LoadLog {
   const attempts = new Map<string, Attempt>();
+  const roads = new Map<number, Road>();
+  const up = new Set<number>();
   let counted: number | undefined;
   let prefix = "";
   for (const text of lines) {
     const line = parsed(text);
     if (line?.o === "start" && typeof line.prefix === "string") prefix = line.prefix;
     if (line?.o === "end" && typeof line.acknowledged === "number") counted = line.acknowledged;
+    if (line?.o === "up" && typeof line.s === "number") up.add(line.s);
+    if (line?.o === "road" && typeof line.s === "number" && typeof line.address === "string")
+      roads.set(line.s, { sinceMs: line.s, service: line.address.replace(/\..*/, "") });
     const attempt = line && attemptOf(line);
     if (attempt) attempts.set(`${attempt.op}/${attempt.sequence}/${attempt.try}/${attempt.startMs}`, attempt);
   }
   const ordered = [...attempts.values()].sort((a, b) => a.endMs - b.endMs || a.sequence - b.sequence);
-  return { prefix, attempts: ordered, ...(counted !== undefined && { counted }) };
+  return {
+    prefix,
+    attempts: ordered,
+    roads: [...roads.values()],
+    serverUpMs: [...up].sort((a, b) => a - b),
+    ...(counted !== undefined && { counted }),
+  };
 }
 
 /** Sequence numbers of the acknowledged writes, in ascending order. */

@@ -1,4 +1,4 @@
-import { ROLLBACK_END, type JournalEntry } from "../../components/cluster/journal";
+import { ROLLBACK_END, isEntryOf, lastDone, type JournalEntry } from "../../components/cluster/journal";
 import { acknowledged, type LoadLog } from "./loadLog";
 
 /** A period in milliseconds since 1970; no server ran at its start and at its end. */
@@ -18,15 +18,15 @@ export interface LostWrites {
 
 /**
  * The time in which the store that a rollback gave up took writes: from the cutover's stop to the rollback's. Undefined
- * when no rollback has ended.
+ * when no rollback has ended, or it has kept the writes.
  */
 export function onRaftBetween(journal: readonly JournalEntry[]): Window | undefined {
-  const end = journal.findIndex((entry) => entry.step === ROLLBACK_END && entry.beat === "done");
+  const end = journal.findIndex(isEntryOf(ROLLBACK_END, "done"));
   const before = journal.slice(0, Math.max(0, end));
+  if (before.some(isEntryOf("rollback-trial"))) return undefined;
   const at = (step: string) => {
-    const own = before.filter((entry) => entry.step === step);
     // A run that died right after its work has not said so; the next one finds it done.
-    const over = own.findLast(({ beat }) => beat === "done") ?? own.find(({ beat }) => beat === "found");
+    const over = lastDone(before, step) ?? before.find(isEntryOf(step, "found"));
     return Date.parse(over?.time ?? "");
   };
   const [fromMs, toMs] = [at("stop"), at("rollback-stop")];
@@ -42,7 +42,7 @@ export function sinceSnapshot(journal: readonly JournalEntry[]): Window {
 
 /** From then on no server has run on the old store, nor yet on the new one. */
 export function setAsideAt(journal: readonly JournalEntry[]): string | undefined {
-  return journal.findLast(({ step, beat }) => step === "set-aside" && beat === "done")?.time;
+  return lastDone(journal, "set-aside")?.time;
 }
 
 /** Tells the losses that were announced from all others. */

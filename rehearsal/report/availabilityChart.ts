@@ -1,7 +1,7 @@
-import { figure, label, LEFT, RIGHT, timeScale, WIDTH } from "./chartParts";
-import { bucketLength, niceTop, timeTicks } from "./chartScale";
+import { figure, label, LEFT, RIGHT, timeScale, WIDTH, bucketLength, niceTop, timeTicks } from "./chartParts";
 import { seconds } from "./reportTables";
-import type { AvailabilityBucket, RunReport } from "./runReport";
+import type { RunReport } from "./runReport";
+import type { Availability } from "../load/loadLog";
 
 const TOP = 30;
 const PLOT = 150;
@@ -25,7 +25,7 @@ export function availabilityChart(report: RunReport, view: View): string {
   const y = (value: number) => Math.round((TOP + PLOT * (1 - value / top)) * 10) / 10;
   const column = (at: number, low: number, high: number) =>
     high > low ? `M${x(at)} ${y(low)}V${y(high)}H${x(at + length)}V${y(low)}z` : "";
-  const path = (kind: string, of: (bucket: AvailabilityBucket) => string) =>
+  const path = (kind: string, of: (bucket: Availability) => string) =>
     `<path class="${kind}" d="${buckets.map(of).join("")}"/>`;
   const floor = TOP + PLOT;
   const body = [
@@ -60,9 +60,9 @@ function outageBand(report: RunReport, view: View, x: (ms: number) => number): s
 }
 
 /** Joins neighbouring buckets until at most `most` are left; no write is dropped. */
-export function bars(buckets: readonly AvailabilityBucket[], most: number): AvailabilityBucket[] {
+export function bars(buckets: readonly Availability[], most: number): Availability[] {
   const size = Math.max(1, Math.ceil(buckets.length / most));
-  const merged: AvailabilityBucket[] = [];
+  const merged: Availability[] = [];
   for (let from = 0; from < buckets.length; from += size) {
     const part = buckets.slice(from, from + size);
     merged.push({

@@ -1,20 +1,12 @@
+import { escapeHtml } from "../../components/cli/report/document";
+
+import type { Availability } from "../load/loadLog";
+
 export const WIDTH = 960;
 export const LEFT = 84;
 export const RIGHT = 20;
 
-/** Text that is safe as HTML and SVG content and in quoted attributes. */
-export function escapeHtml(value: string): string {
-  return (
-    value
-      // Control characters are not allowed in XML, escaped or not.
-      .replace(/[^\P{Cc}\t\n]/gu, "\ufffd")
-      .replace(/&/g, "&amp;")
-      .replace(/</g, "&lt;")
-      .replace(/>/g, "&gt;")
-      .replace(/"/g, "&quot;")
-      .replace(/'/g, "&#39;")
-  );
-}
+const TICK_SECONDS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600];
 
 /** Horizontal position of a time, kept inside the plot. */
 export function timeScale(fromMs: number, toMs: number): (ms: number) => number {
@@ -37,4 +29,30 @@ export function figure(id: string, height: number, title: string, about: string,
     body,
     "</svg></div>",
   ].join("\n");
+}
+
+/** Length of a bucket in milliseconds. @default 1000 where there are fewer than two */
+export function bucketLength(buckets: readonly Availability[]): number {
+  return buckets.length < 2 ? 1000 : Math.max(1, buckets[1]!.atMs - buckets[0]!.atMs);
+}
+
+/** Ticks of a time axis from `fromMs` to `toMs`: at most `most`, at round distances from the start. */
+export function timeTicks(fromMs: number, toMs: number, most: number): { atMs: number; label: string }[] {
+  const total = Math.max(0, toMs - fromMs) / 1000;
+  const step = TICK_SECONDS.find((seconds) => total / seconds <= most) ?? Math.ceil(total / most);
+  return Array.from({ length: Math.floor(total / step) + 1 }, (_, n) => ({
+    atMs: fromMs + n * step * 1000,
+    label: elapsed(n * step),
+  }));
+}
+
+/** The lowest of 1, 2, 4, 5, 8 times a power of ten that is not under `value`; each can be halved into round ticks. */
+export function niceTop(value: number): number {
+  if (!(value > 0)) return 1;
+  const power = 10 ** Math.floor(Math.log10(value));
+  return (([1, 2, 4, 5, 8, 10].find((factor) => factor * power >= value) ?? 10) as number) * power;
+}
+
+function elapsed(seconds: number): string {
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
 }

@@ -1,32 +1,22 @@
 import { cpus, totalmem } from "node:os";
 import { availability, longestOutage, summarise, type LoadLog } from "../load/loadLog";
-import type { GivenParts } from "../givenParts";
-import type { StageFailed, StageRun } from "../move";
-import type { RehearsalOptions } from "../options";
-import { REHEARSED_PATHS } from "../rehearsedPath";
+import type { SourceParts } from "../source/sourceParts";
+import type { StageFailed, StageRun } from "../pulumi/runStages";
+import type { RehearsalOptions } from "../options/options";
+import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { votersWords } from "../objects/names";
 import { commandPlugin } from "../tools/tools";
 import { measuresOf } from "./measures";
 import { standInsOf, type UsedParts } from "./standIns";
-import type { ReportClaim, RunReport } from "./runReport";
+import type { RunReport } from "./runReport";
+import type { Claim } from "../claims/claim";
+import { stagesClaim } from "../claims/runClaims";
 
 /** What is known of a run at its beginning. */
 export type RunFacts = Pick<
   RunReport,
-  "title" | "startedAt" | "keys" | "seed" | "machine" | "standIns" | "versions"
+  "title" | "startedAt" | "keys" | "seed" | "machine" | "standIns" | "versions" | "like"
 >;
-
-/** The first claim of every report: without it, a run that broke off would have none that fails. */
-export function stagesClaim(passed: readonly { readonly name: string }[], failed?: StageFailed): ReportClaim {
-  const names = passed.map((stage) => stage.name).join(", ") || "none";
-  return {
-    claim: "every stage passed",
-    holds: failed === undefined,
-    seen:
-      failed === undefined
-        ? names
-        : `stage ${failed.stage} failed: ${failed.message.split("\n")[0]}; passed before it: ${names}`,
-  };
-}
 
 /** The report of a run whose stage failed: what was seen until then, and nothing that nobody looked at. */
 export function failedReport(run: {
@@ -43,7 +33,7 @@ export function failedReport(run: {
 export function bareReport(run: {
   readonly facts: RunFacts;
   readonly passed: readonly StageRun[];
-  readonly claims: readonly ReportClaim[];
+  readonly claims: readonly Claim[];
   /** Absent where no client wrote. */
   readonly load?: LoadLog;
   readonly journal: RunReport["journal"];
@@ -81,19 +71,20 @@ export function bareReport(run: {
 
 export function runFacts(
   options: RehearsalOptions,
-  { openbao, madeBy, chart }: GivenParts,
+  { openbao, madeBy, chart }: SourceParts,
   startedAt: string,
   who: Pick<UsedParts, "helmController" | "realArgoCd">,
 ): RunFacts {
   return {
-    title: `OpenBao: ${REHEARSED_PATHS[options.carry].startsFrom} to ${options.replicas === 1 ? "one Raft node" : "three Raft nodes"}, rehearsal`,
+    title: `OpenBao: ${REHEARSED_PATHS[options.carry].startsFrom} to ${votersWords(options.replicas, "Raft node")}, rehearsal`,
     startedAt,
     keys: options.keys,
     seed: options.seed,
     versions: {
       openbao: openbao.version,
       ...(madeBy !== undefined && { "the OpenBao that made the store": madeBy.version }),
-      ...{ chart: chart.version, node: process.version },
+      chart: chart.version,
+      node: process.version,
     },
     machine: `${cpus().length} cores, ${Math.round(totalmem() / 2 ** 30)} GiB`,
     standIns: standInsOf({

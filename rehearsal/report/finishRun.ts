@@ -1,7 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { mkdir, writeFile } from "node:fs/promises";
 import { verdict, type RunReport } from "./runReport";
-import { writeReport } from "./writeReport";
+import { htmlReport } from "./htmlReport";
+import { markdownReport } from "./reportTables";
 
 /** Writes the report and logs its verdict. @returns the exit code */
 export async function finishRun(
@@ -16,4 +18,16 @@ export async function finishRun(
   for (const { what, seen, aim } of report.measures ?? []) log(`measured: ${what} ${seen} (aim: ${aim})`);
   log(`rehearsal ${verdict(report)}; report: ${paths.markdown} and ${paths.html}`);
   return verdict(report) === "passed" ? 0 : 1;
+}
+
+/** Writes `report.md` and `report.html` into `dir`, which is made when it is absent; gives their paths. */
+export async function writeReport(
+  report: RunReport,
+  dir: string,
+): Promise<{ markdown: string; html: string }> {
+  await mkdir(dir, { recursive: true });
+  const paths = { markdown: join(dir, "report.md"), html: join(dir, "report.html") };
+  await writeFile(paths.markdown, markdownReport(report), { mode: 0o600 });
+  await writeFile(paths.html, htmlReport(report), { mode: 0o600 });
+  return paths;
 }

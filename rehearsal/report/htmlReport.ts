@@ -1,49 +1,28 @@
 import { availabilityChart } from "./availabilityChart";
-import { escapeHtml } from "./chartParts";
-import { STYLE } from "./reportStyle";
-import { count, reportTables, seconds, type ReportTable } from "./reportTables";
-import { verdict, type RunReport } from "./runReport";
+import { htmlOf } from "../../components/cli/report/document";
+import { documentOf } from "./reportTables";
+import type { RunReport } from "./runReport";
 import { timelineChart } from "./timelineChart";
 
 /** The outage is shown with at least this much around it. */
 const ZOOM_MARGIN_MS = 10_000;
 
+const CHART_STYLE = `
+.key { list-style: none; display: flex; flex-wrap: wrap; gap: 4px 18px; margin: 0 0 8px; padding: 0; font-size: 13px; color: var(--soft); }
+.key li { display: flex; gap: 6px; align-items: center; }
+.scroll > svg { display: block; width: 100%; min-width: 640px; height: auto; }
+text { font: 12px system-ui, "Segoe UI", "DejaVu Sans", sans-serif; fill: var(--ink); }
+text.tick { fill: var(--soft); font-size: 11px; font-variant-numeric: tabular-nums; }
+.grid { stroke: var(--line); } .axis { stroke: var(--axis); }
+.preview { fill: var(--preview); } .up { fill: var(--up); }
+.ok { fill: var(--ok); } .failed { fill: var(--failed); } .outage { fill: var(--outage); }
+.event { fill: var(--card); stroke: var(--up); stroke-width: 1.5; } .event.done { fill: var(--up); stroke: var(--card); }
+.event.bad { fill: var(--failed); stroke: var(--card); }
+`;
+
 /** The report as one HTML file that loads nothing from elsewhere. */
 export function htmlReport(report: RunReport): string {
-  const result = verdict(report);
-  const tables = reportTables(report);
-  return [
-    '<!doctype html><html lang="en"><head><meta charset="utf-8">',
-    '<meta name="viewport" content="width=device-width, initial-scale=1">',
-    // The page may hold hostile names: whatever slipped through could still load and run nothing.
-    `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">`,
-    `<title>${escapeHtml(report.title)}: ${result}</title><style>${STYLE}</style></head><body><main>`,
-    `<header><h1>${escapeHtml(report.title)}</h1><p class="verdict ${result === "passed" ? "passed" : "failed-run"}">${result}</p></header>`,
-    tiles(report),
-    table(tables[0]!),
-    charts(report),
-    ...tables.slice(1).map(table),
-    "</main></body></html>",
-  ].join("\n");
-}
-
-function tiles(report: RunReport): string {
-  const voters = report.peers.filter((peer) => peer.voter).length;
-  const held = report.claims.filter((claim) => claim.holds).length;
-  const facts = [
-    [`${held} of ${report.claims.length}`, "claims hold"],
-    [seconds(report.outage.longestMs / 1000), "longest write outage"],
-    [count(report.outage.lost), "acknowledged writes lost"],
-    ...(report.outage.givenUp === undefined
-      ? []
-      : [[count(report.outage.givenUp), "acknowledged writes given up"]]),
-    [report.peers.length === 0 ? "not looked at" : String(voters), "Raft voters"],
-    [seconds((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000), "whole run"],
-  ];
-  const shown = facts.map(
-    ([value = "", what = ""]) => `<div><dd>${escapeHtml(value)}</dd><dt>${escapeHtml(what)}</dt></div>`,
-  );
-  return `<dl class="tiles">${shown.join("")}</dl>`;
+  return htmlOf(documentOf(report), { html: charts(report), style: CHART_STYLE });
 }
 
 function charts(report: RunReport): string {
@@ -93,36 +72,4 @@ function key(marks: readonly (readonly [string, string])[]): string {
     return `<li><svg aria-hidden="true" width="14" height="14" viewBox="0 0 14 14">${mark}</svg>${text}</li>`;
   });
   return `<ul class="key">${items.join("")}</ul>`;
-}
-
-function table({ title, about, head, rows, numbers = [], long }: ReportTable): string {
-  const right = (column: number) => (numbers.includes(column) ? ' class="number"' : "");
-  const cells = (row: readonly string[]) =>
-    row.map(
-      (value, column) => `<td${right(column)}>${value === "FAILS" ? mark(value) : cellText(value)}</td>`,
-    );
-  const body =
-    rows.length === 0
-      ? "<p>None.</p>"
-      : `<div class="scroll"><table><thead><tr>${head.map((name, column) => `<th scope="col"${right(column)}>${escapeHtml(name)}</th>`).join("")}</tr></thead>` +
-        `<tbody>${rows.map((row) => `<tr>${cells(row).join("")}</tr>`).join("\n")}</tbody></table></div>`;
-  const told = about === undefined ? "" : `<p>${escapeHtml(about)}</p>`;
-  return long === true
-    ? `<section><details><summary><h2>${escapeHtml(title)} (${rows.length})</h2></summary>${told}${body}</details></section>`
-    : `<section><h2>${escapeHtml(title)}</h2>${told}${body}</section>`;
-}
-
-/** Short values stay on one line. Only what is longer than any word, such as a digest, may break within itself. */
-function cellText(value: string): string {
-  if (value.length <= 14) return `<span class="short">${escapeHtml(value)}</span>`;
-  return value
-    .split(/(\S{25,})/)
-    .map((part, index) =>
-      index % 2 === 1 ? `<span class="long">${escapeHtml(part)}</span>` : escapeHtml(part),
-    )
-    .join("");
-}
-
-function mark(value: string): string {
-  return `<strong class="bad">${value}</strong>`;
 }

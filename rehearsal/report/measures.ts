@@ -1,4 +1,4 @@
-import type { StageRun } from "../move";
+import type { StageRun } from "../pulumi/runStages";
 
 /** A measured number and its goal. A busy machine may miss it, and nothing is wrong. */
 interface Measure {

@@ -1,16 +1,25 @@
-import type { RunReport } from "./runReport";
+import { markdownOf, type ReportDocument, type ReportTable } from "../../components/cli/report/document";
+import { verdict, type RunReport } from "./runReport";
 
-/** One table of the report, the same in Markdown and in HTML. */
-export interface ReportTable {
-  readonly title: string;
-  /** One sentence on what it shows. */
-  readonly about?: string;
-  readonly head: readonly string[];
-  readonly rows: readonly (readonly string[])[];
-  /** Columns of numbers, by index: aligned right. */
-  readonly numbers?: readonly number[];
-  /** Long, so folded away in HTML. */
-  readonly long?: boolean;
+/** The report as GitHub-flavoured Markdown. */
+export function markdownReport(report: RunReport): string {
+  return markdownOf(documentOf(report));
+}
+
+export function documentOf(report: RunReport): ReportDocument {
+  const { title, claims, outage, peers } = report;
+  const tiles = [
+    [`${claims.filter((claim) => claim.holds).length} of ${claims.length}`, "claims hold"],
+    [seconds(outage.longestMs / 1000), "longest write outage"],
+    [count(outage.lost), "acknowledged writes lost"],
+    ...(outage.givenUp === undefined
+      ? []
+      : [[count(outage.givenUp), "acknowledged writes given up"] as const]),
+    [peers.length === 0 ? "not looked at" : String(peers.filter((peer) => peer.voter).length), "Raft voters"],
+    [seconds((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000), "whole run"],
+  ] as const;
+  const result = verdict(report);
+  return { title, verdict: result, isGood: result === "passed", tiles, tables: reportTables(report) };
 }
 
 /** The report as tables, in reading order. */
@@ -23,6 +32,16 @@ export function reportTables(report: RunReport): ReportTable[] {
       head: ["Claim", "Result", "Seen"],
       rows: report.claims.map((claim) => [claim.claim, claim.holds ? "holds" : "FAILS", claim.seen]),
     },
+    ...(report.like === undefined
+      ? []
+      : [
+          {
+            title: "Not rehearsed",
+            about: `The source was like the server of stack ${report.like.stack}, except for this.`,
+            head: ["What"],
+            rows: report.like.notRehearsed.map((line) => [line]),
+          },
+        ]),
     {
       title: "Stages",
       head: ["Stage", "Preview", "Up", "Changes"],
@@ -43,7 +62,8 @@ export function reportTables(report: RunReport): ReportTable[] {
     },
     {
       title: "Availability for clients",
-      about: "Measured by a client that writes through the Service all the time.",
+      about:
+        "Measured by a client that writes all the time, through the Service that the chart's Ingress names.",
       head: ["Measure", "Value"],
       numbers: [1],
       rows: [

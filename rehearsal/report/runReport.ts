@@ -1,3 +1,6 @@
+import type { Claim } from "../claims/claim";
+import type { Availability } from "../load/loadLog";
+
 /** Everything that a report shows, as plain data. Numbers that were not measured are NaN (null once in JSON). */
 export interface RunReport {
   readonly title: string;
@@ -7,7 +10,7 @@ export interface RunReport {
   readonly keys: number;
   readonly seed: string;
   /** The verdict is "passed" when each of them holds. */
-  readonly claims: readonly ReportClaim[];
+  readonly claims: readonly Claim[];
   /** Measured numbers with their goals; they do not decide whether the run has passed. */
   readonly measures?: readonly { readonly what: string; readonly aim: string; readonly seen: string }[];
   readonly versions: Readonly<Record<string, string>>;
@@ -27,17 +30,12 @@ export interface RunReport {
   };
   readonly outage: ReportOutage;
   /** Writes by the time of their answer, in buckets of one length. */
-  readonly availability: readonly AvailabilityBucket[];
+  readonly availability: readonly Availability[];
   readonly failoverSeconds: number;
+  /** Present for `--like`: the stack, and what of its server the source did not have. */
+  readonly like?: { readonly stack: string; readonly notRehearsed: readonly string[] };
   readonly standIns: readonly string[];
   readonly journal: readonly ReportEvent[];
-}
-
-export interface ReportClaim {
-  readonly claim: string;
-  readonly holds: boolean;
-  /** What was seen, in words. */
-  readonly seen: string;
 }
 
 export interface ReportPeer {
@@ -68,13 +66,6 @@ export interface ReportOutage {
   /** Gone with a store that was given up, as the move had said: a rollback, or a snapshot at hand. @default none */
   readonly givenUp?: number;
   readonly wrong: number;
-}
-
-export interface AvailabilityBucket {
-  /** Start of the bucket, milliseconds since 1970. */
-  readonly atMs: number;
-  readonly ok: number;
-  readonly failed: number;
 }
 
 export interface ReportEvent {

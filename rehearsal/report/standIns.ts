@@ -1,5 +1,5 @@
-import { factsOf } from "../../components/release/factsOf";
-import type { RehearsalOptions } from "../options";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import type { RehearsalOptions } from "../options/options";
 import type { CommandPlugin } from "../tools/pluginHome";
 
 /** What a run was made with. */
@@ -22,7 +22,7 @@ export function standInsOf({
   realArgoCd,
   ownChart,
 }: UsedParts): string[] {
-  const { hasHelmRelease, asksPeople } = factsOf(options);
+  const { hasHelmRelease, asksPeople } = deliveryInfo(options);
   const own = options.context !== undefined;
   const controller = helmController && hasHelmRelease;
   // Helm itself installs it from that folder, and --flux serves it; another real helm-controller takes the chart that Git names.

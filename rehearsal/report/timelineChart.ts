@@ -1,5 +1,5 @@
-import { escapeHtml, figure, label, LEFT, RIGHT, timeScale, WIDTH } from "./chartParts";
-import { timeTicks } from "./chartScale";
+import { escapeHtml } from "../../components/cli/report/document";
+import { figure, label, LEFT, RIGHT, timeScale, WIDTH, timeTicks } from "./chartParts";
 import { seconds } from "./reportTables";
 import type { RunReport } from "./runReport";
 

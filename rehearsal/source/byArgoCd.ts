@@ -3,21 +3,18 @@ import { stringify } from "yaml";
 import { listAt, textAt } from "../../components/cluster/fields";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { applies } from "../../components/release/argoApplications";
-import { factsOf } from "../../components/release/factsOf";
-import { packCharts } from "../flux/chartMirror";
-import { startGitServer } from "../flux/gitServer";
-import type { RehearsalOptions } from "../options";
-import type { Claim } from "../outcome";
+import { applies } from "../../components/release/external/argoApplications";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import { packCharts } from "../standins/gitServer/chartMirror";
+import { startGitServer } from "../standins/gitServer/gitServer";
+import type { RehearsalOptions } from "../options/options";
 import { hasRealPart } from "../standins/crds/installCrds";
 import { toolPath } from "../tools/tools";
 import { CHART_REPOSITORY, type SourceChart } from "./sourceChart";
-import { OWNED_LABEL, SOURCE_NAMESPACE } from "./sourceCluster";
+import { OWNED_LABEL, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { type ApplyChart, byHelm, valuesOf } from "./sourceServer";
+import { ARGO_NAMESPACE, APPLICATIONS } from "../objects/gitOps";
 
-/** Argo CD's own namespace, by its installation guide. */
-export const ARGO_NAMESPACE = "argocd";
-export const APPLICATIONS = `/apis/argoproj.io/v1alpha1/namespaces/${ARGO_NAMESPACE}/applications`;
 const SERVER = { namespace: SOURCE_NAMESPACE, release: "openbao" };
 const APPLIED_SECONDS = 180;
 
@@ -36,7 +33,7 @@ export async function chartApplier(
   chart: SourceChart,
   runDir: string,
 ): Promise<ChartApplier> {
-  const argoCd = factsOf(options).asksPeople && (await hasRealPart(kube, "applications.argoproj.io"));
+  const argoCd = deliveryInfo(options).asksPeople && (await hasRealPart(kube, "applications.argoproj.io"));
   const stop = () => Promise.resolve();
   if (!argoCd) return { apply: byHelm(chart.charts), argoCd, stop };
   if (options.context !== undefined)
@@ -56,21 +53,6 @@ function byArgoCd(kube: KubeClient, repoURL: string, targetRevision: string): Ap
     if ((await kube.find(`${APPLICATIONS}/openbao`)) === undefined) await make(kube, source);
     else await kube.mergePatch(`${APPLICATIONS}/openbao`, { spec: { source } });
   };
-}
-
-/** Argo CD's own word on what it applied, of which Helm has no record. */
-export async function argoClaims(kube: KubeClient): Promise<Claim[]> {
-  const seen = await kube.get(`${APPLICATIONS}/openbao`);
-  const objects = listAt(seen, "status", "resources");
-  const others = objects.filter((one) => textAt(one, "status") !== "Synced");
-  const differ = others.map((one) => `${textAt(one, "kind")} ${textAt(one, "name")}`).join(", ");
-  return [
-    {
-      claim: "Argo CD finds each object as the merged values have it",
-      holds: textAt(seen, "status", "sync", "status") === "Synced",
-      seen: `${objects.length} objects, ${differ || "none differs"}`,
-    },
-  ];
 }
 
 /** @throws Error with what Argo CD says when the server's StatefulSet is not there in time */

@@ -1,11 +1,44 @@
 import { randomStream, type RandomStream } from "./randomStream";
-import { ODD_PATHS } from "./oddPaths";
+import { NAMESPACES } from "../objects/names";
 
 /** Every generated secret text starts so; nothing else in the project or on the cluster does. */
 export const CANARY = "canary-";
 
 export const KV1_MOUNT = "kv1";
 export const KV2_MOUNT = "secret";
+
+/**
+ * Path names that break programs which build URLs, files or shell lines by hand. None holds "..": file storage refuses
+ * it. Names that end in ".temp" come by `loadTempNames`, however few keys a source has.
+ */
+export const ODD_PATHS: readonly string[] = [
+  "app one/db password",
+  " leading and trailing ",
+  "ünïcode/пароль/密碼/🔑",
+  "combining/e\u0301 and \u00e9",
+  "100%/a%20b/%2F",
+  "plus+sign/c++",
+  "dots/v1.2.3/.hidden/trailing.",
+  "-leading/--flag/trailing-",
+  "_under/_score/__",
+  "hash#tag/question?mark",
+  "amp&and=eq/semi;colon,comma",
+  "quote'and\"double/`tick`",
+  "dollar$HOME/$(id)/${x}",
+  "star*/brackets[0]{1}<2>|",
+  "back\\slash/tilde~/at@host:8200",
+  "UPPER/Mixed/lower",
+  "upper/mixed/LOWER",
+  // A secret and a folder of one name.
+  "both",
+  "both/child",
+  "metadata/data/versions",
+  "data",
+  "1",
+  "deep/" + Array.from({ length: 24 }, (_, level) => `l${level + 1}`).join("/"),
+  // File storage names a file after the encrypted segment, and 255 bytes are a file name's limit.
+  `long/${"n".repeat(90)}`,
+];
 
 /** What a source is loaded with: the same for the same values. */
 export interface SourceContent {
@@ -15,9 +48,6 @@ export interface SourceContent {
   /** Number of OpenBao namespaces besides the root. @default NAMESPACES */
   readonly namespaces?: number;
 }
-
-/** Number of OpenBao namespaces in most rehearsals. */
-export const NAMESPACES = 2;
 
 /** The first `count` OpenBao namespaces, parents first: the second lies in the first, all others in the root. */
 export function namespaceNames(count = NAMESPACES): string[] {

@@ -1,9 +1,9 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
-import { KEY_SECRET } from "./names";
-import { opensItself, shareKeys, type SourceSeal } from "./seal";
-import { OWNED_LABEL, SOURCE_NAMESPACE } from "./sourceCluster";
+import { KEY_SECRET } from "../objects/names";
+import { opensItself, shareKeys, type SourceSeal } from "../options/seal";
+import { OWNED_LABEL, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { active } from "./sourceServer";
 
 /** The key Secret. */

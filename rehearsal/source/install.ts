@@ -1,38 +1,39 @@
+import { createHash } from "node:crypto";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { openBaoInPod } from "../../components/openbao/openBaoStatus";
-import { factsOf } from "../../components/release/factsOf";
-import { removeFlux } from "../flux/removeFlux";
-import { LOAD_NAMESPACE } from "../load/clientObjects";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import { removeFlux } from "./removeFlux";
+import { LOAD_NAMESPACE } from "../objects/clientObjects";
 import { removeApplication } from "../standins/argoCd/argoCd";
 import { baoSession, type BaoSession } from "./baoSession";
-import { NAMESPACES, type SourceContent } from "./content";
-import { loadEngines } from "./loadEngines";
+import { NAMESPACES, firstPod, KEY_SECRET, KEY_SERVER, PLATFORM_NAMES, type TOKENS } from "../objects/names";
+import type { SourceContent } from "./content";
+import { loadEngines, loadJwtAuth, loadTempNames } from "./loadEngines";
 import { loadKv, mountKv, writeOverLimit } from "./loadKv";
 import { initialise, type InitReply, KEYS_PATH } from "./initialise";
-import { KEY_SECRET, KEY_SERVER, type TOKENS } from "./names";
+import { issuerRuns, startIssuer } from "./jwtIssuer";
 import { PLATFORM_TREE, platformObjects, sourceRelease, type SourceVariant } from "./platformFiles";
-import { reclaimVolumes } from "./reclaimPolicy";
-import { ONE_KEY, sealText } from "./seal";
-import { hookOf } from "./sealValues";
-import { STAND_IN_CHARTS } from "./sourceChart";
-import { sealSecrets } from "./sourceSecrets";
-import { type ApplyChart, byHelm, POD, podReady } from "./sourceServer";
-import { TLS_CONFIG, tlsSecret } from "./sourceTls";
-import { keepRootToken, leastToken, makeLoadToken } from "./tokens";
-import { upgradeSource } from "./upgradeSource";
 import {
+  reclaimVolumes,
   collectionOf,
   OWNED_LABEL,
   refuseForeign,
   removeNamespaces,
   SOURCE_NAMESPACE,
-} from "./sourceCluster";
+} from "../objects/namespaces";
+import { ONE_KEY, sealText, hookOf } from "../options/seal";
+import { STAND_IN_CHARTS } from "./sourceChart";
+import { sealSecrets } from "./sourceSecrets";
+import { type ApplyChart, byHelm, podReady, serverAnswers } from "./sourceServer";
+import { serverIn } from "../cluster/servers";
+import { tlsSecret } from "./sourceTls";
+import { documentedToken, keepRootToken, makeLoadNamespace, makeLoadToken, shellInPod } from "./tokens";
+import { upgradeSource } from "./upgradeSource";
 
 /** Says which content a finished install loaded. */
 const CONTENT_ANNOTATION = "openbao-raft-migration/content";
 /** All that a source may have. */
-const SOURCE_NAMESPACES = [SOURCE_NAMESPACE, LOAD_NAMESPACE, KEY_SERVER.namespace];
+export const SOURCE_NAMESPACES = [SOURCE_NAMESPACE, LOAD_NAMESPACE, KEY_SERVER.namespace];
 
 /** By default 1000 KV entries of seed "1". */
 export interface SourceOptions extends SourceVariant, Partial<SourceContent> {
@@ -42,9 +43,11 @@ export interface SourceOptions extends SourceVariant, Partial<SourceContent> {
   readonly apply?: ApplyChart;
   /** One more secret, which is larger than a Raft entry may be by default (F21); file storage takes it. @default false */
   readonly overLimit?: boolean;
+  /** Without what the released versions refuse to move: JWT auth, and names that end in ".temp". @default false */
+  readonly forReleased?: boolean;
   /** Objects of the user's own that the values name, such as Secrets. @default none */
   readonly objects?: readonly KubeObject[];
-  /** Rights of the token in the key Secret. @default "root" */
+  /** Rights of the token in the key Secret. @default "policy" */
   readonly token?: (typeof TOKENS)[number];
   /** Gets one line for each step. */
   readonly log: (line: string) => void;
@@ -72,76 +75,86 @@ export interface KeysOutside {
  */
 export async function installSource(options: SourceOptions): Promise<KeysOutside> {
   const { keys = 1000, seed = "1", namespaces = NAMESPACES, overLimit = false, log, madeBy } = options;
-  const { apply = byHelm(STAND_IN_CHARTS), seal = ONE_KEY } = options;
-  const people = seal.kind === "people";
+  const { apply = byHelm(STAND_IN_CHARTS), seal = ONE_KEY, names = PLATFORM_NAMES } = options;
+  const isWithKeyHolders = seal.kind === "people";
   const kube = options.kube ?? kubeClient(loadKubeConfig());
   const content = [
     `seed ${seed}, ${keys} keys, ${namespaces} namespaces`,
     ...(overLimit ? ["one over Raft's limit"] : []),
+    ...(options.forReleased === true ? ["for a released version"] : []),
     ...variantWords(options),
     ...(madeBy === undefined ? [] : [`made by ${madeBy}`]),
   ].join(", ");
   const namespace = await refuseForeign(kube, SOURCE_NAMESPACE);
   // The shares of an earlier run were in its memory alone.
-  if (!people && namespace?.metadata?.annotations?.[CONTENT_ANNOTATION] === content) {
+  if (!isWithKeyHolders && namespace?.metadata?.annotations?.[CONTENT_ANNOTATION] === content) {
     log(`the source is there already (${content}): used as it is`);
     return { shares: [], recovery: [] };
   }
-  if (namespace !== undefined) {
-    log("a source of other content, or half a one, is there: removing it");
-    await removeNamespaces(kube, SOURCE_NAMESPACES);
-  }
-  for (const name of SOURCE_NAMESPACES.slice(1)) await refuseForeign(kube, name);
-  const tls = options.tls === true ? await tlsSecret(SOURCE_NAMESPACE) : undefined;
+  if (namespace !== undefined) log("a source of other content, or half a one, is there: removing it");
+  await removeNamespaces(kube, SOURCE_NAMESPACES);
+  const tls = options.tls === true ? await tlsSecret(SOURCE_NAMESPACE, names) : undefined;
   const first = { ...options, ...(madeBy !== undefined && { openbao: madeBy }) };
+  await makeLoadNamespace(kube);
+  const { issuer, ca } = await startIssuer(kube);
   const secrets = [
+    ca,
     ...(await sealSecrets(kube, seal, first.openbao)),
     ...(tls === undefined ? [] : [tls]),
     ...(options.objects ?? []),
   ];
   if (options.place === undefined) {
     await applyObjects(kube, first, secrets, log);
-    if (!factsOf(options).hasHelmRelease) await apply(first);
+    if (!deliveryInfo(options).hasHelmRelease) await apply(first);
   } else {
     await options.place();
     for (const object of secrets) await kube.create(collectionOf(object), object);
   }
-  await podReady(kube);
+  const reach = { names, tls: options.tls };
+  await serverAnswers(kube, reach);
+  await issuerRuns(kube);
   await reclaimVolumes(kube, SOURCE_NAMESPACE, "Retain");
-  log(`${POD} is ready, not initialised`);
-  const server = {
-    namespace: SOURCE_NAMESPACE,
-    release: "openbao",
-    ...(tls !== undefined && { tls: TLS_CONFIG }),
-  };
+  log(`${firstPod(names)} answers, and is not initialised`);
   const all = { seed, keys, namespaces };
-  const bao = openBaoInPod(kube, server, POD);
+  const bao = serverIn(kube, reach);
   let given: InitReply;
   let token: string;
   try {
     given = await initialise(kube, bao, seal);
     log(
-      `initialised and unsealed; ${people ? "people have the keys" : `its keys are in Secret ${KEY_SECRET.name}`}`,
+      `initialised and unsealed; ${isWithKeyHolders ? "people have the keys" : `its keys are in Secret ${KEY_SECRET.name}`}`,
     );
     const root = baoSession(bao, given.rootToken);
     await loadContent(root, all, log);
+    if (options.forReleased !== true) {
+      await loadJwtAuth(root, issuer);
+      await loadTempNames(root, seed);
+    }
     if (overLimit) await writeOverLimit(root, seed);
     await makeLoadToken(kube, root, tls?.stringData["ca.crt"]);
     await keepRootToken(kube, given.rootToken);
-    token = options.token === "policy" ? await leastToken(root) : given.rootToken;
+    token =
+      options.token === "root"
+        ? given.rootToken
+        : await documentedToken(shellInPod(kube, names), given.rootToken);
   } finally {
     bao.close();
   }
-  if (!people) await kube.mergePatch(KEYS_PATH, { stringData: { [KEY_SECRET.rootToken]: token } });
+  if (!isWithKeyHolders) await kube.mergePatch(KEYS_PATH, { stringData: { [KEY_SECRET.rootToken]: token } });
   if (madeBy !== undefined) {
     const shares = hookOf(options) === "none" ? given.shares.slice(0, seal.threshold) : [];
-    await upgradeSource(kube, { server, apply, variant: options, content: all, shares, log });
+    await upgradeSource(kube, { reach, apply, variant: options, content: all, shares, log });
   }
+  await podReady(kube, names);
   await kube.mergePatch(`/api/v1/namespaces/${SOURCE_NAMESPACE}`, {
     metadata: { annotations: { [CONTENT_ANNOTATION]: content } },
   });
   log(`the source is complete: ${content}`);
-  return { shares: people ? given.shares : [], recovery: given.recovery, ...(people && { token }) };
+  return {
+    shares: isWithKeyHolders ? given.shares : [],
+    recovery: given.recovery,
+    ...(isWithKeyHolders && { token }),
+  };
 }
 
 /** Removes the source, the client load and their volumes, and Flux's objects above them; waits until they are gone. */
@@ -154,13 +167,15 @@ export async function removeSource(options: { readonly kube?: KubeClient } = {})
 
 function variantWords(variant: SourceOptions): string[] {
   const { storage, seal, hook, token, elsewhere, around, tls, smallVolumes, randomIds } = variant;
-  const { openbao, chart, values } = variant;
+  const { openbao, chart, values, probe, names = PLATFORM_NAMES } = variant;
   return [
     ...(storage === "raft" ? ["on Raft"] : []),
     ...(seal === undefined ? [] : [`seal ${sealText(seal)}`]),
     ...(hook === undefined ? [] : [`hook ${hook}`]),
-    ...(token === "policy" ? ["a token with the least rights"] : []),
-    ...(factsOf(variant).hasHelmRelease ? [] : ["by Helm"]),
+    ...(token === "root" ? ["a root token"] : []),
+    ...(deliveryInfo(variant).hasHelmRelease ? [] : ["by Helm"]),
+    ...(names.helm === PLATFORM_NAMES.helm ? [] : [`release ${names.helm}`]),
+    ...(probe === "exec" ? ["the chart's default probe"] : []),
     ...(elsewhere === true ? ["from flux-system"] : []),
     ...(around === true ? ["by a chart around it"] : []),
     ...(tls === true ? ["with TLS"] : []),
@@ -168,8 +183,13 @@ function variantWords(variant: SourceOptions): string[] {
     ...(randomIds === true ? ["random node ids"] : []),
     ...(openbao === undefined ? [] : [`OpenBao ${openbao}`]),
     ...(chart === undefined ? [] : [`chart ${chart}`]),
+    ...(variant.like === undefined ? [] : [`like another server (${digestOf(variant.like)})`]),
     ...(values === undefined ? [] : [`values ${JSON.stringify(values)}`]),
   ];
+}
+
+function digestOf(values: object): string {
+  return createHash("sha256").update(JSON.stringify(values)).digest("hex").slice(0, 8);
 }
 
 async function applyObjects(

@@ -5,8 +5,8 @@ import { podsPath } from "../../components/cluster/paths";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { openBaoInPod } from "../../components/openbao/openBaoStatus";
 import { baoSession } from "./baoSession";
-import { KEY_SERVER } from "./names";
-import { OWNED_LABEL } from "./sourceCluster";
+import { KEY_SERVER } from "../objects/names";
+import { OWNED_LABEL } from "../objects/namespaces";
 import { active, isReady, type Pod } from "./sourceServer";
 
 const { namespace, release: name, mount, key } = KEY_SERVER;

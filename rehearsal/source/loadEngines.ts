@@ -1,5 +1,7 @@
+import { until } from "../../components/run/until";
 import type { BaoSession } from "./baoSession";
-import { canaryText, KV2_MOUNT, namespaceNames, type SourceContent } from "./content";
+import { canaryText, KV1_MOUNT, KV2_MOUNT, namespaceNames, type SourceContent } from "./content";
+import type { Issuer } from "./jwtIssuer";
 import { mountKv2 } from "./loadKv";
 import { randomStream } from "./randomStream";
 import { loadReader, type Reader } from "./reader";
@@ -20,9 +22,14 @@ export interface Witness {
   readonly ca: string;
   /** At least one in each namespace besides the root. */
   readonly readers: readonly Reader[];
+  /** The body of each further login, by its path below auth/. */
+  readonly logins?: Readonly<Record<string, object>>;
+  /** The field `value` of further KV v1 secrets, by their paths. */
+  readonly secrets?: Readonly<Record<string, string>>;
 }
 
 const USERS = 6;
+const ISSUER_SECONDS = 120;
 const TRANSIT_KEYS = ["aes256-gcm96", "chacha20-poly1305", "rsa-2048"] as const;
 
 /**
@@ -52,14 +59,57 @@ export const LATE = "late";
 
 /** Enables them in the root namespace and in the first child, with a reader each. */
 export async function loadLate(root: BaoSession, { seed, namespaces }: SourceContent): Promise<void> {
-  const path = `${KV2_MOUNT}/data/${WITNESS_PATH}`;
-  const witness = (await root.call("GET", path))["data"] as Witness;
-  const readers = [...witness.readers];
+  const added: Reader[] = [];
   for (const namespace of ["", ...namespaceNames(namespaces).slice(0, 1)]) {
     await mountKv2(root.inNamespace(namespace), LATE);
-    readers.push(await loadReader(root, seed, { namespace, mount: LATE, auth: LATE }));
+    added.push(await loadReader(root, seed, { namespace, mount: LATE, auth: LATE }));
   }
-  await root.call("POST", path, { data: { ...witness, readers } });
+  await amendWitness(root, ({ readers }) => ({ readers: [...readers, ...added] }));
+}
+
+/** JWT auth by discovery: the server asks the issuer at the first login, or read of its config, after each start. */
+export async function loadJwtAuth(root: BaoSession, { url, audience, jwt }: Issuer): Promise<void> {
+  await root.call("POST", "sys/auth/jwt", { type: "jwt" });
+  await until(`the server to reach the issuer ${url}`, ISSUER_SECONDS, async () => {
+    const config = { oidc_discovery_url: url, bound_issuer: url };
+    const { status, body } = await root.reply("POST", "auth/jwt/config", config, [400]);
+    return status === 400 ? { seen: JSON.stringify(body) } : { value: true };
+  });
+  const role = {
+    role_type: "jwt",
+    user_claim: "sub",
+    bound_audiences: [audience],
+    token_policies: ["team-7"],
+  };
+  await root.call("POST", "auth/jwt/role/pipeline", role);
+  await addLogin(root, "jwt/login", { role: "pipeline", jwt });
+}
+
+/**
+ * Names that end as the temporary files of the file storage do: a secret, a folder of secrets, and a user, whose login
+ * makes a folder of leases. KV v1 stores names as they are; KV v2 encrypts them.
+ */
+export async function loadTempNames(root: BaoSession, seed: string): Promise<void> {
+  const random = randomStream("openbao-rehearsal", seed, "temp");
+  const paths = [`${KV1_MOUNT}/notes.temp`, `${KV1_MOUNT}/build.temp/key`];
+  const secrets = Object.fromEntries(paths.map((path) => [path, canaryText(random, "temp", 40)]));
+  for (const [path, value] of Object.entries(secrets)) await root.call("POST", path, { value });
+  await amendWitness(root, () => ({ secrets }));
+  const password = canaryText(random, "password", 40);
+  await root.call("POST", "auth/userpass/users/bob.temp", { password });
+  await addLogin(root, "userpass/login/bob.temp", { password });
+}
+
+/** The first login makes an entity, which a later check must not add to the store. */
+async function addLogin(root: BaoSession, path: string, body: object): Promise<void> {
+  await root.call("POST", `auth/${path}`, body);
+  await amendWitness(root, ({ logins }) => ({ logins: { ...logins, [path]: body } }));
+}
+
+async function amendWitness(root: BaoSession, more: (witness: Witness) => Partial<Witness>): Promise<void> {
+  const path = `${KV2_MOUNT}/data/${WITNESS_PATH}`;
+  const witness = (await root.call("GET", path))["data"] as Witness;
+  await root.call("POST", path, { data: { ...witness, ...more(witness) } });
 }
 
 async function loadPolicies(root: BaoSession): Promise<void> {

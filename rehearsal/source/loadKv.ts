@@ -1,6 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { BaoSession } from "./baoSession";
-import { urlPath } from "./baoSession";
+import { type BaoSession, urlPath } from "./baoSession";
 import {
   canaryText,
   KV1_MOUNT,

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { factsOf } from "../../components/release/factsOf";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
 import {
   HELM_RELEASE_FILE,
   helmValuesText,
@@ -13,6 +13,7 @@ import {
 } from "./platformFiles";
 
 const GIT_SECONDS = 30;
+const git = gitAs("Platform");
 
 /** Where a run has the platform's checkout. @param runDir the run's folder */
 export function checkoutIn(runDir: string): string {
@@ -37,7 +38,7 @@ export async function makePlatformCheckout(folder: string, variant: SourceVarian
   cpSync(PLATFORM_TREE, folder, { recursive: true });
   const file = join(folder, HELM_RELEASE_FILE);
   writeFileSync(file, releaseText(readFileSync(file, "utf8"), variant));
-  if (!factsOf(variant).hasHelmRelease) {
+  if (!deliveryInfo(variant).hasHelmRelease) {
     rmSync(file);
     mkdirSync(dirname(join(folder, VALUES_FILE)), { recursive: true });
     writeFileSync(join(folder, VALUES_FILE), helmValuesText(variant));
@@ -46,17 +47,21 @@ export async function makePlatformCheckout(folder: string, variant: SourceVarian
   await git(folder, "commit", "--quiet", "--message=Run OpenBao on one node");
 }
 
-/** The user's own Git settings (signing, hooks, templates) do not reach a scratch checkout. */
-async function git(folder: string, ...args: string[]): Promise<string> {
-  const env = {
-    PATH: process.env["PATH"],
-    GIT_CONFIG_GLOBAL: "/dev/null",
-    GIT_CONFIG_SYSTEM: "/dev/null",
-    GIT_AUTHOR_NAME: "Platform",
-    GIT_AUTHOR_EMAIL: "platform@rehearsal.example",
-    GIT_COMMITTER_NAME: "Platform",
-    GIT_COMMITTER_EMAIL: "platform@rehearsal.example",
+/** Git with that author. The user's own Git settings (signing, hooks, templates) do not reach a scratch checkout. */
+export function gitAs(name: string): (folder: string | undefined, ...args: string[]) => Promise<string> {
+  const email = `${name.toLowerCase()}@rehearsal.example`;
+  return async (folder, ...args) => {
+    const env = {
+      PATH: process.env["PATH"],
+      GIT_CONFIG_GLOBAL: "/dev/null",
+      GIT_CONFIG_SYSTEM: "/dev/null",
+      GIT_AUTHOR_NAME: name,
+      GIT_AUTHOR_EMAIL: email,
+      GIT_COMMITTER_NAME: name,
+      GIT_COMMITTER_EMAIL: email,
+    };
+    const where = folder === undefined ? [] : ["-C", folder];
+    const done = await promisify(execFile)("git", [...where, ...args], { env, timeout: GIT_SECONDS * 1000 });
+    return done.stdout.trim();
   };
-  const done = await promisify(execFile)("git", args, { cwd: folder, env, timeout: GIT_SECONDS * 1000 });
-  return done.stdout.trim();
 }

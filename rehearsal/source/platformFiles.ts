@@ -1,14 +1,18 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isMap, parse, parseAllDocuments, parseDocument, type Document } from "yaml";
-import { factsOf } from "../../components/release/factsOf";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
 import type { HelmReleaseRef, ReleaseName } from "../../components/release/helmRelease";
 import { helmReleaseEdit } from "../../components/checkout/helmReleaseEdit";
-import { SMALL_STORAGE_CLASS } from "../cluster/layout";
-import { CHART_AROUND } from "./sourceChart";
-import { type Opening, withSeal } from "./sealValues";
-import { TLS_CA_FILE, withTls } from "./sourceTls";
 import type { KubeObject } from "../../components/cluster/kubeObject";
+import { SMALL_STORAGE_CLASS } from "../cluster/layout";
+import { PLATFORM_NAMES, type PROBES, type SourceNames } from "../objects/names";
+import { CHART_AROUND } from "./sourceChart";
+import type { Opening } from "../options/seal";
+import { withSeal } from "./sealValues";
+import { TLS_CA_FILE } from "../cluster/servers";
+import { withTls } from "./sourceTls";
+import type { SourceStorageKind } from "../options/rehearsedPath";
 
 /** The platform's Git tree before the move, as files with comments: what stage `land` edits, and what is applied. */
 export const PLATFORM_TREE = join(__dirname, "platform");
@@ -26,11 +30,12 @@ export const REPLICA_FLOOR_FILE =
 /** Path of the Helm values inside the checkout, for config key `git.values`, where Helm itself delivers. */
 export const VALUES_FILE = "helm/openbao/values.yaml";
 
-/** What the source runs on before the move; "raft" is one node that is on Raft already. */
-export type SourceStorageKind = "file" | "raft";
-
 /** How the source differs from the platform's tree. */
 export interface SourceVariant extends Opening {
+  /** Other names than the default need a plain Helm release. @default PLATFORM_NAMES */
+  readonly names?: SourceNames;
+  /** @default "http" */
+  readonly probe?: (typeof PROBES)[number];
   /** @default "file" */
   readonly storage?: SourceStorageKind;
   /** Who applies the chart. @default "flux" */
@@ -49,6 +54,8 @@ export interface SourceVariant extends Opening {
   readonly openbao?: string;
   /** Version of its chart. @default the one that the tree names */
   readonly chart?: string;
+  /** Helm values that make it like another server. Its seal, TLS and storage are added to them. */
+  readonly like?: Readonly<Record<string, unknown>>;
   /** Helm values of the user's own, laid over the platform's as Helm lays one file over another. */
   readonly values?: Readonly<Record<string, unknown>>;
 }
@@ -64,15 +71,16 @@ export function sourceRelease({ elsewhere, around }: SourceVariant): HelmRelease
 
 /** The text of the HelmRelease's file for a variant of the source; on Raft its replicas are by the variable. */
 export function releaseText(text: string, variant: SourceVariant): string {
-  const { storage, tls, smallVolumes, randomIds, openbao, chart, values } = variant;
-  const opened = withSeal(text, variant);
+  const { storage, tls, smallVolumes, randomIds, openbao, chart, values, names = PLATFORM_NAMES } = variant;
+  const opened = withSeal(withPods(text, variant), variant);
   const placed = tls === true ? withTls(opened) : opened;
   const raft =
     storage === "raft"
       ? helmReleaseEdit(placed, {
           file: HELM_RELEASE_FILE,
-          release: "openbao",
+          release: names.statefulSet,
           namespace: "openbao",
+          ref: sourceRelease({}),
           replicas: 3,
           replicasVariable: "openbao_replicas",
           ...(tls === true && { leaderCaCertFile: TLS_CA_FILE }),
@@ -89,6 +97,13 @@ export function releaseText(text: string, variant: SourceVariant): string {
   if (chart !== undefined) document.setIn(["spec", "chart", "spec", "version"], chart);
   if (values !== undefined) layOver(document, ["spec", "values"], values);
   if (variant.around === true) putAround(document);
+  return document.toString({ lineWidth: 0 });
+}
+
+function withPods(text: string, { probe, like = {} }: SourceVariant): string {
+  const document = parseDocument(text);
+  if (probe === "exec") document.deleteIn(["spec", "values", "server", "readinessProbe"]);
+  layOver(document, ["spec", "values"], like);
   return document.toString({ lineWidth: 0 });
 }
 
@@ -140,7 +155,7 @@ export function platformObjects(tree = PLATFORM_TREE, variant: SourceVariant = {
   const variables = variablesOf(tree);
   const names = ["namespace.yaml", "networkpolicy.yaml", "helm-repository.yaml", "helm-release.yaml"];
   return names
-    .filter((name) => factsOf(variant).hasHelmRelease || !name.startsWith("helm-"))
+    .filter((name) => deliveryInfo(variant).hasHelmRelease || !name.startsWith("helm-"))
     .flatMap((name) => {
       const file = readFileSync(join(tree, RELEASE_FOLDER, name), "utf8");
       const text = name === "helm-release.yaml" ? releaseText(file, variant) : file;

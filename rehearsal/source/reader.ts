@@ -25,7 +25,9 @@ export async function loadReader(
   const random = randomStream("openbao-rehearsal", seed, "reader", namespace, mount);
   const secret = `${mount}/data/${NAME}`;
   const reader = {
-    ...{ namespace, auth, secret },
+    namespace,
+    auth,
+    secret,
     password: canaryText(random, "password", 40),
     value: canaryText(random, "inside", 40),
   };

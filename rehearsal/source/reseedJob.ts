@@ -1,9 +1,9 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { OPERATOR, SAMPLE_KEY, SAMPLE_ROLE } from "../standins/externalSecrets/objects";
-import { LOAD_NAMESPACE } from "../load/clientObjects";
-import { KEY_SECRET, openBaoImage } from "./names";
-import { SOURCE_NAMESPACE } from "./sourceCluster";
+import { LOAD_NAMESPACE } from "../objects/clientObjects";
+import { KEY_SECRET, openBaoImage, type SourceNames } from "../objects/names";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
 
 /**
  * A CronJob as platforms have it: it configures OpenBao with the root token from the key Secret, and the login of the
@@ -28,7 +28,11 @@ bao write auth/kubernetes/role/${SAMPLE_ROLE} bound_service_account_names=${OPER
 `;
 
 /** Makes the CronJob, and lets its pods reach OpenBao: the namespace denies by default. */
-export async function installReseedJob(kube: KubeClient, image = openBaoImage()): Promise<void> {
+export async function installReseedJob(
+  kube: KubeClient,
+  names: SourceNames,
+  image = openBaoImage(),
+): Promise<void> {
   const labels = { app: RESEED_JOB, "openbao-client": "true" };
   await kube.create<KubeObject>(`/apis/networking.k8s.io/v1/namespaces/${SOURCE_NAMESPACE}/networkpolicies`, {
     apiVersion: "networking.k8s.io/v1",
@@ -48,12 +52,14 @@ export async function installReseedJob(kube: KubeClient, image = openBaoImage())
       // Once a year: it runs when it is asked to.
       schedule: "0 0 1 1 *",
       concurrencyPolicy: "Forbid",
-      jobTemplate: { spec: { backoffLimit: 10, template: { metadata: { labels }, spec: podSpec(image) } } },
+      jobTemplate: {
+        spec: { backoffLimit: 10, template: { metadata: { labels }, spec: podSpec(names, image) } },
+      },
     },
   } as KubeObject);
 }
 
-function podSpec(image: string): object {
+function podSpec({ statefulSet }: SourceNames, image: string): object {
   return {
     restartPolicy: "Never",
     automountServiceAccountToken: false,
@@ -64,7 +70,7 @@ function podSpec(image: string): object {
         image,
         imagePullPolicy: "IfNotPresent",
         command: ["/bin/sh", "-c", SCRIPT],
-        env: [{ name: "BAO_ADDR", value: `http://openbao-active.${SOURCE_NAMESPACE}.svc:8200` }],
+        env: [{ name: "BAO_ADDR", value: `http://${statefulSet}-active.${SOURCE_NAMESPACE}.svc:8200` }],
         volumeMounts: [
           { name: "keys", mountPath: "/keys", readOnly: true },
           { name: "home", mountPath: "/home/openbao" },

@@ -1,13 +1,6 @@
 import { type Document, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
-import { KEY_SERVER } from "./names";
-import { ONE_KEY, shareKeys, type SourceSeal } from "./seal";
-
-/**
- * The postStart hook that unseals: "retry" tries for two minutes, which keeps a follower's name out of DNS as long;
- * "once" waits 5 s and for an answer, and tries once. Platforms have either (facts: Unseal Secret and hook), or "none".
- */
-export const HOOKS = ["retry", "once", "none"] as const;
-export type Hook = (typeof HOOKS)[number];
+import { KEY_SERVER } from "../objects/names";
+import { ONE_KEY, shareKeys, type Opening, hookOf } from "../options/seal";
 
 /** Holds what auto-unseal needs: the static key, or the token for the key server. */
 export const SEAL_SECRET = { name: "openbao-seal", key: "seal-key", token: "seal-token" };
@@ -71,19 +64,6 @@ export function withSeal(text: string, opening: Opening): string {
     for (const [list, items] of Object.entries(SEAL_NEEDS[seal.kind])) add(document, list, items);
   }
   return document.toString({ lineWidth: 0 });
-}
-
-/** What opens a server: its seal, and the hook that has the keys. */
-export interface Opening {
-  /** @default ONE_KEY */
-  readonly seal?: SourceSeal;
-  /** @default by hookOf */
-  readonly hook?: Hook;
-}
-
-/** Only a source whose keys are in the cluster can have a hook. */
-export function hookOf({ seal = ONE_KEY, hook }: Opening): Hook {
-  return hook ?? (seal.kind === "shamir" ? "once" : "none");
 }
 
 /** The key Secret is mounted for the hook alone. */

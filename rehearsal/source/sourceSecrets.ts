@@ -1,11 +1,11 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { PLACEHOLDER } from "../../components/openbao/keySecret";
+import { PLACEHOLDER } from "../../components/openbao/keys/keySecret";
 import { installKeyServer, newKey } from "./keyServer";
-import { KEY_SECRET, openBaoImage } from "./names";
-import { shareKeys, type SourceSeal } from "./seal";
+import { KEY_SECRET, openBaoImage } from "../objects/names";
+import { shareKeys, type SourceSeal } from "../options/seal";
 import { SEAL_SECRET } from "./sealValues";
-import { SOURCE_NAMESPACE } from "./sourceCluster";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
 
 export type TextSecret = KubeObject & { readonly stringData: Readonly<Record<string, string>> };
 

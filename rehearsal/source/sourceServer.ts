@@ -3,28 +3,33 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parse } from "yaml";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
+import { statefulSetsPath } from "../../components/cluster/paths";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { merged } from "../../components/release/heldRelease";
-import { runHelm } from "../../components/release/runHelm";
+import { sealStatusIfUp } from "../../components/openbao/openBaoStatus";
+import { merged } from "../../components/release/helm/heldRelease";
+import { runHelm } from "../../components/release/helm/runHelm";
+import { until } from "../../components/run/until";
+import { firstPod, PLATFORM_NAMES, type SourceNames } from "../objects/names";
 import { helmValuesText, type SourceVariant } from "./platformFiles";
-import { SOURCE_NAMESPACE } from "./sourceCluster";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { type Reach, serverIn } from "../cluster/servers";
 
 export const PODS = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
-/** The source's one server. */
-export const POD = "openbao-0";
-const STATEFUL_SET = `/apis/apps/v1/namespaces/${SOURCE_NAMESPACE}/statefulsets/openbao`;
 export const HELM_RELEASE = `/apis/helm.toolkit.fluxcd.io/v2/namespaces/${SOURCE_NAMESPACE}/helmreleases/openbao`;
 const POD_SECONDS = 300;
 const HELM_SECONDS = 120;
 const ACTIVE_SECONDS = 60;
 
 export interface Pod extends KubeObject {
-  status?: { conditions?: { type: string; status: string }[] };
+  status?: { conditions?: { type: string; status: string }[]; containerStatuses?: { started?: boolean }[] };
 }
 
 /** API path of the HelmRelease that installs the source, by Flux's labels on what it installed. */
 export async function helmReleasePath(kube: KubeClient): Promise<string> {
-  const labels = (await kube.find<KubeObject>(STATEFUL_SET))?.metadata?.labels ?? {};
+  const set = await kube.find<KubeObject>(
+    `${statefulSetsPath(SOURCE_NAMESPACE)}/${PLATFORM_NAMES.statefulSet}`,
+  );
+  const labels = set?.metadata?.labels ?? {};
   const [name, namespace] = ["name", "namespace"].map((key) => labels[`helm.toolkit.fluxcd.io/${key}`]);
   if (name === undefined || namespace === undefined) return HELM_RELEASE;
   return `/apis/helm.toolkit.fluxcd.io/v2/namespaces/${namespace}/helmreleases/${name}`;
@@ -44,22 +49,48 @@ export function valuesOf(variant: SourceVariant, more: Record<string, unknown> =
 /** As a person would: the values from a file, here standard input. @param charts folder of charts by name */
 export function byHelm(charts: string): ApplyChart {
   const chart = join(charts, "openbao");
-  const args = ["upgrade", "--install", "openbao", chart, "--namespace", SOURCE_NAMESPACE, "--values", "-"];
-  return async (variant, more) => void (await runHelm(args, valuesOf(variant, more), HELM_SECONDS * 1000));
+  return async (variant, more) => {
+    const { helm } = variant.names ?? PLATFORM_NAMES;
+    const args = ["upgrade", "--install", helm, chart, "--namespace", SOURCE_NAMESPACE, "--values", "-"];
+    await runHelm(args, valuesOf(variant, more), HELM_SECONDS * 1000);
+  };
 }
 
-/** @param former uid of a pod that is being replaced */
-export async function podReady(kube: KubeClient, former?: string): Promise<void> {
-  const ready = (pod: Pod | undefined) => pod?.metadata?.uid !== former && isReady(pod);
+/**
+ * Waits until the source's server answers. By the chart's default probe it is not ready until somebody has unsealed it.
+ * @param former uid of a pod that is being replaced
+ */
+export async function serverAnswers(kube: KubeClient, reach: Reach, former?: string): Promise<void> {
+  await podStarted(kube, firstPod(reach.names), former);
+  const bao = serverIn(kube, reach);
+  await until(`${bao.where} to answer`, ACTIVE_SECONDS, async () =>
+    (await sealStatusIfUp(bao)) === undefined ? { seen: "no answer" } : { value: true },
+  ).finally(() => bao.close());
+}
+
+/** Waits until the source's pod is ready. */
+export async function podReady(kube: KubeClient, names: SourceNames): Promise<void> {
+  const pod = firstPod(names);
+  await kube.waitFor<Pod>(PODS, pod, isReady, {
+    what: `pod ${pod} to be ready`,
+    timeoutSeconds: POD_SECONDS,
+  });
+}
+
+/** A container counts as started once its postStart hook has ended. */
+async function podStarted(kube: KubeClient, name: string, former: string | undefined): Promise<void> {
+  const started = (pod: Pod | undefined) =>
+    pod?.metadata?.uid !== former && (pod?.status?.containerStatuses?.every((one) => one.started) ?? false);
   try {
-    await kube.waitFor<Pod>(PODS, POD, ready, {
-      what: `pod ${POD} to be ready`,
+    await kube.waitFor<Pod>(PODS, name, started, {
+      what: `pod ${name} to start`,
       timeoutSeconds: POD_SECONDS,
     });
   } catch (cause) {
     type Release = KubeObject & { status?: { conditions?: { type: string; message: string }[] } };
     const release = await kube.find<Release>(await helmReleasePath(kube));
-    const words = release?.status?.conditions?.map(({ type, message }) => `${type}: ${message}`).join("; ");
+    if (release === undefined) throw cause;
+    const words = release.status?.conditions?.map(({ type, message }) => `${type}: ${message}`).join("; ");
     throw new Error(`${(cause as Error).message}; HelmRelease openbao says: ${words ?? "nothing"}`, {
       cause,
     });

@@ -3,15 +3,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseDocument, YAMLSeq } from "yaml";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { tlsSchema } from "../../components/config/platformConfig";
 import { makeServerPki } from "../cluster/pki";
+import type { SourceNames } from "../objects/names";
+import { TLS_SECRET, TLS_FOLDER, TLS_CA_FILE } from "../cluster/servers";
 
-const TLS_SECRET = "openbao-tls";
-const FOLDER = "/openbao/tls";
-/** The CA in the server's pods, for retry_join and for `bao` in the hook. */
-export const TLS_CA_FILE = `${FOLDER}/ca.crt`;
-/** The config key `tls` of a source with TLS. */
-export const TLS_CONFIG = tlsSchema.parse({ caSecret: TLS_SECRET, caFile: TLS_CA_FILE });
+const MOST_REPLICAS = 7;
 
 /** The names by which nodes, clients and the hook call the server. */
 function serverNames(release: string, namespace: string, replicas: number): string[] {
@@ -22,26 +18,25 @@ function serverNames(release: string, namespace: string, replicas: number): stri
   return [...[...nodes, ...services, "localhost"].map((name) => `DNS:${name}`), "IP:127.0.0.1"];
 }
 
-/** A new CA and server certificate, as the Secret that the pods mount; the CA's key is kept nowhere. */
+/** A certificate with its key and its CA, by the names that they have in a Secret. */
+export type Certificate = Readonly<Record<"ca.crt" | "tls.crt" | "tls.key", string>>;
+
+/** The server's certificate, as the Secret that the pods mount. */
 export async function tlsSecret(
   namespace: string,
-): Promise<KubeObject & { stringData: { "ca.crt": string } }> {
+  { statefulSet }: SourceNames,
+): Promise<KubeObject & { stringData: Certificate }> {
+  const stringData = await newCertificate("openbao", serverNames(statefulSet, namespace, MOST_REPLICAS));
+  return { apiVersion: "v1", kind: "Secret", metadata: { name: TLS_SECRET, namespace }, stringData };
+}
+
+/** Signed by a new CA, whose key is kept nowhere. @param names as "DNS:NAME" or "IP:ADDRESS" */
+export async function newCertificate(commonName: string, names: readonly string[]): Promise<Certificate> {
   const folder = mkdtempSync(join(tmpdir(), "openbao-tls-"));
   try {
-    await makeServerPki(folder, { commonName: "openbao", names: serverNames("openbao", namespace, 3) });
+    await makeServerPki(folder, { commonName, names });
     const read = (name: string): string => readFileSync(join(folder, name), "utf8");
-    const object = {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: TLS_SECRET, namespace },
-      type: "Opaque",
-      stringData: {
-        "ca.crt": read("ca.crt"),
-        "tls.crt": read("server.crt"),
-        "tls.key": read("server.key"),
-      },
-    };
-    return object;
+    return { "ca.crt": read("ca.crt"), "tls.crt": read("server.crt"), "tls.key": read("server.key") };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
@@ -53,15 +48,15 @@ export function withTls(text: string): string {
   const values = ["spec", "values"];
   const server = [...values, "server"];
   const config = String(document.getIn([...server, "standalone", "config"]));
-  const files = `tls_cert_file = "${FOLDER}/tls.crt"\n  tls_key_file  = "${FOLDER}/tls.key"`;
+  const files = `tls_cert_file = "${TLS_FOLDER}/tls.crt"\n  tls_key_file  = "${TLS_FOLDER}/tls.key"`;
   const secured = config.replace(/tls_disable += 1/, files);
   if (secured === config) throw new Error("the platform's listener has no tls_disable = 1: this is a bug");
   document.setIn([...server, "standalone", "config"], secured);
   document.setIn([...values, "global"], { tlsDisable: false });
-  document.setIn([...server, "extraEnvironmentVars"], { BAO_CACERT: TLS_CA_FILE });
+  document.setIn([...server, "extraEnvironmentVars", "BAO_CACERT"], TLS_CA_FILE);
   const add = (list: string, item: object): void =>
     (document.getIn([...server, list]) as YAMLSeq).add(document.createNode(item));
   add("volumes", { name: "tls", secret: { secretName: TLS_SECRET } });
-  add("volumeMounts", { name: "tls", mountPath: FOLDER, readOnly: true });
+  add("volumeMounts", { name: "tls", mountPath: TLS_FOLDER, readOnly: true });
   return document.toString({ lineWidth: 0 });
 }

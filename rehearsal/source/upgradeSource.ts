@@ -1,23 +1,24 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { openBaoInPod, sealStatus } from "../../components/openbao/openBaoStatus";
-import { factsOf } from "../../components/release/factsOf";
+import { sealStatus } from "../../components/openbao/openBaoStatus";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
 import { baoSession } from "./baoSession";
 import type { SourceContent } from "./content";
 import { loadLate } from "./loadEngines";
 import { open } from "./initialise";
-import { openBaoImage } from "./names";
+import { firstPod, openBaoImage } from "../objects/names";
 import type { SourceVariant } from "./platformFiles";
-import { SOURCE_NAMESPACE } from "./sourceCluster";
-import { type ApplyChart, HELM_RELEASE, POD, podReady, PODS } from "./sourceServer";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { type ApplyChart, HELM_RELEASE, PODS, serverAnswers } from "./sourceServer";
+import { type Reach, withServer } from "../cluster/servers";
 import { rootTokenOf } from "./tokens";
 
 const SETS = `/apis/apps/v1/namespaces/${SOURCE_NAMESPACE}/statefulsets`;
 const APPLIED_SECONDS = 120;
 
 interface Upgrade {
-  readonly server: Parameters<typeof openBaoInPod>[1];
+  readonly reach: Reach;
   readonly apply: ApplyChart;
   readonly variant: SourceVariant;
   readonly content: SourceContent;
@@ -31,29 +32,28 @@ interface Upgrade {
  * values, then the pod. It then enables one more mount and auth method, in the root namespace and in a child.
  */
 export async function upgradeSource(kube: KubeClient, upgrade: Upgrade): Promise<void> {
-  const { server, apply, variant, content, shares, log } = upgrade;
+  const { reach, apply, variant, content, shares, log } = upgrade;
+  const { statefulSet } = reach.names;
+  const pod = `${PODS}/${firstPod(reach.names)}`;
   const image = openBaoImage(variant.openbao);
-  const former = (await kube.get<KubeObject>(`${PODS}/${POD}`)).metadata?.uid;
-  if (!factsOf(variant).hasHelmRelease) await apply(variant);
+  const former = (await kube.get<KubeObject>(pod)).metadata?.uid;
+  if (!deliveryInfo(variant).hasHelmRelease) await apply(variant);
   else {
     const tag = image.split(":").at(-1);
     await kube.mergePatch(HELM_RELEASE, { spec: { values: { server: { image: { tag } } } } });
   }
   const names = (set: V1StatefulSet | undefined) =>
     set?.spec?.template.spec?.containers.some((one) => one.image === image) ?? false;
-  await kube.waitFor<V1StatefulSet & KubeObject>(SETS, "openbao", names, {
-    what: `StatefulSet openbao to name ${image}`,
+  await kube.waitFor<V1StatefulSet & KubeObject>(SETS, statefulSet, names, {
+    what: `StatefulSet ${statefulSet} to name ${image}`,
     timeoutSeconds: APPLIED_SECONDS,
   });
   // Its update strategy is OnDelete.
-  await kube.remove(`${PODS}/${POD}`);
-  await podReady(kube, former);
-  const bao = openBaoInPod(kube, server, POD);
-  try {
+  await kube.remove(pod);
+  await serverAnswers(kube, reach, former);
+  await withServer(kube, reach, async (bao) => {
     await open(bao, shares);
     await loadLate(baoSession(bao, await rootTokenOf(kube)), content);
     log(`OpenBao ${(await sealStatus(bao)).version} has taken the store over, and enabled more in it`);
-  } finally {
-    bao.close();
-  }
+  });
 }

@@ -1,20 +1,133 @@
+import { isDeepStrictEqual } from "node:util";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { baoSession } from "./baoSession";
-import { checkEngines } from "./checkEngines";
-import { checkKv } from "./checkKv";
-import type { SourceContent } from "./content";
+import { baoSession, type BaoSession, urlPath } from "./baoSession";
+import { type SourceContent, KV1_MOUNT, KV2_MOUNT, kvEntry, type KvEntry } from "./content";
+import { inParallel } from "./inParallel";
+import { WITNESS_PATH, type Witness } from "./loadEngines";
+import { canRead, withLogin } from "./reader";
+
+const LANES = 8;
+const SHOWN = 20;
 
 /**
  * Compares what `bao` holds with the content that it was loaded with: every KV version, ciphertexts, tokens, logins,
  * certificates. It knows nothing of the program's own inventory, so the two can differ.
- * @param content `every` above 1 takes a sample of the KV entries, for large stores.
  * @returns one line for each difference, without values; empty when all is there.
  */
 export async function verifySource(
   bao: OpenBao,
   rootToken: string,
-  content: SourceContent & { readonly every?: number },
+  content: SourceContent,
 ): Promise<string[]> {
   const root = baoSession(bao, rootToken);
-  return [...(await checkKv(root, content, content.every)), ...(await checkEngines(root))];
+  return [...(await checkKv(root, content)), ...(await checkEngines(root))];
+}
+
+/**
+ * Makes the KV entries again and compares each version with what the server holds now.
+ * @returns one line for each difference (at most 20), without any value; empty when all is as loaded.
+ */
+async function checkKv(root: BaoSession, content: SourceContent): Promise<string[]> {
+  const differences: string[] = [];
+  await inParallel(Array(content.keys).keys(), LANES, async (index) => {
+    if (differences.length >= SHOWN) return;
+    const entry = kvEntry(content, index);
+    differences.push(...(await differencesOf(root.inNamespace(entry.namespace), entry)));
+  });
+  return differences.slice(0, SHOWN);
+}
+
+async function differencesOf(session: BaoSession, entry: KvEntry): Promise<string[]> {
+  const path = urlPath(entry.path);
+  const name = `${entry.namespace}:${entry.mount}/${entry.path}`;
+  if (entry.mount === KV1_MOUNT) {
+    const answer = await session.reply("GET", `${KV1_MOUNT}/${path}`, undefined, [404]);
+    return same(dataOf(answer.body), entry.versions[0]) ? [] : [`${name}: found other data or none`];
+  }
+  const answer = await session.reply("GET", `${KV2_MOUNT}/metadata/${path}`, undefined, [404]);
+  if (entry.fate === "metadata-deleted") {
+    return answer.status === 404 ? [] : [`${name}: found metadata, expected none`];
+  }
+  const current = (dataOf(answer.body) as { current_version?: number } | undefined)?.current_version;
+  if (current !== entry.versions.length) {
+    return [`${name}: found version ${current ?? "none"}, expected ${entry.versions.length}`];
+  }
+  const differences: string[] = [];
+  for (const [at, data] of entry.versions.entries()) {
+    const version = at + 1;
+    const gone =
+      (entry.fate === "first-destroyed" && version === 1) ||
+      (entry.fate === "latest-deleted" && version === entry.versions.length);
+    const read = await session.reply("GET", `${KV2_MOUNT}/data/${path}?version=${version}`, undefined, [404]);
+    const held = (dataOf(read.body) as { data?: unknown } | undefined)?.data ?? undefined;
+    if (gone ? held !== undefined : !same(held, data)) {
+      differences.push(`${name} version ${version}: found ${held === undefined ? "nothing" : "other data"}`);
+    }
+  }
+  return differences;
+}
+
+function dataOf(body: unknown): unknown {
+  return (body as { data?: unknown } | undefined)?.data;
+}
+
+function same(held: unknown, made: unknown): boolean {
+  return isDeepStrictEqual(held, made);
+}
+
+/**
+ * Uses what the witness entry holds: decrypts the ciphertexts, looks up each token, logs in, reads the certificate.
+ * @returns one line for each thing that no longer works; empty when all does.
+ */
+async function checkEngines(root: BaoSession): Promise<string[]> {
+  const path = `${KV2_MOUNT}/data/${WITNESS_PATH}`;
+  const { status, body } = await root.reply("GET", path, undefined, [404]);
+  if (status !== 200) return [`${path}: found nothing, expected the entry by which the others are checked`];
+  const witness = (body as { data: { data: Witness } }).data.data;
+  const differences: string[] = [];
+  const expect = async (what: string, works: () => Promise<boolean>): Promise<void> => {
+    let found = "another answer";
+    try {
+      if (await works()) return;
+    } catch (error) {
+      found = error instanceof Error ? error.message : String(error);
+    }
+    differences.push(`${what}: found ${found}, expected what was there before`);
+  };
+  for (const [at, { key, plaintext, ciphertext }] of witness.transit.entries()) {
+    await expect(`transit ciphertext ${at} of ${key}`, async () => {
+      const answer = await root.call("POST", `transit/decrypt/${key}`, { ciphertext });
+      return answer["plaintext"] === plaintext;
+    });
+  }
+  for (const [name, token] of Object.entries(witness.tokens)) {
+    await expect(`token "${name}"`, async () => {
+      const answer = await root.call("POST", "auth/token/lookup", { token });
+      return typeof answer["ttl"] === "number" && answer["ttl"] > 0;
+    });
+  }
+  const { username, password } = witness.userpass;
+  const logsIn = (login: string, words: object) =>
+    withLogin(root, `auth/${login}`, words, () => Promise.resolve(true));
+  await expect("login by userpass", () => logsIn(`userpass/login/${username}`, { password }));
+  await expect("login by approle", () => logsIn("approle/login", witness.approle));
+  for (const [login, words] of Object.entries(witness.logins ?? {}))
+    await expect(`login by auth/${login}`, () => logsIn(login, words));
+  for (const [secret, value] of Object.entries(witness.secrets ?? {}))
+    await expect(secret, async () => (await root.call("GET", secret))["value"] === value);
+  for (const reader of witness.readers) {
+    const { namespace, auth, secret } = reader;
+    await expect(`namespace "${namespace}": ${secret} read by a login of auth/${auth}`, () =>
+      canRead(root, reader),
+    );
+  }
+  await expect("issued certificate", async () => {
+    const answer = await root.call("GET", `pki/cert/${witness.serial}`);
+    return String(answer["certificate"]).includes("BEGIN CERTIFICATE");
+  });
+  await expect("CA certificate", async () => {
+    const answer = await root.call("GET", "pki/cert/ca");
+    return String(answer["certificate"]).trim() === witness.ca.trim();
+  });
+  return differences;
 }

@@ -1,5 +1,6 @@
 import { formatRows, toolRows } from "./table";
 import { ensureTools } from "./tools";
+import { runCommand } from "./runCommand";
 
 const USAGE = `npm run tools             make every tool that is missing, then print the table
 npm run tools -- --check  only print the table; exit code 1 when something is missing`;
@@ -22,10 +23,4 @@ async function main(args: readonly string[]): Promise<number> {
   return missing > 0 ? 1 : 0;
 }
 
-main(process.argv.slice(2)).then(
-  (code) => (process.exitCode = code),
-  (error: unknown) => {
-    console.error(error instanceof Error ? error.message : String(error));
-    process.exitCode = 1;
-  },
-);
+runCommand(main);

@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { cacheDir } from "../cache";
+import { cacheDir } from "./cache";
 import { runLogged } from "./childProcess";
 import { allowDaemons, forbidDaemons } from "./daemonPolicy";
 

@@ -10,7 +10,7 @@ import {
   rmSync,
 } from "node:fs";
 import { basename, join } from "node:path";
-import { cacheDir } from "../cache";
+import { cacheDir } from "./cache";
 import { runLogged } from "./childProcess";
 import { partDir } from "./locate";
 import type { GoSource, ToolPart } from "./toolList";

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync, realpathSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { cacheDir } from "../cache";
+import { cacheDir } from "./cache";
 import { isStaticBinary } from "./staticBinary";
 import { partOf, type ToolPart } from "./toolList";
 import { versionIn } from "./versionFit";
@@ -13,7 +13,7 @@ export interface Found {
   readonly paths: Readonly<Record<string, string>>;
   /** As the tool says itself or as its folder is named; undefined when it cannot be asked. */
   readonly version: string | undefined;
-  readonly from: "PATH" | "system" | "user's plugins" | "cache" | "pulumi-home";
+  readonly from: "PATH" | "system" | "user's plugins" | "cache" | "conda-forge" | "pulumi-home";
 }
 
 /** The answer to "is this part there?": what fits, and what was seen but does not fit. */
@@ -27,6 +27,11 @@ const remembered = new Map<string, Found>();
 /** The cache folder of a part that is built here. */
 export function partDir(part: ToolPart): string {
   return cacheDir("tools", `${part.name}-${part.version}`);
+}
+
+/** The cache folder of a part that comes from conda-forge. */
+export function condaDir(part: ToolPart): string {
+  return cacheDir("tools", `${part.name}-${part.conda?.version}`);
 }
 
 /** The Pulumi home of the project's own, so that a user's is never touched. */
@@ -97,8 +102,13 @@ function inUserPlugins(part: ToolPart, folder: string): Location {
 
 function inCache(part: ToolPart): Found | undefined {
   if (part.source.kind === "debian") return undefined;
-  if (part.source.kind === "go") return inFolder(part, partDir(part), "cache").found;
+  if (part.source.kind === "go") return inFolder(part, partDir(part), "cache").found ?? fromConda(part);
   return inFolder(part, join(pulumiHome(), "plugins", part.pluginFolder ?? part.name), "pulumi-home").found;
+}
+
+function fromConda(part: ToolPart): Found | undefined {
+  const found = part.conda && inFolder(part, condaDir(part), "conda-forge").found;
+  return found && { ...found, version: part.conda?.version };
 }
 
 function inFolder(part: ToolPart, folder: string, from: Found["from"]): Location {

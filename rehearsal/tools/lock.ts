@@ -1,6 +1,7 @@
 import { linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { hasProc } from "./processTable";
 
 /** Who holds a lock: the start time tells a living holder from a later process with the same id. */
 export interface Holder {
@@ -99,7 +100,7 @@ function buryStale(path: string, staleText: string): void {
 export function isAlive(holder: Holder): boolean {
   const startTime = startTimeOf(holder.pid);
   if (startTime !== undefined) return startTime === holder.startTime;
-  if (process.platform === "linux") return false;
+  if (hasProc()) return false;
   try {
     process.kill(holder.pid, 0);
     return true;

@@ -1,4 +1,4 @@
-import { onFirstSignal } from "../signalWishes";
+import { onFirstSignal } from "./signals";
 import { runsGently, stopRunning } from "./childProcess";
 import { allowDaemons } from "./daemonPolicy";
 

@@ -31,6 +31,8 @@ export interface ToolPart {
   readonly version: string;
   readonly binaries: readonly string[];
   readonly source: GoSource | DebianSource | StandInSource;
+  /** Its package of conda-forge, which spares the build where micromamba is on PATH. */
+  readonly conda?: { readonly package: string; readonly version: string };
   /** What is accepted of the user's own. */
   readonly fit: VersionFit;
   /** How to ask the first binary for its version. Left out: it cannot be asked. */
@@ -74,6 +76,8 @@ const goParts: readonly ToolPart[] = [
       kubeBinaries.map((name) => `k8s.io/kubernetes/cmd/${name}`),
       kubernetesVersion,
     ),
+    // It brings kubernetes-node, which has the kubelet and kube-proxy.
+    conda: { package: "kubernetes-server", version: "1.34.3" },
     fit: sameMinor("1.34.4"),
     versionArgs: ["--version"],
   },
@@ -97,7 +101,9 @@ const goParts: readonly ToolPart[] = [
     buildSeconds: 30,
     binaries: ["helm"],
     source: go(SHARED, ["helm.sh/helm/v3/cmd/helm"], "-X helm.sh/helm/v3/internal/version.version=v3.19.5"),
-    fit: between("3.14.0", "4"),
+    conda: { package: "kubernetes-helm", version: "3.19.0" },
+    // The stand-in of helm-controller passes --take-ownership, which came with 3.17.
+    fit: between("3.17.0", "5"),
     versionArgs: ["version", "--short"],
   },
   {
@@ -148,6 +154,7 @@ const goParts: readonly ToolPart[] = [
     version: "1.34.4",
     binaries: ["kubectl"],
     source: go(SHARED, ["k8s.io/kubernetes/cmd/kubectl"], kubernetesVersion),
+    conda: { package: "kubernetes-client", version: "1.34.3" },
     fit: between("1.30", "2"),
     versionArgs: ["version", "--client"],
   },

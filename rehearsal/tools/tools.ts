@@ -1,8 +1,10 @@
-import { cacheDir } from "../cache";
+import { cacheDir } from "./cache";
 import { BuildClock } from "./buildClock";
 import { allowDaemons, policyIsLeft } from "./daemonPolicy";
 import { debianProblem, installPackages } from "./debian";
+import { downloadOf, pluginArgs } from "./downloads";
 import { buildGoPart, buildNote, goProblem } from "./goBuild";
+import { installCommand } from "./installCommands";
 import { endLeftBuild } from "./leftBuild";
 import { locate } from "./locate";
 import { takeLock } from "./lock";
@@ -26,6 +28,13 @@ export interface Obstacles {
   readonly debian?: string;
 }
 
+/** Something that a run needs and this machine lacks. */
+export interface Lack {
+  readonly what: string;
+  /** The command that mends it. */
+  readonly command?: string | undefined;
+}
+
 /**
  * Makes every named tool available: nothing happens for what is already found.
  * @param log receives progress lines.
@@ -37,7 +46,7 @@ export async function ensureTools(log: (line: string) => void, names?: readonly 
   const wantsPlugins = parts.some((part) => part.pluginFolder);
   const ready = (): boolean => missing(parts).length === 0 && (!wantsPlugins || pluginsAreLaid());
   if (ready() && !policyIsLeft()) return;
-  refuseImpossible(missing(parts), obstacles());
+  refuseLacks(lackingTools(names));
   const release = await takeLock(cacheDir("tools.lock"), {
     onWait: (holder) => log(`Another run (process ${holder.pid}) is making the tools; waiting for it ...`),
   });
@@ -46,6 +55,8 @@ export async function ensureTools(log: (line: string) => void, names?: readonly 
     await endLeftBuild(buildNote(), log);
     // Whoever holds the lock is the only one that installs: a policy that is there was left by a killed run.
     allowDaemons();
+    await download(parts, log);
+    refuseLacks(impossible(missing(parts), obstacles()));
     await make(missing(parts), log);
     if (wantsPlugins) layPlugins();
   } finally {
@@ -54,22 +65,61 @@ export async function ensureTools(log: (line: string) => void, names?: readonly 
   }
 }
 
-/** Gives one message that lists every part that cannot be made, and what to do instead; undefined when all can. */
-export function impossibleMessage(parts: readonly ToolPart[], found: Obstacles): string | undefined {
-  const lines = parts.flatMap((part) => {
+/** The named tools that are not there, and that can neither be fetched nor made here. */
+export function lackingTools(names?: readonly string[]): Lack[] {
+  const parts = missing(wantedParts(names));
+  const needsPulumi = parts.includes(partOf("pulumi"));
+  const lacks = parts.filter((part) => downloadOf(part) === undefined);
+  // Pulumi brings its language host, and installs its plugins.
+  const own = lacks.filter((part) => !needsPulumi || (part.besideBinary ?? part.pluginFolder) === undefined);
+  return own.length === 0 ? [] : impossible(own, obstacles());
+}
+
+/** Those of the missing parts that cannot be built or installed, each with the reason. */
+export function impossible(parts: readonly ToolPart[], found: Obstacles): Lack[] {
+  return parts.flatMap((part) => {
     const why = found.platform ?? (part.source.kind === "go" ? found.go : found.debian);
+    if (why === undefined) return [];
+    const { unfit } = locate(part);
+    const seen = unfit === undefined ? "" : `; found ${unfit.path}, but ${unfit.why}`;
+    const command = part.pluginFolder
+      ? ["pulumi", ...pluginArgs(part)].join(" ")
+      : installCommand(part.besideBinary ?? part.binaries[0] ?? "");
     const how = part.source.kind === "debian" ? `package ${part.source.package}` : part.binaries.join(", ");
-    return why ? [`  ${part.name} ${part.fit.text} (${how}): ${why}`] : [];
+    const what = `${part.name} ${part.fit.text}${command === undefined ? ` (${how}): ${why}` : seen}`;
+    return [{ what, command }];
   });
-  if (lines.length === 0) return undefined;
+}
+
+/** One message with all that is missing, each with its command. */
+export function lacksMessage(lacks: readonly Lack[]): string {
+  const lines = lacks.flatMap(({ what, command }) => [`  ${what}`, ...(command ? [`      ${command}`] : [])]);
+  const otherWays = [
+    "To build what has no command here, run on Debian as root with Go installed. With Docker and kind on PATH, or with a",
+    "cluster that you can throw away (kind, k3d or Talos with three nodes: --context NAME), no cluster is built.",
+  ];
   return [
-    `${lines.length} tool part(s) are missing and cannot be made here:`,
+    `This machine lacks ${lacks.length === 1 ? "one thing" : `${lacks.length} things`} for the rehearsal:`,
     ...lines,
-    "Either put them on PATH and run this again, or run on Debian as root with Go installed,",
-    "or bring a cluster of your own (kind, k3d or Talos with three nodes) and give its context:",
-    "  npm run rehearse -- --context NAME",
-    "Then only pulumi with its Node language host, the two plugins, helm, kubectl and openssl are needed.",
+    ...(lacks.every(({ command }) => command !== undefined) ? [] : otherWays),
+    "Then run the same command again.",
   ].join("\n");
+}
+
+/** @throws MissingToolsError that lists them, if there are any */
+export function refuseLacks(lacks: readonly Lack[]): void {
+  if (lacks.length > 0) throw new MissingToolsError(lacksMessage(lacks));
+}
+
+/** What cannot be fetched is built afterwards, or gets its stand-in. */
+async function download(parts: readonly ToolPart[], log: (line: string) => void): Promise<void> {
+  for (const part of parts) {
+    const isThere = locate(part).found !== undefined;
+    const way = isThere ? undefined : downloadOf(part);
+    if (way === undefined) continue;
+    log(`Installing ${part.name} ${way.how} ...`);
+    await way.run().catch((error: unknown) => log(`That failed: ${(error as Error).message}`));
+  }
 }
 
 function wantedParts(names: readonly string[] | undefined): readonly ToolPart[] {
@@ -87,11 +137,6 @@ function obstacles(): Obstacles {
   if (process.platform !== "linux")
     return { platform: `this system is ${process.platform}, and Linux is needed` };
   return { go: goProblem(), debian: debianProblem() };
-}
-
-function refuseImpossible(parts: readonly ToolPart[], found: Obstacles): void {
-  const message = impossibleMessage(parts, found);
-  if (message) throw new MissingToolsError(message);
 }
 
 async function make(parts: readonly ToolPart[], log: (line: string) => void): Promise<void> {

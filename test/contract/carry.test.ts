@@ -26,7 +26,6 @@ describe("the carry by the real OpenBao (hazards F18, F20)", () => {
     script.put("audit/audit.log", "{}");
     script.put("plugins/some-plugin", "binary");
   });
-  afterEach(() => script.remove());
 
   /** @param bao how migrate is run */
   function carried(bao = `exec ${toolPath("bao")} "$@"`, maxEntry = DEFAULT_MAX_ENTRY_BYTES) {

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { chartConfig } from "../../components/openbao/config/chartConfig";
 import { sourceStorage } from "../../components/openbao/config/serverConfig";
-import { raftLayer } from "../../components/release/raftLayer";
-import { cacheDir } from "../../rehearsal/cache";
+import { raftLayer } from "../../components/release/values/raftLayer";
+import { cacheDir } from "../../rehearsal/tools/cache";
 
 /* The fixture against the facts about the official chart; the same tests run on the official one by OPENBAO_CHART. */
 
@@ -32,9 +32,13 @@ const kubernetes = ["--kube-version", "1.34.4"];
 type Values = Record<string, unknown>;
 
 function render(chart: string, values: Values, ...more: string[]): Rendered[] {
+  return renderAs("openbao", chart, values, ...more);
+}
+
+function renderAs(release: string, chart: string, values: Values, ...more: string[]): Rendered[] {
   const argv = [
     "template",
-    "openbao",
+    release,
     chart,
     "--namespace",
     "openbao",
@@ -168,6 +172,33 @@ for (const [title, chart] of charts) {
       });
     });
 
+    it("leads the Ingress to the Service -active from the values for Raft on, unless activeService is off", () => {
+      const backend = (ha: boolean, ingress: Values = {}) => {
+        const values = server({ ha: { enabled: ha }, ingress: { enabled: true, ...ingress } });
+        return one(render(chart, values), "Ingress").spec.rules[0].http.paths[0].backend.service;
+      };
+      assert.deepEqual(backend(false), { name: "openbao", port: { number: 8200 } });
+      assert.deepEqual(backend(true), { name: "openbao-active", port: { number: 8200 } });
+      assert.equal(backend(true, { activeService: false }).name, "openbao");
+    });
+
+    it("leads the UI's Service to the active pod only in ha mode, and only when asked", () => {
+      const ui = { enabled: true, activeOpenbaoPodOnly: true };
+      const selected = (values: Values) =>
+        one(render(chart, { ...values, ui }), "Service", "openbao-ui").spec.selector;
+      assert.deepEqual(selected(standalone), selector);
+      assert.deepEqual(selected(raft()), { ...selector, "openbao-active": "true" });
+    });
+
+    it("names the objects of release bao bao-openbao, and labels them with the release", () => {
+      const objects = renderAs("bao", chart, raft());
+      const expected = [...always, ...raftOnly].map((name) => name.replace(" ", " bao-"));
+      assert.deepEqual(names(objects), expected.sort());
+      const { metadata, spec } = one(objects, "StatefulSet", "bao-openbao");
+      assert.equal(metadata.labels?.["app.kubernetes.io/instance"], "bao");
+      assert.equal(spec.serviceName, "bao-openbao-internal");
+    });
+
     it("names the ports by the scheme of global.tlsDisable", () => {
       const objects = render(chart, { ...standalone, global: { tlsDisable: false } });
       const ports = one(objects, "Service").spec.ports;
@@ -280,5 +311,78 @@ for (const [title, chart] of charts) {
       });
       assert.deepEqual(names(render(chart, values)), always);
     });
+  });
+}
+
+/** What users set on the ways that lead to the server. */
+const ROADS: Readonly<Record<string, { server?: Values; ui?: Values; [key: string]: unknown }>> = {
+  "the defaults": { server: { ingress: { enabled: true } }, ui: { enabled: true } },
+  "an Ingress with all its settings": {
+    server: {
+      service: { port: 443 },
+      ingress: {
+        enabled: true,
+        ingressClassName: "inner",
+        pathType: "ImplementationSpecific",
+        labels: { traffic: "inner" },
+        annotations: "release: {{ .Release.Name }}",
+        hosts: [{ host: "a.example.test", paths: ["/v1", "/ui"] }, { host: "*.example.test" }],
+        extraPaths: [{ path: "/x", backend: { service: { name: "other", port: { name: "web" } } } }],
+        tls: [{ secretName: "certificate", hosts: ["a.example.test"] }],
+      },
+    },
+  },
+  "no Service": { server: { service: { enabled: false }, ingress: { enabled: true } } },
+  "node ports": {
+    server: { service: { type: "NodePort", nodePort: 30200, activeNodePort: 30201, standbyNodePort: 30202 } },
+    ui: { enabled: true, serviceType: "NodePort", serviceNodePort: 30203, activeOpenbaoPodOnly: true },
+  },
+  "load balancers": {
+    server: {
+      service: {
+        type: "LoadBalancer",
+        externalTrafficPolicy: "Local",
+        annotations: { name: "bao.example.test" },
+        active: { annotations: { role: "active" } },
+      },
+    },
+    ui: {
+      enabled: true,
+      serviceType: "LoadBalancer",
+      loadBalancerIP: "192.0.2.1",
+      loadBalancerSourceRanges: ["192.0.2.0/24"],
+    },
+  },
+  "a full name of its own, and TLS": {
+    fullnameOverride: "secrets",
+    global: { tlsDisable: false },
+    server: { ingress: { enabled: true } },
+  },
+};
+
+for (const [, official] of charts.slice(1)) {
+  describe("chart contract: the fixture beside the official chart, for release bao", () => {
+    /** By kind and name. Of the StatefulSet its names and the probe; a field that is null counts as absent. */
+    function roadsOf(chart: string, values: Values): Record<string, unknown> {
+      const parts = renderAs("bao", chart, values).map(({ kind, metadata, spec }) => {
+        const name = `${kind} ${metadata.name}`;
+        if (["Ingress", "Service", "PodDisruptionBudget"].includes(kind)) return [name, { metadata, spec }];
+        if (kind !== "StatefulSet") return [name, "rendered"];
+        const { readinessProbe } = spec.template.spec.containers[0];
+        return [name, [metadata, spec.serviceName, spec.selector, spec.template.metadata, readinessProbe]];
+      });
+      return JSON.parse(JSON.stringify(Object.fromEntries(parts), (_, value) => value ?? undefined));
+    }
+
+    for (const [title, given] of Object.entries(ROADS))
+      it(`renders the same Ingress, Services, budget, names and probe with ${title}`, () => {
+        for (const ha of [
+          {},
+          ...[1, 3].map((replicas) => ({ enabled: true, replicas, raft: { enabled: true } })),
+        ]) {
+          const values = { ...off, ...given, server: { ...given.server, ha } };
+          assert.deepEqual(roadsOf(fixture, values), roadsOf(official, values));
+        }
+      });
   });
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import Ajv, { type ValidateFunction } from "ajv";
 import { parse } from "yaml";
 import { ciliumPolicyObject } from "../../components/cluster/raftPolicyObjects";
-import { pinnedModule } from "../../rehearsal/tools/pinnedModule";
+import { pinnedModule } from "../support/pinnedModule";
 
 /*
  * What stage network makes, against the schema of Cilium's own definition: from its Go module, by its checksum. As a

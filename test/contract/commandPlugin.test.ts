@@ -184,7 +184,7 @@ describe("the installed command plugin", function () {
   });
 
   it("leaves no command behind when pulumi itself is killed (only the stand-in promises it)", async function () {
-    if (commandPlugin() !== "stand-in") return;
+    if (commandPlugin() !== "stand-in") this.skip();
     project.write({ create: "echo $$ > pid; exec sleep 120" });
     const { child, finished } = project.startUp();
     const pid = await pidOfCommand();

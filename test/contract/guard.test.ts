@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { guardJob, type Guard } from "../../components/jobs/stepJobs";
+import { FENCE_TEXT, guardJob, type Guard } from "../../components/jobs/stepJobs";
 import { health, unseal } from "../../components/openbao/openBaoStatus";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScript";
@@ -69,7 +69,7 @@ describe("the guards of delivery external with the real OpenBao (F40)", () => {
     set("file");
     const { code, words } = ending("file");
     assert.equal(code, 1, words);
-    assert.match(words, /Storage migration in progress/);
+    assert.ok(words.includes(FENCE_TEXT), words);
     set("none");
     await source.start(FILE_STORAGE);
     await unseal(source.bao, keys.key);

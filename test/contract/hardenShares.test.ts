@@ -3,12 +3,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
-import { pendingRotation } from "../../components/openbao/seal/rotation";
+import { pendingRotation } from "../../components/openbao/keys/rotation";
 import type { StepContext } from "../../components/run/step";
 import { hardenShares } from "../../components/steps/harden/hardenShares";
-import { runBeats } from "../../components/steps/runStep";
-import { terminalWith, wrongShare } from "../../rehearsal/people";
-import { PgpPeople } from "../../rehearsal/pgpPeople";
+import { runPhases } from "../../components/steps/runStep";
+import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders";
+import { PgpHolders } from "../../rehearsal/keyHolders/pgpHolders";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { baoBinary, initialised, type Keys, RealBao } from "../support/realBao";
 import { realStep } from "../support/realStep";
@@ -17,7 +17,7 @@ const VERIFY = "/v1/sys/rotate/root/verify";
 
 describe("step harden-shares with the real OpenBao", () => {
   let folder: string;
-  let people: PgpPeople;
+  let people: PgpHolders;
   let server: RealBao;
   let old: Keys;
   before(async () => {
@@ -26,7 +26,7 @@ describe("step harden-shares with the real OpenBao", () => {
     const kubeconfig = join(folder, "kubeconfig");
     writeFileSync(kubeconfig, "");
     const log = () => undefined;
-    people = new PgpPeople({ count: 3, needed: 2, folder, kubeconfig, log, type: typeHere });
+    people = new PgpHolders({ count: 3, needed: 2, folder, kubeconfig, log, type: typeHere });
     server = new RealBao(join(folder, "server"));
     await server.start();
     old = await initialised(server);
@@ -52,7 +52,7 @@ describe("step harden-shares with the real OpenBao", () => {
 
   it("makes no key shares where the key Secret has another key, or another run has the Lease", async () => {
     const context = contextOf(Buffer.alloc(32, 7).toString("base64"), () => undefined);
-    await assert.rejects(runBeats(hardenShares, context), /does not open the store/);
+    await assert.rejects(runPhases(hardenShares, context), /does not open the store/);
     const fence = { ...context.fence, assertHeld: () => Promise.reject(new Error("the Lease is lost")) };
     await assert.rejects(Promise.resolve(hardenShares.act({ ...context, fence })), /Lease/);
     assert.ok(!existsSync(people.shares.file));
@@ -98,11 +98,11 @@ describe("step harden-shares with the real OpenBao", () => {
     // Nobody comes: the next run goes on with the same key shares.
     const told: string[] = [];
     const alone = contextOf(old.key, (line) => void told.push(line), 2);
-    await assert.rejects(runBeats(hardenShares, alone), /waited [\d.]+ s for people/);
+    await assert.rejects(runPhases(hardenShares, alone), /waited [\d.]+ s for people/);
     assert.match(told[0]!, /Hand them out/);
     const { token } = people.read()[0]!;
     const context = contextOf(old.key, hear);
-    const { result, observed } = await runBeats(hardenShares, context).catch((error: unknown) => {
+    const { result, observed } = await runPhases(hardenShares, context).catch((error: unknown) => {
       throw new Error(said.join("\n"), { cause: error });
     });
     await busy;
@@ -118,7 +118,7 @@ describe("step harden-shares with the real OpenBao", () => {
     assert.ok(![...told, ...said].join().includes(token));
     assert.equal((await server.bao.request("GET", VERIFY, { token })).status, 403);
 
-    assert.equal((await runBeats(hardenShares, context)).result, "already-done");
+    assert.equal((await runPhases(hardenShares, context)).result, "already-done");
     await server.stop();
     await server.start();
     for (const share of shares.slice(1)) await unseal(server.bao, share);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { openBaoAt, type OpenBao } from "../../components/openbao/openBaoClient";
 import { record, sealStatusIfUp, unexpected } from "../../components/openbao/openBaoStatus";
-import { proveKey, type SealedEntries } from "../../components/openbao/seal/proveKey";
+import { proveKey, type SealedEntries } from "../../components/openbao/keys/proveKey";
 import { toolPath } from "../../rehearsal/tools/tools";
 
 /** The real server on file storage, on loopback, in a folder of its own. */

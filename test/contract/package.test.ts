@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 import { programDigest, digestOfProgram } from "../../components/run/evidence/programDigest";
 import type * as described from "../../package/index";
 import type * as library from "../../package/library";
+import { deadLinks } from "../support/deadLinks";
 import { NOT_REACHED, Outside } from "./outside";
 
 const NAME = "openbao-raft-migration";
@@ -57,6 +58,10 @@ describe("the package, away from its checkout", () => {
     }
   });
 
+  it("has every page and anchor that its messages and pages name", () => {
+    assert.deepEqual(deadLinks(installed), []);
+  });
+
   it("has the commands stage and rehearse", () => {
     assert.match(outside.run(user, "npx", NAME, "stage", "prod", "all").text, /^"all" is no stage/m);
     assert.match(outside.run(user, "npx", NAME, "rehearse", "--keys", "1").text, /^--keys "1": expected/m);
@@ -67,7 +72,7 @@ describe("the package, away from its checkout", () => {
     const [runDir, kubeconfig] = [outside.at("run"), outside.at("kubeconfig")].map((path) =>
       JSON.stringify(path),
     );
-    const program = `const { PulumiStack } = require("./node_modules/${NAME}/rehearsal/pulumiStack");
+    const program = `const { PulumiStack } = require("./node_modules/${NAME}/rehearsal/pulumi/pulumiStack");
       const stack = new PulumiStack({ runDir: ${runDir}, kubeconfig: ${kubeconfig}, config: {}, log() {} });
       stack.select("network").then(() => stack.preview()).then(({ output }) => console.log(output));`;
     writeFileSync(join(user, "rehearsed.cjs"), program);

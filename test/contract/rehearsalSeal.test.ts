@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
-import { terminalWith, wrongShare } from "../../rehearsal/people";
+import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders";
 import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession";
 import { init, type InitReply, open } from "../../rehearsal/source/initialise";
 import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer";
 import { loadEngines } from "../../rehearsal/source/loadEngines";
 import { loadKv, mountKv } from "../../rehearsal/source/loadKv";
-import { KEY_SERVER } from "../../rehearsal/source/names";
-import { sealOf } from "../../rehearsal/source/seal";
+import { KEY_SERVER } from "../../rehearsal/objects/names";
+import { sealOf } from "../../rehearsal/options/seal";
 import { STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
-import { leastToken } from "../../rehearsal/source/tokens";
+import { documentedToken } from "../../rehearsal/source/tokens";
 import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { PLAIN, RealBao } from "../support/realBao";
+import { baoBinary, PLAIN, RealBao } from "../support/realBao";
 
 /** Servers of these tests, each in a folder of its own. */
 function servers(): (name: string) => RealBao {
@@ -89,7 +89,7 @@ describe("the seals of a rehearsed source, on a real OpenBao (F24)", () => {
   });
 });
 
-describe("a token with docs/openbao-policy.hcl alone, on a real OpenBao (F27)", () => {
+describe("the token that a rehearsal makes by docs/openbao-policy.hcl, on a real OpenBao (F27)", () => {
   const server = servers();
   const content = { seed: "policy", keys: 60, namespaces: 2 };
   let one: RealBao;
@@ -106,7 +106,8 @@ describe("a token with docs/openbao-policy.hcl alone, on a real OpenBao (F27)", 
     await mountKv(root, content);
     await loadKv(root, content, () => undefined);
     await loadEngines(root, content, false);
-    token = await leastToken(root);
+    const path = `PATH=${dirname(baoBinary())}:${process.env["PATH"]}`;
+    token = await documentedToken(["env", path, `BAO_ADDR=${one.address}`, "sh"], given.rootToken);
   });
 
   it("reads what a root token reads, down to the last entry", async () => {
@@ -119,6 +120,11 @@ describe("a token with docs/openbao-policy.hcl alone, on a real OpenBao (F27)", 
       before.entries.map(({ name, digests }) => [name, digests]),
     );
     assert.equal((await raftPeers(one.bao, token)).length, 1);
+  });
+
+  it("has the policy default, as the token of a user has", async () => {
+    const { policies } = await root.call("POST", "auth/token/lookup", { token });
+    assert.deepEqual(policies, ["default", "raft-migration"]);
   });
 
   it("writes no secret", async () => {

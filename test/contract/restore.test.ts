@@ -5,14 +5,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
 import { loopbackConfig } from "../../components/openbao/config/loopbackConfig";
-import { readSnapshot, SnapshotFault } from "../../components/openbao/snapshot/readSnapshot";
+import { readSnapshot, SnapshotProblem } from "../../components/openbao/snapshot/readSnapshot";
 import { assertKeyOpens } from "../../components/openbao/snapshot/snapshotKey";
 import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
-import { runBeats } from "../../components/steps/runStep";
+import { runPhases } from "../../components/steps/runStep";
 import type { StepContext } from "../../components/run/step";
 import { restore } from "../../components/steps/cutover/restore";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { base64, EmptyStoreWorld, KEY_SECRET } from "../support/emptyStoreWorld";
+import { base64, EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
+import { KEY_SECRET } from "../support/fixtures/stepContext";
 import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
 
 const AUDITED = (log: string) => `${PLAIN}
@@ -74,7 +75,7 @@ describe("snapshots and restore on the real OpenBao", () => {
 
   it("a token that may not is told so, and leaves no file (I23)", async () => {
     const other = join(folder, "other.snap");
-    await assert.rejects(saveSnapshot(source.bao, "s.wrong", other, 60_000), SnapshotFault);
+    await assert.rejects(saveSnapshot(source.bao, "s.wrong", other, 60_000), SnapshotProblem);
     assert.throws(() => statSync(other), /ENOENT/);
     assert.throws(() => statSync(`${other}.partial`), /ENOENT/);
   });
@@ -84,7 +85,7 @@ describe("snapshots and restore on the real OpenBao", () => {
     const cut = join(folder, "cut.snap");
     for (let part = 0; part < 16; part++) {
       writeFileSync(cut, whole.subarray(0, Math.floor((whole.length * part) / 16)));
-      await assert.rejects(readSnapshot(cut), SnapshotFault);
+      await assert.rejects(readSnapshot(cut), SnapshotProblem);
     }
   });
 
@@ -118,25 +119,21 @@ describe("snapshots and restore on the real OpenBao", () => {
 
   it("step restore: the stored key opens the restored store, the content and the cluster id are the source's", async () => {
     await target.start(AUDITED(log));
-    const empty = new EmptyStoreWorld("restore");
-    try {
-      empty.world.kube.put(KEY_SECRET, {
-        data: { "unseal-key": base64(keys.key), "root-token": base64(keys.token) },
-      });
-      const facts = await readSnapshot(file);
-      await empty.world.done("set-aside");
-      await empty.world.done("inventory-cutover", { clusterId });
-      await empty.world.done("final-snapshot", { file, sha256: facts.sha256 });
-      const input = { ...empty.context.input, podTimeoutSeconds: 60, copyTimeoutSeconds: 60 };
-      const context: StepContext = { ...empty.context, input, bao: () => target.bao };
-      const { observed } = await runBeats(restore, context);
-      assert.equal(observed["clusterId"], clusterId);
-      const read = await target.bao.request("GET", "/v1/kv1/last", { token: keys.token });
-      assert.deepEqual((read.body as { data: object }).data, { value: "the last" });
-      assert.equal((await runBeats(restore, context)).result, "already-done");
-    } finally {
-      empty.remove();
-    }
+    const empty = new EmptyStoreFixture("restore");
+    empty.kube.put(KEY_SECRET, {
+      data: { "unseal-key": base64(keys.key), "root-token": base64(keys.token) },
+    });
+    const facts = await readSnapshot(file);
+    await empty.done("set-aside");
+    await empty.done("inventory-cutover", { clusterId });
+    await empty.done("final-snapshot", { file, sha256: facts.sha256 });
+    const input = { ...empty.context.input, podTimeoutSeconds: 60, copyTimeoutSeconds: 60 };
+    const context: StepContext = { ...empty.context, input, bao: () => target.bao };
+    const { observed } = await runPhases(restore, context);
+    assert.equal(observed["clusterId"], clusterId);
+    const read = await target.bao.request("GET", "/v1/kv1/last", { token: keys.token });
+    assert.deepEqual((read.body as { data: object }).data, { value: "the last" });
+    assert.equal((await runPhases(restore, context)).result, "already-done");
   });
 
   it("the restored store is opened by the stored key after a restart, too (H1)", async () => {

@@ -3,10 +3,10 @@ import { randomBytes } from "node:crypto";
 import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { openerOf } from "../../components/openbao/seal/opener";
+import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
 import { sealStatus } from "../../components/openbao/openBaoStatus";
-import { unsealKeyOf } from "../../components/openbao/keySecret";
-import { giveKey } from "../../components/server/unsealing";
+import { unsealKeyOf } from "../../components/openbao/keys/keySecret";
+import { giveKey } from "../../components/server/unseal/giveKey";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { baoBinary, FILE_STORAGE, RealBao } from "../support/realBao";
 import { runTrial } from "../support/trialScript";
@@ -34,11 +34,9 @@ describe("seals of the real OpenBao", () => {
     const { keys_base64: shares } = await init(server, { secret_shares: 5, secret_threshold: 3 });
     const names = shares.map((_, at) => `share-${at}`);
     const ref = { name: "s", unsealKey: names, rootToken: "t" };
-    const key = unsealKeyOf(ref, (name) => shares[names.indexOf(name)]!);
-    const some = unsealKeyOf(
-      { ...ref, unsealKey: names.slice(1, 4) },
-      (name) => shares[names.indexOf(name)]!,
-    );
+    const secret = { stringData: Object.fromEntries(names.map((name, at) => [name, shares[at]])) };
+    const key = unsealKeyOf(ref, secret);
+    const some = unsealKeyOf({ ...ref, unsealKey: names.slice(1, 4) }, secret);
     assert.equal(some.unsealKey, key.unsealKey);
     await giveKey(server.bao, key);
     await server.active();
@@ -51,10 +49,10 @@ describe("seals of the real OpenBao", () => {
     const seal = `seal "static" {\n  current_key_id = "one"\n  current_key = "file://${file}"\n}\n`;
     const server = new RealBao(folder);
     await server.start(FILE_STORAGE + seal);
-    assert.equal(openerOf("secret", await sealStatus(server.bao)), "itself");
+    assert.equal(unsealMethodOf("secret", await sealStatus(server.bao)), "itself");
     const { root_token: token } = await init(server, { recovery_shares: 1, recovery_threshold: 1 });
     await server.active();
-    assert.equal(openerOf("people", await sealStatus(server.bao)), "itself");
+    assert.equal(unsealMethodOf("people", await sealStatus(server.bao)), "itself");
     await server.stop();
 
     const away = join(folder, "away");

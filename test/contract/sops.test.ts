@@ -2,14 +2,19 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { seeKeyCopy, tryKeySink, writeKeyCopy, type KeyCopyPlace } from "../../components/checkout/keyCopy";
-import { ageIdentity } from "../../rehearsal/source/ageIdentity";
-import { watchProcesses, type ProcessWatch } from "../../rehearsal/processWatch";
+import {
+  readSopsKeyFile,
+  tryKeySink,
+  writeSopsKeyFile,
+  type SopsKeyPlace,
+} from "../../components/checkout/sopsKeyFile";
+import { ageIdentity } from "../../rehearsal/source/sopsCheckout";
+import { watchProcesses, type ProcessWatch } from "../support/processWatch";
 import { locate } from "../../rehearsal/tools/locate";
 import { partOf } from "../../rehearsal/tools/toolList";
 import { toolPath } from "../../rehearsal/tools/tools";
-import { LandingCheckout } from "../support/landingCheckout";
-import { filesWith, forms, textsWith } from "../../rehearsal/leaks/leakScan";
+import { LandingCheckout } from "../support/fixtures/landingCheckout";
+import { filesWith, forms, textsWith } from "../../rehearsal/claims/leaks/leakScan";
 
 /* What the copy of the keys in Git relies on in the real sops and in age. */
 
@@ -21,7 +26,7 @@ const SECRET = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "ro
 const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
 (there ? describe : describe.skip)(`sops contract${title}`, () => {
   let made: LandingCheckout;
-  let place: KeyCopyPlace;
+  let place: SopsKeyPlace;
   const { identity, recipient } = ageIdentity();
   const saved = { PATH: process.env["PATH"], SOPS_AGE_KEY_FILE: process.env["SOPS_AGE_KEY_FILE"] };
 
@@ -41,7 +46,6 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     hold(true);
     rules(`encrypted_regex: ^(data|stringData)$\n    age: ${recipient}`);
   });
-  afterEach(() => made.remove());
   after(() => {
     for (const [name, value] of Object.entries(saved)) {
       if (value === undefined) delete process.env[name];
@@ -62,7 +66,7 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     made.git("add", ".sops.yaml");
     made.commitAll();
   }
-  const write = () => writeKeyCopy(place, KEYS, new Set(), () => Promise.resolve());
+  const write = () => writeSopsKeyFile(place, KEYS, new Set(), () => Promise.resolve());
 
   it("is written, read back as the same, and opened by sops itself as the Secret that Flux would apply", async () => {
     const seen = await write();
@@ -80,10 +84,10 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
 
   it("tells another generation, and says so where no identity opens it", async () => {
     await write();
-    assert.equal((await seeKeyCopy(place, { ...KEYS, unsealKey: "another" })).state, "differs");
-    assert.equal((await seeKeyCopy(place, { ...KEYS, unsealKey: "another" }, KEYS)).state, "old");
+    assert.equal((await readSopsKeyFile(place, { ...KEYS, unsealKey: "another" })).state, "differs");
+    assert.equal((await readSopsKeyFile(place, { ...KEYS, unsealKey: "another" }, KEYS)).state, "old");
     hold(false);
-    assert.equal((await seeKeyCopy(place, KEYS)).state, "unreadable");
+    assert.equal((await readSopsKeyFile(place, KEYS)).state, "unreadable");
   });
 
   it("that was changed by one character is refused: the authentication code is checked", async () => {
@@ -93,7 +97,7 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     writeFileSync(file, text);
     made.commitAll();
     // Only a MAC over the whole file sees what lies in the open.
-    await assert.rejects(seeKeyCopy(place, KEYS), /sops decrypt ended with (51|1) /);
+    await assert.rejects(readSopsKeyFile(place, KEYS), /sops decrypt ended with (51|1) /);
   });
 
   it("is not written by a rule that leaves values in the open, and not without a rule for its path", async () => {

@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession";
-import { LATE, loadEngines, loadLate } from "../../rehearsal/source/loadEngines";
+import { type Issuer, newIssuer } from "../../rehearsal/source/jwtIssuer";
+import { LATE, loadEngines, loadJwtAuth, loadLate, loadTempNames } from "../../rehearsal/source/loadEngines";
 import { loadKv, mountKv } from "../../rehearsal/source/loadKv";
 import { verifySource } from "../../rehearsal/source/verifySource";
 import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
@@ -20,6 +24,12 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
   const server = new RealBao(folder);
   let keys: Keys;
   let root: BaoSession;
+  let issuer: Issuer;
+  let asked: string[] = [];
+  const issuing = createServer(({ url = "" }, reply) => {
+    asked.push(url);
+    reply.end(issuer.documents[url.slice(1)]);
+  });
 
   before(async () => {
     await server.start(FILE);
@@ -29,21 +39,35 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
     await loadKv(root, content, () => undefined);
     await loadEngines(root, content, false);
     await loadLate(root, content);
+    await once(issuing.listen(0, "127.0.0.1"), "listening");
+    issuer = newIssuer(`http://127.0.0.1:${(issuing.address() as AddressInfo).port}`);
+    await loadJwtAuth(root, issuer);
+    await loadTempNames(root, content.seed);
   });
   after(async () => {
     await server.stop();
+    issuing.close();
     rmSync(folder, { recursive: true });
   });
 
   const differences = () => verifySource(server.bao, keys.token, content);
 
-  it("is found whole after a restart", async () => {
+  it("is found whole after a restart, for which the server asks the issuer", async () => {
     await server.stop();
+    asked = [];
     await server.start(FILE);
     await unseal(server.bao, keys.key);
     await server.active();
     root = baoSession(server.bao, keys.token);
     assert.deepEqual(await differences(), []);
+    assert.deepEqual(asked, ["/.well-known/openid-configuration", "/keys"]);
+  });
+
+  it("has files and folders whose names end in .temp in the file storage", () => {
+    const found = readdirSync(server.data, { recursive: true, withFileTypes: true })
+      .filter(({ name }) => name.endsWith(".temp"))
+      .map((entry) => `${entry.name}${entry.isDirectory() ? "/" : ""}`);
+    assert.deepEqual(found.sort(), ["_bob.temp", "_notes.temp", "bob.temp/", "build.temp/"]);
   });
 
   it("is missed where a namespace has lost a mount, an auth method or a policy", async () => {
@@ -60,6 +84,27 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
       'namespace "": late/data/reader',
       'namespace "team-a": late/data/reader',
     ]);
+  });
+
+  it("is missed where JWT auth, or a name that ends in .temp, is gone", async () => {
+    const before = await differences();
+    for (const path of [
+      "sys/auth/jwt",
+      "auth/userpass/users/bob.temp",
+      "kv1/notes.temp",
+      "kv1/build.temp/key",
+    ])
+      await root.call("DELETE", path);
+    const found = (await differences()).filter((line) => !before.includes(line));
+    assert.deepEqual(
+      found.map((line) => line.split(":")[0]),
+      [
+        "login by auth/jwt/login",
+        "login by auth/userpass/login/bob.temp",
+        "kv1/build.temp/key",
+        "kv1/notes.temp",
+      ],
+    );
   });
 
   it("is missed where the root namespace has lost its mounts, as some moved stores do", async () => {

@@ -1,21 +1,32 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { stringify } from "yaml";
+import { remedyFor } from "../../components/config/commands";
 import { PROJECT } from "../../components/config/configSchema";
 import type { Evidence } from "../../components/run/evidence/evidence";
 import { BOUND_PLAN } from "../../components/gate/approval/boundPlan";
 import { VERBOSE } from "../../components/gate/report";
 import { planPartsOf } from "../../components/gate/planParts";
-import { killRun } from "../../rehearsal/killRun";
+import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
 import { pulumiEnv } from "../../rehearsal/tools/tools";
-import { evidence } from "../support/evidenceBuilder";
-import { configOf, standaloneWorld } from "../support/snapshotBuilder";
+import { evidence } from "../support/fixtures/evidenceBuilder";
+import { configOf, standaloneFixture } from "../support/fixtures/gateFixture";
 
 const CHECKOUT = resolve(__dirname, "../..");
+const LAUNCHER = join(CHECKOUT, "components/cli/launch.cjs");
 const DEV = `organization/${PROJECT}/dev`;
 
 /** Two stacks of one project on a backend of its own; the cluster is in memory, Pulumi is real. */
@@ -38,6 +49,8 @@ class TwoStacks {
       PULUMI_BACKEND_URL: `file://${join(this.dir, "state")}`,
       PULUMI_CONFIG_PASSPHRASE: "contract",
       [VERBOSE]: "1",
+      // The status that ends a stage must find no cluster.
+      KUBECONFIG: join(this.dir, "no-kubeconfig"),
       NODE_OPTIONS: "",
     };
   }
@@ -84,12 +97,12 @@ class TwoStacks {
 
   /** `npm run stage -- …`, with nobody at a terminal. */
   stage(...args: string[]) {
-    return this.start(process.execPath, [
-      "--import",
-      "tsx",
-      join(CHECKOUT, "components/gate/approval/stageCli.ts"),
-      ...args,
-    ]).ended;
+    return this.start(process.execPath, [LAUNCHER, "stage", ...args]).ended;
+  }
+
+  /** The same as users have it, without the list of all checks. */
+  quietStage(...args: string[]) {
+    return this.start(process.execPath, [LAUNCHER, "stage", ...args], { [VERBOSE]: "" }).ended;
   }
 
   private start(file: string, args: readonly string[], more: Readonly<Record<string, string>> = {}) {
@@ -117,7 +130,7 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
       assert.equal(made.code, 0, made.text);
     }
     const config = configOf();
-    const plan = planPartsOf(await standaloneWorld().snapshot(config), config);
+    const plan = planPartsOf(await standaloneFixture().snapshot(config), config);
     good = evidence(new Date().toISOString(), plan, ["network"]);
     await stacks.rehearse(good);
   });
@@ -137,26 +150,29 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     const run = await preview();
     assert.notEqual(run.code, 0);
     assert.match(run.text, /- openbao-migration:replicas: 4/);
-    assert.match(run.text, /- rehearsal-evidence: its outputs cannot be read: .*unknown stack/);
+    assert.match(
+      run.text,
+      /- rehearsal-evidence: there is no .*: its outputs cannot be read: .*unknown stack/,
+    );
   });
 
   it("a stage beyond the rehearsal, and no rehearsal, are refused", async () => {
     stacks.configure({ stage: "backup", rehearsal: { stack: DEV } });
     assert.match((await preview()).text, /- rehearsal-evidence: stage backup was not passed/);
     stacks.configure({ stage: "network" });
-    assert.match((await preview()).text, /- rehearsal-evidence: no rehearsal is named/);
+    assert.match((await preview()).text, /- rehearsal-evidence: there is no rehearsal\.prod\.evidence\.json/);
   });
 
   it("evidence under another run's id is refused", async () => {
     await stacks.rehearse({ ...good, runId: "run-b" });
     assert.match(
       (await preview()).text,
-      /- rehearsal-evidence: stage network: the entry is not of run run-b/,
+      /- rehearsal-evidence: there is no .*: stage network: the entry is not of run run-b/,
     );
     await stacks.rehearse(good);
   });
 
-  it("stageCli.ts --json prints the gate's report alone", async () => {
+  it("npm run stage --json prints the gate's report alone", async () => {
     const run = await stacks.stage("prod", "network", "--json");
     assert.equal(run.code, 0, run.text);
     const report = JSON.parse(run.stdout) as { blocked: boolean; stage: string };
@@ -178,6 +194,39 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
       /- changed since the preview: key Secret: version .*\s+Expected: version .* as previewed at/,
     );
     assert.doesNotMatch(run.text, /local:Command act created/);
+  });
+
+  it("takes each pulumi config command that a remedy prints", async () => {
+    const place = { stack: "prod", namespace: "vault", release: "bao" };
+    const sources = readdirSync(join(CHECKOUT, "components"), { recursive: true, encoding: "utf8" })
+      .filter((file) => file.endsWith(".ts") && !file.startsWith("config/commands"))
+      .map((file) => remedyFor(readFileSync(join(CHECKOUT, "components", file), "utf8"), place));
+    const command =
+      /pulumi config (set(?: --\w+| prod)+ '?openbao-migration:[\w.[\]]+'? [\w.]*\w|rm(?: --\w+| prod)+ '?openbao-migration:[\w.]*\w'?(?![.\w]))/g;
+    const printed = new Set(
+      sources.flatMap((text) => [...text.matchAll(command)].map(([, words = ""]) => words)),
+    );
+    assert.ok(printed.size > 20, [...printed].join("\n"));
+    for (const words of printed) {
+      // Pulumi takes such a value for a secret.
+      const typed = words.replace(/ [A-Z]+$/, " openbao-unseal-keys-7f9c2ba4e88f827d").replaceAll("'", "");
+      const run = await stacks.pulumi(["config", ...typed.split(" ")]);
+      assert.equal(run.code, 0, `${typed}: ${run.text}`);
+    }
+  });
+
+  it("npm run stage keeps Pulumi's output in a log, and says why a step failed", async () => {
+    stacks.write("act.sh", `echo '{"step":"act","result":"refused","why":"no room"}'; exit 10\n`);
+    const run = await stacks.quietStage("prod", "network", "--yes");
+    stacks.write("act.sh", "echo acted\n");
+    assert.equal(run.code, 1, run.text);
+    assert.match(run.text, /Way back .*\n +!! +act .* FAILED\n\nno room\n/);
+    assert.doesNotMatch(run.text, /urn:pulumi|error:/);
+    const [, log = ""] = /Pulumi's log: (\S+)/.exec(run.text) ?? [];
+    assert.match(
+      readFileSync(join(stacks.dir, log), "utf8"),
+      /\$ pulumi preview [^]*\$ pulumi up [^]*error: /,
+    );
   });
 
   it("npm run stage asks, and without an answer does nothing; with --yes it carries the plan out, also after a killed update", async () => {

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { readConfig } from "../../config";
 import { PROJECT } from "../../components/config/configSchema";
 import { passGate } from "../../components/gate/gate";
-import { readRehearsal } from "../../components/gate/look/readRehearsal";
-import { SECRET, standaloneWorld } from "../support/snapshotBuilder";
+import { readRehearsal } from "../../components/gate/read/readRehearsal";
+import { inProduction, SECRET, standaloneFixture } from "../support/fixtures/gateFixture";
 
 /** The program's own gate over a cluster in memory: stack "dev" exports a file's evidence, "prod" asks for it. */
 async function program() {
@@ -14,13 +14,13 @@ async function program() {
   if (pulumi.getStack() === "dev") {
     return { evidence: JSON.parse(readFileSync(at("evidence.json"), "utf8")) as unknown };
   }
-  const world = standaloneWorld();
-  if (existsSync(at("moved"))) world.patch(SECRET, { metadata: { labels: { touched: "yes" } } });
+  const fixture = inProduction(standaloneFixture());
+  if (existsSync(at("moved"))) fixture.patch(SECRET, { metadata: { labels: { touched: "yes" } } });
   type Named = Parameters<typeof readRehearsal>[0];
   const named = new pulumi.Config(PROJECT).getObject<Partial<Named>>("rehearsal");
   try {
     const rehearsal = () => readRehearsal({ throwAway: false, ...named });
-    await passGate(readConfig(), { ...world.access, now: new Date(), rehearsal });
+    await passGate(readConfig(), { ...fixture.access, now: new Date(), rehearsal });
     new local.Command("act", { create: "sh act.sh" });
   } catch (error) {
     await pulumi.log.error((error as Error).message);

@@ -5,7 +5,7 @@ import Ajv2020 from "ajv/dist/2020";
 import { parseAllDocuments } from "yaml";
 import { talosEdit } from "../../components/checkout/talosEdit";
 import { networkRule } from "../../components/checkout/talosRule";
-import { pinnedModule } from "../../rehearsal/tools/pinnedModule";
+import { pinnedModule } from "../support/pinnedModule";
 
 /*
  * The Talos documents of stages network and land, against the schema of Talos' own machinery: from its Go module, by its

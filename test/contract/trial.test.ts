@@ -6,7 +6,7 @@ import { migrateConfigs } from "../../components/jobs/migrateConfigs";
 import { repairMountTables } from "../../components/openbao/mountTables";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { unseal } from "../../components/openbao/openBaoStatus";
-import { mountsOfCopy } from "../../components/openbao/quietMounts";
+import { mountsOfCopy } from "../../components/openbao/passiveEngines";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScript";
@@ -14,7 +14,11 @@ import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from 
 import { runTrial } from "../support/trialScript";
 
 const NAMESPACES = ["", "a/", "a/b/", "c@x/"];
-/** In each namespace a mount, an auth method and a secret. */
+/** Some end as the temporary files of the file storage do. */
+const NAMES = ["one", "notes.temp", "build.temp/key"];
+const SECRETS = NAMESPACES.flatMap((namespace) => NAMES.map(() => namespace));
+
+/** In each namespace a mount, an auth method and secrets. */
 async function fill(bao: OpenBao, token: string): Promise<void> {
   const put = async (namespace: string, path: string, body: object) => {
     const { status } = await bao.request("POST", `/v1/${path}`, { token, namespace, body });
@@ -25,12 +29,14 @@ async function fill(bao: OpenBao, token: string): Promise<void> {
     if (namespace !== "") await put(parent, `sys/namespaces/${name}`, {});
     await put(namespace, "sys/mounts/kv", { type: "kv" });
     await put(namespace, "sys/auth/people", { type: "userpass" });
-    await put(namespace, "kv/one", { in: namespace });
+    for (const name of NAMES) await put(namespace, `kv/${name}`, { in: namespace });
   }
 }
 
 async function secretsIn(bao: OpenBao, token: string): Promise<unknown[]> {
-  const replies = NAMESPACES.map((namespace) => bao.request("GET", "/v1/kv/one", { token, namespace }));
+  const replies = NAMESPACES.flatMap((namespace) =>
+    NAMES.map((name) => bao.request("GET", `/v1/kv/${name}`, { token, namespace })),
+  );
   return (await Promise.all(replies)).map(({ body }) => (body as { data?: { in?: string } })?.data?.in);
 }
 
@@ -60,7 +66,7 @@ describe("the trial with the real OpenBao", () => {
       else found.push(...(await secretsIn(copy, keys.token)));
     });
     assert.equal(code, 0, lines.join("\n"));
-    assert.deepEqual(found, NAMESPACES);
+    assert.deepEqual(found, SECRETS);
     assert.ok(Number(result["copied"]) > 0);
 
     const script = new JobScript("carry.sh", {}, repaired > 0 ? { TABLES: "repaired" } : {});
@@ -80,10 +86,9 @@ describe("the trial with the real OpenBao", () => {
       await moved.start(PLAIN);
       await unseal(moved.bao, keys.key);
       await moved.active();
-      assert.deepEqual(await secretsIn(moved.bao, keys.token), NAMESPACES, `start ${start}`);
+      assert.deepEqual(await secretsIn(moved.bao, keys.token), SECRETS, `start ${start}`);
       await moved.stop();
     }
-    script.remove();
   });
 
   it("refuses a store that does not open, in the server's own words", async () => {

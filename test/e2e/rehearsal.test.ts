@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { MOVE_STAGES } from "../../components/config/configSchema";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
-import { cacheDir } from "../../rehearsal/cache";
+import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
+import { cacheDir } from "../../rehearsal/tools/cache";
 import { kubeconfigPath } from "../../rehearsal/cluster/cluster";
-import { loudEnv, watchLeaks, type LeakWatch } from "../../rehearsal/leaks/leakWatch";
-import { changedNothing } from "../../rehearsal/move";
-import { PulumiStack } from "../../rehearsal/pulumiStack";
+import { loudEnv, watchLeaks, type LeakWatch } from "../support/leakWatch";
+import { changedNothing } from "../../rehearsal/pulumi/runStages";
+import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import type { RunReport } from "../../rehearsal/report/runReport";
 import { installSource, removeSource } from "../../rehearsal/source/install";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
@@ -55,6 +57,9 @@ describe("the rehearsal, killed once in each stage and started again (hazards F1
     "the content digests before and after are equal",
     "the generated content is all there (checked without the program)",
     "every acknowledged write is readable",
+    "clients behind the Ingress were served until the server stopped",
+    "the old file storage still equals what was copied to Raft, file by file (hashed without the program)",
+    "the old file storage is fenced",
     "a second pulumi up changes nothing",
     "the stack exports the evidence of every stage, bound to this run and plan",
     "each server runs the OpenBao that the evidence names",
@@ -89,6 +94,10 @@ describe("stack prod after that rehearsal (hazards F64, F66)", () => {
   let controller: RunningHelmController | undefined;
   let prod: PulumiStack;
   let watch: LeakWatch;
+  const mark = (value: "true" | null) =>
+    kubeClient(loadKubeConfig()).mergePatch(`/api/v1/namespaces/${SOURCE_NAMESPACE}`, {
+      metadata: { labels: { [REHEARSAL_LABEL]: value } },
+    });
   const run = (more: Readonly<Record<string, unknown>>) =>
     prod.select("network", { ...DEV, ...more }).then(() => prod.preview());
 
@@ -111,12 +120,20 @@ describe("stack prod after that rehearsal (hazards F64, F66)", () => {
       log: console.log,
     });
   });
-  after(() => controller?.stop());
+  // The next rehearsal removes only a namespace that has the mark.
+  after(() => mark("true").finally(() => controller?.stop()));
+
+  it("is refused in a namespace that is marked as a rehearsal's, until the mark is removed", async () => {
+    const { code, output } = await run({});
+    await mark(null);
+    assert.notEqual(code, 0);
+    assert.match(output, /stack-target: namespace "openbao" is marked as a rehearsal's/);
+  });
 
   it("is refused without a rehearsal's evidence, and told what to do", async () => {
     const { code, output } = await run({ rehearsal: {} });
     assert.notEqual(code, 0);
-    assert.match(output, /rehearsal-evidence: no rehearsal is named/);
+    assert.match(output, /rehearsal-evidence: there is no rehearsal\.\w+\.evidence\.json/);
   });
 
   it("is refused with another plan than the rehearsed one, and told the difference", async () => {

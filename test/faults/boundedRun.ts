@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { killRun } from "../../rehearsal/killRun";
-import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumiStack";
+import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
+import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 
 /** A run whose fault lasts longer than this has hung, which is a failure of its own. */
 const FAULT_SECONDS = 900;

@@ -5,19 +5,22 @@ import { FAILPOINT, RECORD_CALLS, REACHED } from "../../components/cluster/failp
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { LOOK_TOOK } from "../../components/gate/report";
-import { scale } from "../../components/server/world";
+import { scale } from "../../components/server/serverState";
 import { statefulSetsPath } from "../../components/cluster/paths";
-import type { FaultProxy } from "../../rehearsal/faultProxy";
-import { fillDiskOf, freeDiskOf } from "../../rehearsal/injected/fullDisk";
-import { killRun } from "../../rehearsal/killRun";
-import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumiStack";
-import { SOURCE_NAMESPACE } from "../../rehearsal/source/sourceCluster";
-import { besideRun } from "./besideRun";
+import type { FaultProxy } from "./inject/faultProxy";
+import { fillDiskOf, freeDiskOf } from "./inject/fullDisk";
+import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
+import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { parseRecord } from "./chooseFaults";
 import { boundedRun } from "./boundedRun";
 import { faultText, isOfResources, type Fault, type RunFault } from "./fault";
 import { untilReadyOrKeptDown } from "../support/podReady";
-import type { WorldDeeds } from "./worldBreaker";
+import { type InjectorActions, FaultInjector } from "./faultInjector";
+import { InitJobBeside } from "./initJobBeside";
+import { SecondRun, sleepingRun } from "./secondRun";
+import type { ClusterFault } from "./clusterFault";
+import type { BesideRun } from "./besideRun";
 
 /** Between two interrupts, as a person's. */
 const SECOND_INTERRUPT_MS = 700;
@@ -30,7 +33,7 @@ export interface Breaker {
   /** Straight to the API server. */
   readonly kube: KubeClient;
   /** @default the real ones */
-  readonly world?: WorldDeeds;
+  readonly injectorActions?: InjectorActions;
 }
 
 export interface BrokenRun {
@@ -42,7 +45,7 @@ export interface BrokenRun {
 /** One `pulumi up` with one fault in it. @throws Error when it hangs */
 export function breakRun(breaker: Breaker, fault: Fault): Promise<BrokenRun> {
   if (fault.kind === "proxy") return throughProxy(breaker, fault);
-  if (fault.kind === "world") return withWorldFault(breaker, fault);
+  if (fault.kind === "world") return withClusterFault(breaker, fault);
   if (fault.kind === "run") return withRunFault(breaker, fault);
   return isOfResources(fault.point.step) ? killedAtResource(breaker, fault) : withFailpoint(breaker, fault);
 }
@@ -125,18 +128,18 @@ async function refusesHalfState(stack: PulumiStack): Promise<void> {
     throw new Error(`pulumi went on with half a state:\n${run.output.slice(-1500)}`);
 }
 
-async function withWorldFault(
+async function withClusterFault(
   breaker: Breaker,
   fault: Extract<Fault, { kind: "world" }>,
 ): Promise<BrokenRun> {
-  const world = await besideRun(breaker, fault.what);
+  const beside = await besideRun(breaker, fault.what);
   const { started, arrived } = startRecorded(breaker, fault);
   try {
-    const run = await boundedRun(started, faultText(fault), () => world.tick(arrived(), started.child));
-    await world.settle?.(run);
-    return { run, reached: world.broken };
+    const run = await boundedRun(started, faultText(fault), () => beside.tick(arrived(), started.child));
+    await beside.settle?.(run);
+    return { run, reached: beside.broken };
   } finally {
-    await world.heal();
+    await beside.heal();
   }
 }
 
@@ -209,4 +212,13 @@ function once(due: () => boolean, deed: () => Promise<void>): () => Promise<void
     done = true;
     await deed();
   };
+}
+
+async function besideRun(breaker: Breaker, what: ClusterFault): Promise<BesideRun> {
+  const { kube, stack, runDir, injectorActions } = breaker;
+  const second = () => stack.twin(join(runDir, "second"));
+  if (what === "second-run") return new SecondRun(await second());
+  if (what === "woken-run") return await sleepingRun(await second());
+  if (what === "init-job") return new InitJobBeside(kube, stack);
+  return new FaultInjector(kube, what, injectorActions);
 }

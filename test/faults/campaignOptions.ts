@@ -1,11 +1,11 @@
 import { parseArgs } from "node:util";
-import type { Leg } from "../../rehearsal/move";
-import { REHEARSED_PATHS } from "../../rehearsal/rehearsedPath";
+import type { RunStage } from "../../rehearsal/pulumi/runStages";
+import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
 import { namedFaults } from "./chooseFaults";
 import { parseFault, stageOfStep } from "./fault";
 import type { FaultRunOptions } from "./faultRun";
-import { LEGS, movePathOf, type MovePath } from "./movePath";
-import { WORLD_FAULT_RECORDS } from "./worldFault";
+import { RUN_STAGES, movePathOf, type MovePath } from "./movePath";
+import { CLUSTER_FAULT_RECORDS } from "./clusterFault";
 
 export interface Campaign {
   readonly path: MovePath;
@@ -22,7 +22,7 @@ export interface Campaign {
   /** So often the leader is killed after the move of the one run that is wanted. */
   readonly leaderKills?: number;
   /** In these stages of the one run that is wanted a step dies before and after each mutating call. */
-  readonly everyCall?: readonly Leg[];
+  readonly everyCall?: readonly RunStage[];
   /** Faults of the one run that is wanted; absent: they are chosen. */
   readonly named?: FaultRunOptions["faults"];
 }
@@ -77,7 +77,7 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
     .map(parseFault);
   const fills = faults
     ?.flatMap((fault) => (fault.kind === "world" ? [fault.what] : []))
-    .find((what) => WORLD_FAULT_RECORDS[what].smallVolumes === true);
+    .find((what) => CLUSTER_FAULT_RECORDS[what].smallVolumes === true);
   if (fills !== undefined && !values["small-volumes"])
     throw new Error(
       `--faults names ${fills} without --small-volumes: only a volume that is a file system of its own is filled; add --small-volumes`,
@@ -98,7 +98,7 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
       leaderKills: wholeNumber("leader-kills", kills, 1),
       named: new Map(),
     }),
-    ...(everyCall !== undefined && { everyCall: legsOf(everyCall), named: new Map() }),
+    ...(everyCall !== undefined && { everyCall: runStagesOf(everyCall), named: new Map() }),
     ...(faults !== undefined && { named: namedFaults(faults, path.atOnce) }),
   };
 }
@@ -111,12 +111,12 @@ function stepsIn(text: string): readonly string[] {
   );
 }
 
-function legsOf(text: string): readonly Leg[] {
+function runStagesOf(text: string): readonly RunStage[] {
   const wanted = text.split(",");
-  const known = LEGS.filter((leg) => text === "all" || wanted.includes(leg));
+  const known = RUN_STAGES.filter((runStage) => text === "all" || wanted.includes(runStage));
   if (text === "all" || known.length === wanted.length) return known;
   throw new Error(
-    `--every-call ${JSON.stringify(text)}: expected "all", or some of ${LEGS.join(",")}, such as --every-call cutover`,
+    `--every-call ${JSON.stringify(text)}: expected "all", or some of ${RUN_STAGES.join(",")}, such as --every-call cutover`,
   );
 }
 

@@ -81,7 +81,9 @@ export class CampaignResults {
     const { calls, ...kept } = result;
     const line: StoredRun = {
       ...this.key,
-      ...{ run, seconds, result: { ...kept, calls: [] } },
+      run,
+      seconds,
+      result: { ...kept, calls: [] },
       ...(run === 0 && { calls }),
     };
     // A run that was killed may have left half a line.

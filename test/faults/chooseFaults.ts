@@ -1,9 +1,9 @@
-import type { Leg } from "../../rehearsal/move";
-import { isOutage, PROXY_FAULTS } from "../../rehearsal/faultProxy";
+import type { RunStage } from "../../rehearsal/pulumi/runStages";
+import { isOutage, PROXY_FAULTS } from "./inject/faultProxy";
 import { randomStream, type RandomStream } from "../../rehearsal/source/randomStream";
 import { isOfResources, mayBeAbsorbed, RUN_FAULTS, stageOf, stageOfStep, type Fault } from "./fault";
-import { LEGS, legOf } from "./movePath";
-import { mayBreakAt, WORLD_FAULT_RECORDS, WORLD_FAULTS, type WorldFault } from "./worldFault";
+import { RUN_STAGES, runStageOf } from "./movePath";
+import { mayBreakAt, CLUSTER_FAULT_RECORDS, CLUSTER_FAULTS, type ClusterFault } from "./clusterFault";
 
 /** One mutating call that a clean run was seen to make. */
 export interface RecordedCall {
@@ -69,21 +69,21 @@ export function everyOuterFault(calls: readonly RecordedCall[], atOnce = false):
   });
 }
 
-/** Every fault of the world beside the run, for the recorded calls; those that need a source of its own only with it. */
-export function everyWorldFault(
+/** Every cluster fault beside the run, for the recorded calls; those that need a source of its own only with it. */
+export function everyClusterFault(
   calls: readonly RecordedCall[],
   smallVolumes: boolean,
   transit = false,
 ): Fault[] {
   return calls.flatMap(({ step, call }) => {
     const stage = stageOfStep(step);
-    const fits = (what: WorldFault) =>
+    const fits = (what: ClusterFault) =>
       stage !== undefined &&
       !isOfResources(step) &&
       mayBreakAt(what, stage, step, call) &&
-      (smallVolumes || WORLD_FAULT_RECORDS[what].smallVolumes !== true) &&
-      (transit || WORLD_FAULT_RECORDS[what].transit !== true);
-    return WORLD_FAULTS.filter(fits).map((what): Fault => ({ kind: "world", what, step, call }));
+      (smallVolumes || CLUSTER_FAULT_RECORDS[what].smallVolumes !== true) &&
+      (transit || CLUSTER_FAULT_RECORDS[what].transit !== true);
+    return CLUSTER_FAULTS.filter(fits).map((what): Fault => ({ kind: "world", what, step, call }));
   });
 }
 
@@ -107,21 +107,21 @@ export interface Choice {
 /**
  * Faults for each stage that has recorded calls, one of them a stage, or with `pairs` two that come after each other.
  * Each stage's calls are dealt out as cards are: one comes again when every other has been used. What happens at a call
- * is drawn: failpoints, faults from outside and faults of the world come as often as each other, where it has them.
+ * is drawn: failpoints, faults from outside and cluster faults come as often as each other, where it has them.
  */
 export function chooseFaults(
   calls: readonly RecordedCall[],
   { seed, run, pairs = false, smallVolumes = false, transit = false, atOnce = false, steps }: Choice,
-): ReadonlyMap<Leg, readonly Fault[]> {
+): ReadonlyMap<RunStage, readonly Fault[]> {
   const random = randomStream("faults", seed, run);
-  const ofWorld = everyWorldFault(calls, smallVolumes, transit);
-  const kinds = [everyFailpoint(calls), everyOuterFault(calls, atOnce), ofWorld];
+  const ofCluster = everyClusterFault(calls, smallVolumes, transit);
+  const kinds = [everyFailpoint(calls), everyOuterFault(calls, atOnce), ofCluster];
   const requests = requestsOf(calls, atOnce);
   const wanted = calls.filter(({ step }) => steps?.includes(step) ?? true);
-  const chosen = LEGS.map((leg): [Leg, Fault[]] => {
-    const here = wanted.filter(({ step }) => legOf(stageOfStep(step), atOnce) === leg);
-    if (here.length === 0) return [leg, []];
-    const deck = shuffled(here, randomStream("calls", seed, leg));
+  const chosen = RUN_STAGES.map((runStage): [RunStage, Fault[]] => {
+    const here = wanted.filter(({ step }) => runStageOf(stageOfStep(step), atOnce) === runStage);
+    if (here.length === 0) return [runStage, []];
+    const deck = shuffled(here, randomStream("calls", seed, runStage));
     const cards = pairs ? [2 * run - 2, 2 * run - 1] : [run - 1];
     // The second of a pair comes after the first: a step that is done makes no call again.
     const dealt = cards
@@ -131,7 +131,7 @@ export function chooseFaults(
     const fits = (fault: Fault, at: number) => at === dealt.length - 1 || !mayBeAbsorbed(fault);
     const draw = (card: RecordedCall, at: number) =>
       oneOf(kinds, (fault) => isAt(fault, card, requests) && fits(fault, at), random);
-    return [leg, dealt.map(draw)];
+    return [runStage, dealt.map(draw)];
   });
   return new Map(chosen.filter(([, faults]) => faults.length > 0));
 }
@@ -164,12 +164,12 @@ export function isAt(
 export function requestsOf(
   calls: readonly RecordedCall[],
   atOnce = false,
-): ReadonlyMap<string, { readonly stage: Leg; readonly at: number }> {
-  const inRun = new Map<Leg, number>();
+): ReadonlyMap<string, { readonly stage: RunStage; readonly at: number }> {
+  const inRun = new Map<RunStage, number>();
   return new Map(
-    calls.flatMap((recorded): [string, { stage: Leg; at: number }][] => {
+    calls.flatMap((recorded): [string, { stage: RunStage; at: number }][] => {
       const { step, call } = recorded;
-      const stage = legOf(stageOfStep(step), atOnce);
+      const stage = runStageOf(stageOfStep(step), atOnce);
       if (stage === undefined || isOfResources(step) || !isRequest(recorded)) return [];
       const at = (inRun.get(stage) ?? 0) + 1;
       inRun.set(stage, at);
@@ -189,10 +189,13 @@ function shuffled<T>(all: readonly T[], random: RandomStream): T[] {
 }
 
 /** Faults that a person named, sorted into their runs, in their order. @throws Error for one that is in no stage */
-export function namedFaults(faults: readonly Fault[], atOnce = false): ReadonlyMap<Leg, readonly Fault[]> {
-  const sorted = new Map<Leg, Fault[]>();
+export function namedFaults(
+  faults: readonly Fault[],
+  atOnce = false,
+): ReadonlyMap<RunStage, readonly Fault[]> {
+  const sorted = new Map<RunStage, Fault[]>();
   for (const fault of faults) {
-    const stage = legOf(stageOf(fault), atOnce);
+    const stage = runStageOf(stageOf(fault), atOnce);
     if (stage === undefined)
       throw new Error(`a fault names a step that is in no stage: ${JSON.stringify(fault)}`);
     sorted.set(stage, [...(sorted.get(stage) ?? []), fault]);

@@ -12,13 +12,13 @@
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
-import { cacheDir } from "../../rehearsal/cache";
+import { cacheDir } from "../../rehearsal/tools/cache";
 import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
 import { API_URL } from "../../rehearsal/cluster/layout";
 import { pkiFile, RUNNER } from "../../rehearsal/cluster/pki";
-import { kubeconfigThrough, startFaultProxy, type FaultProxy } from "../../rehearsal/faultProxy";
-import { healInjected } from "../../rehearsal/injected/heal";
-import { endThrowAwayOnSignal } from "../../rehearsal/interrupt";
+import { kubeconfigThrough, startFaultProxy, type FaultProxy } from "./inject/faultProxy";
+import { healInjected } from "./inject/heal";
+import { endThrowAwayOnSignal } from "../../rehearsal/scenarios/interrupt";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
@@ -26,8 +26,10 @@ import { campaignOf, type Campaign } from "./campaignOptions";
 import { CampaignResults, programOf } from "./campaignResults";
 import { chosenRuns, type DoRun } from "./chosenRuns";
 import { faultList, faultText } from "./fault";
+import { faultMatrix } from "./coverageDoc";
 import { faultRun, type FaultRunOptions, type FaultRunResult } from "./faultRun";
 import { summaryOf, type NumberedRun } from "./summary";
+import { runCommand } from "../../rehearsal/tools/runCommand";
 
 const started = Date.now();
 
@@ -63,7 +65,17 @@ async function campaign(what: Campaign): Promise<number> {
     const at = Date.now();
     const result = await held(faults, () =>
       faultRun({
-        ...{ kube, kubeconfig, proxy, runDir, keys, seed, path, smallVolumes, faults, leaderKills, log },
+        kube,
+        kubeconfig,
+        proxy,
+        runDir,
+        keys,
+        seed,
+        path,
+        smallVolumes,
+        faults,
+        leaderKills,
+        log,
         ...(everyCall !== undefined && { everyCall }),
       }),
     );
@@ -128,16 +140,12 @@ function proxyBeforeCluster(): Promise<FaultProxy> {
   });
 }
 
-void (async () => {
-  const words = process.argv.slice(2);
+runCommand(async (words) => {
   if (words.includes("--help"))
-    return console.log("npm run faults -- --runs N --seed S [options]; docs/testing.md lists the options");
-  try {
-    const what = campaignOf(words);
-    if (what === undefined) for (const line of faultList()) console.log(line);
-    else process.exitCode = await campaign(what);
-  } catch (error) {
-    console.error(error instanceof Error ? error.message : String(error));
-    process.exitCode = 1;
-  }
-})();
+    return console.log(
+      "npm run faults -- --runs N --seed S [options]; docs/contributing.md lists the options",
+    );
+  const what = campaignOf(words);
+  if (what === undefined) console.log([faultMatrix(), ...faultList()].join("\n"));
+  else return await campaign(what);
+});

@@ -1,4 +1,4 @@
-/** One row of docs/faults.md: a fault, and what injects it here. Tests that name the row are found by its id. */
+/** One row of docs/codes.md: a fault, and what injects it here. Tests that name the row are found by its id. */
 export interface FaultRow {
   readonly row: number;
   readonly fault: string;
@@ -76,7 +76,7 @@ export const FAULT_ROWS: readonly FaultRow[] = [
   {
     row: 18,
     fault: "power loss in the copy",
-    also: "scripts/powerLoss mounts the disk as it was in the middle of the carry, with the names that the file system had written and the bytes that were flushed; it takes root and a loop device",
+    also: "components/jobs/carry/powerLoss mounts the disk as it was in the middle of the carry, with the names that the file system had written and the bytes that were flushed; it takes root and a loop device",
   },
   { row: 19, fault: "destination holds Raft state" },
   { row: 20, fault: "zero-byte entry, .temp, stray file" },

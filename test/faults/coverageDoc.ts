@@ -1,20 +1,18 @@
-// docs/faults.md from the records of coverage.ts: `node --import tsx test/faults/coverageDoc.ts`.
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+// The fault matrix that `npm run faults -- --list` prints, from the records of coverage.ts.
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { format } from "prettier";
-import { CONTROLS } from "../controls/controls";
+import { MUTATIONS } from "../mutations/mutations";
 import { FAULT_ROWS, type FaultRow } from "./coverage";
 
 const TESTS = join(__dirname, "..");
-export const FAULTS_DOC = join(__dirname, "../../docs/faults.md");
 
 const HEAD = `# Faults
 
 The codes F1, F2 and so on name faults that the move was built against. The table says which tests break each one, and
 how a fault campaign injects it. The last column says what one machine cannot inject, or what nothing injects yet.
 
-[Campaigns](testing.md#fault-campaigns) take faults as the column "Campaign" writes them, with a step, a call or a number
-as an example: \`npm run faults -- --faults "..."\`. \`--list\` explains each fault: what it does, for how long, where, and
+Campaigns (docs/contributing.md#fault-campaigns) take faults as the column "Campaign" writes them, with a step, a call or a number
+as an example: \`npm run faults -- --faults "..."\`. The list below the tables explains each fault: what it does, for how long, where, and
 what the run must do under it.
 
 - A campaign breaks the calls that a clean run was seen to make, in an order that the seed decides. No call comes again
@@ -31,7 +29,7 @@ what the run must do under it.
 | --- | ----- | ----- | -------- | ------- | --------------------- |
 `;
 
-const CONTROLS_HEAD = `
+const MUTATIONS_HEAD = `
 ## Positive controls
 
 Known bugs, and what guards against each here. \`npm run controls\` takes one guard after the other out of a copy of the
@@ -45,7 +43,9 @@ project, and demands that the test named beside it turns red.
 export function testsOf({ row }: FaultRow, files: ReadonlyMap<string, string>): string[] {
   const named = new RegExp(`\\bF${row}\\b`);
   const found = [...files].filter(([, text]) => named.test(text)).map(([file]) => file);
-  const shown = found.map((file) => (file.startsWith("support/") ? "unit/gateChecks.test.ts" : file));
+  const shown = found.map((file) =>
+    file.includes("/planted/") ? "components/gate/checks/checks.test.ts" : file,
+  );
   return [...new Set(shown)].filter((file) => /\.test\.ts$/.test(file)).sort();
 }
 
@@ -53,13 +53,12 @@ export function testsOf({ row }: FaultRow, files: ReadonlyMap<string, string>): 
 export function testFiles(): ReadonlyMap<string, string> {
   const names = readdirSync(TESTS, { recursive: true, encoding: "utf8" }).filter(
     (name) =>
-      /\.test\.ts$|^support\/hazards\/\w+Hazards\.ts$/.test(name) &&
-      !/hazardCoverage|faultCoverage/.test(name),
+      /\.test\.ts$|\/planted\/\w+Hazards\.ts$/.test(name) && !/hazardCoverage|faults\/coverage/.test(name),
   );
   return new Map(names.sort().map((name) => [name, readFileSync(join(TESTS, name), "utf8")]));
 }
 
-export async function faultsDoc(): Promise<string> {
+export function faultMatrix(): string {
   const files = testFiles();
   const rows = FAULT_ROWS.map((one) => {
     const tests = testsOf(one, files).map((file) => file.replace(/\.test\.ts$/, ""));
@@ -67,17 +66,12 @@ export async function faultsDoc(): Promise<string> {
     const cells = [`F${one.row}`, one.fault, tests.join(", "), campaign.join(", "), one.also, one.not];
     return rowOf(cells);
   });
-  const controls = CONTROLS.map(({ says, guard, test }) =>
+  const mutations = MUTATIONS.map(({ says, guard, test }) =>
     rowOf([says, guard.replace(/^components\//, ""), test.replace(/^test\/|\.test\.ts$/g, "")]),
   );
-  return await format(`${HEAD}${rows.join("\n")}\n${CONTROLS_HEAD}${controls.join("\n")}\n`, {
-    parser: "markdown",
-    printWidth: 120,
-  });
+  return `${HEAD}${rows.join("\n")}\n${MUTATIONS_HEAD}${mutations.join("\n")}\n`;
 }
 
 function rowOf(cells: readonly (string | undefined)[]): string {
   return `| ${cells.map((cell) => (cell ?? "").replaceAll("|", "\\|")).join(" | ")} |`;
 }
-
-if (require.main === module) void faultsDoc().then((text) => writeFileSync(FAULTS_DOC, text));

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { EVERY_CALL, FAILPOINT, REACHED } from "../../components/cluster/failpoint";
-import type { PulumiStack } from "../../rehearsal/pulumiStack";
+import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import { boundedRun } from "./boundedRun";
 import type { FaultedStage } from "./faultedStage";
 

@@ -1,10 +1,10 @@
 import { DATA_PATHS } from "../../components/config/dataPath";
 import { parseFailpoint, type Failpoint } from "../../components/cluster/failpoint";
 import { planSteps } from "../../components/run/plan";
-import { isOutage, PROXY_FAULTS, type ArmedFault } from "../../rehearsal/faultProxy";
-import type { Leg } from "../../rehearsal/move";
-import { LEGS } from "./movePath";
-import { mayBreakAt, mustHold, WORLD_FAULTS, worldFaultLines, type WorldFault } from "./worldFault";
+import { isOutage, PROXY_FAULTS, type ArmedFault } from "./inject/faultProxy";
+import type { RunStage } from "../../rehearsal/pulumi/runStages";
+import { RUN_STAGES } from "./movePath";
+import { mayBreakAt, mustHold, CLUSTER_FAULTS, clusterFaultLines, type ClusterFault } from "./clusterFault";
 
 /**
  * What happens to the whole run when a step has come to a call. int: Ctrl-C, once or twice. kill: a lost runner.
@@ -28,9 +28,9 @@ export type RunFault = (typeof RUN_FAULTS)[number];
 /** One thing that goes wrong in a stage. */
 export type Fault =
   | { readonly kind: "failpoint"; readonly point: Failpoint }
-  | { readonly kind: "proxy"; readonly stage: Leg; readonly fault: ArmedFault }
+  | { readonly kind: "proxy"; readonly stage: RunStage; readonly fault: ArmedFault }
   | { readonly kind: "run"; readonly what: RunFault; readonly step: string; readonly call: number }
-  | { readonly kind: "world"; readonly what: WorldFault; readonly step: string; readonly call: number };
+  | { readonly kind: "world"; readonly what: ClusterFault; readonly step: string; readonly call: number };
 
 /** A step has the same stage on each data path that has it. */
 const STAGE_OF = new Map(
@@ -42,8 +42,8 @@ const STAGE_OF = new Map(
 /** Stands for a step in the record and in failpoints: what Pulumi itself changes in a stage's resources. */
 const RESOURCES = "resources-";
 
-export function resourcesOf(leg: Leg): string {
-  return `${RESOURCES}${leg}`;
+export function resourcesOf(runStage: RunStage): string {
+  return `${RESOURCES}${runStage}`;
 }
 
 export function isOfResources(step: string): boolean {
@@ -67,10 +67,10 @@ export function parseFault(text: string): Fault {
   const [kind = "", first = "", second = "", third = ""] = text.split(":");
   const wrong = () =>
     new Error(
-      `fault ${JSON.stringify(text)}: expected STEP:CALL:before|after:WHAT, proxy:STAGE:${PROXY_FAULTS.join("|")}:NUMBER[xTIMES], run:${RUN_FAULTS.join("|")}:STEP:CALL or world:${WORLD_FAULTS.join("|")}:STEP:CALL (--list tells of each)`,
+      `fault ${JSON.stringify(text)}: expected STEP:CALL:before|after:WHAT, proxy:STAGE:${PROXY_FAULTS.join("|")}:NUMBER[xTIMES], run:${RUN_FAULTS.join("|")}:STEP:CALL or world:${CLUSTER_FAULTS.join("|")}:STEP:CALL (--list tells of each)`,
     );
   if (kind === "proxy") {
-    const stage = LEGS.find((one) => one === first);
+    const stage = RUN_STAGES.find((one) => one === first);
     const what = PROXY_FAULTS.find((one) => one === second);
     const [, at, times] = /^([1-9]\d*)(?:x([1-9]\d*))?$/.exec(third) ?? [];
     if (stage === undefined || what === undefined || at === undefined) throw wrong();
@@ -86,7 +86,7 @@ export function parseFault(text: string): Fault {
     return { kind, what, step: second, call: Number(third) };
   }
   if (kind === "world") {
-    const what = WORLD_FAULTS.find((one) => one === first);
+    const what = CLUSTER_FAULTS.find((one) => one === first);
     const stage = stageOfStep(second);
     if (what === undefined || stage === undefined || !/^[1-9]\d*$/.test(third)) throw wrong();
     if (!mayBreakAt(what, stage, second, Number(third)))
@@ -102,15 +102,15 @@ export function parseFault(text: string): Fault {
   }
 }
 
-/** The leg in which a fault is done; undefined for a step that is in none. */
-export function stageOf(fault: Fault): Leg | undefined {
+/** The run stage in which a fault is done; undefined for a step that is in none. */
+export function stageOf(fault: Fault): RunStage | undefined {
   if (fault.kind === "proxy") return fault.stage;
   return stageOfStep(fault.kind === "failpoint" ? fault.point.step : fault.step);
 }
 
-export function stageOfStep(step: string): Leg | undefined {
+export function stageOfStep(step: string): RunStage | undefined {
   const stage = isOfResources(step) ? step.slice(RESOURCES.length) : STAGE_OF.get(step);
-  return LEGS.find((one) => one === stage);
+  return RUN_STAGES.find((one) => one === stage);
 }
 
 /** True when a run may end well although its fault was reached: it was tried again, or waited out. */
@@ -133,7 +133,7 @@ export function faultList(): string[] {
         : `proxy:STAGE:${what}:NUMBER[xTIMES] (F11 to F15): ${PROXY_WORDS[what]}, at that request of the stage`,
     ),
     ...RUN_FAULTS.map((what) => `run:${what}:STEP:CALL ${RUN_WORDS[what]}`),
-    ...worldFaultLines(),
+    ...clusterFaultLines(),
   ];
 }
 

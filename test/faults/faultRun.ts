@@ -1,35 +1,37 @@
-import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { RECORD_CALLS } from "../../components/cluster/failpoint";
 import type { KubeClient } from "../../components/cluster/kubeClient";
-import { snapshotAtHand } from "../../rehearsal/carryRun";
-import type { FaultProxy } from "../../rehearsal/faultProxy";
-import { healInjected } from "../../rehearsal/injected/heal";
+import { fromSnapshotFile } from "../../rehearsal/scenarios/restore";
+import type { FaultProxy } from "./inject/faultProxy";
+import { healInjected } from "./inject/heal";
 import { startLoad } from "../../rehearsal/load/clientLoad";
 import { summarise } from "../../rehearsal/load/loadLog";
-import { changedNothing, selectLeg, type Leg } from "../../rehearsal/move";
-import { PulumiStack } from "../../rehearsal/pulumiStack";
-import { REHEARSED_PATHS } from "../../rehearsal/rehearsedPath";
-import { keepServerLogs } from "../../rehearsal/serverLogs";
+import { changedNothing, selectRunStage, type RunStage } from "../../rehearsal/pulumi/runStages";
+import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
+import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
 import { installSource, removeSource } from "../../rehearsal/source/install";
 import { makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
 import type { SourceVariant } from "../../rehearsal/source/platformFiles";
+import { PLATFORM_NAMES } from "../../rehearsal/objects/names";
 import { installReseedJob } from "../../rehearsal/source/reseedJob";
-import { ONE_KEY, opensItself } from "../../rehearsal/source/seal";
-import { stackConfig } from "../../rehearsal/stackConfig";
-import { runnerKubeconfig } from "../../rehearsal/runner";
-import { SOURCE_NAMESPACE } from "../../rehearsal/source/sourceCluster";
-import { loudEnv, watchLeaks } from "../../rehearsal/leaks/leakWatch";
+import { ONE_KEY, opensItself } from "../../rehearsal/options/seal";
+import { stackConfig } from "../../rehearsal/scenarios/stackConfig";
+import { runnerKubeconfig } from "../../rehearsal/scenarios/runnerKubeconfig";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
+import { loudEnv, watchLeaks } from "../support/leakWatch";
 import { startExternalSecrets } from "../../rehearsal/standins/externalSecrets/start";
 import { acceptAlerts } from "../../rehearsal/standins/prometheusOperator/alerts";
-import { healthOfServers, wholeCluster } from "../support/wholeCluster";
+import { healthOfServers, wholeCluster } from "../support/fixtures/wholeCluster";
 import { parseRecord, type RecordedCall } from "./chooseFaults";
 import { faultText, resourcesOf, type Fault } from "./fault";
-import { keyFaults, lookBefore, unheldClaims, untilServersAreReady } from "./oracles";
+import { keyProblems, lookBefore, unheldClaims, untilServersAreReady } from "./oracles";
 import { failoversOf, killLeaders, leaderDeeds } from "./killLeaders";
 import { runsOf, type MovePath } from "./movePath";
 import { killAtEveryCall } from "./everyCall";
 import { pastGate, runFaultedStage, type FaultedStage } from "./faultedStage";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { serverLog } from "../../rehearsal/cluster/servers";
 
 /** Each acknowledged write is an entry that each inventory of the run reads, and the look at its end. */
 const WRITE_EVERY_MS = 200;
@@ -51,11 +53,11 @@ export interface FaultRunOptions {
   readonly smallVolumes?: boolean;
   /** Stands between the steps and the API server; `kubeconfig` leads through it. */
   readonly proxy: FaultProxy;
-  readonly faults: ReadonlyMap<Leg, readonly Fault[]>;
+  readonly faults: ReadonlyMap<RunStage, readonly Fault[]>;
   /** So often the leader is killed once the move has ended. @default 0 */
   readonly leaderKills?: number;
   /** In place of `faults`: stages in which a step dies before and after each mutating call, once each. @default none */
-  readonly everyCall?: readonly Leg[];
+  readonly everyCall?: readonly RunStage[];
   readonly log: (line: string) => void;
 }
 
@@ -97,7 +99,7 @@ export async function faultRun(options: FaultRunOptions): Promise<FaultRunResult
   const seen = await load?.stop().catch((error: unknown) => void failures.push(textOf(error)));
   if (failures.length === 0)
     failures.push(...(await unheldClaims({ ...options, stack, before, seen, noChange })));
-  failures.push(...(await keyFaults({ ...options, before }).catch(found)));
+  failures.push(...(await keyProblems({ ...options, before }).catch(found)));
   failures.push(...(await leaks.stop(runDir).catch(found)));
   if (failures.length > 0)
     await keepServerLogs(kube, SOURCE_NAMESPACE, join(runDir, "servers")).catch((error: unknown) =>
@@ -132,20 +134,23 @@ async function leadersKilled(
 async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promise<PulumiStack> {
   const { kube, kubeconfig, runDir, keys, seed, log } = options;
   const { carry, sops = false, seal = ONE_KEY } = options.path;
-  const { storages, makesNewKeys, snapshotAtHand: atHand } = REHEARSED_PATHS[carry];
+  const { storages, makesNewKeys, fromSnapshotFile: isRestored } = REHEARSED_PATHS[carry];
   const storage = options.path.storage ?? storages[0];
   const source: SourceVariant = {
-    ...{ delivery: "flux", storage, seal, smallVolumes: options.smallVolumes === true },
+    delivery: "flux",
+    storage,
+    seal,
+    smallVolumes: options.smallVolumes === true,
     ...(!opensItself(seal) && { hook: HOOK }),
   };
   await healInjected(kube);
   await removeSource({ kube });
   phases.end("remove");
   await installSource({ keys, seed, log: () => undefined, kube, ...source });
-  if (makesNewKeys) await installReseedJob(kube);
-  const samples = [await startExternalSecrets(kube)];
+  if (makesNewKeys) await installReseedJob(kube, PLATFORM_NAMES);
+  const samples = [await startExternalSecrets(kube, PLATFORM_NAMES)];
   // After the sample: what a snapshot at hand lacks is lost, and an ExternalSecret of it would have nothing to read.
-  if (atHand) await snapshotAtHand(kube, runDir);
+  if (isRestored) await fromSnapshotFile(kube, runDir, { names: PLATFORM_NAMES });
   await acceptAlerts(kube);
   const others = { carry, delivery: "flux", flux: false, elsewhere: false } as const;
   await runnerKubeconfig(kube, others, samples);
@@ -173,11 +178,11 @@ async function moveWithFaults(
 ): Promise<{ stages: FaultedStage[]; failures: string[]; noChange: boolean }> {
   const stages: FaultedStage[] = [];
   try {
-    const legs = runsOf(path);
-    for (const [at, name] of legs.entries()) {
-      await selectLeg(stack, name, path.rollback);
+    const runStages = runsOf(path);
+    for (const [at, name] of runStages.entries()) {
+      await selectRunStage(stack, name, path);
       // A stage that comes again after a way back has its faults then.
-      const here = legs.lastIndexOf(name) === at ? faults.get(name) : undefined;
+      const here = runStages.lastIndexOf(name) === at ? faults.get(name) : undefined;
       if (everyCall?.includes(name) === true) {
         const done = await killAtEveryCall(stack, runDir);
         stages.push(done);
@@ -222,11 +227,27 @@ function phaseClock() {
 }
 
 /** Records each mutating call of its steps, and each change that Pulumi itself makes to a resource. */
-async function cleanStage(stack: PulumiStack, proxy: FaultProxy, name: Leg, record: string): Promise<void> {
+async function cleanStage(
+  stack: PulumiStack,
+  proxy: FaultProxy,
+  name: RunStage,
+  record: string,
+): Promise<void> {
   let call = 0;
   proxy.tell((label) => appendFileSync(record, `${resourcesOf(name)} ${++call} ${label}\n`, { mode: 0o600 }));
   const run = await pastGate(() => stack.startUp({ [RECORD_CALLS]: record }).done);
   proxy.tell(undefined);
   if (run.code !== 0)
     throw new Error(`stage ${name} without a fault ended with ${run.code}:\n${run.output.slice(-1500)}`);
+}
+
+/** Writes each server's log into `folder`, one file a pod, for a run whose end is not understood. */
+async function keepServerLogs(kube: KubeClient, namespace: string, folder: string): Promise<void> {
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const path = `/api/v1/namespaces/${namespace}/pods`;
+  const pods = await kube.list<KubeObject>(path, { labelSelector: "component=server" });
+  for (const { metadata } of pods) {
+    const name = metadata?.name ?? "";
+    writeFileSync(join(folder, `${name}.log`), await serverLog(kube, namespace, name), { mode: 0o600 });
+  }
 }

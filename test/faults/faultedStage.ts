@@ -1,7 +1,7 @@
 import { breakRun, type Breaker } from "./breakRun";
-import { isOutage } from "../../rehearsal/faultProxy";
-import { reasonOf } from "../../rehearsal/errorLines";
-import type { PulumiRun } from "../../rehearsal/pulumiStack";
+import { isOutage } from "./inject/faultProxy";
+import { reasonOf } from "../../rehearsal/pulumi/errorLines";
+import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
 import { faultText, mayBeAbsorbed, type Fault } from "./fault";
 import { STOPPED } from "../../components/gate/report";
 import { withoutReason, wrongOutcome } from "./wrongOutcome";
@@ -27,7 +27,7 @@ export interface FaultedStage {
   readonly faults: number;
   /** Plain `pulumi up` runs until one ended with 0. */
   readonly plainRuns: number;
-  /** Why each run that a fault of the world held did not go on, in its own words. */
+  /** Why each run that a cluster fault held did not go on, in its own words. */
   readonly said?: readonly string[];
   /** What each plain run that did not end with 0 said. */
   readonly held: readonly string[];

@@ -2,11 +2,12 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
-import { killServer } from "../../rehearsal/injected/killServer";
 import { longestOutage, type LoadLog } from "../../rehearsal/load/loadLog";
-import { PODS } from "../../rehearsal/source/names";
-import { SOURCE_NAMESPACE } from "../../rehearsal/source/sourceCluster";
-import { healthOfServers, wholeCluster, type LookAtHealth } from "../support/wholeCluster";
+import { PODS } from "../../rehearsal/objects/names";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
+import { healthOfServers, wholeCluster, type LookAtHealth } from "../support/fixtures/wholeCluster";
+import { readFileSync } from "node:fs";
+import { clusterPids } from "../../rehearsal/cluster/cgroups";
 
 /** What it is done with; a test brings its own. */
 export interface LeaderDeeds {
@@ -53,4 +54,33 @@ export function leaderDeeds(kube: KubeClient): LeaderDeeds {
       await kube.remove(path, { preconditions: { uid } });
     },
   };
+}
+
+/** Reads a file of a process below /proc; "" for one that has ended. */
+type ProcReader = (pid: number, file: "cgroup" | "cmdline") => string;
+
+/**
+ * Ends OpenBao in a pod of the throw-away cluster by SIGKILL, as a machine does that loses its power: no goodbye, no
+ * hand-over. Nothing else of the machine is looked at.
+ * @throws Error when no server runs in that pod
+ */
+export function killServer(
+  podUid: string,
+  pids: readonly number[] = clusterPids(),
+  read: ProcReader = readProc,
+  kill: (pid: number) => void = (pid) => void process.kill(pid, "SIGKILL"),
+): void {
+  const isServer = (pid: number) =>
+    read(pid, "cgroup").includes(`pod${podUid}/`) && /(^|\/)bao\0server\0/.test(read(pid, "cmdline"));
+  const servers = pids.filter(isServer);
+  if (servers.length === 0) throw new Error(`no OpenBao runs in the pod with uid ${podUid}`);
+  for (const pid of servers) kill(pid);
+}
+
+function readProc(pid: number, file: "cgroup" | "cmdline"): string {
+  try {
+    return readFileSync(`/proc/${pid}/${file}`, "utf8");
+  } catch {
+    return "";
+  }
 }

@@ -1,12 +1,12 @@
 import { PATH_NAMES, type PathName } from "../../components/config/dataPath";
 import { MOVE_STAGES, type Stage } from "../../components/config/configSchema";
-import { legsOf, type Leg } from "../../rehearsal/move";
-import { REHEARSED_PATHS } from "../../rehearsal/rehearsedPath";
-import { sealFaults } from "../../rehearsal/sealFaults";
-import { sealOf, sealText, type SourceSeal } from "../../rehearsal/source/seal";
+import { runStagesOf, type RunStage } from "../../rehearsal/pulumi/runStages";
+import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
+import { sealProblems } from "../../rehearsal/options/options";
+import { sealOf, sealText, type SourceSeal } from "../../rehearsal/options/seal";
 
-/** Every leg that a fault can be in. */
-export const LEGS: readonly Leg[] = [...MOVE_STAGES, "rollback", "cleanup"];
+/** Every run stage that a fault can be in. */
+export const RUN_STAGES: readonly RunStage[] = [...MOVE_STAGES, "rollback", "cleanup"];
 
 /** The way that each run of a campaign takes. */
 export interface MovePath {
@@ -27,19 +27,19 @@ export interface MovePath {
 }
 
 /** Every run of a move in its order, by the furthest stage that it reaches. */
-export function runsOf(path: MovePath): Leg[] {
-  const legs = legsOf(path);
-  if (path.atOnce !== true) return legs;
-  return legs.filter((leg, at) => !isStage(leg) || !isStage(legs[at + 1]));
+export function runsOf(path: MovePath): RunStage[] {
+  const runStages = runStagesOf(path);
+  if (path.atOnce !== true) return runStages;
+  return runStages.filter((runStage, at) => !isStage(runStage) || !isStage(runStages[at + 1]));
 }
 
 /** The run that does a stage's steps: at once, the one that goes to the last stage. */
-export function legOf(stage: Leg | undefined, atOnce: boolean): Leg | undefined {
+export function runStageOf(stage: RunStage | undefined, atOnce: boolean): RunStage | undefined {
   return atOnce && isStage(stage) ? "land" : stage;
 }
 
-function isStage(leg: Leg | undefined): boolean {
-  return MOVE_STAGES.some((stage) => stage === leg);
+function isStage(runStage: RunStage | undefined): boolean {
+  return MOVE_STAGES.some((stage) => stage === runStage);
 }
 
 /** As options of `npm run faults`; "" for a plain migrate. */
@@ -88,7 +88,7 @@ export function movePathOf(values: {
     throw new Error(
       `--seal ${JSON.stringify(values.seal)}: expected static, transit or shamir:SHARES/THRESHOLD, such as --seal transit; nobody types key shares here`,
     );
-  const [clash] = seal === undefined ? [] : sealFaults({ seal, carry });
+  const [clash] = seal === undefined ? [] : sealProblems({ seal, carry });
   if (clash !== undefined) throw new Error(clash);
   return {
     carry,

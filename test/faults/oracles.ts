@@ -1,17 +1,23 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { claimsOfReseed, clusterIdOf } from "../../rehearsal/carryRun";
-import { cleanupClaims } from "../../rehearsal/cleanupClaims";
-import { fileStorageClaim } from "../../rehearsal/fileStorageClaim";
+import { claimsOfReseed } from "../../rehearsal/claims/reseedClaims";
+import { cleanupClaims } from "../../rehearsal/claims/cleanupClaims";
+import { fileStorageClaims } from "../../rehearsal/claims/fileStorageClaim";
 import type { LoadLog } from "../../rehearsal/load/loadLog";
-import { claimsOf, observeOutcome, type Claim } from "../../rehearsal/outcome";
-import type { PulumiStack } from "../../rehearsal/pulumiStack";
-import { REHEARSED_PATHS } from "../../rehearsal/rehearsedPath";
-import { KEY_SECRET, PODS } from "../../rehearsal/source/names";
+import { claimsOf, observeOutcome } from "../../rehearsal/claims/outcome";
+import type { Claim } from "../../rehearsal/claims/claim";
+import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
+import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
+import { KEY_SECRET, PLATFORM_NAMES, PODS } from "../../rehearsal/objects/names";
 import { KEYS_PATH } from "../../rehearsal/source/initialise";
 import type { MovePath } from "./movePath";
 import { untilReady } from "../support/podReady";
-import { NOT_WHOLE } from "./summary";
+import { withServer, clusterIdOf } from "../../rehearsal/cluster/servers";
+
+const SOURCE = { names: PLATFORM_NAMES, tls: false, replicas: 3 };
+
+/** Begins each failure that is a claim on content, since a fault's name or a run's output may hold any word. */
+export const NOT_WHOLE = "content is not whole: ";
 
 /** What a move is held against at its end. */
 export interface StoreBefore {
@@ -23,7 +29,7 @@ export interface StoreBefore {
 export async function lookBefore(kube: KubeClient): Promise<StoreBefore> {
   return {
     keys: await keysNow(kube),
-    clusterId: await clusterIdOf(kube, "openbao-0"),
+    clusterId: await withServer(kube, SOURCE, clusterIdOf),
   };
 }
 
@@ -73,18 +79,21 @@ async function claimsOfMove({
   if (seen === undefined) {
     const held = (name: string) => Buffer.from(before.keys[name] ?? "", "base64").toString("utf8");
     const keys = { unsealKey: held(KEY_SECRET.unsealKey), rootToken: held(KEY_SECRET.rootToken) };
-    return await claimsOfReseed(kube, keys, before.clusterId, noChange);
+    return await claimsOfReseed(kube, keys, before.clusterId, noChange, SOURCE);
   }
-  const sourceId = REHEARSED_PATHS[carry].snapshotAtHand ? before.clusterId : undefined;
-  const outcome = await observeOutcome(kube, [seen], { seed, keys }, false, sourceId);
+  const sourceId = REHEARSED_PATHS[carry].fromSnapshotFile ? before.clusterId : undefined;
+  const outcome = await observeOutcome(kube, [seen], { seed, keys }, SOURCE, sourceId);
   const { evidence } = await stack.outputs();
   const claims = claimsOf(outcome, seen, noChange, evidence, carry, seal);
   if (!REHEARSED_PATHS[carry].fromFileStorage) return claims;
-  return [...claims, ...(cleanup ? await cleanupClaims(kube) : [await fileStorageClaim(kube)])];
+  return [
+    ...claims,
+    ...(cleanup ? await cleanupClaims(kube, SOURCE.names) : await fileStorageClaims(kube, SOURCE.names)),
+  ];
 }
 
 /** Only a reseed makes new keys. */
-export async function keyFaults({
+export async function keyProblems({
   kube,
   path: { carry },
   before,

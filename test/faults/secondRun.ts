@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { killRun } from "../../rehearsal/killRun";
-import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumiStack";
+import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
+import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import type { BesideRun } from "./besideRun";
 import { boundedRun } from "./boundedRun";
 import { STOPPED } from "../../components/gate/report";

@@ -4,6 +4,7 @@ import { parseFault } from "./fault";
 import { pathText } from "./movePath";
 import type { FaultedStage } from "./faultedStage";
 import type { FaultRunResult } from "./faultRun";
+import { NOT_WHOLE } from "./oracles";
 
 /** One faulted run with its number. */
 export interface NumberedRun {
@@ -11,9 +12,6 @@ export interface NumberedRun {
   readonly seconds: number;
   readonly result: FaultRunResult;
 }
-
-/** Begins each failure that is a claim on content, since a fault's name or a run's output may hold any word. */
-export const NOT_WHOLE = "content is not whole: ";
 
 /**
  * Lines of the summary that a campaign ends with; counts only what was reached and seen.

@@ -1,14 +1,14 @@
-import { mustHold, WORLD_FAULT_RECORDS, type WorldFault } from "./worldFault";
+import { mustHold, CLUSTER_FAULT_RECORDS, type ClusterFault } from "./clusterFault";
 
 interface EndedRun {
   readonly code: number;
   readonly output: string;
 }
 
-/** What a run did that came to a fault of the world and must not; undefined when it did right. */
-export function wrongOutcome(what: WorldFault, run: EndedRun, step?: string): string | undefined {
+/** What a run did that came to a cluster fault and must not; undefined when it did right. */
+export function wrongOutcome(what: ClusterFault, run: EndedRun, step?: string): string | undefined {
   if (run.code === 0) return mustHold(what, step) ? "the run claims success, and it must hold" : undefined;
-  return withoutReason(run, WORLD_FAULT_RECORDS[what].says);
+  return withoutReason(run, CLUSTER_FAULT_RECORDS[what].says);
 }
 
 /**

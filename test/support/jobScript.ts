@@ -4,14 +4,15 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
+import assert from "node:assert/strict";
+import { FENCE } from "../../components/jobs/stepJobs";
+import { tempFolder } from "./tempFolder";
 
 const JOBS = resolve(__dirname, "../../components/jobs");
 /** OpenBao's image has busybox's shell and tools; where this machine has none, its own have to do. */
@@ -40,12 +41,12 @@ export interface Tools {
 /** The tools that a Job's script asks for before it begins. */
 export function toolsOf(script: string): string[] {
   const text = readFileSync(join(JOBS, script), "utf8").replaceAll("\\\n", "");
-  return (/^for tool in ([^;]+); do$/m.exec(text)?.[1] ?? "").trim().split(/\s+/);
+  return (/^require_tools \d+ (.+)$/m.exec(text)?.[1] ?? "").trim().split(/\s+/);
 }
 
 /** A Job's script on a folder in place of the volume, with a fake `bao` in place of the real one. */
 export class JobScript {
-  readonly dir = mkdtempSync(join(tmpdir(), "job-script-"));
+  readonly dir = tempFolder("job-script");
   readonly data = join(this.dir, "data");
   /** The volume's read-only mount: a link to `data`, unless a test puts a folder there. */
   readonly source = join(this.dir, "source");
@@ -88,6 +89,10 @@ export class JobScript {
     rmSync(join(this.data, path));
   }
 
+  has(path: string): boolean {
+    return existsSync(join(this.data, path));
+  }
+
   read(path: string): string {
     return readFileSync(join(this.data, path), "utf8");
   }
@@ -101,10 +106,27 @@ export class JobScript {
     ];
     rmSync(work, { recursive: true, force: true });
     for (const folder of [work, bin, job]) mkdirSync(folder, { recursive: true });
+    const message = join(this.dir, "message");
+    rmSync(message, { force: true });
+    const moved = (name: string) =>
+      readFileSync(join(JOBS, name), "utf8")
+        .replaceAll(/\/openbao\/(?:data|audit)\b/g, this.data)
+        .replaceAll("/openbao/source", this.source)
+        .replaceAll("WORK=/scratch", `WORK=${work}`)
+        .replaceAll("/dev/termination-log", message)
+        .replaceAll("/job/", `${job}/`);
     const readIn = Object.fromEntries(
-      ["migrate.sh", "bashTools.sh"].map((name) => [name, readFileSync(join(JOBS, name), "utf8")]),
+      [
+        "prelude.sh",
+        "migrate.sh",
+        "serve.sh",
+        "guards.sh",
+        "bashTools.sh",
+        "carryBack.sh",
+        "fromRaft.sh",
+      ].map((name) => [name, moved(name)]),
     );
-    for (const [name, content] of Object.entries({ ...readIn, ...this.files, ...files }))
+    for (const [name, content] of Object.entries({ ...readIn, lock: FENCE, ...this.files, ...files }))
       writeFileSync(join(job, name), content);
     for (const [name, body] of Object.entries({ ...tools?.fakes, bao })) {
       writeFileSync(join(bin, name), `#!/bin/sh\nWORK=${work}\nDATA=${this.data}\n${body}\n`);
@@ -114,16 +136,8 @@ export class JobScript {
       rmSync(this.source, { force: true });
       symlinkSync(this.data, this.source);
     }
-    const message = join(this.dir, "message");
-    rmSync(message, { force: true });
-    const text = readFileSync(join(JOBS, this.script), "utf8")
-      .replaceAll(/\/openbao\/(?:data|audit)\b/g, this.data)
-      .replaceAll("/openbao/source", this.source)
-      .replaceAll("WORK=/scratch", `WORK=${work}`)
-      .replaceAll("/dev/termination-log", message)
-      .replaceAll("/job/", `${job}/`);
     const path = join(this.dir, "script.sh");
-    writeFileSync(path, text);
+    writeFileSync(path, moved(this.script));
     const [shell = "sh", ...args] = tools === undefined ? SHELL : (tools.shell ?? ["/bin/sh"]);
     const done = spawnSync(shell, [...args, path], {
       encoding: "utf8",
@@ -143,6 +157,13 @@ export class JobScript {
     return { code: done.status, result, output: done.stdout + done.stderr };
   }
 
+  /** Like `run`, and fails with the script's output unless it ends with 0. */
+  succeeds(...args: Parameters<JobScript["run"]>): ScriptRun {
+    const done = this.run(...args);
+    assert.equal(done.code, 0, done.output);
+    return done;
+  }
+
   private toolbox(names: readonly string[]): string {
     const folder = join(this.dir, "tools");
     rmSync(folder, { recursive: true, force: true });
@@ -155,10 +176,6 @@ export class JobScript {
       );
     }
     return folder;
-  }
-
-  remove(): void {
-    rmSync(this.dir, { recursive: true, force: true });
   }
 }
 
@@ -174,3 +191,9 @@ case "$*" in
   *back.hcl*) cp -RL $WORK/view/. $WORK/back/; find $WORK/back -type f ! -name '_*' -exec rm '{}' + ;;
 esac
 echo "Success! All of the keys have been migrated."`;
+
+/** Before a command in a fake tool: runs the real one. */
+export const REAL = "PATH=/usr/bin:/bin";
+
+/** A fake `df` for a data volume with that much room. */
+export const df = (freeKiB: number) => `echo Filesystem; echo "disk 9 9 ${freeKiB} 99% /data"`;

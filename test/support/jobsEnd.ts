@@ -1,9 +1,7 @@
 import type { V1Job } from "@kubernetes/client-node";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import type { FakeKube } from "./fakeKube";
-import type { StepWorld } from "./stepContext";
-
-export const JOBS = "/apis/batch/v1/namespaces/openbao/jobs";
+import type { FakeKube } from "./fakes/fakeKube";
+import { type StepFixture, JOBS } from "./fixtures/stepContext";
 
 /** The pod of the Job of that name, as its controller labels it, whose script has ended so. */
 export function podOfJob(kube: FakeKube, name: string, terminated: object): void {
@@ -26,14 +24,31 @@ export function fileOfJob(job: V1Job | undefined, name: string): string | undefi
 }
 
 /** Each Job that is made ends at once with `exitCode`, and with `message` as its termination message. */
-export function jobsEnd(world: StepWorld, exitCode: number, message?: object): StepWorld {
-  world.kube.onWrite(({ verb, path, body }) => {
+export function jobsEnd(fixture: StepFixture, exitCode: number, message?: object): StepFixture {
+  fixture.kube.onWrite(({ verb, path, body }) => {
     if (verb !== "create" || path !== JOBS) return;
     const name = (body as KubeObject).metadata?.name ?? "";
     const status = { conditions: [{ type: exitCode === 0 ? "Complete" : "Failed", status: "True" }] };
     const terminated = { exitCode, ...(message !== undefined && { message: JSON.stringify(message) }) };
-    world.kube.put(`${JOBS}/${name}`, { ...(body as object), status });
-    podOfJob(world.kube, name, terminated);
+    fixture.kube.put(`${JOBS}/${name}`, { ...(body as object), status });
+    podOfJob(fixture.kube, name, terminated);
   });
-  return world;
+  return fixture;
 }
+
+export const GUARD = `${JOBS}/openbao-raft-guard`;
+
+/** What the guard Job was told to put on the volume. */
+export const guardOf = (fixture: StepFixture) =>
+  JSON.stringify(fixture.kube.peek(GUARD))?.match(/"GUARD","value":"(\w+)"/)?.[1];
+
+/** How often a Job of that name was made. */
+export const jobsMade = (fixture: StepFixture, job: string) =>
+  fixture.kube.writesTo(JOBS, "create").filter(({ body }) => (body as KubeObject).metadata?.name === job)
+    .length;
+
+/** The data volume of each Job that was made. */
+export const claimsOfJobs = (fixture: StepFixture) =>
+  fixture.kube
+    .writesTo(JOBS, "create")
+    .map(({ body }) => (body as V1Job).spec!.template.spec!.volumes![0]?.persistentVolumeClaim?.claimName);

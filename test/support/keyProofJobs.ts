@@ -1,15 +1,14 @@
-import type { V1Job } from "@kubernetes/client-node";
 import { createHash } from "node:crypto";
+import type { V1Job } from "@kubernetes/client-node";
 import { fileOfJob, podOfJob } from "./jobsEnd";
-import type { SealedStore } from "./sealedStore";
-import type { StepWorld } from "./stepContext";
+import type { SealedStore } from "./fixtures/sealedStore";
+import { type StepFixture, JOBS } from "./fixtures/stepContext";
 
-const JOBS = "/apis/batch/v1/namespaces/openbao/jobs";
 const JOB = `${JOBS}/openbao-raft-key-proof`;
 
 /** Plays the Job's controller: each Job ends at once with the next slice of the store's entries. */
 export function provesKeys(
-  world: StepWorld,
+  fixture: StepFixture,
   store: SealedStore,
   size = 3000,
   exitCode = 0,
@@ -17,7 +16,7 @@ export function provesKeys(
   const { storedKeys, keyring } = store.entries;
   const text = `${storedKeys?.toString("base64") ?? ""}.${keyring.toString("base64")}`;
   const count = { seen: 0 };
-  world.kube.onWrite(({ verb, path, body }) => {
+  fixture.kube.onWrite(({ verb, path, body }) => {
     if (verb !== "create" || path !== JOBS) return;
     count.seen++;
     const offset = Number(fileOfJob(body as V1Job, "offset"));
@@ -27,11 +26,11 @@ export function provesKeys(
       exitCode === 0
         ? JSON.stringify({ largest: offset === 0 ? 2_000_000 : 0, total: text.length, digest, slice })
         : "{}";
-    world.kube.put(JOB, {
+    fixture.kube.put(JOB, {
       ...(body as object),
       status: { conditions: [{ type: exitCode === 0 ? "Complete" : "Failed", status: "True" }] },
     });
-    podOfJob(world.kube, "openbao-raft-key-proof", { exitCode, message });
+    podOfJob(fixture.kube, "openbao-raft-key-proof", { exitCode, message });
   });
   return count;
 }

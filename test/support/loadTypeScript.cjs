@@ -50,3 +50,12 @@ function read(path) {
     throw error;
   }
 }
+
+// Every mocha config requires this file, so the one root hook is exported here. It may take as long as the disk needs.
+const { cleanUp } = require("./cleanUp.ts");
+exports.mochaHooks = {
+  afterAll() {
+    this.timeout(0);
+    cleanUp();
+  },
+};

@@ -5,7 +5,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 import type { StepRecord } from "../../components/run/stepRecord";
 
-export const PLAN_TEXT = join(PROJECT_ROOT, "test/unit/plan.txt");
+export const PLAN_TEXT = join(PROJECT_ROOT, "test/components/run/plan/plan.txt");
 
 /** The steps of every data path for three servers, one a line; paths whose stage has the same steps share its block. */
 export function planText(): string {
@@ -29,13 +29,14 @@ function stagesOf(steps: readonly StepRecord[]): [string, string[]][] {
   return stages;
 }
 
-function lineOf({ id, after, script, targets, hazards, touchesKey, needs }: StepRecord): string {
+function lineOf({ id, after, script, targets, hazards, touchesKey, needs, ways }: StepRecord): string {
   const parts = [
     `${id} after ${after.join(" ") || "nothing"}`,
     `${script} on ${targets.join(" ") || "no pod"}`,
     ...(touchesKey ? ["touches keys"] : []),
     hazards.join(" "),
     ...(needs === undefined ? [] : [`needs ${needs}`]),
+    ...(ways === undefined ? [] : [`for ${ways.join(" ")}`]),
   ];
   return parts.join("; ");
 }

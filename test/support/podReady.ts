@@ -2,7 +2,7 @@ import type { V1Pod } from "@kubernetes/client-node";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
-import { SOURCE_NAMESPACE } from "../../rehearsal/source/sourceCluster";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 
 /** A pod starts, and its hook unseals it. */
 const READY_SECONDS = 120;

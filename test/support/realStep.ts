@@ -2,7 +2,7 @@ import { OpenBaoUnreachable, type OpenBao } from "../../components/openbao/openB
 import type { StepContext } from "../../components/run/step";
 import type { StepInput } from "../../components/run/stepInput";
 import type { Keys, RealBao } from "./realBao";
-import { StepWorld } from "./stepContext";
+import { StepFixture, SERVER_LABELS } from "./fixtures/stepContext";
 
 const NS = "/api/v1/namespaces/openbao";
 const POD = `${NS}/pods/openbao-0`;
@@ -10,19 +10,17 @@ export const KEY_SECRET = `${NS}/secrets/openbao-unseal`;
 
 /** A step's world with the real server as its only pod, and the keys in the key Secret. */
 export function realStep(server: RealBao, { key, token }: Keys, input: Partial<StepInput>) {
-  const world = new StepWorld("harden").statefulSet(1).pod0("rev-1");
-  const pod = world.kube.peek<{ metadata: object }>(POD)!;
-  const labels = { "app.kubernetes.io/instance": "openbao", component: "server" };
-  world.kube.put(POD, { ...pod, metadata: { ...pod.metadata, labels } });
+  const fixture = new StepFixture("harden").statefulSet(1).pod0("rev-1");
+  fixture.kube.patch(POD, { metadata: { labels: SERVER_LABELS } });
   const base64 = (text: string) => Buffer.from(text).toString("base64");
-  world.kube.put(KEY_SECRET, { data: { "unseal-key": base64(key), "root-token": base64(token) } });
+  fixture.kube.put(KEY_SECRET, { data: { "unseal-key": base64(key), "root-token": base64(token) } });
   const context: StepContext = {
-    ...world.context,
-    input: { ...world.context.input, ...input },
+    ...fixture.context,
+    input: { ...fixture.context.input, ...input },
     keys: () => Promise.resolve({ unsealKey: key }),
     bao: (where) => restartable(server, where),
   };
-  return { context, kube: world.kube };
+  return { context, kube: fixture.kube };
 }
 
 /** The server is another process after each start, and gives no answer in between. */

@@ -1,4 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
+import type { KubeObject } from "../../components/cluster/kubeObject";
 
 /** One resource as the program registered it, with what Pulumi's mocks hide (pulumi/pulumi#14421). */
 export interface Recorded {
@@ -72,4 +73,10 @@ function recorded(request: Request, urn: string): Recorded {
     retainOnDelete: request.getRetainondelete(),
     protect: request.getProtect(),
   };
+}
+
+/** The Kubernetes objects that `build` registers. */
+export async function clusterObjects(build: () => void) {
+  const all = await recordResources(false, build);
+  return all.filter(({ type }) => type.startsWith("kubernetes:")) as (Recorded & { inputs: KubeObject })[];
 }

@@ -1,12 +1,45 @@
 import assert from "node:assert/strict";
-import { Refused } from "../../components/run/step";
+import { Refused, type Step } from "../../components/run/step";
+import { runPhases } from "../../components/steps/runStep";
+import type { PathName } from "../../components/config/dataPath";
+import type { StepFixture, Input } from "./fixtures/stepContext";
 
-/** Holds when `run` is refused for this hazard, with such a text. */
-export async function refuses(run: () => Promise<unknown>, hazard: string, text?: RegExp): Promise<void> {
-  await assert.rejects(run(), (error: unknown) => {
-    assert.equal(error instanceof Refused, true, String(error));
-    assert.equal((error as Refused).hazard, hazard, String(error));
-    if (text !== undefined) assert.match(String(error), text);
-    return true;
-  });
+/** The error that the work ends with. Fails if it succeeds. */
+export async function rejection(work: Promise<unknown>): Promise<Error> {
+  await assert.rejects(work);
+  return (await work.catch((error: unknown) => error)) as Error;
+}
+
+/** Holds if the work is refused for this hazard, with a message that has all these words. */
+export async function refuses(work: Promise<unknown>, hazard: string, ...words: RegExp[]): Promise<Refused> {
+  const error = await rejection(work);
+  assert.ok(error instanceof Refused, String(error));
+  assert.equal(error.hazard, hazard, error.message);
+  for (const one of words) assert.match(error.message, one);
+  return error;
+}
+
+/** Holds if the step is refused before it has written anything, even to the journal. */
+export async function refusesToAct(
+  step: Step,
+  fixture: StepFixture,
+  hazard: string,
+  path: PathName = "migrate",
+  input: Input = {},
+): Promise<Refused> {
+  const refused = await refuses(runPhases(step, fixture.on(path, input)), hazard);
+  assert.deepEqual(fixture.kube.writes, []);
+  return refused;
+}
+
+/** Holds if the step finds its work done and writes nothing. */
+export async function findsDone(step: Step, fixture: StepFixture): Promise<void> {
+  assert.equal((await fixture.run(step)).result, "already-done");
+  assert.deepEqual(fixture.kube.writes, []);
+}
+
+/** The step ends with that error, and its work is not in the journal. */
+export async function notDone(step: Step, fixture: StepFixture, why: RegExp): Promise<void> {
+  await assert.rejects(fixture.run(step), why);
+  assert.equal(await fixture.context.journal.done(step.id), undefined);
 }

@@ -3,9 +3,10 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
-import { cacheDir } from "../../rehearsal/cache";
+import { cacheDir } from "../../rehearsal/tools/cache";
 import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { loudEnv, watchLeaks } from "../../rehearsal/leaks/leakWatch";
+import { parseOptions } from "../../rehearsal/options/options";
+import { loudEnv, watchLeaks } from "./leakWatch";
 import type { RunReport } from "../../rehearsal/report/runReport";
 
 const CHECKOUT = resolve(__dirname, "../..");
@@ -20,7 +21,8 @@ export interface RehearsedRun {
 
 /** A rehearsal, watched from outside: what it does and shows is as without a watch. */
 export async function rehearse(...args: string[]): Promise<RehearsedRun> {
-  await up(console.log);
+  // The watch needs the very cluster that the rehearsal will use.
+  await up(console.log, undefined, parseOptions(args).replicas === 1 ? 1 : undefined);
   process.env["KUBECONFIG"] = kubeconfigPath();
   const watched = cacheDir("runs", `e2e-${Date.now()}`);
   const watch = await watchLeaks(kubeClient(loadKubeConfig()), watched);
@@ -53,11 +55,11 @@ export function leaksNothing(run: () => RehearsedRun): void {
 }
 
 /** Tests of one rehearsal, from a new source to its end. @param claims that no other rehearsal makes */
-export function provesWay(title: string, options: readonly string[], claims: readonly string[]): void {
+export function provesWay(title: string, options: string, claims: readonly string[]): void {
   describe(`the rehearsal ${title}`, () => {
     let run: RehearsedRun;
     before(async () => {
-      run = await rehearse(...options);
+      run = await rehearse(...options.split(" "));
     });
 
     it("ends with exit code 0, and every claim of its report holds", () => {

@@ -2,12 +2,12 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import { podsPath } from "../../components/cluster/paths";
 import { openBaoInPod } from "../../components/openbao/openBaoStatus";
 import type { SourceContent } from "../../rehearsal/source/content";
-import { PODS } from "../../rehearsal/source/names";
-import { SOURCE_NAMESPACE } from "../../rehearsal/source/sourceCluster";
+import { PODS } from "../../rehearsal/objects/names";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { rootTokenOf } from "../../rehearsal/source/tokens";
 import { verifySource } from "../../rehearsal/source/verifySource";
 import { untilReady } from "./podReady";
-import { healthOfServers, wholeCluster, type LookAtHealth } from "./wholeCluster";
+import { healthOfServers, wholeCluster, type LookAtHealth } from "./fixtures/wholeCluster";
 
 /** What the servers are restarted with; a test brings its own. */
 export interface RestartDeeds {

@@ -1,16 +1,17 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
+import { ownScripts } from "../../components/jobs/jobFiles";
 import { migrateConfigs } from "../../components/jobs/migrateConfigs";
-import { trialConfig } from "../../components/openbao/config/loopbackConfig";
+import { blankConfig, trialConfig } from "../../components/openbao/config/loopbackConfig";
 import { openBaoAt, type OpenBao } from "../../components/openbao/openBaoClient";
 import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
+import type { RunningCopy } from "../../components/server/shutInCopy";
 
-const JOBS = resolve(__dirname, "../../components/jobs");
 const SOURCE =
   'listener "tcp" {\n  address = "[::]:8200"\n}\nstorage "file" {\n  path = "/openbao/data"\n}\n';
 
@@ -24,8 +25,12 @@ export interface TrialOptions {
   readonly key: string;
   readonly token: string;
   readonly quiet: readonly string[];
-  /** A `seal` stanza of the source's config. @default none */
+  /** A `seal` stanza, or other settings of the source's config. @default none */
   readonly seal?: string;
+  /** Variables of the pod. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Runs trialBack.sh in its place, on a Raft store; this fills its empty server. @default trial.sh */
+  readonly back?: (running: RunningCopy) => Promise<void>;
 }
 
 export interface TrialEnd {
@@ -39,7 +44,7 @@ export interface TrialEnd {
  * @param at what the caller does at each start; the copy is unsealed then
  */
 export async function runTrial(
-  { folder, bao, port, key, token, quiet, seal = "" }: TrialOptions,
+  { folder, bao, port, key, token, quiet, seal = "", env = {}, back }: TrialOptions,
   at: (start: number, copy: OpenBao) => Promise<void>,
 ): Promise<TrialEnd> {
   const data = join(folder, "data");
@@ -61,20 +66,31 @@ export async function runTrial(
       .replaceAll("/job/", `${job}/`)
       .replaceAll("127.0.0.1:8200", `127.0.0.1:${port}`)
       .replaceAll("127.0.0.1:8201", `127.0.0.1:${port + 1}`);
-  const server = { path: "/scratch/raft", nodeId: "openbao-0", address: "openbao-0.openbao-internal:8201" };
+  const onFile = env["TRIAL_ON"] === "file";
+  const path = onFile ? "/scratch/file" : "/scratch/raft";
+  const server = { path, onFile, nodeId: "openbao-0", address: "openbao-0.openbao-internal:8201" };
   const config = (rawStorage: boolean) =>
     trialConfig(SOURCE + seal, { ...server, maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES, rawStorage });
+  const onFiles = trialConfig(SOURCE + seal, {
+    ...{ ...server, path: "/scratch/file", onFile: true },
+    ...{ maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES, rawStorage: false },
+  });
+  const script = back === undefined ? "trial.sh" : "trialBack.sh";
   const files = {
     ...migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES),
     "start-1.hcl": config(true),
     "start-2.hcl": config(false),
-    "migrate.sh": readFileSync(join(JOBS, "migrate.sh"), "utf8"),
-    "trial.sh": readFileSync(join(JOBS, "trial.sh"), "utf8"),
+    ...(back && {
+      "start-0.hcl": blankConfig({ ...server, path: "/scratch/source" }),
+      "start-2.hcl": onFiles,
+      "start-3.hcl": onFiles,
+    }),
+    ...ownScripts({ script, reads: ["migrate.sh", "serve.sh", "fromRaft.sh"] }),
     quiet: quiet.join("\n"),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(job, name), moved(text));
-  const child = spawn("sh", [join(job, "trial.sh")], {
-    env: { ...process.env, PATH: `${bin}:${process.env["PATH"]}` },
+  const child = spawn("sh", [join(job, script)], {
+    env: { ...process.env, ...env, PATH: `${bin}:${process.env["PATH"]}` },
     stdio: ["ignore", "pipe", "inherit"],
   });
   const lines: string[] = [];
@@ -84,12 +100,18 @@ export async function runTrial(
   const seen = async (look: () => boolean | Promise<boolean>) => {
     while (child.exitCode === null && !(await look())) await delay(100);
   };
-  for (const start of [1, 2]) {
+  await back?.({ pod: "", bao: copy, told: (line) => seen(() => lines.includes(line)) });
+  for (const start of back ? [1, 2, 3] : onFile ? [1] : [1, 2]) {
     await seen(() => lines.includes(`@start ${start}`));
     await seen(async () => (await sealStatusIfUp(copy))?.initialized === true);
     await unseal(copy, key).catch(() => undefined);
     await seen(async () => (await health(copy)) === 200);
-    if (child.exitCode === null) await at(start, copy);
+    if (child.exitCode === null)
+      await at(start, copy).catch((error: unknown) => {
+        // The script ends its server, and then itself.
+        child.kill();
+        throw error;
+      });
     await seen(() => lines.includes(`@open ${start}`));
     await copy.request("PUT", "/v1/sys/seal", { token }).catch(() => undefined);
   }

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { z } from "zod";
 import type { ConfigFinding } from "../../config/configRule";
-import type { Gate } from "../judged";
+import type { Gate } from "../evaluate";
 import { reportJson } from "../report";
-import { factDifferences, worldFacts } from "./worldFacts";
+import { factDifferences, previewedState } from "./previewedState";
 
 /** Environment variable with the path of the file that says what was previewed; `npm run stage` sets it. No secret is in it. */
 export const BOUND_PLAN = "OPENBAO_MIGRATION_BOUND_PLAN";
@@ -15,6 +15,21 @@ const MAX_BYTES = 5_000_000;
 /** An older approval does not count: too much may have changed since. */
 const MAX_AGE_HOURS = 24;
 
+const screen = z.strictObject({
+  findings: z.array(z.string()),
+  briefing: z.array(z.string()),
+  /** Absent if the gate blocks. */
+  question: z.string().optional(),
+});
+
+/** What the command `stage` shows in place of Pulumi's preview. */
+export type Screen = z.infer<typeof screen>;
+
+/** The file that the environment names; undefined with plain `pulumi preview` and `pulumi up`. */
+export function boundPlanFile(): string | undefined {
+  return process.env[BOUND_PLAN] || undefined;
+}
+
 const schema = z.strictObject({
   format: z.literal(1),
   stack: z.string(),
@@ -23,6 +38,7 @@ const schema = z.strictObject({
   facts: z.record(z.string(), z.string()),
   /** The gate's report for machines. */
   report: z.unknown(),
+  screen: screen.optional(),
   /** When an update began to use it. */
   usedAt: z.string().optional(),
 });
@@ -36,17 +52,23 @@ export type BoundPlan = z.infer<typeof schema>;
  */
 export function bindPlan(
   gate: Gate,
-  run: { readonly preview: boolean; readonly stack: string; readonly file?: string },
+  run: {
+    readonly preview: boolean;
+    readonly stack: string;
+    readonly file?: string;
+    readonly screen?: Screen;
+  },
 ): readonly ConfigFinding[] {
-  const file = run.file ?? process.env[BOUND_PLAN];
+  const file = run.file ?? boundPlanFile();
   if (file === undefined || file === "") return [];
   const now: BoundPlan = {
     format: 1,
     stack: run.stack,
     stage: gate.config.stage,
     takenAt: gate.snapshot.takenAt,
-    facts: worldFacts(gate),
+    facts: previewedState(gate),
     report: JSON.parse(reportJson(gate.report)) as unknown,
+    ...(run.screen && { screen: run.screen }),
   };
   if (run.preview) {
     writeFileSync(file, JSON.stringify(now), { mode: 0o600 });

@@ -1,9 +1,10 @@
 import { STAGES } from "../../config/configSchema";
-import { fail, faults, notApplicable, pass, seen, type Check, type Judgement } from "./check";
+import { fail, problems, notApplicable, pass, seen, type Check, type Judgement } from "./check";
 import { timeOf } from "../../cluster/fields";
-import { valueOr } from "../look/observed";
+import { isHeld } from "../read/readLease";
+import { valueOr } from "../read/observed";
 import { ROLLBACK_ASKS } from "../rights/rights";
-import type { ClusterSnapshot } from "../look/snapshot";
+import type { ClusterState } from "../read/clusterState";
 
 /** What this user may do, who else is at work, and the Git checkout. */
 export const accessChecks: readonly Check[] = [
@@ -21,15 +22,13 @@ export const accessChecks: readonly Check[] = [
         if (held === undefined || held.holder === "") return pass("free", expected);
         if (held.holderEnded) return pass(`left by ${held.holder}, which has ended`, expected);
         const now = timeOf(valueOr(serverTime, undefined)) ?? timeOf(takenAt) ?? 0;
-        const renewed = timeOf(held.renewTime);
-        if (renewed === undefined || now <= renewed + held.durationSeconds * 1000) {
+        if (isHeld(held, now))
           return fail(`${held.holder}, renewed ${held.renewTime || "at an unknown time"}`, expected);
-        }
         return pass(`${held.holder} let it run out at ${held.renewTime}`, expected);
       });
     },
     remedy: "wait until that run has ended; a run that died frees the Lease by itself within a minute",
-    source: "pulumi pkg/backend/diy/lock.go; docs/faults.md F8, F9, F10",
+    source: "pulumi pkg/backend/diy/lock.go; docs/codes.md F8, F9, F10",
   },
   {
     id: "journal-readable",
@@ -47,7 +46,7 @@ export const accessChecks: readonly Check[] = [
       return seen(journal, expected, (entries) => pass(`${entries.length} entries`, expected));
     },
     remedy: "kubectl auth can-i get configmaps -n NAMESPACE",
-    source: "docs/faults.md F5, F66",
+    source: "docs/codes.md F5, F66",
   },
   {
     id: "rights",
@@ -61,7 +60,7 @@ export const accessChecks: readonly Check[] = [
       const expected = "every right of the stages up to the configured one";
       const furthest = config.rollback ? ROLLBACK_ASKS : config.stage;
       return seen(access, expected, ({ asked, denied }) =>
-        faults(
+        problems(
           denied
             .filter((one) => STAGES.indexOf(one.stage) <= STAGES.indexOf(furthest))
             .map((one) => `${one.right} (stage ${one.stage})`),
@@ -71,7 +70,7 @@ export const accessChecks: readonly Check[] = [
       );
     },
     remedy: "kubectl auth can-i --list -n NAMESPACE; bind a Role with the missing verbs",
-    source: "docs/faults.md F59",
+    source: "docs/codes.md F59",
   },
   {
     id: "git-checkout",
@@ -88,7 +87,7 @@ export const accessChecks: readonly Check[] = [
           if (folder !== "repository")
             return fail(`${config.git?.checkout ?? ""} is ${SAID[folder]}`, expected);
           const absent = files.filter((file) => file.state !== "file");
-          return faults(
+          return problems(
             [
               ...absent.map((file) => `${file.path}: ${SAID[file.state]}`),
               ...(refused === undefined ? [] : [refused]),
@@ -100,7 +99,7 @@ export const accessChecks: readonly Check[] = [
       ),
     remedy:
       "pulumi config set --path openbao-migration:git.checkout FOLDER (and git.helmRelease, git.variables, git.networkPolicy)",
-    source: "docs/faults.md F69",
+    source: "docs/codes.md F69",
   },
   {
     id: "git-landing",
@@ -118,7 +117,7 @@ export const accessChecks: readonly Check[] = [
         return unfit === undefined ? pass("they can be edited", expected) : fail(unfit, expected);
       }),
     remedy: "change the file as the message says, and commit it; there is time until stage land",
-    source: "docs/faults.md F69",
+    source: "docs/codes.md F69",
   },
   {
     id: "git-clean",
@@ -133,11 +132,11 @@ export const accessChecks: readonly Check[] = [
     judge: (snapshot) =>
       withCheckout(snapshot, "no change that is not committed", ({ folder, changed }, expected) =>
         folder === "repository"
-          ? faults(changed, "clean", expected)
+          ? problems(changed, "clean", expected)
           : notApplicable("there is no repository"),
       ),
     remedy: "git -C CHECKOUT status; commit or stash the changes",
-    source: "docs/faults.md F69",
+    source: "docs/codes.md F69",
   },
 ];
 
@@ -149,10 +148,10 @@ const SAID: Readonly<Record<string, string>> = {
   other: "not a plain file",
 };
 
-type Checkout = NonNullable<Extract<ClusterSnapshot["checkout"], { known: true }>["value"]>;
+type Checkout = NonNullable<Extract<ClusterState["checkout"], { known: true }>["value"]>;
 
 function withCheckout(
-  { checkout }: ClusterSnapshot,
+  { checkout }: ClusterState,
   expected: string,
   judge: (checkout: Checkout, expected: string) => Judgement,
 ): Judgement {

@@ -1,8 +1,9 @@
+import { isEntryOf } from "../../cluster/journal";
 import type { MigrationConfig } from "../../config/configSchema";
-import { EXEMPT_RELEASE } from "../../release/fluxPause";
+import { EXEMPT_RELEASE } from "../../release/flux/fluxPause";
 import {
   fail,
-  faults,
+  problems,
   notApplicable,
   pass,
   seen,
@@ -11,14 +12,14 @@ import {
   type Check,
   type Judgement,
 } from "./check";
-import { valueOr } from "../look/observed";
+import { valueOr } from "../read/observed";
 import { hasMoved } from "../progress";
-import { claimNeeds, podNeeds, shortages, type Needs } from "../look/quota";
-import type { AdmissionView } from "../look/readAdmission";
-import type { ClusterSnapshot } from "../look/snapshot";
+import { claimNeeds, podNeeds, shortages, type Needs } from "../read/quota";
+import type { AdmissionView } from "../read/readAdmission";
+import type { ClusterState } from "../read/clusterState";
 
 const JOB_REMEDY =
-  "except the label app.kubernetes.io/managed-by: openbao-raft-migration from the policy, or set the LimitRange or quota to what the pod has";
+  "except the label app.kubernetes.io/managed-by: openbao-raft-migration from the policy; for a LimitRange or a quota, set openbao-migration:jobResources to what it allows, or raise it";
 
 /** Whether the API server lets in what the stages make: asked by dry runs of the very manifests, before anything is touched. */
 export const admissionChecks: readonly Check[] = [
@@ -38,7 +39,7 @@ export const admissionChecks: readonly Check[] = [
     },
     remedy:
       "kubectl delete pod -n NAMESPACE -l openbao-raft-migration/probe, where a run that was killed has left some; except that label from the policy, or raise the quota for the window",
-    source: "docs/faults.md F59",
+    source: "docs/codes.md F59",
   },
   {
     id: "backup-jobs-admitted",
@@ -49,7 +50,7 @@ export const admissionChecks: readonly Check[] = [
     observe: "dry runs of each Job of stage backup, and of the pod that its controller makes of it",
     judge: (snapshot) => jobsAdmitted(snapshot, ["backup-job"]),
     remedy: JOB_REMEDY,
-    source: "docs/faults.md F59",
+    source: "docs/codes.md F59",
   },
   {
     id: "cutover-jobs-admitted",
@@ -63,7 +64,7 @@ export const admissionChecks: readonly Check[] = [
         ? notApplicable("the data was carried over")
         : jobsAdmitted(snapshot, ["backup-job", "cutover-job"]),
     remedy: JOB_REMEDY,
-    source: "docs/faults.md F59",
+    source: "docs/codes.md F59",
   },
   {
     id: "pause-admitted",
@@ -84,7 +85,7 @@ export const admissionChecks: readonly Check[] = [
       );
     },
     remedy: EXEMPT_RELEASE,
-    source: "docs/faults.md F54; devantler-tech/platform cluster-policies/flux",
+    source: "docs/codes.md F54; devantler-tech/platform cluster-policies/flux",
   },
   {
     id: "followers-admitted",
@@ -103,7 +104,7 @@ export const admissionChecks: readonly Check[] = [
     },
     remedy:
       "kubectl get namespace NAMESPACE --show-labels; server.statefulSet.securityContext, or the label pod-security.kubernetes.io/enforce",
-    source: "docs/faults.md F59; Pod Security admission judges pods, not StatefulSets",
+    source: "docs/codes.md F59; Pod Security admission judges pods, not StatefulSets",
   },
   {
     id: "followers-quota",
@@ -122,13 +123,13 @@ export const admissionChecks: readonly Check[] = [
         if (quotas.length === 0) return pass("no quota", expected);
         return seen(snapshot.pods, expected, () =>
           seenObject(snapshot.statefulSet, "the StatefulSet", expected, () =>
-            faults(shortages(quotas, serverNeeds(snapshot, config)), "room in all", expected),
+            problems(shortages(quotas, serverNeeds(snapshot, config)), "room in all", expected),
           ),
         );
       });
     },
     remedy: "kubectl describe resourcequota -n NAMESPACE; raise it by what is missing",
-    source: "docs/faults.md F59",
+    source: "docs/codes.md F59",
   },
   {
     id: "verify-jobs-admitted",
@@ -151,21 +152,17 @@ export const admissionChecks: readonly Check[] = [
       );
     },
     remedy: JOB_REMEDY,
-    source: "docs/faults.md F34, F35, F36, F59",
+    source: "docs/codes.md F34, F35, F36, F59",
   },
 ];
 
 /** Whether the quotas have room for all of them at the same time. */
-function roomForAll(
-  { quotas }: ClusterSnapshot,
-  views: readonly AdmissionView[],
-  expected: string,
-): Judgement {
+function roomForAll({ quotas }: ClusterState, views: readonly AdmissionView[], expected: string): Judgement {
   const needs = views.flatMap((one) => one.needs ?? []);
-  return seen(quotas, expected, (all) => faults(shortages(all, needs), `${needs.length} pods`, expected));
+  return seen(quotas, expected, (all) => problems(shortages(all, needs), `${needs.length} pods`, expected));
 }
 
-function jobsAdmitted(snapshot: ClusterSnapshot, uses: readonly AdmissionView["use"][]): Judgement {
+function jobsAdmitted(snapshot: ClusterState, uses: readonly AdmissionView["use"][]): Judgement {
   const expected = "every Job and its pod are admitted";
   return admitted(snapshot, uses, expected, (jobs) =>
     jobs.length === 0
@@ -174,13 +171,13 @@ function jobsAdmitted(snapshot: ClusterSnapshot, uses: readonly AdmissionView["u
   );
 }
 
-function journalHas({ journal }: ClusterSnapshot, step: string): boolean {
-  return valueOr(journal, []).some((entry) => entry.step === step && entry.beat === "done");
+function journalHas({ journal }: ClusterState, step: string): boolean {
+  return valueOr(journal, []).some(isEntryOf(step, "done"));
 }
 
 /** Judges the dry runs of some uses; what is refused goes before what is not known. */
 function admitted(
-  { admission }: ClusterSnapshot,
+  { admission }: ClusterState,
   uses: readonly AdmissionView["use"][],
   expected: string,
   judge: (views: readonly AdmissionView[]) => Judgement,
@@ -201,7 +198,7 @@ function told(views: readonly AdmissionView[]): string {
   return `${first!.what}: ${first!.words}${more}`;
 }
 
-function missingPods({ pods }: ClusterSnapshot, { replicas }: MigrationConfig): number[] {
+function missingPods({ pods }: ClusterState, { replicas }: MigrationConfig): number[] {
   const there = valueOr(pods, []).map((pod) => pod.ordinal);
   return Array.from({ length: replicas }, (_, n) => n).filter((n) => !there.includes(n));
 }
@@ -210,7 +207,7 @@ function missingPods({ pods }: ClusterSnapshot, { replicas }: MigrationConfig): 
  * What the quotas must have room for: the missing pods and claims of all servers, openbao-0 among them, since the
  * cutover stops it.
  */
-function serverNeeds(snapshot: ClusterSnapshot, config: MigrationConfig): Needs[] {
+function serverNeeds(snapshot: ClusterState, config: MigrationConfig): Needs[] {
   const dry = valueOr(snapshot.admission, []).find((one) => one.use === "follower");
   const pod = dry?.needs ?? podNeeds({});
   const templates = valueOr(snapshot.statefulSet, undefined)?.claimTemplates ?? [];

@@ -1,5 +1,5 @@
 import { deliveryOf } from "../../release/deliveryOf";
-import { faults, notApplicable, seen, type Check } from "./check";
+import { problems, notApplicable, seen, type Check } from "./check";
 import { isDone, observedStage } from "../progress";
 
 /** Argo CD beside Flux, or above it. */
@@ -22,7 +22,7 @@ export const argoChecks: readonly Check[] = [
       return seen(snapshot.argo, expected, (applications) => {
         if (applications === undefined) return notApplicable("no Argo CD here");
         const busy = applications.filter((one) => one.automated);
-        return faults(
+        return problems(
           busy.map(({ name, madeBy }) =>
             madeBy === undefined ? name : `${name} (ApplicationSet ${madeBy} puts it back: change that one)`,
           ),
@@ -52,7 +52,7 @@ export const argoChecks: readonly Check[] = [
       if (!deliveryOf(config).asksPeople) return notApplicable("delivery is not external");
       return seen(snapshot.argo, expected, (applications = []) => {
         const own = applications.filter(({ appliesServer }) => appliesServer);
-        return faults(
+        return problems(
           own.flatMap(({ name, putBackBy }) =>
             putBackBy === undefined
               ? []
@@ -65,7 +65,8 @@ export const argoChecks: readonly Check[] = [
         );
       });
     },
-    remedy: "let that ApplicationSet or Application leave the sync policy alone, as shown (docs/argo-cd.md)",
+    remedy:
+      "let that ApplicationSet or Application leave the sync policy alone, as shown (docs/delivery.md#argo-cd-and-other-tools-that-apply-the-chart)",
     source: "argo-cd.readthedocs.io, ApplicationSet, ignore certain changes; sync options",
   },
 ];

@@ -1,9 +1,23 @@
+import { lastDone } from "../../cluster/journal";
 import { expectedOutageSeconds } from "../../run/expectedOutage";
-import { fail, faults, notApplicable, pass, seen, unclear, type Check, type Judgement } from "./check";
+import {
+  fail,
+  problems,
+  notApplicable,
+  pass,
+  seen,
+  seenObject,
+  unclear,
+  type Check,
+  type Judgement,
+} from "./check";
 import { timeOf } from "../../cluster/fields";
-import { valueOr } from "../look/observed";
+import { clean } from "../../cluster/text";
+import { FINAL_SNAPSHOT } from "../../jobs/stepJobs";
+import type { ClosedNamespace } from "../../openbao/namespaces";
+import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, server0 } from "../progress";
-import type { ClusterSnapshot } from "../look/snapshot";
+import type { ClusterState } from "../read/clusterState";
 
 const HOUR = 3_600_000;
 /** So that a daily backup may miss one run. */
@@ -28,7 +42,7 @@ export const backupChecks: readonly Check[] = [
       if (server0(snapshot)?.seal.storageType === "raft") return notApplicable("the store is on Raft");
       return seen(snapshot.cronJobs, expected, (cronJobs) =>
         seen(snapshot.jobs, expected, (jobs) =>
-          faults(
+          problems(
             [
               ...cronJobs
                 .filter((one) => one.takesSnapshots)
@@ -48,6 +62,93 @@ export const backupChecks: readonly Check[] = [
     source: "platform#1983, #2017; vault-raft-backup-agent#34",
   },
   {
+    id: "namespaces-open",
+    stage: "backup",
+    hazard: {
+      ids: ["F23"],
+      loss: "the content of a namespace cannot be read, so nobody knows whether it came over",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "OpenBao's namespaces: whether each is locked or sealed",
+    judge: (snapshot) => {
+      const expected = "no namespace of OpenBao that is locked or sealed";
+      // Check namespace-seals has those with a seal, where it applies.
+      const ways = snapshot.path.fromFileStorage ? ["lock"] : ["lock", "sealed"];
+      return withNamespaces(snapshot, expected, ({ by }) => ways.includes(by));
+    },
+    remedy:
+      "bao namespace unlock NAME, or bao namespace unseal NAME; for a nested one, give its parent in -namespace. Keep it open until stage verify is done",
+  },
+  {
+    id: "namespace-seals",
+    stage: "backup",
+    hazard: {
+      ids: ["F23", "I11"],
+      loss: "OpenBao 2.6.2 panics when such a namespace is unsealed on Raft after the move, and its mounts are gone. The trial cannot open it to put that right",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "OpenBao's namespaces: whether one has a seal of its own",
+    judge: (snapshot) =>
+      snapshot.path.fromFileStorage
+        ? withNamespaces(
+            snapshot,
+            "no namespace of OpenBao with a seal of its own",
+            ({ by }) => by !== "lock",
+          )
+        : notApplicable("the store is not on file storage"),
+    remedy:
+      "copy its content into a namespace without a seal, or export it; delete it (bao namespace delete NAME, while it is unsealed); and make it again after the move",
+  },
+  {
+    id: "trial-containers",
+    stage: "backup",
+    hazard: { ids: ["I11"], loss: "the trial runs without a container that its seal or its plugins need" },
+    severity: "block",
+    waivable: false,
+    observe: "trial.containers of the config, against the containers of the StatefulSet",
+    judge: (snapshot, { trial }) => {
+      if (trial === undefined) return notApplicable("the config names none");
+      if (beyondBackup(snapshot)) return notApplicable("the data was carried, or is being carried");
+      const expected = "names of the server's sidecars and init containers";
+      return seenObject(snapshot.statefulSet, "the StatefulSet", expected, ({ helpers }) =>
+        problems(
+          trial.containers.filter((name) => !helpers.includes(name)).map((name) => `no container "${name}"`),
+          "all are there",
+          `${expected} (${helpers.join(", ") || "it has none"})`,
+        ),
+      );
+    },
+    remedy: "correct openbao-migration:trial.containers, or remove the key",
+  },
+  {
+    id: "snapshot-copy-acts",
+    stage: "backup",
+    hazard: {
+      ids: ["F23"],
+      loss: "the copy that the last snapshot is taken from runs for some seconds with all engines and leases. It may change a password, or revoke a lease, at a real database or cloud, and neither the old nor the new store may learn of it",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "types of the mounts in every namespace, where the last snapshot is taken from a copy",
+    judge: (snapshot) => {
+      const expected = "no mount that acts outside OpenBao by itself";
+      if (!snapshot.path.finalSnapshot) return notApplicable("no copy with all engines is served");
+      if (beyondBackup(snapshot)) return notApplicable("the data was carried, or is being carried");
+      return seen(snapshot.token, expected, ({ actingMounts }) =>
+        seen(actingMounts, expected, (types) =>
+          problems(
+            types.map((type) => `a mount of type ${clean(type)}`),
+            "none",
+            expected,
+          ),
+        ),
+      );
+    },
+    remedy: `before stage cutover, apply a NetworkPolicy with policyTypes [Egress] and no rule to the pods with the label app=${FINAL_SNAPSHOT}; allow only an audit device that is on the network, and your service mesh. Or choose a time at which no static role is due`,
+  },
+  {
     id: "copy-fresh",
     stage: "cutover",
     hazard: { ids: ["F30"], loss: "the copy to fall back to lacks what was written since" },
@@ -58,7 +159,7 @@ export const backupChecks: readonly Check[] = [
       const expected = `a copy of entries and bytes, at most ${COPY_HOURS} hours old`;
       if (beyondBackup(snapshot)) return notApplicable("the data was carried, or is being carried");
       return seen(snapshot.journal, expected, (entries) => {
-        const copy = entries.filter((one) => one.step === "file-copy" && one.beat === "done").at(-1);
+        const copy = lastDone(entries, "file-copy");
         if (copy === undefined) return notApplicable("stage backup makes it");
         const { entries: count, bytes } = copy.observed;
         if (!(Number(count) > 0 && Number(bytes) > 0))
@@ -68,7 +169,7 @@ export const backupChecks: readonly Check[] = [
     },
     remedy:
       "take a VolumeSnapshot or a Velero backup of data-<release>-0; the move itself carries what is live",
-    source: "docs/faults.md F30",
+    source: "docs/codes.md F30",
   },
   {
     id: "expected-outage",
@@ -82,8 +183,8 @@ export const backupChecks: readonly Check[] = [
       if (beyondBackup(snapshot)) return notApplicable("the data was carried, or is being carried");
       if (!snapshot.path.fromFileStorage) return notApplicable("measured for carry migrate alone");
       return seen(snapshot.journal, expected, (entries) => {
-        const copy = entries.filter((one) => one.step === "file-copy" && one.beat === "done").at(-1);
-        const count = Number(copy?.observed["entries"]);
+        const copy = lastDone(entries, "file-copy");
+        const count = Number(copy?.observed.entries);
         if (!(count > 0)) return notApplicable("stage backup counts the entries");
         const seconds = expectedOutageSeconds(count);
         const found = `about ${seconds} s without writes for ${count} entries, on a local disk`;
@@ -91,8 +192,8 @@ export const backupChecks: readonly Check[] = [
       });
     },
     remedy:
-      "choose the hour, and tell the clients; reads fail for as long. Shorter: fsGroupChangePolicy, as README says",
-    source: "README, how long clients cannot write",
+      "choose the hour, and tell the clients; reads fail for as long. Shorter: fsGroupChangePolicy, as docs/performance.md#how-to-make-it-shorter says",
+    source: "docs/performance.md",
   },
   {
     id: "velero-readable",
@@ -177,7 +278,7 @@ export const backupChecks: readonly Check[] = [
           "without-key": "no key",
           encrypted: "encrypted: which key is not known",
         };
-        return faults(
+        return problems(
           copies.flatMap(({ path, state }) => (state === "same" ? [] : [`${path}: ${said[state]}`])),
           copies.length === 0 ? "none in Git" : `${copies.length} equal`,
           expected,
@@ -205,7 +306,7 @@ export const backupChecks: readonly Check[] = [
       // Check key-copies reports copies that could not be read, or are encrypted.
       const copies = valueOr(snapshot.keyCopies, undefined);
       if (copies === undefined) return notApplicable("no checkout that could be read");
-      return faults(
+      return problems(
         copies.flatMap(({ path, state }) => (state === "differs" ? [`${path}: another key`] : [])),
         "none differs",
         expected,
@@ -213,16 +314,34 @@ export const backupChecks: readonly Check[] = [
     },
     remedy:
       "step key-proof shows which key is right; put it into the other copy, or take that one out of Git; waive it where it is another environment's",
-    source: "docs/incidents.md H6; platform#1979",
+    source: "docs/codes.md H6; platform#1979",
   },
 ];
 
-function beyondBackup(snapshot: ClusterSnapshot): boolean {
+function withNamespaces(
+  snapshot: ClusterState,
+  expected: string,
+  isFault: (namespace: ClosedNamespace) => boolean,
+): Judgement {
+  if (beyondBackup(snapshot)) return notApplicable("the data was carried, or is being carried");
+  const closed = valueOr(snapshot.token, undefined)?.closedNamespaces;
+  // Of a missing token another check tells, and very many namespaces take longer than a preview may.
+  if (closed?.known !== true) return notApplicable("they could not be listed; stage backup reads each");
+  const words = {
+    lock: "is locked",
+    sealed: "has a seal of its own, and is sealed",
+    "own-seal": "has a seal of its own",
+  };
+  const found = closed.value.filter(isFault).map(({ path, by }) => `namespace ${clean(path)} ${words[by]}`);
+  return problems(found, "none", expected);
+}
+
+function beyondBackup(snapshot: ClusterState): boolean {
   return hasMoved(snapshot) || cutoverIsUnderWay(snapshot);
 }
 
 function aged(
-  snapshot: ClusterSnapshot,
+  snapshot: ClusterState,
   time: string,
   hours: number,
   what: string,

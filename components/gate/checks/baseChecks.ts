@@ -1,9 +1,21 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { helmReleaseOf } from "../../release/helmRelease";
 import { isExact, plainVersion } from "./versionChecks";
-import { fail, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
-import type { Observed } from "../look/observed";
-import type { ClusterSnapshot } from "../look/snapshot";
+import {
+  fail,
+  notApplicable,
+  pass,
+  seen,
+  seenObject,
+  shortList,
+  unclear,
+  type Check,
+  type Judgement,
+} from "./check";
+import { shellWord } from "../../cluster/text";
+import { configKey, type MigrationConfig } from "../../config/configSchema";
+import { valueOr, type Observed } from "../read/observed";
+import type { ClusterState } from "../read/clusterState";
 
 /** What every other check needs. */
 export const baseChecks: readonly Check[] = [
@@ -26,11 +38,15 @@ export const baseChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
+    explains: "all",
     observe: "the namespace",
-    judge: ({ namespace }, config) =>
+    judge: ({ namespace, serversNear }, config) =>
       seen(namespace, "the namespace of OpenBao", (value) =>
         value === undefined
-          ? fail(`no namespace "${config.namespace}"`, "the namespace of OpenBao")
+          ? {
+              ...fail(`no namespace "${config.namespace}"`, "the namespace of OpenBao"),
+              ...rightNames(serversNear, config),
+            }
           : pass(config.namespace, "the namespace of OpenBao"),
       ),
     remedy: "pulumi config set openbao-migration:namespace NAMESPACE (and check openbao-migration:context)",
@@ -45,6 +61,7 @@ export const baseChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
+    blinds: true,
     observe: "the Flux HelmRelease, or the release that Helm itself knows",
     judge: (snapshot, config) => {
       const { kind } = deliveryOf(config);
@@ -58,7 +75,7 @@ export const baseChecks: readonly Check[] = [
       );
     },
     remedy:
-      "pulumi config set openbao-migration:release NAME; kubectl get helmreleases -A or helm list -n NAMESPACE -a shows it. Where the HelmRelease has another name or namespace than the StatefulSet, set openbao-migration:helmRelease (docs/flux.md). Flux has to be 2.3 or newer",
+      "pulumi config set openbao-migration:release NAME; kubectl get helmreleases -A or helm list -n NAMESPACE -a shows it. Where the HelmRelease has another name or namespace than the StatefulSet, set openbao-migration:helmRelease (docs/delivery.md). Flux has to be 2.3 or newer",
   },
   {
     id: "stateful-set-exists",
@@ -67,18 +84,23 @@ export const baseChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
+    blinds: true,
+    explains: ["helm-release-exists", "delivery-fits", "source-unsealed", "data-claim-bound"],
     observe: "the StatefulSet that the HelmRelease renders",
     judge: (snapshot, config) => {
       const expected = `StatefulSet "${config.release}"`;
       if (spaceIsMissing(snapshot.namespace)) return unclear("the namespace does not exist", expected);
       return seen(snapshot.statefulSet, expected, (set) =>
         set === undefined
-          ? fail(`no such StatefulSet${elsewhere(snapshot.release)}`, expected)
+          ? {
+              ...fail(`no such StatefulSet${elsewhere(snapshot.release)}`, expected),
+              ...rightNames(snapshot.serversNear, config),
+            }
           : pass(`${set.replicas} replica(s), ${set.readyReplicas} ready`, expected),
       );
     },
     remedy:
-      "pulumi config set openbao-migration:release and openbao-migration:namespace to those of the StatefulSet: kubectl get statefulsets -A shows it. Do not rename the release, since Flux would uninstall OpenBao first",
+      "set openbao-migration:release and openbao-migration:namespace to those of the StatefulSet: kubectl get statefulsets -A shows it. Do not rename the release, since Flux would uninstall OpenBao first",
   },
   {
     id: "release-settled",
@@ -133,16 +155,38 @@ export const baseChecks: readonly Check[] = [
       });
     },
     remedy: "timedatectl set-ntp true on the machine that is wrong",
-    source: "docs/faults.md F60",
+    source: "docs/codes.md F60",
   },
 ];
+
+/** A remedy with the servers that the cluster has instead; nothing where it has none. */
+function rightNames(
+  near: ClusterState["serversNear"],
+  config: MigrationConfig,
+): Pick<Judgement, "remedy" | "steps"> {
+  const servers = valueOr(near, []);
+  const [only] = servers;
+  if (only === undefined) return {};
+  const names = shortList(
+    servers.map(({ namespace, release }) => `StatefulSet ${release} in namespace ${namespace}`),
+  );
+  if (servers.length > 1)
+    return {
+      remedy: `set openbao-migration:namespace and openbao-migration:release to one of these: ${names}`,
+    };
+  const wrong = (["namespace", "release"] as const).filter((key) => only[key] !== config[key]);
+  return {
+    remedy: `this cluster has OpenBao as ${names}. If that is the one to move:`,
+    steps: wrong.map((key) => `pulumi config set ${configKey(key)} ${shellWord(only[key])}`),
+  };
+}
 
 function spaceIsMissing(namespace: Observed<unknown>): boolean {
   return namespace.known && namespace.value === undefined;
 }
 
 /** Where the StatefulSet is instead, if the HelmRelease says so. */
-function elsewhere(release: ClusterSnapshot["release"]): string {
+function elsewhere(release: ClusterState["release"]): string {
   const installed = release.known ? release.value?.installed : undefined;
   if (installed?.why === undefined) return "";
   const { why, statefulSet, namespace } = installed;

@@ -1,5 +1,5 @@
-import { faults, fail, pass, seen, seenObject, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { problems, fail, pass, seen, seenObject, type Check } from "./check";
+import { valueOr } from "../read/observed";
 import { hasMoved } from "../progress";
 import { allowedDisruptions, countOf } from "../../cluster/budget";
 
@@ -59,7 +59,7 @@ export const budgetChecks: readonly Check[] = [
               ? []
               : [countOf(pdbMaxUnavailable.shown.replaceAll('"', ""), replicas)];
           const away = pdbOff ? own : planned;
-          return faults(
+          return problems(
             away.filter((n) => !(n >= 1 && n <= most)).map((n) => `${n} may be away`),
             away.length === 0 ? "counted by the chart" : `${away.join(", ")} may be away`,
             expected,

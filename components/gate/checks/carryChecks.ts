@@ -1,11 +1,21 @@
 import { CLAIM_NAME } from "../../openbao/initClaim";
-import { JOURNAL_NAME } from "../../cluster/journal";
+import { JOURNAL_NAME, isEntryOf, lastDone } from "../../cluster/journal";
 import { peerOf } from "../../openbao/openBaoStatus";
 import { AUTO_JOIN } from "../../openbao/config/retryJoin";
 import { copyName } from "../../steps/backup/reseedTemplates";
 import { rollbackState } from "../../run/rollbackState";
-import { fail, faults, notApplicable, pass, seen, seenObject, shortList, unclear, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import {
+  fail,
+  problems,
+  notApplicable,
+  pass,
+  seen,
+  seenObject,
+  shortList,
+  unclear,
+  type Check,
+} from "./check";
+import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, newKeysAreMade } from "../progress";
 import { withServer } from "../withServer";
 
@@ -42,17 +52,17 @@ export const carryChecks: readonly Check[] = [
     waivable: true,
     observe: "time of the snapshot at hand, as stage backup read it into the journal",
     judge: (snapshot, config) => {
-      if (!snapshot.path.snapshotAtHand) return notApplicable("no snapshot at hand is restored");
+      if (!snapshot.path.fromSnapshotFile) return notApplicable("no snapshot at hand is restored");
       if (hasMoved(snapshot)) return notApplicable("it is restored");
       const hours = config.snapshot?.maxAgeHours ?? 24;
       const expected = `a snapshot of the last ${hours} h`;
       return seen(snapshot.journal, expected, (entries) => {
-        const read = entries.filter((one) => one.step === "snapshot" && one.beat === "done").at(-1);
+        const read = lastDone(entries, "snapshot");
         if (read === undefined) return notApplicable("stage backup has not read it yet");
-        const taken = Date.parse(String(read.observed["createdAt"]));
+        const taken = Date.parse(String(read.observed.createdAt));
         // The age is counted up to that step: after it no client writes to the old store, and it gives no newer
         // snapshot.
-        const aside = entries.findLast((one) => one.step === "set-aside" && one.beat === "done");
+        const aside = lastDone(entries, "set-aside");
         const age = (Date.parse(aside?.time ?? snapshot.takenAt) - taken) / HOUR_MS;
         const found = `taken ${age.toFixed(1)} h ${aside === undefined ? "ago" : "before the old store was set aside"}`;
         return age <= hours ? pass(found, expected) : fail(found, expected);
@@ -60,7 +70,7 @@ export const carryChecks: readonly Check[] = [
     },
     remedy:
       "name a newer snapshot in openbao-migration:snapshot.file, by another path, and run stage backup, which reads it; or raise snapshot.maxAgeHours and say why",
-    source: "docs/faults.md F30",
+    source: "docs/codes.md F30",
   },
   {
     id: "carry-unchanged",
@@ -76,14 +86,15 @@ export const carryChecks: readonly Check[] = [
     judge: ({ journal, path }) => {
       const expected = "the data path that has set the old store aside";
       return seen(journal, expected, (entries) => {
-        const has = (step: string, beat: string) =>
-          entries.some((entry) => entry.step === step && entry.beat === beat);
-        const tries = entries.filter(({ step }) => step === "set-aside");
-        const whole = tries.findLastIndex(({ observed }) => observed["moved"] === 0);
+        const tries = entries.filter(isEntryOf("set-aside"));
+        const whole = tries.findLastIndex(({ observed }) => observed.moved === 0);
         if (!tries.slice(whole + 1).some(({ beat }) => beat === "act"))
           return notApplicable("no store was set aside");
         if (rollbackState(entries).landedAt !== undefined) return notApplicable("the move has landed");
-        const [fromSource, reseeds] = [has("final-snapshot", "done"), has("reseed-check", "done")];
+        const [fromSource, reseeds] = [
+          lastDone(entries, "final-snapshot"),
+          lastDone(entries, "reseed-check"),
+        ];
         const began = fromSource ? "restore" : reseeds ? "reseed" : "restore, with snapshot.from: file";
         const found = `carry leads to "${path.name}", and the store was set aside by carry: ${began}`;
         // A final snapshot exists only if the source gave it before it was set aside.
@@ -92,8 +103,8 @@ export const carryChecks: readonly Check[] = [
       });
     },
     remedy:
-      "put openbao-migration:carry back to the one that is named, and run again; or go back by docs/carry.md, Going back",
-    source: "docs/carry.md",
+      "put openbao-migration:carry back to the one that is named, and run again; or go back by docs/data-paths.md, Going back",
+    source: "docs/data-paths.md",
   },
   {
     id: "reseed-templates",
@@ -110,7 +121,7 @@ export const carryChecks: readonly Check[] = [
           const there = { CronJob: cronJobs.map((one) => one.name), Job: jobs.map((one) => one.name) };
           const wanted = reseed?.jobs ?? [];
           const isKept = (one: string) => there.Job.includes(copyName(one));
-          return faults(
+          return problems(
             wanted
               .filter(
                 (one) => !there[one.kind].includes(one.name) && !(one.kind === "Job" && isKept(one.name)),
@@ -167,7 +178,7 @@ export const carryChecks: readonly Check[] = [
       );
     },
     remedy: `put ConfigMap ${JOURNAL_NAME} back from a backup; only where the store that runs now is to be given up or replaced too, delete ConfigMap ${CLAIM_NAME}`,
-    source: "docs/carry.md, One init",
+    source: "docs/data-paths.md, One init",
   },
   {
     id: "raft-join",
@@ -216,7 +227,7 @@ export const carryChecks: readonly Check[] = [
       const pod = `${release}-0`;
       const expected = `${pod} as the node's id or in its address, and no node_id that all pods share`;
       const { path, serverConfig, statefulSet, token } = snapshot;
-      if (path.fromFileStorage || path.snapshotAtHand) return notApplicable("no source on Raft is read");
+      if (path.fromFileStorage || path.fromSnapshotFile) return notApplicable("no source on Raft is read");
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
       return withServer(snapshot, expected, ({ storageType }) => {
         if (storageType !== "raft") return notApplicable("the program names the nodes");
@@ -226,7 +237,7 @@ export const carryChecks: readonly Check[] = [
             const shared = id !== "HOSTNAME" && valueOr(statefulSet, undefined)?.setsNodeId !== true;
             // A restore and a reseed begin a new store, which has its address from the chart.
             const strange = path.keepsStore && peerOf(list, pod) === undefined;
-            return faults(
+            return problems(
               [
                 ...(strange ? list.map(({ nodeId, address }) => `node ${nodeId} at ${address}`) : []),
                 ...(shared ? [`node_id "${id}" for every pod`] : []),

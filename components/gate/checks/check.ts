@@ -1,6 +1,7 @@
 import type { MigrationConfig, Stage } from "../../config/configSchema";
-import type { ClusterSnapshot } from "../look/snapshot";
-import type { Observed } from "../look/observed";
+import type { WayBack } from "../../config/wayBack";
+import type { ClusterState } from "../read/clusterState";
+import type { Observed } from "../read/observed";
 
 export type Verdict = "pass" | "fail" | "unknown" | "not-applicable";
 
@@ -8,6 +9,10 @@ export interface Judgement {
   readonly verdict: Verdict;
   readonly found: string;
   readonly expected: string;
+  /** Replaces the check's remedy, where the finding knows the real names or a more exact way out. */
+  readonly remedy?: string;
+  /** Printed below the remedy, one a line: steps to take in turn, and values to copy. */
+  readonly steps?: readonly string[];
 }
 
 /** One precondition, as data. The runner knows no check, and no check reads another's leftovers. */
@@ -17,7 +22,7 @@ export interface Check {
   /** The stage whose act it guards; "every" holds in each stage, also after the move. */
   readonly stage: Stage | "every" | "rollback";
   readonly hazard: {
-    /** Ids of docs/incidents.md (I, H) and docs/faults.md (F). */
+    /** Ids of docs/codes.md. */
     readonly ids: readonly string[];
     /** What is lost when it is ignored. */
     readonly loss: string;
@@ -27,12 +32,18 @@ export interface Check {
   readonly waivable: boolean;
   /** True when it guards a rollback too. @default false: what stands in the way forward must not block the way back */
   readonly alsoRollback?: boolean;
+  /** The ways back that it guards, if it guards any. @default all */
+  readonly ways?: readonly WayBack[];
   /** True when it guards what only followers need: with `replicas: 1` there is nothing to judge. @default false */
   readonly followersOnly?: boolean;
+  /** Ids of checks that fail for the same cause. While this check fails, the report leaves them out. @default none */
+  readonly explains?: readonly string[] | "all";
+  /** True if other checks cannot be judged while it fails: the report then only counts those. @default false */
+  readonly blinds?: boolean;
   /** Which parts of the snapshot it looks at, in words. */
   readonly observe: string;
   /** Pure and total. */
-  judge(snapshot: ClusterSnapshot, config: MigrationConfig): Judgement;
+  judge(snapshot: ClusterState, config: MigrationConfig): Judgement;
   /** A command or a config key. */
   readonly remedy: string;
   /**
@@ -46,8 +57,8 @@ export function pass(found: string, expected: string): Judgement {
   return { verdict: "pass", found, expected };
 }
 
-export function fail(found: string, expected: string): Judgement {
-  return { verdict: "fail", found, expected };
+export function fail(found: string, expected: string, remedy?: string): Judgement {
+  return { verdict: "fail", found, expected, ...(remedy !== undefined && { remedy }) };
 }
 
 export function unclear(why: string, expected: string): Judgement {
@@ -76,7 +87,7 @@ export function seenObject<T>(
 }
 
 /** Judges lists of faults: none passes with `good`, some fail with all of them. */
-export function faults(found: readonly string[], good: string, expected: string): Judgement {
+export function problems(found: readonly string[], good: string, expected: string): Judgement {
   return found.length === 0 ? pass(good, expected) : fail(shortList(found), expected);
 }
 

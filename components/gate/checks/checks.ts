@@ -13,24 +13,30 @@ import { evictionChecks } from "./evictionChecks";
 import { fieldChecks } from "./fieldChecks";
 import { fluxChecks } from "./fluxChecks";
 import { fluxUpgradeChecks } from "./fluxUpgradeChecks";
+import { followerChecks } from "./followerChecks";
 import { gitKeyChecks } from "./gitKeyChecks";
 import { hardenChecks } from "./hardenChecks";
 import { keyChecks } from "./keyChecks";
 import { networkChecks } from "./networkChecks";
+import { outsideCopyChecks } from "./outsideCopyChecks";
 import { raftChecks } from "./raftChecks";
 import { raftStartChecks } from "./raftStartChecks";
+import { raftWriteChecks } from "./raftWriteChecks";
 import { rehearsalChecks } from "./rehearsalChecks";
 import { rollbackChecks } from "./rollbackChecks";
 import { seLinuxChecks } from "./seLinuxChecks";
 import { shareChecks } from "./shareChecks";
 import { sourceChecks } from "./sourceChecks";
 import { storageChecks } from "./storageChecks";
+import { storeChecks } from "./storeChecks";
+import { targetChecks } from "./targetChecks";
 import { tokenChecks } from "./tokenChecks";
 import { versionChecks } from "./versionChecks";
 
-/** Every check; docs/hazards.md is made from these records. */
+/** Every check; docs/checks.md is made from these records. */
 export const checks: readonly Check[] = [
   ...baseChecks,
+  ...targetChecks,
   ...sourceChecks,
   ...carryChecks,
   ...versionChecks,
@@ -40,10 +46,13 @@ export const checks: readonly Check[] = [
   ...gitKeyChecks,
   ...shareChecks,
   ...backupChecks,
+  ...outsideCopyChecks,
   ...storageChecks,
+  ...storeChecks,
   ...seLinuxChecks,
   ...networkChecks,
   ...raftStartChecks,
+  ...followerChecks,
   ...deliveryChecks,
   ...fluxChecks,
   ...fluxUpgradeChecks,
@@ -56,6 +65,7 @@ export const checks: readonly Check[] = [
   ...hardenChecks,
   ...accessChecks,
   ...admissionChecks,
+  ...raftWriteChecks,
   ...rehearsalChecks,
   ...rollbackChecks,
 ];

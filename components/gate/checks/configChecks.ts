@@ -1,5 +1,5 @@
-import { fail, faults, notApplicable, pass, seen, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
+import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
 
 /** What the server's config is made of, and what it names that only the first server has. */
@@ -14,6 +14,7 @@ export const configChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
+    explains: ["store-place"],
     observe:
       "-config in the arguments of the server's container (server.extraArgs), the files that it names, and variables of the Raft storage",
     judge: (snapshot) => {
@@ -35,7 +36,7 @@ export const configChecks: readonly Check[] = [
           }),
           ...variables.map((name) => `variable ${name} is set`),
         ];
-        return faults(bad, files.map(({ path }) => `read: ${path}`).join(", ") || "nothing else", expected);
+        return problems(bad, files.map(({ path }) => `read: ${path}`).join(", ") || "nothing else", expected);
       });
     },
     remedy:
@@ -91,7 +92,7 @@ export const configChecks: readonly Check[] = [
           setting === "file_path" &&
           volume === "audit" &&
           !unshared.some(({ template }) => template === volume);
-        return faults(
+        return problems(
           config.missing
             .filter((one) => !isMade(one))
             .map(({ setting, path, volume }) => `${setting} ${path} on the ${volume} volume`),
@@ -101,7 +102,7 @@ export const configChecks: readonly Check[] = [
       });
     },
     remedy:
-      "certificates: a Secret in server.extraVolumes; plugins: the server's image; a folder: an init container that makes it (server.extraInitContainers, with the volume mounted). Name the new path in the server config, and restart the server: that proves it before the cutover",
+      "certificates, keys and credentials: a Secret in server.extraVolumes; plugins: the server's image; a folder: an init container that makes it (server.extraInitContainers, with the volume mounted). Name the new path in the server config, and restart the server: that proves it before the cutover",
     source: "hashicorp/vault#8998; openbao builtin/audit/file, open",
   },
 ];

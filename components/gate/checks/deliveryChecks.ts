@@ -1,7 +1,9 @@
 import { deliveryOf } from "../../release/deliveryOf";
-import { fail, faults, notApplicable, pass, seen, unclear, type Check } from "./check";
-import { valueOr } from "../look/observed";
-import { isRecent } from "../look/readHelm";
+import { fail, problems, notApplicable, pass, seen, unclear, type Check } from "./check";
+import { valueOr } from "../read/observed";
+import { isRecent } from "../read/readHelm";
+import { acceptRevision } from "../../release/helm/heldRelease";
+import { isDone, moveHasBegun, observedStage } from "../progress";
 
 /** Who applies the chart, and whether Helm itself can do it again. */
 export const deliveryChecks: readonly Check[] = [
@@ -15,19 +17,47 @@ export const deliveryChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
-    observe: "the HelmRelease, Flux's labels on the StatefulSet, and Helm's record of the release",
-    judge: ({ delivery }, config) => {
+    blinds: true,
+    explains: ["helm-release-exists", "rights"],
+    observe:
+      "the HelmRelease, marks of other tools on the StatefulSet, and who wrote Helm's record of the release",
+    judge: (snapshot, config) => {
       const { who, fits } = deliveryOf(config);
       const expected = `${who} installs the release`;
-      return seen(delivery, expected, (view) => {
-        const fit = fits(view, config);
+      return seen(snapshot.delivery, expected, (view) => {
+        const fit = fits(view, config, config.rollback !== false || moveHasBegun(snapshot));
         if (fit.fits === undefined) return unclear(fit.found, expected);
-        return fit.fits ? pass(fit.found, expected) : fail(fit.found, expected);
+        return fit.fits ? pass(fit.found, expected) : fail(fit.found, expected, fit.remedy);
       });
     },
     remedy:
-      "pulumi config set openbao-migration:delivery flux, helm or external (another tool, such as Argo CD). If openbao-migration:helmRelease names another HelmRelease than the one that was found, remove that key from the config. The HelmRelease stays as it is. Do not move, rename or delete it: Flux uninstalls the server then (docs/flux.md)",
+      "set openbao-migration:delivery to flux, helm or external (another tool, such as Argo CD). If openbao-migration:helmRelease names another HelmRelease than the one that was found, remove that key from the config. The HelmRelease stays as it is. Do not move, rename or delete it: Flux uninstalls the server then (docs/delivery.md)",
     source: "docs/adr/0009",
+  },
+  {
+    id: "no-other-upgrade",
+    stage: "every",
+    hazard: {
+      ids: ["F53"],
+      loss: "the stage stops at its first step, and may build on values that nobody has looked at",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "Helm's revisions of the release since the pause, and who made them",
+    judge: (snapshot, config) => {
+      const expected = "no upgrade but this program's, until stage land";
+      // Where it is not known, the steps look again.
+      const foreign = valueOr(snapshot.helm, undefined)?.foreign;
+      return foreign === undefined || isDone(observedStage(snapshot), "verify")
+        ? notApplicable("no other upgrade by Helm was seen")
+        : fail(
+            `somebody else upgraded the Helm release: revision ${foreign}`,
+            expected,
+            acceptRevision(config, foreign),
+          );
+    },
+    remedy:
+      "look at that revision's values, and accept it: docs/troubleshooting.md#somebody-changed-the-release",
   },
   {
     id: "helm-renders-same",
@@ -53,7 +83,7 @@ export const deliveryChecks: readonly Check[] = [
         if (view.version !== undefined && !isRecent(view.version))
           return fail(`Helm ${view.version} is on the PATH`, expected);
         if (view.changed !== undefined)
-          return faults(
+          return problems(
             view.changed.map((one) => `${one} would change`),
             `Helm ${view.version} changes nothing`,
             expected,

@@ -1,11 +1,12 @@
 import { reaches } from "../../config/configSchema";
-import { faults, notApplicable, pass, seen, seenObject, shortList, type Check } from "./check";
+import { problems, notApplicable, pass, seen, seenObject, shortList, type Check } from "./check";
 import { isDone, observedStage } from "../progress";
+import { ASKS_FOR_EVICTION } from "../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../cluster/readWorkload";
 
 /** Annotations by which a pod asks to be evicted, with the value that does so; undefined stands for any value. */
 const INVITING: Readonly<Record<string, string | undefined>> = {
-  "descheduler.alpha.kubernetes.io/evict": undefined,
+  [ASKS_FOR_EVICTION]: undefined,
   "cluster-autoscaler.kubernetes.io/safe-to-evict": "true",
 };
 
@@ -39,19 +40,19 @@ export const evictionChecks: readonly Check[] = [
         const found = acting.map(({ name, does }) => `${name} (${does ?? ""})`);
         if (found.length > 0 && !reaches(stage, "cutover"))
           return pass(`stage cutover will refuse ${shortList(found)}`, expected);
-        return faults(found, all.length === 0 ? "none" : "only recommending ones", expected);
+        return problems(found, all.length === 0 ? "none" : "only recommending ones", expected);
       });
     },
     remedy:
       'kubectl patch vpa NAME -n NAMESPACE --type merge -p \'{"spec":{"updatePolicy":{"updateMode":"Off"}}}\' (in Git, where it comes from there); delete a HorizontalPodAutoscaler or ScaledObject of the StatefulSet',
-    source: "docs/incidents.md I41; kubernetes/autoscaler vertical-pod-autoscaler, update modes",
+    source: "docs/codes.md I41; kubernetes/autoscaler vertical-pod-autoscaler, update modes",
   },
   {
     id: "evictable-pods",
     stage: "cutover",
     hazard: {
       ids: ["I41", "F40"],
-      loss: "the pod, or the Job beside it, is evicted in mid-cutover and starts over",
+      loss: "the pod is evicted in mid-cutover and starts over",
     },
     severity: "warn",
     waivable: true,
@@ -63,7 +64,7 @@ export const evictionChecks: readonly Check[] = [
         seen(nodes, expected, (all) =>
           seen(pods, expected, (servers) => {
             const used = all.filter((node) => servers.some((pod) => pod.node === node.name));
-            return faults(
+            return problems(
               [...invitations(set), ...used.flatMap((node) => departures(node, set))],
               "none",
               expected,
@@ -74,7 +75,7 @@ export const evictionChecks: readonly Check[] = [
     },
     remedy:
       'server.annotations: cluster-autoscaler.kubernetes.io/safe-to-evict: "false" and karpenter.sh/do-not-disrupt: "true" for the window; kubectl uncordon NODE; suspend the descheduler',
-    source: "docs/incidents.md I41; kubernetes-sigs/descheduler and karpenter.sh, annotations",
+    source: "docs/codes.md I41; kubernetes-sigs/descheduler and karpenter.sh, annotations",
   },
 ];
 

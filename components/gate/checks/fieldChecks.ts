@@ -1,7 +1,7 @@
 import { deliveryOf } from "../../release/deliveryOf";
-import { fail, faults, notApplicable, pass, seenObject, type Check } from "./check";
+import { fail, problems, notApplicable, pass, seenObject, type Check } from "./check";
 import { isDone, observedStage } from "../progress";
-import type { ReleaseView } from "../look/readRelease";
+import type { ReleaseView } from "../read/readRelease";
 
 /** Who else owns what this program writes, by the API server's own record. */
 export const fieldChecks: readonly Check[] = [
@@ -25,7 +25,7 @@ export const fieldChecks: readonly Check[] = [
       if (!config.rollback && isDone(observedStage(snapshot), "land"))
         return notApplicable("the move has landed");
       return seenObject(snapshot.release, "the HelmRelease", expected, (release) =>
-        faults(release.fieldConflicts, ownersWords(release), expected),
+        problems(release.fieldConflicts, ownersWords(release), expected),
       );
     },
     remedy:

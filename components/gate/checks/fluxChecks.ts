@@ -1,5 +1,5 @@
 import { deliveryOf } from "../../release/deliveryOf";
-import { fail, faults, notApplicable, pass, seen, seenObject, type Check } from "./check";
+import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
 
 /** Who else writes, and what would undo or disturb the cutover. */
@@ -49,7 +49,7 @@ export const fluxChecks: readonly Check[] = [
     observe: "Kustomizations that depend on the one that will be suspended, and have the same source",
     judge: ({ dependents }) => {
       const expected = "no Kustomization depends on the one that will be suspended";
-      return seen(dependents, expected, (names) => faults(names, "none", expected));
+      return seen(dependents, expected, (names) => problems(names, "none", expected));
     },
     remedy:
       "merge urgent changes before stage cutover, and go on to stage land soon; or remove the HelmRelease's Kustomization from their spec.dependsOn",
@@ -114,7 +114,7 @@ export const fluxChecks: readonly Check[] = [
       const expected = "no running Job and no CronJob that can initialise a server";
       return seen(snapshot.jobs, expected, (jobs) =>
         seen(snapshot.cronJobs, expected, (cronJobs) =>
-          faults(
+          problems(
             [
               ...jobs
                 .filter((job) => job.active && job.initialises && !job.ours)
@@ -146,7 +146,7 @@ export const fluxChecks: readonly Check[] = [
       const expected = "no Job of others is running";
       if (hasMoved(snapshot) || cutoverIsUnderWay(snapshot)) return notApplicable("the cutover has begun");
       return seen(snapshot.jobs, expected, (jobs) =>
-        faults(
+        problems(
           jobs.filter((job) => job.active && !job.ours).map((job) => job.name),
           "none",
           expected,
@@ -185,7 +185,7 @@ export const fluxChecks: readonly Check[] = [
       const expected = "no PushSecret with a refresh interval";
       return seen(externalWriters, expected, (all) => {
         const live = all.filter((one) => one.kind === "PushSecret" && !/^0[a-z]*$/.test(one.detail || "1h"));
-        return faults(
+        return problems(
           live.map((one) => `${one.namespace}/${one.name}`),
           "none",
           expected,
@@ -208,7 +208,7 @@ export const fluxChecks: readonly Check[] = [
     judge: ({ podWebhooks }) => {
       const expected = "no mutating webhook on UPDATE of pods";
       return seen(podWebhooks, expected, (hooks) =>
-        faults(
+        problems(
           hooks
             .filter((hook) => hook.operations.some((one) => one === "UPDATE" || one === "*"))
             .map((hook) => hook.name),
@@ -230,7 +230,7 @@ export const fluxChecks: readonly Check[] = [
     judge: ({ quotas }) => {
       const expected = "no quota of the namespace is used up";
       return seen(quotas, expected, (all) =>
-        faults(
+        problems(
           all
             .filter((quota) => quota.full.length > 0)
             .map((quota) => `${quota.name}: ${quota.full.join(", ")}`),
@@ -241,6 +241,6 @@ export const fluxChecks: readonly Check[] = [
     },
     remedy:
       "raise the quota until stage land has ended; kubectl describe resourcequota -n NAMESPACE shows it",
-    source: "docs/faults.md F59",
+    source: "docs/codes.md F59",
   },
 ];

@@ -1,6 +1,6 @@
-import { fail, faults, notApplicable, pass, seen, seenObject, shortList, type Check } from "./check";
-import { valueOr } from "../look/observed";
-import { missingNeeds } from "../../release/fluxNeeds";
+import { fail, problems, notApplicable, pass, seen, seenObject, shortList, type Check } from "./check";
+import { valueOr } from "../read/observed";
+import { missingNeeds } from "../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
 
 /** Whether Flux can make the upgrade to Raft. It comes after the stop: what is missing then keeps the server down. */
@@ -98,7 +98,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
       const expected = "no targetPath at a value that the move changes";
       if (cutoverIsUnderWay(snapshot) || hasMoved(snapshot)) return notApplicable("the cutover has begun");
       return seenObject(snapshot.release, "the HelmRelease", expected, ({ overridden }) =>
-        faults(overridden, "none", expected),
+        problems(overridden, "none", expected),
       );
     },
     remedy: "write that value into spec.values in Git, and remove the object from spec.valuesFrom",
@@ -159,7 +159,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
       return seen(otherParts, expected, (parts) =>
         parts === undefined
           ? notApplicable("OpenBao's chart is installed by itself")
-          : faults(parts, "none", expected),
+          : problems(parts, "none", expected),
       );
     },
     remedy:

@@ -36,7 +36,7 @@ export const gitKeyChecks: readonly Check[] = [
     },
     remedy:
       "put the right key into the file (sops FILE), give sops the identity (SOPS_AGE_KEY_FILE), or leave git.keySecret out",
-    source: "docs/incidents.md H6; platform#1979",
+    source: "docs/codes.md H6; platform#1979",
   },
   {
     id: "git-key-sink",
@@ -58,9 +58,9 @@ export const gitKeyChecks: readonly Check[] = [
         return notApplicable("the new keys are made; steps git-keys and git-keys-land write them");
       return seen(snapshot.gitKey, expected, (view) => {
         if (view === undefined) return notApplicable(NOT_CONFIGURED);
-        return view.sinkFault === undefined
+        return view.sinkProblem === undefined
           ? pass(view.file, expected)
-          : fail(clean(view.sinkFault, 500), expected);
+          : fail(clean(view.sinkProblem, 500), expected);
       });
     },
     remedy:

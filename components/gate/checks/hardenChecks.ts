@@ -1,5 +1,17 @@
 import { clean } from "../../cluster/text";
-import { fail, faults, notApplicable, seen, seenObject, type Check } from "./check";
+import {
+  GENERATE_ROOT,
+  generateRootNeedsToken,
+  howToAllow,
+  isMet,
+  LEASES_REMEDY,
+  ROTATE,
+} from "../../openbao/hardenNeeds";
+import { pluginSealProblem } from "../../openbao/config/sealStanza";
+import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
+import { valueOr } from "../read/observed";
+import { sealIsChanging } from "../progress";
+import { sealOf } from "../seal";
 
 /** What stage harden needs. */
 export const hardenChecks: readonly Check[] = [
@@ -9,14 +21,18 @@ export const hardenChecks: readonly Check[] = [
     hazard: { ids: ["I45"], loss: "servers restart with a seal that does not open them" },
     severity: "block",
     waivable: false,
-    observe: "the files of harden.seal, and the StatefulSet's update strategy",
-    judge: ({ sealFault, statefulSet }, { harden }) => {
+    observe: "the files of harden.seal, the servers' version, and the StatefulSet's update strategy",
+    judge: (snapshot, { harden }) => {
+      const { wantedSeal, statefulSet } = snapshot;
       const expected = "one seal stanza without a credential, a map of values, and updateStrategy OnDelete";
       if (harden?.seal === undefined) return notApplicable("no seal is to be changed");
-      return seen(sealFault, expected, (fault) => {
+      return seen(wantedSeal, expected, ({ fault, isPlugin }) => {
+        const tooOld = isPlugin === true ? pluginSealProblem(sealOf(snapshot)?.version ?? "") : undefined;
+        if (tooOld !== undefined)
+          return fail(tooOld, "OpenBao 2.6 or later", "upgrade to 2.6, or name a built-in seal");
         if (fault !== undefined) return fail(clean(fault, 500), expected);
         return seenObject(statefulSet, "the StatefulSet", expected, ({ updateStrategy }) =>
-          faults(
+          problems(
             updateStrategy === "OnDelete" ? [] : [`updateStrategy ${updateStrategy}`],
             "they can be used",
             expected,
@@ -25,6 +41,63 @@ export const hardenChecks: readonly Check[] = [
       });
     },
     remedy:
-      "correct the files that openbao-migration:harden.seal names (docs/harden.md has an example); set server.updateStrategyType to OnDelete",
+      "correct the files that openbao-migration:harden.seal names (docs/seals.md has an example); set server.updateStrategyType to OnDelete",
+  },
+  {
+    id: "harden-rights",
+    stage: "harden",
+    hazard: {
+      ids: ["F27", "I44"],
+      loss: "the old key still decrypts new data, or nobody can make a root token again",
+    },
+    severity: "block",
+    waivable: false,
+    observe:
+      "capabilities-self of the program's token on sys/rotate, and from OpenBao 2.6 on sys/generate-root-token",
+    judge: (snapshot, { harden }) => {
+      const expected =
+        "a token that may rotate the encryption key, and make a root token once that is revoked";
+      const token = valueOr(snapshot.token, undefined);
+      const held = token && valueOr(token.capabilities, undefined);
+      // A server that a killed run has left sealed is opened first.
+      if (harden === undefined || held === undefined || sealIsChanging(snapshot))
+        return notApplicable("its steps ask for these rights");
+      // The steps take the key Secret's root token where they can.
+      const hasRoot = valueOr(snapshot.keySecret, undefined)?.hasToken === true;
+      const revokes = hasRoot && harden.rootToken !== undefined;
+      const lacks = [
+        ...(!hasRoot && (harden.seal ?? harden.shares) !== undefined ? [ROTATE] : []),
+        ...(revokes && generateRootNeedsToken(sealOf(snapshot)?.version ?? "") ? [GENERATE_ROOT] : []),
+      ].find((need) => !isMet(need, held[need.path] ?? []));
+      return lacks === undefined
+        ? pass("it may", expected)
+        : fail(`${lacks.rule} needs ${lacks.capabilities.join("+")}`, expected, howToAllow(lacks));
+    },
+    remedy: "bao policy write raft-migration docs/openbao-policy.hcl",
+  },
+  {
+    id: "root-token-leases",
+    stage: "harden",
+    hazard: {
+      ids: ["I44"],
+      loss: "what was read with the root token ends with it: OpenBao drops such database users, and revokes such certificates",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "leases of the secrets engines in all namespaces",
+    judge: (snapshot) => {
+      const { leasingMounts, keySecret } = snapshot;
+      const expected = "no lease outside auth/, or openbao-migration:harden.rootLeases";
+      if (!leasingMounts.known || sealIsChanging(snapshot))
+        return notApplicable("step revoke-root-token counts them");
+      if (leasingMounts.value === undefined || valueOr(keySecret, undefined)?.hasToken !== true)
+        return notApplicable("no root token is revoked, or its leases may end");
+      return problems(
+        leasingMounts.value.map((mount) => `leases in ${mount}`),
+        "none",
+        expected,
+      );
+    },
+    remedy: LEASES_REMEDY,
   },
 ];

@@ -1,21 +1,32 @@
 import { STAGES } from "../../config/configSchema";
-import { fail, faults, notApplicable, pass, seen, seenObject, shortList, unclear, type Check } from "./check";
+import {
+  fail,
+  problems,
+  notApplicable,
+  pass,
+  seen,
+  seenObject,
+  shortList,
+  unclear,
+  type Check,
+} from "./check";
 import { fittingNodes, placesOf } from "../../cluster/nodeFit";
 import { hasMoved, observedStage } from "../progress";
 import { POLICY_NAME, serverLabels } from "../../cluster/raftPolicyObjects";
+import { withFollowersDue } from "../withFollowersDue";
 import { openRaftPorts } from "../raftPorts";
-import type { PolicyView } from "../look/readPolicies";
+import type { PolicyView } from "../read/readPolicies";
 
 /** Nodes, policies, names and addresses. */
 export const networkChecks: readonly Check[] = [
   {
     id: "nodes-for-replicas",
-    stage: "replicas",
+    stage: "every",
     hazard: { ids: ["I42"], loss: "a follower stays Pending, and two voters tolerate no loss" },
     severity: "block",
-    waivable: false,
+    waivable: true,
     observe: "nodes that are ready, open, tolerated and selected, by the StatefulSet's anti-affinity",
-    judge: ({ statefulSet, nodes }, config) => {
+    judge: withFollowersDue(({ statefulSet, nodes }, config) => {
       const expected = `a node for each of ${config.replicas} server(s)`;
       return seenObject(statefulSet, "the StatefulSet", expected, (set) =>
         seen(nodes, expected, (all) => {
@@ -36,8 +47,9 @@ export const networkChecks: readonly Check[] = [
             : fail(seenPlaces, expected);
         }),
       );
-    },
-    remedy: "add or uncordon nodes, or set server.tolerations / server.affinity",
+    }),
+    remedy:
+      "add or uncordon nodes, or change server.nodeSelector, server.tolerations or server.affinity in the values. If the node pool grows on demand, waive this check: a follower that gets no node is taken out again",
     source: "openbao-helm values.yaml server.affinity; kleidia migration script",
   },
   {
@@ -78,7 +90,7 @@ export const networkChecks: readonly Check[] = [
       const expected = `${POLICY_NAME} only beside policies of your own, which let the clients in`;
       return seen(policies, expected, (own) =>
         seen(ciliumPolicies, expected, (cilium) =>
-          faults(leftAlone([...own, ...(cilium ?? [])]), "no client is locked out", expected),
+          problems(leftAlone([...own, ...(cilium ?? [])]), "no client is locked out", expected),
         ),
       );
     },
@@ -99,7 +111,7 @@ export const networkChecks: readonly Check[] = [
       const expected = `pods with the labels ${labels.join(" and ")}`;
       if (openRaftPorts(snapshot).open) return notApplicable("no policy has to be added");
       return seenObject(snapshot.statefulSet, "the StatefulSet", expected, ({ podLabels }) =>
-        faults(
+        problems(
           labels.filter((key) => podLabels[key] === undefined).map((key) => `no ${key}`),
           "all server pods have them",
           expected,
@@ -123,7 +135,7 @@ export const networkChecks: readonly Check[] = [
       const expected = "no ingressDeny or egressDeny that names peers or ports, on the server's pods";
       return seen(ciliumPolicies, expected, (policies) => {
         if (policies === undefined) return notApplicable("no Cilium policies here");
-        return faults(
+        return problems(
           policies.filter((policy) => policy.denies).map((policy) => `${policy.kind} ${policy.name}`),
           "none",
           expected,
@@ -181,7 +193,7 @@ export const networkChecks: readonly Check[] = [
             ...(service.headless ? [] : ["it has a cluster IP"]),
             ...(service.publishesNotReady ? [] : ["it hides pods that are not ready"]),
           ];
-          return faults(bad, set.serviceName, expected);
+          return problems(bad, set.serviceName, expected);
         }),
       );
     },
@@ -228,7 +240,7 @@ export const networkChecks: readonly Check[] = [
           const host = /^https?:\/\/([^/:]+)/.exec(server)?.[1] ?? "";
           return hosts.includes(host.replace(/\.cluster\.local$/, ""));
         });
-        return faults(
+        return problems(
           [...new Set(plain.map((client) => client.name))],
           all.length === 0 ? "no clients" : "none names it",
           expected,

@@ -1,37 +1,40 @@
 import { peerOf } from "../../openbao/openBaoStatus";
 import { rollbackState } from "../../run/rollbackState";
-import { fail, faults, notApplicable, pass, seen, seenObject, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
+import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, replicasAreUnderWay } from "../progress";
 
 /** The Raft cluster, once there is one, and what its rollout needs. */
 export const raftChecks: readonly Check[] = [
   {
-    id: "ordered-ready-probe",
+    id: "raft-leader",
     stage: "replicas",
     hazard: {
-      ids: ["I5", "I8"],
-      loss: "a sealed follower is never Ready, and an ordered StatefulSet waits for it for ever",
+      ids: ["F42", "F43"],
+      loss: "clients get errors until more than half of the voters are up and unsealed",
     },
+    // Step follower unseals a voter that was restarted, so the run must be let through.
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe: "pod management policy and readiness probe of the StatefulSet",
-    judge: ({ statefulSet }) => {
-      const expected = "a probe that accepts sealed and uninitialised, or parallel pods";
-      return seenObject(statefulSet, "the StatefulSet", expected, (set) => {
-        const path = set.readinessPath ?? "";
-        const lenient =
-          set.readiness === "http" && /sealedcode=2\d\d/.test(path) && /uninitcode=2\d\d/.test(path);
-        const found = `${set.podManagementPolicy}, ${set.readiness} probe ${path}`.trim();
-        return lenient || set.podManagementPolicy === "Parallel" || set.readiness === "none"
-          ? pass(found, expected)
-          : fail(found, expected);
-      });
+    observe: "what each server says of itself, while followers are added",
+    judge: (snapshot) => {
+      const expected = "a server that leads";
+      if (!replicasAreUnderWay(snapshot)) return notApplicable("no follower is being added");
+      const servers = Object.entries(snapshot.servers).map(([pod, status]) => ({
+        pod,
+        status: valueOr(status, undefined),
+      }));
+      const leader = servers.find(({ status }) => status?.isLeader === true);
+      if (leader !== undefined) return pass(leader.pod, expected);
+      const away = servers.filter(({ status }) => status?.seal.sealed !== false);
+      const words = away.map(
+        ({ pod, status }) => `${pod} ${status === undefined ? "does not answer" : "is sealed"}`,
+      );
+      return fail(["no server leads, so clients are not served", ...words].join("; "), expected);
     },
     remedy:
-      "readinessProbe.path: /v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204 (else slower, one by one)",
-    source: "planton#473",
+      "in stage replicas, run it again: it unseals the voters, and says why one does not stay up. Otherwise start and unseal them yourself (docs/troubleshooting.md#openbao-is-down)",
   },
   {
     id: "hook-wait",
@@ -82,15 +85,20 @@ export const raftChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "node ids and addresses in the Raft configuration against the pod names",
-    judge: (snapshot) => {
+    judge: (snapshot, { release, replicas }) => {
       const expected = "each Raft node has the name of a pod as its id or in its address";
       if (!hasMoved(snapshot)) return notApplicable("the data is not on Raft yet");
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
       if (replicasAreUnderWay(snapshot)) return notApplicable("the replicas are being added");
       return seen(snapshot.token, expected, ({ peers }) =>
         seen(peers, expected, (list) => {
-          const own = Object.keys(snapshot.servers).map((pod) => peerOf(list, pod));
-          return faults(
+          // A follower that was stopped without a vote is started again by its step.
+          const idle = list.filter((peer) => !peer.voter);
+          const own = [
+            ...Object.keys(snapshot.servers).map((pod) => peerOf(list, pod)),
+            ...Array.from({ length: replicas - 1 }, (_, at) => peerOf(idle, `${release}-${at + 1}`)),
+          ];
+          return problems(
             list.filter((peer) => !own.includes(peer)).map((peer) => peer.nodeId),
             `${list.length} node(s)`,
             expected,
@@ -129,7 +137,7 @@ export const raftChecks: readonly Check[] = [
       );
     },
     remedy: "pulumi up with openbao-migration:stage replicas; kubectl logs of the server that is missing",
-    source: "docs/faults.md F42, F43",
+    source: "docs/codes.md F42, F43",
   },
   {
     id: "one-node",
@@ -148,7 +156,7 @@ export const raftChecks: readonly Check[] = [
       return fail(found, "three nodes; or a waiver, where one is enough");
     },
     remedy:
-      "nothing, where one node is enough; for drains server.ha.disruptionBudget.enabled: false in the values. For three nodes set openbao-migration:replicas to 3 before stage land; afterwards first raise server.ha.replicas in the values (docs/one-node.md)",
+      "nothing, where one node is enough; for drains server.ha.disruptionBudget.enabled: false in the values. For three nodes set openbao-migration:replicas to 3 before stage land; afterwards first raise server.ha.replicas in the values (docs/migrating.md#one-node)",
     source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable",
   },
   {

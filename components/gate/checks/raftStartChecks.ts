@@ -1,11 +1,11 @@
 import type { PeerCertificate } from "node:tls";
 import { identityError } from "../../cluster/certificateNames";
 import type { MountView } from "../../cluster/readWorkload";
-import { fail, faults, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { fail, problems, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
+import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, server0 } from "../progress";
-import { shortages } from "../look/quota";
-import type { ClusterSnapshot } from "../look/snapshot";
+import { shortages } from "../read/quota";
+import type { ClusterState } from "../read/clusterState";
 
 /** What the chart and the server need on Raft, and not on file storage: they would be missed with the server down. */
 export const raftStartChecks: readonly Check[] = [
@@ -27,12 +27,13 @@ export const raftStartChecks: readonly Check[] = [
         if (!active) return fail("the Service of the leader is off, or its pod gets no label", expected);
         if (clusterIp) return fail("server.service.clusterIP is set, and would be given to each", expected);
         const amounts = {
-          ...{ services: count, "count/services": count },
+          services: count,
+          "count/services": count,
           ...(type !== "ClusterIP" && { "services.nodeports": count }),
           ...(type === "LoadBalancer" && { "services.loadbalancers": count }),
         };
         return seen(snapshot.quotas, expected, (quotas) =>
-          faults(shortages(quotas, [{ amounts }]), `room for ${count}`, expected),
+          problems(shortages(quotas, [{ amounts }]), `room for ${count}`, expected),
         );
       });
     },
@@ -120,7 +121,7 @@ export const raftStartChecks: readonly Check[] = [
       // Go, and so a follower, does not look at the common name.
       const certificate = { subjectaltname } as PeerCertificate;
       const missing = names.filter((name) => identityError(name, certificate) !== undefined);
-      return faults(
+      return problems(
         missing.map((name) => `no ${name}`),
         "the names of all",
         expected,
@@ -147,7 +148,7 @@ export const raftStartChecks: readonly Check[] = [
         const shared = mounts.filter(({ kind }) => kind === "claim").map(({ name }) => name);
         if (shared.length === 0) return notApplicable("it names none");
         return seen(snapshot.claimModes, expected, (modes) =>
-          faults(
+          problems(
             shared.filter((name) => !(modes[name] ?? []).some((mode) => mode.endsWith("Many"))),
             `${shared.length} claim(s)`,
             expected,
@@ -166,7 +167,7 @@ function mountOf(file: string, mounts: readonly MountView[]): MountView | undefi
   return around.sort((a, b) => b.path.length - a.path.length)[0];
 }
 
-function isOnRaft(snapshot: ClusterSnapshot): boolean {
+function isOnRaft(snapshot: ClusterState): boolean {
   return (
     hasMoved(snapshot) || cutoverIsUnderWay(snapshot) || valueOr(snapshot.release, undefined)?.mode === "raft"
   );

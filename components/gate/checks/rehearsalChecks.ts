@@ -1,13 +1,14 @@
+import { isEntryOf } from "../../cluster/journal";
 import { STAGES, type MigrationConfig } from "../../config/configSchema";
 import type { Evidence } from "../../run/evidence/evidence";
 import { planDifferences } from "../../run/evidence/planDigest";
 import { REHEARSAL_LABEL } from "../../run/evidence/rehearsalLabel";
-import { fail, faults, notApplicable, pass, seen, seenObject, type Check, type Judgement } from "./check";
+import { fail, problems, notApplicable, pass, seen, seenObject, type Check, type Judgement } from "./check";
 import { timeOf } from "../../cluster/fields";
-import { valueOr } from "../look/observed";
-import { planPartsOf, unresolved } from "../planParts";
-import { cutoverIsUnderWay, isDone, observedStage, replicasAreUnderWay } from "../progress";
-import type { ClusterSnapshot } from "../look/snapshot";
+import { valueOr } from "../read/observed";
+import { chartOfRange, planPartsOf, unresolved } from "../planParts";
+import { cutoverIsUnderWay, hasMoved, isDone, observedStage, replicasAreUnderWay } from "../progress";
+import type { ClusterState } from "../read/clusterState";
 
 const HOUR_MS = 3_600_000;
 /** Clocks of two machines may differ by this much (hazard F60). */
@@ -24,9 +25,9 @@ export const rehearsalChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: `stack output "evidence" of rehearsal.stack, against this plan; or, with rehearsal.throwAway, the label ${REHEARSAL_LABEL} of the namespace`,
+    observe: `the file rehearsal.STACK.evidence.json, or the stack output "evidence" of rehearsal.stack, against this plan; or, with rehearsal.throwAway, the label ${REHEARSAL_LABEL} of the namespace`,
     judge: (snapshot, config) => {
-      const expected = `each stage up to ${config.stage} passed by rehearsal.stack with this plan, at most ${config.rehearsal.maxAgeHours} h ago`;
+      const expected = `each stage up to ${config.stage} passed in a rehearsal with this plan, at most ${config.rehearsal.maxAgeHours} h ago`;
       return seen(snapshot.rehearsal, expected, (view) => {
         // An earlier run was let into the cutover, so this one must be able to finish it.
         if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
@@ -34,34 +35,37 @@ export const rehearsalChecks: readonly Check[] = [
         // The review of the change set may take longer than the evidence counts, and the HelmRelease stays paused until
         // then.
         if (hasLanded(snapshot)) return notApplicable("the change set is written, and waits for its merge");
-        const observed = observedStage(snapshot);
+        // Where no policy closes the ports, stage network looks done before anything has run.
+        const hasRun = hasMoved(snapshot) || valueOr(snapshot.journal, []).length > 0;
+        const observed = hasRun ? observedStage(snapshot) : "none";
         const needed = STAGES.filter(
           (stage) => STAGES.indexOf(stage) <= STAGES.indexOf(config.stage) && !isDone(observed, stage),
         );
         if (needed.length === 0) return notApplicable(`stage ${config.stage} is done`);
         if (view === undefined) return judgeThrowAway(snapshot, config);
         if ("fault" in view) return fail(view.fault, expected);
-        const { stack, evidence } = view;
+        const { evidence } = view;
+        const source = "file" in view ? view.file : `stack ${view.stack}`;
         if (evidence.runId === valueOr(snapshot.runId, undefined)) {
-          return fail(`run ${evidence.runId} of stack ${stack} is the run of this very cluster`, expected);
+          return fail(`run ${evidence.runId} of ${source} is the run of this very cluster`, expected);
         }
-        const wrong = needed.flatMap((stage) => stageFaults(evidence, stage, snapshot, config));
-        const good = `run ${evidence.runId} of stack ${stack}: ${needed.join(", ")}`;
-        return wrong.length === 0 ? pass(good, expected) : faults([...new Set(wrong)], good, expected);
+        const wrong = needed.flatMap((stage) => stageProblems(evidence, stage, snapshot, config));
+        const good = `run ${evidence.runId} of ${source}: ${needed.join(", ")}`;
+        return wrong.length === 0 ? pass(good, expected) : problems([...new Set(wrong)], good, expected);
       });
     },
     remedy:
-      "with this checkout, chart and version: npm run rehearse -- --backend URL, where URL is this stack's backend (pulumi whoami -v), or pulumi up of the rehearsal's stack in that backend; pulumi config set --path openbao-migration:rehearsal.stack organization/openbao-migration/dev",
+      "rehearse this server on a cluster that can be thrown away: npm run rehearse -- --like STACK (docs/rehearsal.md). To go on without a rehearsal, waive this check (docs/migrating.md#waivers)",
     source: "docs/adr/0005-evidence-and-bound-plans.md",
   },
 ];
 
-function hasLanded({ journal }: ClusterSnapshot): boolean {
-  return valueOr(journal, []).some(({ step, beat }) => step === "land-git" && beat === "done");
+function hasLanded({ journal }: ClusterState): boolean {
+  return valueOr(journal, []).some(isEntryOf("land-git", "done"));
 }
 
 /** The config alone is no proof, since production's may be a copy of the rehearsal's: the cluster has to say it, too. */
-function judgeThrowAway(snapshot: ClusterSnapshot, config: MigrationConfig): Judgement {
+function judgeThrowAway(snapshot: ClusterState, config: MigrationConfig): Judgement {
   const expected = `rehearsal.stack; or, where all may be lost, the label ${REHEARSAL_LABEL}=true on the namespace`;
   return seenObject(snapshot.namespace, "the namespace", expected, ({ labels }) =>
     labels[REHEARSAL_LABEL] === "true"
@@ -73,10 +77,10 @@ function judgeThrowAway(snapshot: ClusterSnapshot, config: MigrationConfig): Jud
   );
 }
 
-function stageFaults(
+function stageProblems(
   evidence: Evidence,
   stage: (typeof STAGES)[number],
-  snapshot: ClusterSnapshot,
+  snapshot: ClusterState,
   config: MigrationConfig,
 ): string[] {
   const one = evidence.stages[stage];
@@ -89,5 +93,6 @@ function stageFaults(
   const early =
     age < -CLOCK_TOLERANCE_MS ? [`stage ${stage} was passed in the future (${one.passedAt})`] : [];
   const here = planPartsOf(snapshot, config);
-  return [...old, ...early, ...unresolved(here), ...planDifferences(one.plan, here)];
+  const rehearsed = one.plan.chart === chartOfRange(snapshot) ? { ...one.plan, chart: here.chart } : one.plan;
+  return [...old, ...early, ...unresolved(here), ...planDifferences(rehearsed, here)];
 }

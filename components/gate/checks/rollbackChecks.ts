@@ -1,16 +1,23 @@
+import { isEntryOf, type Beat } from "../../cluster/journal";
+import { KEEPING_WAYS, TO_FILE_STORAGE, wayBackOf } from "../../config/wayBack";
+import { missingVotePaths } from "../../openbao/raftVotes";
 import {
   ageWords,
+  firstHasEveryWrite,
   landedRefusal,
+  NEEDS_LEADER,
   OTHER_KEY,
+  otherWayRefusal,
   pathRefusal,
   rollbackState,
+  wayUnderWay,
   type RollbackState,
 } from "../../run/rollbackState";
-import { fail, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { fail, notApplicable, pass, problems, seen, seenObject, unclear, type Check } from "./check";
+import { valueOr } from "../read/observed";
 import { hasMoved, server0 } from "../progress";
-import type { ReleaseView } from "../look/readRelease";
-import type { ClusterSnapshot } from "../look/snapshot";
+import type { ReleaseView } from "../read/readRelease";
+import type { ClusterState } from "../read/clusterState";
 import { isExact, plainVersion, tagOf, valuesTag } from "./versionChecks";
 
 /** The way back, and what it must have; the first guards the way forward from a rollback that was left half done. */
@@ -32,7 +39,13 @@ export const rollbackChecks: readonly Check[] = [
         if (!underWay) return pass("none", expected);
         if (callOff === "now") return pass("one had begun, and changed nothing: it is called off", expected);
         if (callOff === "never")
-          return fail("a rollback has begun, and changed more than it can leave", expected);
+          return fail(
+            "a rollback has begun, and changed more than it can leave",
+            expected,
+            wayUnderWay(entries) === "discard-writes"
+              ? undefined
+              : `let it end: pulumi config set openbao-migration:rollback ${wayUnderWay(entries)}; pulumi up`,
+          );
         return servesOnRaft(snapshot)
           ? pass("one had stopped the server, and Raft serves again: it is called off", expected)
           : fail("a rollback has begun and stopped the server; Raft's files are untouched", expected);
@@ -40,7 +53,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     remedy:
       "pulumi config set openbao-migration:rollback true; pulumi up finishes it. Where Raft's files are untouched you can go on instead: kubectl scale statefulset NAME --replicas=N, to as many as there were, and unseal",
-    source: "docs/faults.md F67, F68",
+    source: "docs/codes.md F67, F68",
   },
   {
     id: "rollback-not-landed",
@@ -65,8 +78,69 @@ export const rollbackChecks: readonly Check[] = [
     remedy: "pulumi config set openbao-migration:rollback false; repair Raft instead (bao operator raft)",
   },
   {
+    id: "rollback-every-write",
+    stage: "rollback",
+    ways: KEEPING_WAYS,
+    hazard: { ids: ["F67", "F70"], loss: "the node that stays would lack writes that Raft has acknowledged" },
+    severity: "block",
+    waivable: false,
+    explains: ["rollback-vote-rights"],
+    observe:
+      "whether a server leads; in the journal, whether followers have had a vote, and how far another way back has gone",
+    judge: (snapshot, config) => {
+      const expected = "a leader, or no voter but the first server";
+      const way = wayBackOf(config) ?? "keep-writes";
+      return seen(snapshot.journal, expected, (entries) => {
+        const tooFar = otherWayRefusal(entries, way);
+        if (tooFar !== undefined) return fail("another way back is under way", "none", tooFar);
+        if (servesOnRaft(snapshot)) return pass("a server leads", expected);
+        const onFile = server0(snapshot)?.seal.storageType === "file";
+        if (way === "one-node")
+          return onFile
+            ? fail(
+                "the server runs on file storage",
+                "a server that leads on Raft",
+                "pulumi config set openbao-migration:rollback false",
+              )
+            : fail("no server leads", "a server that leads on Raft");
+        if (onFile) return notApplicable("the server runs on file storage");
+        return firstHasEveryWrite(entries)
+          ? pass("no other voter", expected)
+          : fail("no server leads", expected);
+      });
+    },
+    remedy: NEEDS_LEADER,
+  },
+  {
+    id: "rollback-vote-rights",
+    stage: "rollback",
+    ways: KEEPING_WAYS,
+    hazard: {
+      ids: ["F27"],
+      loss: "the followers would keep their votes, and could take writes that the first server lacks",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "capabilities-self of the program's token on the paths that take a follower's vote",
+    judge: (snapshot) => {
+      const expected = "a token that may take the followers' votes";
+      const token = valueOr(snapshot.token, undefined);
+      if (token === undefined || valueOr(token.peers, []).length < 2)
+        return notApplicable("Raft shows no follower");
+      return seen(token.capabilities, expected, (held) =>
+        problems(
+          missingVotePaths((path) => held[path] ?? []).map((path) => `${path} needs update`),
+          "every path",
+          expected,
+        ),
+      );
+    },
+    remedy: "give the token today's policy: bao policy write raft-migration docs/openbao-policy.hcl",
+  },
+  {
     id: "rollback-old-values",
     stage: "rollback",
+    ways: TO_FILE_STORAGE,
     hazard: { ids: ["I1", "I35"], loss: "the server would start with values that nobody chose" },
     severity: "block",
     waivable: false,
@@ -84,11 +158,12 @@ export const rollbackChecks: readonly Check[] = [
       });
     },
     remedy:
-      "set server.standalone.enabled: true and server.ha.enabled: false in the HelmRelease, leave it suspended, and run again (README, going back)",
+      "set server.standalone.enabled: true and server.ha.enabled: false in the HelmRelease, leave it suspended, and run again (docs/rollback.md)",
   },
   {
     id: "rollback-file-data",
     stage: "rollback",
+    ways: TO_FILE_STORAGE,
     hazard: { ids: ["I18", "F38"], loss: "the standalone server would start without its data" },
     severity: "block",
     waivable: false,
@@ -113,11 +188,12 @@ export const rollbackChecks: readonly Check[] = [
       );
     },
     remedy: "kubectl describe pvc CLAIM",
-    source: "docs/faults.md F38",
+    source: "docs/codes.md F38",
   },
   {
     id: "rollback-key",
     stage: "rollback",
+    ways: ["discard-writes"],
     hazard: {
       ids: ["F24", "F26"],
       loss: "Raft is stopped, and the key in the Secret does not open the file storage",
@@ -137,11 +213,12 @@ export const rollbackChecks: readonly Check[] = [
     },
     remedy:
       "put the unseal key from before the cutover into the Secret; a rekey on Raft did not change the file storage",
-    source: "docs/faults.md F24, F26",
+    source: "docs/codes.md F24, F26",
   },
   {
     id: "rollback-version",
     stage: "rollback",
+    ways: TO_FILE_STORAGE,
     hazard: {
       ids: ["I12", "F39"],
       loss: "openbao-0 would not start again: OpenBao 2.7 has no file storage any more",
@@ -157,13 +234,15 @@ export const rollbackChecks: readonly Check[] = [
   {
     id: "rollback-loss",
     stage: "rollback",
+    ways: ["discard-writes"],
     hazard: { ids: ["F67"], loss: "writes that were made on Raft are not in the file storage" },
     severity: "warn",
     waivable: true,
     observe: "the time of the stop in the journal, and whether Raft holds the data",
     judge: (snapshot) => lossOf(snapshot),
-    remedy: "know it: the rollback counts the entries; Raft's files stay on the volumes, in rolled-back/",
-    source: "docs/faults.md F67",
+    remedy:
+      "nothing, if you accept that loss: Raft's files stay on the volumes, in rolled-back/. To keep the writes: npm run rollback -- STACK",
+    source: "docs/codes.md F67",
   },
 ];
 
@@ -172,7 +251,7 @@ export const rollbackChecks: readonly Check[] = [
  * says where the source was.
  */
 function isForgotten(
-  snapshot: ClusterSnapshot,
+  snapshot: ClusterState,
   { mode, keepsOriginalValues }: ReleaseView,
   { fileDataAsOf, underWay }: RollbackState,
 ): boolean {
@@ -181,16 +260,15 @@ function isForgotten(
 }
 
 /** True if a server serves on Raft; the last answers of pods that are being stopped do not count. */
-function servesOnRaft(snapshot: ClusterSnapshot): boolean {
+function servesOnRaft(snapshot: ClusterState): boolean {
   const wanted = valueOr(snapshot.statefulSet, undefined)?.replicas ?? 0;
   const active = Object.values(snapshot.servers).some((one) => one.known && one.value.health === 200);
   return wanted > 0 && active && hasMoved(snapshot);
 }
 
-function versionOf(snapshot: ClusterSnapshot) {
+function versionOf(snapshot: ClusterState) {
   const expected = "a version with file storage, before 2.7";
-  const wrote = (step: string, beat: string) =>
-    valueOr(snapshot.journal, []).some((entry) => entry.step === step && entry.beat === beat);
+  const wrote = (step: string, beat: Beat) => valueOr(snapshot.journal, []).some(isEntryOf(step, beat));
   if (wrote("rollback-values", "done") || !(hasMoved(snapshot) || wrote("flip", "act")))
     return notApplicable("the rollback applies no chart");
   return seenObject(snapshot.release, "the HelmRelease", expected, (release) => {
@@ -220,12 +298,12 @@ function withFileStorage(version: string | undefined, found: string, expected: s
   return major < 2 || (major === 2 && minor < 7) ? pass(found, expected) : fail(found, expected);
 }
 
-function lossOf(snapshot: ClusterSnapshot) {
+function lossOf(snapshot: ClusterState) {
   const expected = "no write on Raft";
   return seen(snapshot.journal, expected, (entries) => {
     const { fileDataAsOf } = rollbackState(entries);
     if (fileDataAsOf === undefined && !hasMoved(snapshot)) return notApplicable("the server was not stopped");
-    const carried = entries.some((entry) => entry.step === "roll" && entry.beat === "act");
+    const carried = entries.some(isEntryOf("roll", "act"));
     if (!carried && !hasMoved(snapshot)) return pass("no server has run on Raft", expected);
     if (fileDataAsOf === undefined)
       return unclear("the journal does not say when the server was stopped", expected);

@@ -1,5 +1,5 @@
 import { fail, notApplicable, pass, seenObject, shortList, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { valueOr } from "../read/observed";
 
 /** Systems whose SELinux may be enforcing. OpenShift's CoreOS gives all pods of a namespace one level. */
 const SELINUX =

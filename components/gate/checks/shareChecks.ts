@@ -1,5 +1,5 @@
-import { openerIn, sharesAreOut } from "../seal";
-import { fail, faults, notApplicable, pass, seen, type Check } from "./check";
+import { unsealMethodIn, sharesAreOut } from "../seal";
+import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
 
 const NO_SHARES = "harden.shares asks for no key shares";
 
@@ -18,9 +18,9 @@ export const shareChecks: readonly Check[] = [
       const expected = "one PGP public key for each person, which can encrypt now";
       if (harden?.shares === undefined) return notApplicable(NO_SHARES);
       if (sharesAreOut(snapshot)) return notApplicable(ARE_OUT);
-      return seen(snapshot.pgpFaults, expected, (found) => {
+      return seen(snapshot.pgpProblems, expected, (found) => {
         const words = found.map((fault) => `[${fault.at}] is ${fault.found}, expected ${fault.expected}`);
-        return faults(words, `${harden.shares?.pgpKeys.length} keys`, expected);
+        return problems(words, `${harden.shares?.pgpKeys.length} keys`, expected);
       });
     },
     remedy:
@@ -37,9 +37,9 @@ export const shareChecks: readonly Check[] = [
       const expected = "the key Secret, whose key gives way to the key shares";
       if (config.harden?.shares === undefined) return notApplicable(NO_SHARES);
       if (sharesAreOut(snapshot)) return notApplicable(ARE_OUT);
-      const opener = openerIn(snapshot, config);
-      if (opener === "secret") return pass("the key Secret", expected);
-      return fail(opener === "people" ? "people, with key shares" : "the servers themselves", expected);
+      const unsealMethod = unsealMethodIn(snapshot, config);
+      if (unsealMethod === "secret") return pass("the key Secret", expected);
+      return fail(unsealMethod === "people" ? "people, with key shares" : "the servers themselves", expected);
     },
     remedy:
       "pulumi config rm --path openbao-migration:harden.shares. People who hold key shares or recovery keys change them with bao operator rotate-keys",

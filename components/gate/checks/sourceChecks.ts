@@ -1,7 +1,8 @@
+import { isEntryOf } from "../../cluster/journal";
 import { reaches } from "../../config/configSchema";
 import { ALREADY_MOVED } from "../../run/rollbackState";
-import { fail, faults, notApplicable, pass, seen, seenObject, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
+import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, replicasAreUnderWay, sealIsChanging } from "../progress";
 import { withServer } from "../withServer";
 
@@ -20,7 +21,7 @@ export const sourceChecks: readonly Check[] = [
     observe: "seal-status of the first server, over a port-forward",
     judge: (snapshot, config) => {
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
-      if (snapshot.path.snapshotAtHand && !hasMoved(snapshot))
+      if (snapshot.path.fromSnapshotFile && !hasMoved(snapshot))
         return notApplicable("the snapshot at hand takes the source's place");
       if (sealIsChanging(snapshot)) return notApplicable(SEAL_CHANGES);
       const pod = `${config.release}-0`;
@@ -33,7 +34,7 @@ export const sourceChecks: readonly Check[] = [
         return seal.sealed ? fail(`${pod} is sealed`, UNSEALED) : pass(`${pod} is unsealed`, UNSEALED);
       });
     },
-    remedy: "kubectl logs POD; unseal it (never initialise it: a key Secret exists)",
+    remedy: "kubectl logs POD; unseal it, and never initialise it (docs/troubleshooting.md#openbao-is-down)",
     source: "openbao#1423",
   },
   {
@@ -45,6 +46,7 @@ export const sourceChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
+    explains: ["server-config"],
     observe: "storage_type of the first server",
     judge: (snapshot, config) => {
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
@@ -57,6 +59,12 @@ export const sourceChecks: readonly Check[] = [
         const peers = token === undefined ? 1 : valueOr(token.peers, []).length;
         const found = `storage "${storageType}"${oneNode ? `, ${replicas} replica(s), ${peers} Raft node(s)` : ""}`;
         const good = sources.includes(storageType) && (!oneNode || (replicas === 1 && peers === 1));
+        if (!["file", "raft"].includes(storageType))
+          return fail(
+            found,
+            expected,
+            "this program moves only file storage. For other storage, follow OpenBao's documentation of bao operator migrate",
+          );
         return good ? pass(found, expected) : fail(found, expected);
       });
     },
@@ -117,7 +125,7 @@ export const sourceChecks: readonly Check[] = [
       );
     },
     remedy: ALREADY_MOVED,
-    source: "readEvidence.ts; docs/faults.md F5",
+    source: "readEvidence.ts; docs/codes.md F5",
   },
   {
     id: "pod-revision",
@@ -134,7 +142,7 @@ export const sourceChecks: readonly Check[] = [
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
       return seenObject(snapshot.statefulSet, "the StatefulSet", expected, (set) =>
         seen(snapshot.pods, expected, (pods) =>
-          faults(
+          problems(
             pods
               .filter((pod) => pod.revision !== set.updateRevision)
               .map((pod) => `${pod.name} is on ${pod.revision || "no revision"}, not ${set.updateRevision}`),
@@ -204,16 +212,14 @@ export const sourceChecks: readonly Check[] = [
     judge: (snapshot) => {
       if (!hasMoved(snapshot)) return notApplicable("the data is not on Raft yet");
       if (replicasAreUnderWay(snapshot)) return notApplicable("the replicas are being added");
-      const opened = valueOr(snapshot.journal, []).some(
-        (one) => one.step === "unseal-0" && one.beat === "done",
-      );
+      const opened = valueOr(snapshot.journal, []).some(isEntryOf("unseal-0", "done"));
       if (cutoverIsUnderWay(snapshot) && !snapshot.path.keepsStore && !opened)
         return notApplicable("step unseal-0 unseals it");
       const bad = Object.entries(snapshot.servers).flatMap(([pod, status]) => {
         if (!status.known) return [`${pod}: ${status.why}`];
         return status.value.seal.sealed ? [`${pod} is sealed`] : [];
       });
-      return faults(bad, `${Object.keys(snapshot.servers).length} unsealed`, "every server unsealed");
+      return problems(bad, `${Object.keys(snapshot.servers).length} unsealed`, "every server unsealed");
     },
     remedy: "unseal it with the stored key; a server that hangs holds a wrong key: delete its pod first",
     source: "platform#1964, #2055",

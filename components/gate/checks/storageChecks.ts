@@ -1,9 +1,26 @@
-import { fail, faults, notApplicable, pass, seen, seenObject, shortList, unclear, type Check } from "./check";
-import { valueOr } from "../look/observed";
+import { retainCommand } from "../../cluster/claimUse";
+import { shellWord } from "../../cluster/text";
+import {
+  fail,
+  problems,
+  notApplicable,
+  pass,
+  seen,
+  seenObject,
+  shortList,
+  unclear,
+  type Check,
+} from "./check";
+import { peerOf } from "../../openbao/openBaoStatus";
+import { notKnown, valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
 import { rollbackState } from "../../run/rollbackState";
 import { hasRun, isSetAside } from "../../run/setAside";
-import { bytesOf } from "../look/readStorage";
+import type { ClaimTemplateView } from "../../cluster/readWorkload";
+import { claimsWithoutVolume, type WantedClaim } from "../followerVolumes";
+import { bytesOf, classOf, isMadeByHand, type ClaimView, type StorageClassView } from "../read/readStorage";
+import type { ClusterState } from "../read/clusterState";
+import { withFollowersDue } from "../withFollowersDue";
 
 const GIB = 1024 ** 3;
 /** What step file-copy (jobs/fileCopy.sh) asks for: the copy, the Raft store that comes later, and a margin. */
@@ -59,14 +76,19 @@ export const storageChecks: readonly Check[] = [
               claim.ordinal < config.replicas &&
               !isSetAside(journal, claim.ordinal, claim.uid),
           );
-          const live = left.filter((claim) => hasRun(journal, claim.ordinal)).map((claim) => claim.name);
+          const peers = valueOr(valueOr(snapshot.token, undefined)?.peers ?? notKnown(""), undefined);
+          // A follower that was taken out has no vote, and its step starts it again.
+          const mayVote = ({ ordinal }: ClaimView) =>
+            peers === undefined || peerOf(peers, `${config.release}-${ordinal}`)?.voter === true;
+          const ours = left.filter((claim) => hasRun(journal, claim.ordinal));
+          const live = ours.filter(mayVote).map((claim) => claim.name);
           if (live.length > 0) {
             const found = `${live.join(", ")}: nodes of this Raft cluster, which was scaled down. Delete none`;
             return fail(found, `a StatefulSet of ${config.replicas} replicas`);
           }
           if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
-          return faults(
-            left.map((claim) => claim.name),
+          return problems(
+            left.filter((claim) => !ours.includes(claim)).map((claim) => claim.name),
             "none",
             expected,
           );
@@ -96,12 +118,16 @@ export const storageChecks: readonly Check[] = [
           if (volume === undefined) return unclear("its volume was not found", expected);
           return volume.reclaimPolicy === "Retain"
             ? pass("Retain", expected)
-            : fail(`${volume.reclaimPolicy || "no policy"} on volume ${volume.name}`, expected);
+            : fail(
+                `${volume.reclaimPolicy || "no policy"} on volume ${volume.name}`,
+                expected,
+                retainCommand(shellWord(volume.name)),
+              );
         }),
       );
     },
-    remedy: `kubectl patch pv VOLUME -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`,
-    source: "docs/faults.md F38",
+    remedy: retainCommand("VOLUME"),
+    source: "docs/codes.md F38",
   },
   {
     id: "claims-outlive-scaling",
@@ -123,37 +149,71 @@ export const storageChecks: readonly Check[] = [
       });
     },
     remedy: "server.persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}",
-    source: "openbao-helm values.yaml; docs/faults.md F38",
+    source: "openbao-helm values.yaml; docs/codes.md F38",
   },
   {
     id: "storage-class",
-    stage: "replicas",
+    stage: "every",
     hazard: { ids: ["F37"], loss: "the followers stay Pending without a volume" },
     severity: "block",
     waivable: false,
     followersOnly: true,
     observe: "StorageClass of each claim template",
-    judge: ({ statefulSet, storageClasses }) => {
+    judge: withFollowersDue(({ statefulSet, storageClasses, claims }) => {
       const expected = "every claim template names a StorageClass that exists, or there is a default one";
       return seenObject(statefulSet, "the StatefulSet", expected, (set) =>
         seen(storageClasses, expected, (classes) =>
-          faults(
-            set.claimTemplates.flatMap(({ name, storageClass }) => {
-              if (storageClass === undefined) {
-                return classes.some((one) => one.isDefault) ? [] : [`${name}: no default StorageClass`];
-              }
-              return classes.some((one) => one.name === storageClass)
-                ? []
-                : [`${name}: no "${storageClass}"`];
-            }),
+          problems(
+            set.claimTemplates
+              .filter((one) => !classes.some(({ name }) => name === classOf(one, classes)))
+              .filter((one) => !isBoundByName(one, classes, valueOr(claims, [])))
+              .map(
+                ({ name, storageClass }) =>
+                  `${name}: no ${storageClass === undefined ? "default StorageClass" : `"${storageClass}"`}`,
+              ),
             "all exist",
             expected,
           ),
         ),
       );
-    },
-    remedy: "kubectl get storageclass; set server.dataStorage.storageClass to one of them",
-    source: "docs/faults.md F37",
+    }),
+    remedy: "kubectl get storageclass; make the class that is missing, or mark one as the default",
+    source: "docs/codes.md F37",
+  },
+  {
+    id: "free-volumes",
+    stage: "every",
+    hazard: { ids: ["F37"], loss: "the followers stay Pending without a volume" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "PersistentVolumes that are Available, where the class of a claim template makes none",
+    judge: withFollowersDue((snapshot, { release, replicas }) => {
+      const expected = "a free volume for each claim of each follower, within reach of that follower's node";
+      const set = valueOr(snapshot.statefulSet, undefined);
+      const wanted = wantedClaims(snapshot, release, replicas);
+      if (set === undefined || wanted.length === 0) return notApplicable("no volume has to be made by hand");
+      // A move that is under way must go on with the Roles that it began with.
+      if (!snapshot.freeVolumes.known && hasMoved(snapshot)) return notApplicable(snapshot.freeVolumes.why);
+      return seen(snapshot.freeVolumes, expected, (free) => {
+        const taken = valueOr(snapshot.pods, []).map(({ node }) => node);
+        const left = claimsWithoutVolume(wanted, free, set, valueOr(snapshot.nodes, []), taken);
+        if (left[0] === undefined) return pass(`${wanted.length} volume(s)`, expected);
+        const { storageClass, template } = left[0];
+        const apart =
+          set.spreadKeys.length > 0
+            ? `. Local volumes: each follower's on a node of its own, and none on ${taken.join(" or ")}`
+            : "";
+        return fail(
+          `nothing makes volumes of storage class "${storageClass}", and there is no free volume for ${shortList(left.map(({ name }) => name))}`,
+          expected,
+          `make a PersistentVolume for each of these claims, as you did for ${template.name}-${release}-0: storageClassName "${storageClass}", at least ${template.size}, and an empty folder that the server's user can write${apart}. Or stay with one node: set openbao-migration:replicas to 1`,
+        );
+      });
+    }),
+    remedy:
+      "make a PersistentVolume for each claim of each follower. To count them, the gate needs the right to list persistentvolumes: apply the Roles in docs/ again",
+    source: "kubernetes.io, Persistent Volumes: static provisioning",
   },
   {
     id: "immutable-fields",
@@ -181,7 +241,7 @@ export const storageChecks: readonly Check[] = [
             differ("audit class", template("audit")?.storageClass, values.auditClass);
           }
           differ("serviceName", set.serviceName, `${config.release}-internal`);
-          return faults(found, "equal", expected);
+          return problems(found, "equal", expected);
         }),
       );
     },
@@ -230,7 +290,7 @@ export const storageChecks: readonly Check[] = [
       });
     },
     remedy: "grow the volume (allowVolumeExpansion) before the cutover",
-    source: "docs/faults.md F33",
+    source: "docs/codes.md F33",
   },
   {
     id: "audit-room",
@@ -263,7 +323,7 @@ export const storageChecks: readonly Check[] = [
             .map((claim) => `no figures for ${claim.name}`);
           return full.length === 0 && unmeasured.length > 0
             ? unclear(shortList(unmeasured), expected)
-            : faults([...full, ...unmeasured], `${measured.length} volume(s) with room`, expected);
+            : problems([...full, ...unmeasured], `${measured.length} volume(s) with room`, expected);
         });
       });
     },
@@ -271,6 +331,39 @@ export const storageChecks: readonly Check[] = [
     source: "vault#18943; kubriX#519",
   },
 ];
+
+/** True if the first server's claim has got a volume of this class, so that the class need not exist. */
+function isBoundByName(
+  template: ClaimTemplateView,
+  classes: readonly StorageClassView[],
+  claims: readonly ClaimView[],
+): boolean {
+  return claims.some(
+    (one) =>
+      one.template === template.name &&
+      one.phase === "Bound" &&
+      one.storageClass === classOf(template, classes),
+  );
+}
+
+/** The followers' claims that are not bound yet, and for which nothing makes a volume. */
+function wantedClaims(snapshot: ClusterState, release: string, replicas: number): WantedClaim[] {
+  if (!snapshot.storageClasses.known) return [];
+  const [classes, claims] = [snapshot.storageClasses.value, valueOr(snapshot.claims, [])];
+  const templates = (valueOr(snapshot.statefulSet, undefined)?.claimTemplates ?? []).filter(
+    (one) => isMadeByHand(one, classes) && isBoundByName(one, classes, claims),
+  );
+  return Array.from({ length: replicas - 1 }, (_, at) => at + 1)
+    .flatMap((ordinal) =>
+      templates.map((template) => ({
+        name: `${template.name}-${release}-${ordinal}`,
+        ordinal,
+        template,
+        storageClass: classOf(template, classes),
+      })),
+    )
+    .filter(({ name }) => !claims.some((one) => one.name === name && one.phase === "Bound"));
+}
 
 function size(quantity: string | undefined): string | undefined {
   if (quantity === undefined) return undefined;

@@ -1,10 +1,13 @@
+import { isEntryOf } from "../../cluster/journal";
 import type { MigrationConfig } from "../../config/configSchema";
-import { valueOr } from "../look/observed";
-import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../look/readOpenBao";
-import type { ClusterSnapshot } from "../look/snapshot";
+import { SNAPSHOT } from "../../openbao/hardenNeeds";
+import { valueOr } from "../read/observed";
+import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../read/readOpenBao";
+import type { ClusterState } from "../read/clusterState";
 import { cutoverIsUnderWay, hasMoved, isDone, observedStage, replicasAreUnderWay } from "../progress";
-import { fail, faults, notApplicable, pass, seen, type Check } from "./check";
-import { NEW_KEYS, NO_SECRET, newKeysAreDue, shapeFault, withSecret } from "./keyChecks";
+import { unsealMethodIn } from "../seal";
+import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
+import { NEW_KEYS, NO_SECRET, newKeysAreDue, shapeProblem, withSecret } from "./keyChecks";
 
 /** The token, whether the key Secret has it or a file. */
 export const tokenChecks: readonly Check[] = [
@@ -17,21 +20,26 @@ export const tokenChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "shape of the stored token: placeholder, white space, encoding",
-    judge: (snapshot) => {
-      const expected = "a token, encoded once, without white space";
+    blinds: true,
+    observe: "shape of the stored token: placeholder, form, encoding",
+    judge: (snapshot, config) => {
+      const expected = "a token, encoded once, or all that bao operator init printed";
       if (newKeysAreDue(snapshot)) return notApplicable(NEW_KEYS);
-      return withSecret(snapshot, expected, ({ rootToken }) => {
+      return withSecret(snapshot, expected, ({ rootToken, unsealKeys }) => {
         // Of a token file that is not there, the fault names it.
         if (!rootToken.present)
           return rootToken.fault === undefined ? notApplicable(NO_SECRET) : fail(rootToken.fault, expected);
-        const fault = shapeFault(rootToken);
+        const fault = shapeProblem(rootToken);
+        const beside = unsealMethodIn(snapshot, config) === "secret" && config.tokenFile === undefined;
+        const key = beside ? unsealKeys[config.keySecret.rootToken] : undefined;
+        if (key !== undefined && shapeProblem(key) !== undefined)
+          return notApplicable("unseal-key-shape finds the same text unreadable");
         return fault === undefined ? pass("a token", expected) : fail(`it ${fault}`, expected);
       });
     },
     remedy:
-      "store the token as plain text in the Secret's key, without a line break; or name a file with one in openbao-migration:tokenFile",
-    source: "docs/faults.md F25",
+      "store the token as plain text in the Secret's key; or name a file with one in openbao-migration:tokenFile",
+    source: "docs/codes.md F25",
   },
   {
     id: "token-rights",
@@ -40,19 +48,27 @@ export const tokenChecks: readonly Check[] = [
     hazard: { ids: ["F27"], loss: "the run stops in the middle of the downtime for want of a right" },
     severity: "block",
     waivable: false,
+    explains: ["vote-rights"],
     observe: "capabilities-self of the program's token on the paths that the stages use",
     judge: (snapshot, config) => {
       const expected = "a token that OpenBao knows, with root or the listed capabilities";
       const idle = needsNoToken(snapshot, config);
       if (idle !== undefined) return notApplicable(idle);
+      const shape = valueOr(snapshot.keySecret, undefined)?.rootToken;
+      if (
+        shape !== undefined &&
+        !newKeysAreDue(snapshot) &&
+        (!shape.present || shapeProblem(shape) !== undefined)
+      )
+        return notApplicable("there has to be a token first");
       return seen(snapshot.token, expected, ({ capabilities }) =>
         seen(capabilities, expected, (held) =>
-          faults(missingRights(held, snapshot, config), "every path", expected),
+          problems(missingRights(held, snapshot, config), "every path", expected),
         ),
       );
     },
-    remedy: `bao token lookup (with the stored token); put a living token with root rights into the Secret, or into the file of openbao-migration:tokenFile; docs/openbao-policy.hcl has the least rights that do, but harden.shares needs a root token. One without policy "default" needs ${ruleFor("sys/capabilities-self", "update")} to show its rights`,
-    source: "docs/faults.md F27",
+    remedy: `bao token lookup (with the stored token); put a valid token (docs/security.md#the-token) into the Secret, or into the file of openbao-migration:tokenFile; docs/openbao-policy.hcl has the least rights that do, but harden.shares needs a root token. One without policy "default" needs ${ruleFor("sys/capabilities-self", "update")} to show its rights`,
+    source: "docs/codes.md F27",
   },
   {
     id: "token-lifetime",
@@ -77,7 +93,7 @@ export const tokenChecks: readonly Check[] = [
       });
     },
     remedy: `put a token that lasts into the Secret; one that may not look at itself needs the rule ${ruleFor("auth/token/lookup-self", "read")} in one of its policies (bao policy write), or a waiver that says how long it lasts`,
-    source: 'docs/faults.md F27; policy "default" of OpenBao holds both rules',
+    source: 'docs/codes.md F27; policy "default" of OpenBao holds both rules',
   },
 ];
 
@@ -87,31 +103,36 @@ function ruleFor(path: string, capability: string): string {
 }
 
 /** Why the token is not asked for; undefined when it is. */
-function needsNoToken(snapshot: ClusterSnapshot, { stage, replicas }: MigrationConfig): string | undefined {
+function needsNoToken(snapshot: ClusterState, { stage, replicas }: MigrationConfig): string | undefined {
   if (cutoverIsUnderWay(snapshot)) return "the cutover is under way";
   if (!snapshot.token.known && followersAreDue(snapshot, replicas))
     return "no leader: the steps follower-N unseal the other voters";
   // The token is in the snapshot's store: the one that runs may have no quorum, or be made anew, and does not know it.
-  if (snapshot.path.snapshotAtHand && !hasMoved(snapshot)) return "the source's token is not used";
-  return isDone(observedStage(snapshot), stage) ? `stage ${stage} is done` : undefined;
+  if (snapshot.path.fromSnapshotFile && !hasMoved(snapshot)) return "the source's token is not used";
+  // Until the data has moved, a later stage will need it.
+  return hasMoved(snapshot) && isDone(observedStage(snapshot), stage) ? `stage ${stage} is done` : undefined;
 }
 
 /** A voter that was restarted and is sealed takes the quorum of two away, until its step unseals it. */
-function followersAreDue(snapshot: ClusterSnapshot, replicas: number): boolean {
+function followersAreDue(snapshot: ClusterState, replicas: number): boolean {
   const last = `follower-${replicas - 1}`;
-  const done = valueOr(snapshot.journal, []).some(({ step, beat }) => step === last && beat === "done");
+  const done = valueOr(snapshot.journal, []).some(isEntryOf(last, "done"));
   return replicasAreUnderWay(snapshot) && !done;
 }
 
 function missingRights(
   held: Readonly<Record<string, readonly string[]>>,
-  snapshot: ClusterSnapshot,
-  { stage, harden, tokenFile }: MigrationConfig,
+  snapshot: ClusterState,
+  { stage, harden, tokenFile, backup }: MigrationConfig,
 ): string[] {
   const isTried = snapshot.path.fromFileStorage && !hasMoved(snapshot);
   // Beside a token file, the step takes the key Secret's token, which was not asked.
   const makesShares = stage === "harden" && harden?.shares !== undefined && tokenFile === undefined;
-  const paths = { ...TOKEN_PATHS, ...(makesShares && { [SHARES_PATH]: ["root"] }) };
+  const paths = {
+    ...TOKEN_PATHS,
+    ...(makesShares && { [SHARES_PATH]: ["root"] }),
+    ...(backup?.snapshotFile !== undefined && { [SNAPSHOT.path]: SNAPSHOT.capabilities }),
+  };
   return Object.entries(paths).flatMap(([path, wanted]) => {
     if (path === SEAL_PATH && !isTried) return [];
     const has = Object.hasOwn(held, path) ? held[path]! : [];

@@ -1,8 +1,8 @@
-import { fail, faults, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
+import { fail, problems, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
 import { fittingNodes } from "../../cluster/nodeFit";
-import { valueOr } from "../look/observed";
+import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
-import type { ClusterSnapshot } from "../look/snapshot";
+import type { ClusterState } from "../read/clusterState";
 import { withServer } from "../withServer";
 
 const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
@@ -47,6 +47,7 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
+    blinds: true,
     observe: "tls_disable of the API listener in the server config, against openbao-migration:tls",
     judge: (snapshot, { tls }) => {
       const expected =
@@ -62,8 +63,8 @@ export const versionChecks: readonly Check[] = [
       });
     },
     remedy:
-      "pulumi config set --path openbao-migration:tls.caSecret SECRET (its CA checks the listener's certificate)",
-    source: "docs/faults.md F61",
+      "pulumi config set --plaintext --path openbao-migration:tls.caSecret SECRET (its CA checks the listener's certificate)",
+    source: "docs/codes.md F61",
   },
   {
     id: "plaintext-listener",
@@ -194,7 +195,7 @@ export const versionChecks: readonly Check[] = [
           const fitting = fittingNodes(set, all);
           const image = fullName(set.image);
           const without = fitting.filter((node) => !node.images.map(fullName).includes(image));
-          return faults(
+          return problems(
             without.map((node) => node.name),
             `on ${fitting.length} node(s)`,
             expected,
@@ -204,7 +205,7 @@ export const versionChecks: readonly Check[] = [
     },
     remedy:
       "nothing, when the nodes can pull it: step network-probe pulls it on each; a kubelet lists its 50 largest images",
-    source: "docs/faults.md F39",
+    source: "docs/codes.md F39",
   },
 ];
 
@@ -214,7 +215,7 @@ export function isExact(chartVersion: string): boolean {
 }
 
 /** server.image.tag of the release's values; undefined when it is left to the chart. */
-export function valuesTag(snapshot: ClusterSnapshot): string | undefined {
+export function valuesTag(snapshot: ClusterState): string | undefined {
   const tag = valueOr(snapshot.release, undefined)?.imageTag;
   if (tag === undefined || tag.kind === "absent" || tag.text === "") return undefined;
   return tag.text ?? tag.shown;

@@ -1,7 +1,7 @@
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MigrationConfig } from "../../config/configSchema";
-import { applicationsOf } from "../../release/argoApplications";
+import { applicationsOf } from "../../release/external/argoApplications";
 import { deliveryOf } from "../../release/deliveryOf";
 import { releaseRights } from "./releaseRights";
 import { rights, type Right } from "../../cluster/right";

@@ -1,8 +1,8 @@
 import type { KubeClient } from "../../cluster/kubeClient";
-import { fluxFacts } from "../../release/fluxFacts";
-import { kustomizationPath } from "../../release/pauseRecord";
-import type { Kustomization } from "../../release/fluxObjects";
-import { pluralOf, sourceOf } from "../../release/fluxSources";
+import { fluxFacts } from "../../release/flux/fluxFacts";
+import { kustomizationPath } from "../../release/pause/pauseRecord";
+import type { Kustomization } from "../../release/flux/fluxObjects";
+import { pluralOf, sourceOf } from "../../release/flux/fluxSources";
 import { rights, type Right } from "../../cluster/right";
 
 /** In the namespace of the Kustomization that applies the HelmRelease. */

@@ -1,9 +1,10 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { deployedOf, helmRecord, helmRevisions } from "../../release/helmRecord";
-import { objectsOf } from "../../release/manifestDrift";
-import { HELM_RIGHTS } from "../../release/helmRights";
+import { plainRelease } from "../../release/helm/helmName";
+import { deployedOf, helmRecord, helmRevisions } from "../../release/helm/helmRecord";
+import { objectsOf } from "../../release/helm/manifestDrift";
+import { HELM_RIGHTS } from "../../release/helm/helmRights";
 import { CLUSTER, type Right } from "../../cluster/right";
 import { RIGHTS } from "./rights";
 
@@ -21,7 +22,7 @@ interface Kind {
  */
 export async function releaseRights(kube: KubeClient, config: MigrationConfig): Promise<Right[]> {
   // A record that cannot be read shows as the right that is missing.
-  const revisions = await helmRevisions(kube, config).catch(() => []);
+  const revisions = await helmRevisions(kube, plainRelease(config)).catch(() => []);
   const revision = deployedOf(revisions);
   if (revision === undefined) return [];
   const objects = objectsOf(helmRecord(revision).manifest);

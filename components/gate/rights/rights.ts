@@ -13,6 +13,8 @@ export const RIGHTS: readonly Right[] = [
   ...rights("network", "get", "statefulsets", "apps"),
   ...rights("network", "list", "nodes").map((right) => ({ ...right, namespace: CLUSTER })),
   ...rights("backup", "get create update delete", "secrets"),
+  // The trial's pod gets no labels by which one of them selects.
+  ...rights("backup", "list", "services"),
   ...rights("backup", "list watch create delete", "jobs", "batch"),
   ...rights("cutover", "patch", "statefulsets/scale", "apps"),
   ...rights("cutover", "list patch", "cronjobs", "batch"),
@@ -25,6 +27,9 @@ export const RIGHTS: readonly Right[] = [
   ...rights("land", "get", "services"),
   ...rights("land", "get", "poddisruptionbudgets", "policy"),
 ];
+
+/** By these a step says why a pod does not come. The gate does not ask for them: a step that lacks one names it. */
+export const DIAGNOSIS_RIGHTS: readonly Right[] = rights("network", "list", "events");
 
 /** The way back uses what the cutover uses. */
 export const ROLLBACK_ASKS: Stage = "cutover";

@@ -26,6 +26,7 @@ const LABELS = {
   audit: 2,
   initialize: 1,
   plugin: 2,
+  seal: 1,
 } as const;
 export type BlockName = keyof typeof LABELS;
 

@@ -29,7 +29,7 @@ export const NOTHING_BESIDE: BesideConfig = { files: [], variables: [], volumes:
 /** The chart copies the ConfigMap's text into this file. */
 const CHART_FILE = "/tmp/storageconfig.hcl";
 /** The Raft storage takes these variables before its config (physical/raft/raft.go). */
-const OVERRULING = /^(?:BAO|VAULT)_RAFT_(?:PATH|NODE_ID|RETRY_JOIN_AS_NON_VOTER)$/;
+const OVERRULING = /^(?:BAO|VAULT)_RAFT_(?:PATH|NODE_ID|RETRY_JOIN_AS_NON_VOTER|AUTOPILOT_DISABLE)$/;
 const FLAG = /(?<=\s)--?config(?:=|\s+)(?:"([^"]*)"|'([^']*)'|([^\s;]+))/g;
 
 /** Reads the other config files that the server's container is started with. */
@@ -40,7 +40,7 @@ export async function readBesideConfig(
 ): Promise<BesideConfig> {
   const pod = at(statefulSet, "spec", "template", "spec");
   const server = serverContainer(listAt(pod, "containers"));
-  const read = (path: string) => readFiles(kube, namespace, placeOf(pod, server, path), path);
+  const read = (path: string) => readMounted(kube, namespace, pod, server, path);
   const files = (await Promise.all(configPaths(server).map(read))).flat();
   return { files, variables: overruling(server), volumes: ownVolumes(statefulSet) };
 }
@@ -81,12 +81,15 @@ function placeOf(pod: unknown, server: unknown, path: string): Place | undefined
   return { volume, inside: posix.join(nearest.from, nearest.rest) };
 }
 
-async function readFiles(
+/** A file that a container of the pod has from a Secret or ConfigMap; of a folder, the config files in it. */
+export async function readMounted(
   kube: KubeClient,
   namespace: string,
-  place: Place | undefined,
+  pod: unknown,
+  container: unknown,
   path: string,
 ): Promise<ConfigFile[]> {
+  const place = placeOf(pod, container, path);
   if (place === undefined) return [{ path }];
   const projected = listAt(place.volume, "projected", "sources");
   const sources = projected.length > 0 ? projected : [place.volume];

@@ -3,6 +3,7 @@ import { isMap } from "./configBlocks";
 import { ServerConfigError } from "./hclTokens";
 import { withSealStanza, type SealStanza } from "./sealStanza";
 import { haRaftConfig } from "./targetValues";
+import { at } from "../../cluster/fields";
 
 type Path = readonly (string | number)[];
 
@@ -49,29 +50,29 @@ function sealEdits(values: object, seal: SealStanza): ValuesEdit[] {
 }
 
 function added(values: unknown, extra: unknown, path: Path): ValuesEdit[] {
-  const own = valueAt(values, path);
+  const own = at(values, ...path);
   if (isMap(extra) && (isMap(own) || Object.keys(extra).length > 0))
     return Object.entries(extra).flatMap(([key, value]) => added(values, value, [...path, key]));
   if (isDeepStrictEqual(own, extra)) return [];
   if (!Array.isArray(extra) || !Array.isArray(own)) return [{ path, value: extra }];
   const missing = extra.filter((item) => !own.some((one) => isDeepStrictEqual(one, item)));
-  return missing.map((value, at) => ({ path: [...path, own.length + at], value }));
+  return missing.map((value, index) => ({ path: [...path, own.length + index], value }));
 }
 
 /** Last items first: the places of the others stay. */
 function withoutKey(values: object, keySecret: string): ValuesEdit[] {
   const volumes = itemsWith(values, "volumes", (item) => namesSecret(item, keySecret));
-  const names = volumes.map((at) => valueAt(values, [...SERVER, "volumes", at, "name"]));
-  const mounts = itemsWith(values, "volumeMounts", (item) => names.includes(valueAt(item, ["name"])));
+  const names = volumes.map((index) => at(values, ...SERVER, "volumes", index, "name"));
+  const mounts = itemsWith(values, "volumeMounts", (item) => names.includes(at(item, "name")));
   const others = LISTS.slice(1).flatMap((list) =>
-    itemsWith(values, list, (item) => namesSecret(item, keySecret)).map((at) => [list, at] as const),
+    itemsWith(values, list, (item) => namesSecret(item, keySecret)).map((index) => [list, index] as const),
   );
   const places = [
-    ...mounts.map((at) => ["volumeMounts", at] as const),
-    ...volumes.map((at) => ["volumes", at] as const),
+    ...mounts.map((index) => ["volumeMounts", index] as const),
+    ...volumes.map((index) => ["volumes", index] as const),
     ...others,
   ];
-  const hook = valueAt(values, [...SERVER, "postStart"]);
+  const hook = at(values, ...SERVER, "postStart");
   const unseals = /\bunseal\b/.test(JSON.stringify(hook ?? ""));
   return [
     ...(unseals ? [{ path: [...SERVER, "postStart"] }] : []),
@@ -81,14 +82,14 @@ function withoutKey(values: object, keySecret: string): ValuesEdit[] {
 
 /** Places in a list of `server`, the last one first. */
 function itemsWith(values: object, list: string, fits: (item: unknown) => boolean): number[] {
-  const items = valueAt(values, [...SERVER, list]);
+  const items = at(values, ...SERVER, list);
   if (!Array.isArray(items)) return [];
-  return items.flatMap((item, at) => (fits(item) ? [at] : [])).reverse();
+  return items.flatMap((item, index) => (fits(item) ? [index] : [])).reverse();
 }
 
 function namesSecret(item: unknown, name: string): boolean {
-  const names = [["secret", "secretName"], ["secretName"]].map((path) => valueAt(item, path));
-  return names.includes(name) || (valueAt(item, ["type"]) === "secret" && valueAt(item, ["name"]) === name);
+  const names = [["secret", "secretName"], ["secretName"]].map((path) => at(item, ...path));
+  return names.includes(name) || (at(item, "type") === "secret" && at(item, "name") === name);
 }
 
 /** The values after the edits, for a release whose values this program writes itself. */
@@ -103,12 +104,4 @@ export function editedValues(values: object, edits: readonly ValuesEdit[]): Reco
     else delete holder[last];
   }
   return result;
-}
-
-function valueAt(values: unknown, path: Path): unknown {
-  return path.reduce<unknown>(
-    (node, key) =>
-      typeof node === "object" && node !== null ? (node as Record<string | number, unknown>)[key] : undefined,
-    values,
-  );
 }

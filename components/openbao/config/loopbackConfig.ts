@@ -1,4 +1,4 @@
-import { configBlocks, parsedConfig, type ServerConfig } from "./configBlocks";
+import { parsedConfig, type ServerConfig } from "./configBlocks";
 import { hclItems } from "./hclBlocks";
 import { keyName } from "./hclLiteral";
 
@@ -8,18 +8,24 @@ export interface LoopbackOptions {
   readonly nodeId: string;
   /** host:port of the node as its own Raft configuration has it. */
   readonly address: string;
+  /** Of its listener, on loopback. @default COPY_PORT */
+  readonly port?: number;
 }
+
+export const COPY_PORT = 8200;
 
 export interface TrialServer extends LoopbackOptions {
   /** Largest entry that the store has to take. */
   readonly maxEntryBytes: number;
   /** The server gives its storage away, entry by entry. */
   readonly rawStorage: boolean;
+  /** The folder holds file storage, not Raft's files. @default false */
+  readonly onFile?: boolean;
 }
 
 /** Settings that reach other machines, write where the real server writes, or are set by this program. */
 const NOT_OF_A_TRIAL =
-  /^(listener|storage|backend|ha_storage|service_registration|telemetry|audit|api_addr|cluster_addr|pid_file|log_.*|plugin_.*|raw_storage_endpoint|cache_size|disable_cache)$/;
+  /^(listener|storage|backend|ha_storage|service_registration|telemetry|audit|api_addr|cluster_addr|pid_file|log_.*|disable_clustering|raw_storage_endpoint|cache_size|disable_cache)$/;
 /** Entries that a trial's server keeps in memory: it reads each once. */
 const TRIAL_CACHE = 1000;
 
@@ -37,27 +43,54 @@ export function loopbackConfig(source: ServerConfig, options: LoopbackOptions): 
  * @throws ServerConfigError for a source config that is not understood.
  */
 export function trialConfig(source: ServerConfig, options: TrialServer): string {
-  const { rawStorage, maxEntryBytes } = options;
+  const { rawStorage, maxEntryBytes, onFile, path } = options;
   const own = {
     ...ownConfig(options, { max_entry_size: String(maxEntryBytes) }),
+    ...(onFile === true && { storage: { file: { path } } }),
     cache_size: TRIAL_CACHE,
     ...(rawStorage && { raw_storage_endpoint: true }),
   };
-  const opensByPlugin = configBlocks(source, "plugin").some(({ labels }) => labels[0] === "kms");
-  return withKept(
-    source,
-    own,
-    (key) => !NOT_OF_A_TRIAL.test(key) || (opensByPlugin && key === "plugin_directory"),
-  );
+  return withKept(source, own, isOfTrial);
 }
 
-function ownConfig({ path, nodeId, address }: LoopbackOptions, storage: object = {}): object {
+/** The config of an empty server that takes a snapshot, however long that is on its way. It has nothing of the source's. */
+export function blankConfig(options: LoopbackOptions): string {
+  const own = ownConfig(options, { performance_multiplier: "1" }) as { listener: { tcp: object } };
+  const tcp = {
+    ...own.listener.tcp,
+    http_read_timeout: "24h",
+    max_request_duration: "24h",
+    max_request_size: -1,
+  };
+  return JSON.stringify({ ...own, listener: { tcp } });
+}
+
+/** The two configs of a drill: of the empty server that takes the snapshot, and of the one that opens it, as a trial's does. */
+export function drillConfigs(source: ServerConfig, port: number): [restoring: string, opening: string] {
+  const node = { path: "/scratch/raft", nodeId: "drill", address: `127.0.0.1:${port + 1}`, port };
+  const own = { ...ownConfig(node, { performance_multiplier: "1" }), cache_size: TRIAL_CACHE };
+  return [blankConfig(node), withKept(source, own, isOfTrial)];
+}
+
+/** The settings that a trial takes over from the source. */
+export function trialSettings(source: ServerConfig): string {
+  return withKept(source, {}, isOfTrial);
+}
+
+function isOfTrial(key: string): boolean {
+  return !NOT_OF_A_TRIAL.test(key);
+}
+
+function ownConfig(
+  { path, nodeId, address, port = COPY_PORT }: LoopbackOptions,
+  storage: object = {},
+): object {
   return {
     listener: {
-      tcp: { address: "127.0.0.1:8200", cluster_address: "127.0.0.1:8201", tls_disable: true },
+      tcp: { address: `127.0.0.1:${port}`, cluster_address: `127.0.0.1:${port + 1}`, tls_disable: true },
     },
     storage: { raft: { path, node_id: nodeId, ...storage } },
-    api_addr: "http://127.0.0.1:8200",
+    api_addr: `http://127.0.0.1:${port}`,
     cluster_addr: `https://${address}`,
   };
 }

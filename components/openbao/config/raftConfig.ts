@@ -1,8 +1,15 @@
-import { configBlocks, parsedConfig, type ConfigBlock, type ServerConfig } from "./configBlocks";
+import {
+  configBlocks,
+  parsedConfig,
+  type ConfigBlock,
+  type ServerConfig,
+  field,
+  isMap,
+} from "./configBlocks";
 import { hclItems, type HclItem, type HclObject } from "./hclBlocks";
+import { keyName } from "./hclLiteral";
 import { clusterListeners } from "./clusterAddress";
-import { refusePodWords, withAuditOf } from "./podWords";
-import { raftConfigMap } from "./raftConfigMap";
+import { refusePlaceholders, withAuditOf } from "./chartPlaceholders";
 import { joinTargets, storageTuning, type RaftConfigOptions } from "./retryJoin";
 import { fileStorageBlock, refuseUnfit } from "./serverConfig";
 
@@ -15,13 +22,13 @@ import { fileStorageBlock, refuseUnfit } from "./serverConfig";
 export function raftConfig(source: ServerConfig, options: RaftConfigOptions): string | object {
   const config = withAuditOf(parsedConfig(source), `${options.release}-0`);
   refuseUnfit(config);
-  refusePodWords(config);
+  refusePlaceholders(config);
   const targets = joinTargets(config, options);
   if (typeof config !== "string") {
     const map = raftConfigMap(config, targets, options);
     return typeof source === "string" ? `${JSON.stringify(map, null, 2)}\n` : map;
   }
-  const edits = [storageEdit(config, targets, options), ...listenerEdits(config)].flat();
+  const edits = [storageEdit(config, targets, options), ...listenerEdits(config, options)].flat();
   return registered(config, applied(config, edits));
 }
 
@@ -49,10 +56,14 @@ function storageEdit(
   return [{ start: label.start, end: label.end, text: '"raft"' }, appended(source, body, lines)];
 }
 
-function listenerEdits(source: string): Edit[] {
-  return clusterListeners(source).map(({ block, address }) =>
-    appended(source, block.body!, [`cluster_address = "${address}"`]),
-  );
+function listenerEdits(source: string, { keepsClusterAddress }: RaftConfigOptions): Edit[] {
+  return clusterListeners(source, keepsClusterAddress).map(({ block, address }) => {
+    const old = block.body!.items.find(
+      ({ keys }) => keyName(source, keys[0]!).toLowerCase() === "cluster_address",
+    );
+    if (old !== undefined) return { start: old.value.start, end: old.value.end, text: `"${address}"` };
+    return appended(source, block.body!, [`cluster_address = "${address}"`]);
+  });
 }
 
 /** Puts lines before the closing brace, indented as the block's first item is. */
@@ -99,4 +110,49 @@ function newlineOf(source: string): string {
 /** The values are addresses and paths without control characters (retryJoin.ts sees to it). */
 function quoted(value: string): string {
   return `"${value.replaceAll("\\", "\\\\").replaceAll('"', '\\"')}"`;
+}
+
+/** The map form of `raftConfig`; keys keep their order, and what is not changed is the same value. */
+function raftConfigMap(
+  config: Readonly<Record<string, unknown>>,
+  targets: readonly Readonly<Record<string, string>>[],
+  options: RaftConfigOptions,
+): Record<string, unknown> {
+  const raft = raftStorage(config, targets, options);
+  const addresses = new Map(
+    clusterListeners(config, options.keepsClusterAddress).map(({ block, address }) => [
+      block.fields,
+      address,
+    ]),
+  );
+  const entries = Object.entries(config).map(([key, value]): [string, unknown] => {
+    const name = key.toLowerCase();
+    if (name === "storage" || name === "backend") return [key, { raft }];
+    return name === "listener" ? [key, withAddresses(value, addresses)] : [key, value];
+  });
+  if (field(config, "service_registration") === undefined)
+    entries.push(["service_registration", { kubernetes: {} }]);
+  return Object.fromEntries(entries);
+}
+
+function raftStorage(
+  config: Readonly<Record<string, unknown>>,
+  targets: readonly Readonly<Record<string, string>>[],
+  options: RaftConfigOptions,
+): Record<string, unknown> {
+  return {
+    ...fileStorageBlock(config).fields,
+    ...storageTuning(options),
+    retry_join: targets.map((target) => ({ ...target })),
+  };
+}
+
+function withAddresses(value: unknown, addresses: ReadonlyMap<unknown, string>): unknown {
+  const address = addresses.get(value);
+  if (address !== undefined) return { ...(value as object), cluster_address: address };
+  if (Array.isArray(value)) return value.map((each) => withAddresses(each, addresses));
+  if (!isMap(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, each]) => [key, withAddresses(each, addresses)]),
+  );
 }

@@ -2,8 +2,16 @@ import type { TlsConfig } from "../../config/platformConfig";
 import { field, isMap, type ServerConfig } from "./configBlocks";
 import { listenerTls, refusal, storageBlock } from "./serverConfig";
 
+/** How the nodes reach each other (joinRoute.ts). */
+export interface JoinRoute {
+  /** What follows a pod's short name in retry_join, such as ".openbao.svc". @default nothing */
+  readonly joinDomain?: string;
+  /** A listener's cluster_address stays even if no other node reaches it. @default false */
+  readonly keepsClusterAddress?: boolean;
+}
+
 /** What the Raft config is made for. */
-export interface RaftConfigOptions {
+export interface RaftConfigOptions extends JoinRoute {
   /** Name of the HelmRelease, and so the prefix of the pods. */
   readonly release: string;
   /** Raft nodes at the end. */
@@ -54,10 +62,21 @@ export function joinTargets(config: ServerConfig, options: RaftConfigOptions): R
   const tls = listenerTls(config);
   const scheme = tls.enabled ? "https" : "http";
   const files = tls.enabled ? tlsFiles(config, options) : {};
-  return Array.from({ length: options.replicas }, (_, ordinal) => ({
-    leader_api_addr: `${scheme}://${options.release}-${ordinal}.${options.release}-internal:${tls.port}`,
-    ...files,
-  }));
+  const { joinDomain = "" } = options;
+  return Array.from({ length: options.replicas }, (_, ordinal) => {
+    const host = podHost(options.release, ordinal);
+    return {
+      leader_api_addr: `${scheme}://${host}${joinDomain}:${tls.port}`,
+      // The certificate is checked by the short name, as this program does it.
+      ...(tls.enabled && joinDomain !== "" && { leader_tls_servername: host }),
+      ...files,
+    };
+  });
+}
+
+/** A pod's name in the chart's headless Service. */
+export function podHost(release: string, ordinal: number): string {
+  return `${release}-${ordinal}.${release}-internal`;
 }
 
 /** What `joinHosts` gives for a block that names no host and asks the Kubernetes API, or another service, for them. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { parsedConfig, type ServerConfig } from "./configBlocks";
 import { hclItems, type HclItem } from "./hclBlocks";
 import { keyName } from "./hclLiteral";
@@ -9,23 +10,60 @@ import { holdsCredential } from "./targetValues";
 export interface SealStanza {
   readonly type: string;
   readonly text: string;
+  /** Of a seal that comes as a plugin: its `plugin` block, and the settings for plugins. */
+  readonly plugin?: readonly Setting[];
 }
 
-const EXPECTED = 'one block seal "TYPE" { ... }, and nothing else';
+/** A block or a setting at the top of a config. */
+interface Setting {
+  /** Its key and labels, such as "plugin kms awskms". */
+  readonly name: string;
+  readonly text: string;
+}
+
+const EXPECTED = 'one block seal "TYPE" { ... }';
+const FOR_PLUGINS = /^plugin_(?:directory|auto_download|download_behavior|file_uid|file_permissions)$/;
 
 /**
  * The stanza that the config names.
  * @throws ServerConfigError where it is anything else, or holds a credential: it goes into the values, and so into Git
  */
 export function sealStanza(text: string): SealStanza {
-  const items = hclItems(text);
-  const [only] = sealsIn(text);
-  if (items.length !== 1 || only === undefined || only.type === "" || only.type === "shamir")
+  const [seal, second] = sealsIn(text);
+  if (seal === undefined || second !== undefined || seal.type === "" || seal.type === "shamir")
     throw new ServerConfigError(`harden.seal.stanza: expected ${EXPECTED}, with a type other than shamir`);
-  if (!holdsCredential(text)) return only;
+  const plugin = settingsIn(text).filter((one) => one.text !== seal.text);
+  const names = plugin
+    .map(({ name }) => name)
+    .filter((name) => name === "plugin_directory" || !FOR_PLUGINS.test(name));
+  if (
+    plugin.length > 0 &&
+    !isDeepStrictEqual(names.sort(), [`plugin kms ${seal.type}`, "plugin_directory"])
+  ) {
+    throw new ServerConfigError(
+      `harden.seal.stanza: expected ${EXPECTED}, and nothing else. A seal that comes as a plugin has beside it one block plugin "kms" "TYPE" { ... } of the same TYPE, and plugin_directory`,
+    );
+  }
+  const only = plugin.length === 0 ? seal : { ...seal, plugin };
+  // A plugin's `env` has its names in capitals.
+  if (![text, ...plugin.map((one) => one.text.toLowerCase())].some(holdsCredential)) return only;
   throw new ServerConfigError(
     'harden.seal.stanza holds a credential, which would get into the values of the release. Leave it out, and give it to the server by a variable or a mounted file ("env://NAME", "file:///PATH") of harden.seal.values',
   );
+}
+
+/** Why this version of OpenBao cannot load a seal that comes as a plugin; undefined if it can. */
+export function pluginSealProblem(version: string): string | undefined {
+  return /^v?2\.[0-5]\./.test(version)
+    ? `harden.seal.stanza has a seal that comes as a plugin, which needs OpenBao 2.6; the servers run ${version}. Upgrade first, as docs/day-after.md says`
+    : undefined;
+}
+
+function settingsIn(text: string): Setting[] {
+  return hclItems(text).map(({ keys, start, end }) => ({
+    name: keys.map((key, at) => (at === 0 ? keyName(text, key).toLowerCase() : keyName(text, key))).join(" "),
+    text: `${text.slice(start, end)}\n`,
+  }));
 }
 
 /** The seals of a server config; JSON has none that this program can read. */
@@ -39,21 +77,35 @@ function labelOf(text: string, { keys }: HclItem): string {
   return keys[1] === undefined ? "" : keyName(text, keys[1]);
 }
 
-/** Whether a server config has this seal. @throws ServerConfigError where it has another one */
-export function hasSeal(config: ServerConfig, { type, text }: SealStanza): boolean {
-  const seals = sealsIn(hclOf(config));
-  if (seals.length === 0) return false;
-  if (seals.length === 1 && isSameConfig(seals[0]!.text, text)) return true;
-  const found = seals.map((one) => one.type).join(", ");
-  throw new ServerConfigError(
-    `the server config has another seal stanza (type ${found}) than harden.seal.stanza (type ${type}). Make the two equal, or take the old one out`,
-  );
+/** Whether a server config has this seal, and its plugin. @throws ServerConfigError where it has another one */
+export function hasSeal(config: ServerConfig, seal: SealStanza): boolean {
+  return missingParts(hclOf(config), seal).length === 0;
 }
 
 /** The server config with this seal at its end. */
 export function withSealStanza(config: ServerConfig, seal: SealStanza): string {
   const text = hclOf(config);
-  return hasSeal(config, seal) ? text : `${text.replace(/\n*$/, "\n")}\n${seal.text}`;
+  const missing = missingParts(text, seal);
+  return missing.length === 0 ? text : `${text.replace(/\n*$/, "\n")}\n${missing.join("")}`;
+}
+
+function missingParts(config: string, { type, text, plugin = [] }: SealStanza): string[] {
+  const seals = sealsIn(config);
+  if (seals.length > 1 || seals.some((one) => !isSameConfig(one.text, text))) {
+    const found = seals.map((one) => one.type).join(", ");
+    throw new ServerConfigError(
+      `the server config has another seal stanza (type ${found}) than harden.seal.stanza (type ${type}). Make the two equal, or take the old one out`,
+    );
+  }
+  const settings = settingsIn(config);
+  const missing = plugin.filter((wanted) => {
+    const own = settings.find(({ name }) => name === wanted.name);
+    if (own === undefined || isSameConfig(own.text, wanted.text)) return own === undefined;
+    throw new ServerConfigError(
+      `the server config has another "${wanted.name}" than harden.seal.stanza. Make the two equal`,
+    );
+  });
+  return [...missing.map((one) => one.text), ...(seals.length === 0 ? [text] : [])];
 }
 
 function hclOf(config: ServerConfig): string {

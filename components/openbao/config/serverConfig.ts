@@ -2,6 +2,10 @@ import { configBlocks, field, isMap, topLevel, type ConfigBlock, type ServerConf
 import { Templated } from "./hclLiteral";
 import { ServerConfigError } from "./hclTokens";
 
+/** The server's own default (command/server.go). */
+const DEFAULT_SECONDS = 30;
+const UNITS: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3600 };
+
 /** The storage that the config names; `path` is undefined when it is absent or filled in by Helm or Flux. */
 export interface SourceStorage {
   readonly type: string;
@@ -69,7 +73,7 @@ export function fileStorageBlock(config: ServerConfig): ConfigBlock {
   if (labels[0]!.toLowerCase() !== "file") {
     throw refusal(
       `its storage (${where}) is of type ${JSON.stringify(labels[0])}, and only "file" can be turned into Raft`,
-      "For a server that is on Raft already, choose another openbao-migration:carry (docs/carry.md)",
+      "For a server that is on Raft already, choose another openbao-migration:carry (docs/data-paths.md)",
     );
   }
   if (body?.templated === true) {
@@ -207,4 +211,18 @@ function flag(fields: Readonly<Record<string, unknown>>, name: string): boolean 
   if (typeof value === "string" && TRUE.has(value)) return true;
   if (typeof value === "string" && FALSE.has(value)) return false;
   throw refusal(`the value of ${name} cannot be known here`, `Write ${name} = true or ${name} = false`);
+}
+
+/**
+ * Seconds within which a whole request must have come in at the API listener, a snapshot's megabytes too: its
+ * `http_read_timeout`, a number of seconds or Go's text for a duration. @default 30, also for one that cannot be read
+ * @throws ServerConfigError when there is no tcp listener
+ */
+export function httpReadTimeout(config: ServerConfig): number {
+  const value = field(apiListener(config).fields, "http_read_timeout");
+  const text = typeof value === "string" || typeof value === "number" ? String(value) : "";
+  if (/^\d+$/.test(text)) return Number(text) || DEFAULT_SECONDS;
+  if (!/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) return DEFAULT_SECONDS;
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/g)];
+  return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNITS[unit!]!, 0) || DEFAULT_SECONDS;
 }

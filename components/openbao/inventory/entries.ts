@@ -1,6 +1,7 @@
 /**
  * One thing in the store. Each digest has a label: "<n>:l:" a live version, "<n>:d" deleted, "<n>:x" destroyed,
- * "i:" what identity it has, "c:" the rest of it; "<n>:u" and "u" say that it could not be read.
+ * "i:" what identity it has, "c:" the rest of it; "<n>:u" and "u" say that it could not be read. It has no
+ * digest if only its name was read.
  */
 export interface InventoryEntry extends EntryNote {
   /** Keyed digest of kind and name: it may be shown where the name may not. */

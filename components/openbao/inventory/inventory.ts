@@ -1,11 +1,11 @@
 import type { OpenBao } from "../openBaoClient";
-import { Digester } from "./digester";
+import { Digester, digestOfEntries } from "./digester";
 import { InventoryReader } from "./inventoryReader";
 import { InventoryWalk } from "./inventoryWalk";
 import { EntryCollector } from "./entryCollector";
 import { readNamespace } from "./readNamespace";
 import { TaskStack } from "./taskStack";
-import type { Inventory, TransitProbe } from "./entries";
+import type { Inventory, TransitProbe, InventoryEntry } from "./entries";
 
 const DEFAULT_PARALLEL = 8;
 
@@ -28,7 +28,7 @@ export interface InventoryOptions {
 }
 
 /**
- * Reads all content of one unsealed active node into keyed digests. Dynamic engines are never read, so no lease is made.
+ * Reads what the API of one unsealed active node shows of its content into keyed digests. Dynamic engines are never read, so no lease is made.
  * @throws Error when the node stops answering, is sealed or standby, the token may not read something, or time is up.
  */
 export async function takeInventory(
@@ -50,4 +50,29 @@ export async function takeInventory(
 /** By entry name. An inventory of an older run has none. */
 function probesOf({ entries }: Inventory): ReadonlyMap<string, TransitProbe> {
   return new Map(entries.flatMap(({ name, probe }) => (probe === undefined ? [] : [[name, probe]])));
+}
+
+/**
+ * The inventory of a copy, less what its server may have made by itself: at each start it makes the default OIDC key in
+ * some child namespace that lacks one, and the next server may choose another.
+ */
+export function withoutSelfMade(copy: Inventory): Inventory {
+  const entries = copy.entries.filter(
+    ({ kind, name }) => kind !== "identity" || !name.endsWith("/identity/oidc/key/default"),
+  );
+  return { ...copy, entries, digest: digestOfEntries(entries) };
+}
+
+/** A secret of a KV mount. */
+export function isSecret({ kind }: Pick<InventoryEntry, "kind">): boolean {
+  return kind === "kv1" || kind === "kv2";
+}
+
+/** The inventory of a server of which only the names of secrets were read, with the secrets that its copy has. */
+export function withValues(server: Inventory, copy: Inventory): Inventory {
+  const entries = [
+    ...server.entries.filter((entry) => !isSecret(entry)),
+    ...copy.entries.filter((entry) => isSecret(entry)),
+  ].sort((a, b) => (a.id < b.id ? -1 : 1));
+  return { ...server, takenAt: copy.takenAt, entries, digest: digestOfEntries(entries) };
 }

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { encodePath, OpenBaoUnreachable, type OpenBao, type OpenBaoReply } from "../openBaoClient";
+import { at, isMap } from "../../cluster/fields";
 
 const ATTEMPTS = 4;
 /**
@@ -8,6 +9,7 @@ const ATTEMPTS = 4;
  */
 const MAX_SERVER_ERRORS = 100;
 const READ_TIMEOUT_MS = 30_000;
+const OUTSIDE_TIMEOUT_MS = 10_000;
 
 export type JsonObject = Record<string, unknown>;
 
@@ -50,6 +52,23 @@ export class InventoryReader {
   async read(namespace: string, path: string, query = ""): Promise<Reading> {
     const reply = await this.send(namespace, "GET", path, query);
     return { status: reply.status, data: objectIn(reply.body, "data") };
+  }
+
+  /** Like read, for what the server answers only after it has asked somebody else: once, and not for long. */
+  async readIfAnswered(namespace: string, path: string): Promise<Reading | undefined> {
+    const call = { token: this.token, namespace, timeoutMs: OUTSIDE_TIMEOUT_MS };
+    try {
+      const reply = await this.bao.request("GET", `/v1/${encodePath(path)}`, call);
+      if (reply.status === 500 && !knowsNoLeader(reply)) return undefined;
+      return {
+        status: this.judged(reply, "GET", path, namespace).status,
+        data: objectIn(reply.body, "data"),
+      };
+    } catch (error) {
+      // If the node itself is away, the other reads tell.
+      if (error instanceof OpenBaoUnreachable) return undefined;
+      throw error;
+    }
   }
 
   /** Like read, by the method LIST; an empty listing is status 404. */
@@ -104,7 +123,7 @@ export class InventoryReader {
     const what = `${this.bao.where}: ${method} ${placeOf(path)}`;
     if (status === 401 || status === 403) {
       throw new TokenRefused(
-        `${what} answered ${status}, expected to be allowed; the inventory needs a token that may read and list everything, such as a root token`,
+        `${what} answered ${status}, expected to be allowed; the inventory needs a token that may read and list everything, such as a root token. A narrower rule in any policy of the token wins over "*": make one by the commands in docs/openbao-policy.hcl`,
       );
     }
     if ([307, 429, 472, 473, 503].includes(status) || knowsNoLeader(reply)) {
@@ -122,7 +141,7 @@ export class InventoryReader {
 }
 
 /** @throws Error for a namespace that is locked, or has a seal of its own: its 503 says nothing of the node. */
-function refuseClosed({ status, body }: OpenBaoReply, namespace: string): void {
+export function refuseClosed({ status, body }: OpenBaoReply, namespace: string): void {
   if (status !== 503 || namespace === "") return;
   const said = JSON.stringify(body ?? null);
   if (said.includes("locked by an administrator"))
@@ -144,9 +163,8 @@ function knowsNoLeader({ status, body }: OpenBaoReply): boolean {
 
 /** The field of `value` as an object; an empty one when it is anything else. */
 export function objectIn(value: unknown, field: string): JsonObject {
-  if (typeof value !== "object" || value === null) return {};
-  const found = Object.hasOwn(value, field) ? (value as JsonObject)[field] : undefined;
-  return typeof found === "object" && found !== null && !Array.isArray(found) ? (found as JsonObject) : {};
+  const found = at(value, field);
+  return isMap(found) ? found : {};
 }
 
 /** Only the first segment, and two of `sys/`: the rest may be the name of a secret. */

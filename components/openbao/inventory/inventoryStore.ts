@@ -1,8 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { KubeError, type KubeClient, removeIfThere } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { Inventory } from "./entries";
 import { packInventory, unpackInventory, type InventoryHeader } from "./inventoryChunks";
+import { secretsPath } from "../../cluster/paths";
+import { OUR_LABELS } from "../../cluster/fieldOwners";
 
 const PREFIX = "openbao-raft-migration-inventory";
 const KEY_NAME = `${PREFIX}-key`;
@@ -14,7 +16,6 @@ const INVENTORIES: readonly string[] = ["backup", "cutover", "restored", "reseed
  * run.
  */
 const GENERATIONS = ["a", "b"] as const;
-const MANAGED = { "app.kubernetes.io/managed-by": "openbao-raft-migration" };
 /** Which inventory a Secret belongs to; the key Secret has the value "key". */
 const LABEL = "openbao-raft-migration/inventory";
 
@@ -35,12 +36,12 @@ interface Index {
  * @throws Error when the Secret exists and holds no key of 32 bytes.
  */
 export async function inventoryKey(kube: KubeClient, namespace: string): Promise<Buffer> {
-  const path = secretPath(namespace, KEY_NAME);
+  const path = secretsPath(namespace, KEY_NAME);
   let secret = await kube.find<SecretObject>(path);
   if (secret === undefined) {
     try {
       const data = { key: randomBytes(KEY_BYTES).toString("base64") };
-      await kube.create(secretPath(namespace), secretOf(namespace, KEY_NAME, "key", data, true));
+      await kube.create(secretsPath(namespace), secretOf(namespace, KEY_NAME, "key", data, true));
     } catch (error) {
       if (!(error instanceof KubeError && error.status === 409)) throw error;
     }
@@ -73,7 +74,7 @@ export async function saveInventory(
   for (const [n, chunk] of chunks.entries()) {
     const data = { entries: chunk.toString("base64") };
     const secret = secretOf(namespace, chunkName(label, generation, n), label, data, true);
-    await kube.create(secretPath(namespace), secret);
+    await kube.create(secretsPath(namespace), secret);
   }
   const data = { index: Buffer.from(JSON.stringify({ generation, header })).toString("base64") };
   await putIndex(kube, secretOf(namespace, indexName(label), label, data, false));
@@ -92,7 +93,7 @@ export async function loadInventory(
     try {
       const chunks: Buffer[] = [];
       for (const n of index.header.chunks.keys()) {
-        const path = secretPath(namespace, chunkName(label, index.generation, n));
+        const path = secretsPath(namespace, chunkName(label, index.generation, n));
         chunks.push(decoded(await kube.get<SecretObject>(path), "entries"));
       }
       return unpackInventory({ header: index.header, chunks });
@@ -108,23 +109,23 @@ export async function loadInventory(
 export async function removeInventories(kube: KubeClient, namespace: string): Promise<void> {
   for (const label of INVENTORIES) {
     for (const generation of GENERATIONS) await removeChunks(kube, namespace, label, generation);
-    await removeSecret(kube, secretPath(namespace, indexName(label)));
+    await removeIfThere(kube, secretsPath(namespace, indexName(label)));
   }
-  await removeSecret(kube, secretPath(namespace, KEY_NAME));
+  await removeIfThere(kube, secretsPath(namespace, KEY_NAME));
 }
 
 async function findIndex(kube: KubeClient, namespace: string, label: string): Promise<Index | undefined> {
-  const secret = await kube.find<SecretObject>(secretPath(namespace, indexName(label)));
+  const secret = await kube.find<SecretObject>(secretsPath(namespace, indexName(label)));
   return secret && (JSON.parse(decoded(secret, "index").toString("utf8")) as Index);
 }
 
 async function putIndex(kube: KubeClient, secret: SecretObject): Promise<void> {
   const { namespace = "", name = "" } = secret.metadata ?? {};
   try {
-    await kube.create(secretPath(namespace), secret);
+    await kube.create(secretsPath(namespace), secret);
   } catch (error) {
     if (!(error instanceof KubeError && error.status === 409)) throw error;
-    await kube.replace(secretPath(namespace, name), secret);
+    await kube.replace(secretsPath(namespace, name), secret);
   }
 }
 
@@ -137,18 +138,10 @@ async function removeChunks(
   label: string,
   generation: string,
 ): Promise<void> {
-  const path = (n: number) => secretPath(namespace, chunkName(label, generation, n));
+  const path = (n: number) => secretsPath(namespace, chunkName(label, generation, n));
   let count = 0;
   while ((await kube.find(path(count))) !== undefined) count++;
-  while (count > 0) await removeSecret(kube, path(--count));
-}
-
-async function removeSecret(kube: KubeClient, path: string): Promise<void> {
-  try {
-    await kube.remove(path);
-  } catch (error) {
-    if (!(error instanceof KubeError && error.status === 404)) throw error;
-  }
+  while (count > 0) await removeIfThere(kube, path(--count));
 }
 
 function secretOf(
@@ -161,7 +154,7 @@ function secretOf(
   return {
     apiVersion: "v1",
     kind: "Secret",
-    metadata: { name, namespace, labels: { ...MANAGED, [LABEL]: label } },
+    metadata: { name, namespace, labels: { ...OUR_LABELS, [LABEL]: label } },
     type: "Opaque",
     ...(immutable && { immutable }),
     data,
@@ -170,10 +163,6 @@ function secretOf(
 
 function decoded(secret: SecretObject, field: string): Buffer {
   return Buffer.from(secret.data?.[field] ?? "", "base64");
-}
-
-function secretPath(namespace: string, name?: string): string {
-  return `/api/v1/namespaces/${namespace}/secrets${name === undefined ? "" : `/${name}`}`;
 }
 
 function indexName(label: string): string {

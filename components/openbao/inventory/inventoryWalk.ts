@@ -41,6 +41,10 @@ export class InventoryWalk {
     return this.reader.read(this.namespace, path, query);
   }
 
+  readIfAnswered(path: string): Promise<Reading | undefined> {
+    return this.reader.readIfAnswered(this.namespace, path);
+  }
+
   list(path: string, query?: string): Promise<Listing> {
     return this.reader.list(this.namespace, path, query);
   }

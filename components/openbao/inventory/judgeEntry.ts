@@ -10,6 +10,7 @@ type Digests = ReadonlyMap<string, string>;
 /** Judges one entry that is on both sides. What a client cannot have done, such as a version that goes back, is "regressed". */
 export function judgeEntry(before: InventoryEntry, after: InventoryEntry): Judgement {
   if (before.digests.length === 0) return { outcome: "equal", why: "only its name was read before" };
+  if (after.digests.length === 0) return { outcome: "notCompared", why: "only its name was read after" };
   if (before.probe?.ciphertext === after.probe?.ciphertext && before.probe?.digest !== after.probe?.digest) {
     return { outcome: "regressed", why: "an old ciphertext no longer decrypts to what it was" };
   }

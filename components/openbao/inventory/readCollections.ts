@@ -1,4 +1,4 @@
-import { objectIn, type JsonObject } from "./inventoryReader";
+import { objectIn, type JsonObject, type Reading } from "./inventoryReader";
 import type { InventoryWalk, Place } from "./inventoryWalk";
 import type { EntryKind } from "./entries";
 import { settled, without } from "./settledFields";
@@ -18,12 +18,14 @@ interface Collection {
 interface Shape {
   /** Paths below the mount that are read as one entry each; an unset one is left out. */
   readonly settings?: readonly string[];
+  /** The server answers a read of its settings only after it has tried them, by asking an issuer or reading a file. */
+  readonly triesSettings?: boolean;
   readonly collections?: readonly Collection[];
 }
 
 const named = (list: string): Collection => ({ list, item: `${list}/` });
 
-const JWT: Shape = { settings: ["config"], collections: [named("role")] };
+const JWT: Shape = { settings: ["config"], triesSettings: true, collections: [named("role")] };
 
 /** What is read of each known type of auth method. */
 export const AUTH_SHAPES: Readonly<Record<string, Shape>> = {
@@ -77,7 +79,8 @@ export const IDENTITY_SHAPE: Shape = {
 
 /** Reads settings and collections of one mount as `shape` says. */
 export function readShape(walk: InventoryWalk, kind: EntryKind, mount: string, shape: Shape): void {
-  for (const path of shape.settings ?? []) walk.later(() => readSetting(walk, { kind, mount, path }));
+  const read = shape.triesSettings === true ? readTriedSetting : readSetting;
+  for (const path of shape.settings ?? []) walk.later(() => read(walk, { kind, mount, path }));
   for (const collection of shape.collections ?? []) readCollection(walk, kind, mount, collection);
 }
 
@@ -112,7 +115,24 @@ async function readTransitKey(walk: InventoryWalk, mount: string, key: string): 
 }
 
 async function readSetting(walk: InventoryWalk, place: Place): Promise<void> {
-  const { status, data } = await walk.read(place.mount + place.path);
+  noteSetting(walk, place, await walk.read(place.mount + place.path));
+}
+
+/** How the try went says nothing of the content: an issuer may be down, and a copy does not reach it. */
+async function readTriedSetting(walk: InventoryWalk, place: Place): Promise<void> {
+  const reading = await walk.readIfAnswered(place.mount + place.path);
+  if (reading === undefined) {
+    walk.note(place, []);
+    return walk.leaveOut(
+      `${place.mount}${place.path} (settings of JWT or OIDC auth whose issuer does not answer)`,
+    );
+  }
+  // Not left out, since stored inventories have it so.
+  const data = "status" in reading.data ? { ...reading.data, status: "valid" } : reading.data;
+  noteSetting(walk, place, { ...reading, data });
+}
+
+function noteSetting(walk: InventoryWalk, place: Place, { status, data }: Reading): void {
   // Never set: 404, 400 or an empty answer by type; other versions of the server lack the path (405).
   if ([204, 400, 404, 405].includes(status)) return;
   if (status === 200) walk.noteContent(place, settled(data));

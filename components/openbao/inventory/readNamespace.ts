@@ -1,8 +1,8 @@
-import { objectIn, type JsonObject } from "./inventoryReader";
+import { objectIn, type JsonObject, TokenRefused } from "./inventoryReader";
 import type { InventoryWalk, Place } from "./inventoryWalk";
 import { AUTH_SHAPES, ENGINE_SHAPES, IDENTITY_SHAPE, readShape, readTransit } from "./readCollections";
 import { readKv1, readKv2 } from "./readKv";
-import { readSettings } from "./readSettings";
+import { settled } from "./settledFields";
 
 const MOUNT_IDENTITY = ["uuid", "accessor", "type"];
 const MOUNT_SETTINGS = [
@@ -30,7 +30,7 @@ export async function readNamespace(walk: InventoryWalk): Promise<void> {
   }
   walk.later(async () => walk.tokens((await walk.list("auth/token/accessors")).keys.length));
   const leasing = [...Object.keys(mounts), ...Object.keys(methods).map((path) => `auth/${path}`)];
-  countLeases(walk, leasing, "");
+  for (const mount of leasing) countLeases(walk, mount);
   walk.later(() => readChildren(walk));
 }
 
@@ -86,12 +86,15 @@ async function readAudit(walk: InventoryWalk): Promise<void> {
   }
 }
 
-function countLeases(walk: InventoryWalk, mounts: readonly string[], prefix: string): void {
+/**
+ * Mount by mount, never from the top: policy "default" has a rule for that very path, which wins over any "*" and does not
+ * allow to list it.
+ */
+function countLeases(walk: InventoryWalk, mount: string, prefix = mount): void {
   walk.later(async () => {
     const { keys } = await walk.list(`sys/leases/lookup/${prefix}`);
     const folders = keys.filter((key) => key.endsWith("/") && key !== "/");
-    for (const folder of folders) countLeases(walk, mounts, prefix + folder);
-    const mount = mounts.find((path) => prefix.startsWith(path)) ?? "(none)";
+    for (const folder of folders) countLeases(walk, mount, prefix + folder);
     if (keys.length > folders.length) walk.leases(mount, keys.length - folders.length);
   });
 }
@@ -107,4 +110,54 @@ async function readChildren(walk: InventoryWalk): Promise<void> {
     const child = walk.into(walk.namespace + key);
     walk.later(() => readNamespace(child));
   }
+}
+
+/**
+ * Reads what the server keeps besides mounts, policies and quotas, but nothing that every new store has: the config of
+ * a reseed would have to name it. If the token may not read one of these, it is still good enough for the rest.
+ */
+function readSettings(walk: InventoryWalk): void {
+  later(walk, "workflows/manage", (path) => readFolder(walk, `${path}/`));
+  if (walk.namespace !== "") return;
+  later(walk, "config/cors", async (path) => {
+    const { data } = await walk.read(`sys/${path}`);
+    if (data["enabled"] === true) note(walk, path, data);
+  });
+  later(walk, "config/auditing/request-headers", async (path) => {
+    const { data } = await walk.read(`sys/${path}`);
+    for (const [name, header] of Object.entries(objectIn(data, "headers")))
+      note(walk, `${path}/${name}`, header as JsonObject);
+  });
+  later(walk, "config/ui/headers", (path) => readFolder(walk, `${path}/`));
+  later(walk, "plugins/catalog", async (path) => {
+    const { detailed } = (await walk.read(`sys/${path}`)).data;
+    for (const plugin of Array.isArray(detailed) ? (detailed as JsonObject[]) : [])
+      if (plugin["builtin"] === false) {
+        const names = [plugin["type"], plugin["name"], plugin["version"]].filter(Boolean);
+        note(walk, [path, ...names].join("/"), plugin);
+      }
+  });
+}
+
+function later(walk: InventoryWalk, path: string, read: (path: string) => Promise<void>): void {
+  walk.later(async () => {
+    try {
+      await read(path);
+    } catch (error) {
+      if (!(error instanceof TokenRefused)) throw error;
+      walk.leaveOut(`sys/${path} (the token may not read it)`);
+    }
+  });
+}
+
+/** Each entry below a folder; an absent one, or one that this version does not know, has none. */
+async function readFolder(walk: InventoryWalk, folder: string): Promise<void> {
+  for (const key of (await walk.list(`sys/${folder}`)).keys) {
+    if (key.endsWith("/")) await readFolder(walk, folder + key);
+    else await walk.noteRead({ kind: "setting", mount: "sys/", path: folder + key }, settled);
+  }
+}
+
+function note(walk: InventoryWalk, path: string, data: JsonObject): void {
+  walk.noteContent({ kind: "setting", mount: "sys/", path }, settled(data));
 }

@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { Transform, Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { TarFault, TarReader, type TarMember } from "./tarMembers";
+import { TarProblem, TarReader, type TarMember } from "./tarMembers";
 
 /** The members of `bao operator raft snapshot save`, and nothing else. */
 const MEMBERS = ["meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed"] as const;
@@ -14,7 +14,7 @@ const CLOCK_TOLERANCE_MS = 600_000;
 const HOUR_MS = 3_600_000;
 
 /** A snapshot that is not to be trusted. Its text holds nothing of the content. */
-export class SnapshotFault extends Error {
+export class SnapshotProblem extends Error {
   override readonly name = "SnapshotFault";
   constructor(
     message: string,
@@ -45,7 +45,7 @@ export interface SnapshotFacts {
 /**
  * Reads a snapshot once from end to end and checks all that can be checked without a key: gzip and its CRC, the four
  * members, no other, SHA256SUMS, the size in meta.json. Memory does not grow with the file.
- * @throws SnapshotFault (hazard F28); Error when the file cannot be read.
+ * @throws SnapshotProblem (hazard F28); Error when the file cannot be read.
  */
 export async function readSnapshot(file: string): Promise<SnapshotFacts> {
   const members = new Members();
@@ -78,17 +78,17 @@ export async function readSnapshot(file: string): Promise<SnapshotFacts> {
   return { ...members.facts(), sha256: whole.digest("hex"), bytes };
 }
 
-/** @throws SnapshotFault when it is older than `maxAgeHours`, or from the future (hazard F30). */
+/** @throws SnapshotProblem when it is older than `maxAgeHours`, or from the future (hazard F30). */
 export function assertFresh(facts: SnapshotFacts, maxAgeHours: number, nowMs = Date.now()): void {
   const age = nowMs - Date.parse(facts.createdAt);
   if (age > maxAgeHours * HOUR_MS) {
-    throw new SnapshotFault(
+    throw new SnapshotProblem(
       `it was taken at ${facts.createdAt}, ${(age / HOUR_MS).toFixed(1)} h ago; expected at most ${maxAgeHours} h, because everything written since would be lost`,
       "F30",
     );
   }
   if (age < -CLOCK_TOLERANCE_MS) {
-    throw new SnapshotFault(
+    throw new SnapshotProblem(
       `it was taken at ${facts.createdAt}, which is in the future; put the clocks right`,
       "F30",
     );
@@ -101,10 +101,10 @@ class Members {
 
   member(member: TarMember): void {
     const known = (MEMBERS as readonly string[]).includes(member.name);
-    if (!known) throw new TarFault("it has a member that no snapshot has");
-    if (this.held.has(member.name)) throw new TarFault(`it has ${member.name} twice`);
+    if (!known) throw new TarProblem("it has a member that no snapshot has");
+    if (this.held.has(member.name)) throw new TarProblem(`it has ${member.name} twice`);
     if (member.name !== "state.bin" && member.bytes > SMALL_BYTES)
-      throw new TarFault(`${member.name} has ${member.bytes} bytes, expected a few hundred`);
+      throw new TarProblem(`${member.name} has ${member.bytes} bytes, expected a few hundred`);
     this.current = { parts: [], hash: createHash("sha256"), member };
     this.held.set(member.name, this.current);
   }
@@ -117,7 +117,7 @@ class Members {
 
   facts(): Omit<SnapshotFacts, "sha256" | "bytes"> {
     const missing = MEMBERS.filter((name) => !this.held.has(name));
-    if (missing.length > 0) throw new SnapshotFault(`it lacks ${missing.join(", ")}`, "F28");
+    if (missing.length > 0) throw new SnapshotProblem(`it lacks ${missing.join(", ")}`, "F28");
     const [meta, state, sums, sealed] = MEMBERS.map((name) => this.held.get(name)!) as [
       NonNullable<typeof this.current>,
       NonNullable<typeof this.current>,
@@ -128,7 +128,7 @@ class Members {
     assertSums(text.toString("utf8"), { "meta.json": meta.hash, "state.bin": state.hash });
     const told = metaOf(Buffer.concat(meta.parts).toString("utf8"));
     if (told.size !== state.member.bytes || state.member.bytes === 0) {
-      throw new SnapshotFault(
+      throw new SnapshotProblem(
         `meta.json speaks of ${told.size} bytes of state, ${state.member.bytes} are there`,
         "F28",
       );
@@ -150,7 +150,7 @@ function assertSums(text: string, hashes: Readonly<Record<string, Hash>>): void 
   const told = new Map(lines.map((line) => [line.slice(66), line.slice(0, 64)]));
   const wrong = Object.entries(hashes).filter(([name, hash]) => told.get(name) !== hash.digest("hex"));
   if (wrong.length > 0 || told.size !== Object.keys(hashes).length || lines.length !== told.size) {
-    throw new SnapshotFault(
+    throw new SnapshotProblem(
       `SHA256SUMS does not fit ${wrong.map(([name]) => name).join(", ") || "its members"}`,
       "F28",
     );
@@ -169,12 +169,12 @@ function metaOf(text: string): Meta {
   try {
     meta = JSON.parse(text) as Record<string, unknown>;
   } catch {
-    throw new SnapshotFault("meta.json is not JSON", "F28");
+    throw new SnapshotProblem("meta.json is not JSON", "F28");
   }
   const number = (key: string): number => {
     const value = meta[key];
     if (typeof value !== "number" || !Number.isSafeInteger(value) || value < 0)
-      throw new SnapshotFault(`meta.json has no number "${key}"`, "F28");
+      throw new SnapshotProblem(`meta.json has no number "${key}"`, "F28");
     return value;
   };
   const servers = (meta["Configuration"] as { Servers?: unknown } | null | undefined)?.Servers;
@@ -185,11 +185,11 @@ function metaOf(text: string): Meta {
 }
 
 function faultOf(error: unknown): Error {
-  if (error instanceof SnapshotFault) return error;
-  if (error instanceof TarFault) return new SnapshotFault(error.message, "F28");
+  if (error instanceof SnapshotProblem) return error;
+  if (error instanceof TarProblem) return new SnapshotProblem(error.message, "F28");
   const code = (error as { code?: unknown }).code;
   // zlib's own codes, such as Z_DATA_ERROR and Z_BUF_ERROR: not gzip, damaged, or cut off.
   if (typeof code === "string" && code.startsWith("Z_"))
-    return new SnapshotFault(`it is not whole gzip (${code})`, "F28");
+    return new SnapshotProblem(`it is not whole gzip (${code})`, "F28");
   return error as Error;
 }

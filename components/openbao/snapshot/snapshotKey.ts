@@ -1,5 +1,6 @@
 import { createDecipheriv } from "node:crypto";
-import { SnapshotFault, type SnapshotFacts } from "./readSnapshot";
+import { keyBytes } from "../keys/shamir";
+import { SnapshotProblem, type SnapshotFacts } from "./readSnapshot";
 
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
@@ -10,19 +11,19 @@ const CIPHERTEXT_FIELD = 1;
  * SHA256SUMS under AES-256-GCM with that key (seen on 2.4.0, Shamir, one share). A snapshot of another cluster, or from
  * before a rekey, would be locked for ever after the restore (hazard F29).
  * @param key the unseal key as `bao operator init` prints it, base64 or hex.
- * @throws SnapshotFault
+ * @throws SnapshotProblem
  */
 export function assertKeyOpens(facts: Pick<SnapshotFacts, "sums" | "sealedSums">, key: string): void {
   const sealed = ciphertextOf(facts.sealedSums);
   const raw = keyBytes(key);
   if (sealed === undefined || sealed.length <= NONCE_BYTES + TAG_BYTES) {
-    throw new SnapshotFault(
+    throw new SnapshotProblem(
       "it was not sealed by one Shamir key, so the stored key cannot be tested on it",
       "F29",
     );
   }
   if (raw === undefined || !sameText(sealed, raw, facts.sums)) {
-    throw new SnapshotFault(
+    throw new SnapshotProblem(
       "the stored unseal key does not open it: the snapshot is from another cluster, or the store was rekeyed since. Put the key that was valid then into the key Secret, or take another snapshot",
       "F29",
     );
@@ -43,11 +44,6 @@ function sameText(sealed: Buffer, key: Buffer, sums: Buffer): boolean {
 /** The server writes the lines in an order of its own each time (seen on 2.4.0). */
 function lines(text: Buffer): string {
   return text.toString("latin1").split("\n").sort().join("\n");
-}
-
-function keyBytes(key: string): Buffer | undefined {
-  const raw = /^[0-9a-f]{64}$/i.test(key) ? Buffer.from(key, "hex") : Buffer.from(key, "base64");
-  return raw.length === 32 ? raw : undefined;
 }
 
 /** The bytes of field 1 of the protobuf message that the seal writes; undefined when it is not one. */

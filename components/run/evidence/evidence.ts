@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import { STAGES, type Stage } from "../../config/configSchema";
-import type { JournalEntry, JournalRun } from "../../cluster/journal";
+import { isEntryOf, type JournalEntry, type JournalRun, type Beat } from "../../cluster/journal";
 import { planDigest, planParts } from "./planDigest";
 
 /** Entries may be this much older than their journal by another clock (hazard F60). */
@@ -28,7 +28,7 @@ export type StageEvidence = z.infer<typeof stageEvidence>;
 export type Evidence = z.infer<typeof evidenceSchema>;
 
 /** Id of the journal entry that says that a stage was passed. */
-export function passedId(stage: Stage): string {
+export function passedId(stage: Stage): `passed-${Stage}` {
   return `passed-${stage}`;
 }
 
@@ -59,16 +59,12 @@ export function entriesOf(run: JournalRun): readonly JournalEntry[] {
 export function evidenceOf(run: JournalRun): Evidence {
   const stages: Evidence["stages"] = {};
   for (const stage of STAGES) {
-    const entry = entriesOf(run).find(
-      (one) => one.step === passedId(stage) && one.beat === "done" && one.observed["runId"] === run.id,
-    );
+    const entry = entriesOf(run)
+      .filter(isEntryOf(passedId(stage), "done"))
+      .find(({ observed }) => observed.runId === run.id);
     if (entry === undefined) continue;
-    const parsed = stageEvidence.safeParse({
-      passedAt: entry.observed["passedAt"],
-      planDigest: entry.observed["planDigest"],
-      plan: entry.observed["plan"],
-      link: entry.observed["link"],
-    });
+    const { passedAt, planDigest: digest, plan, link } = entry.observed;
+    const parsed = stageEvidence.safeParse({ passedAt, planDigest: digest, plan, link });
     if (parsed.success && fault(run.id, stage, parsed.data, stages) === undefined)
       stages[stage] = parsed.data;
   }
@@ -102,4 +98,27 @@ function fault(
   return linkOf(runId, stage, one, linkBefore(stages, stage)) === one.link
     ? undefined
     : `stage ${stage}: the entry is not of run ${runId}, or of another order of stages`;
+}
+
+/**
+ * Says why this run and this program have not passed a stage; undefined if they have. Every step must be done. A step
+ * that found its work done counts only if it, or the step right before it, has acted: the flip of a killed run may have
+ * replaced the pod already, so that the next step has nothing to do. In a cluster that somebody else moved, no step has
+ * acted.
+ */
+export function notPassed(
+  entries: readonly JournalEntry[],
+  steps: readonly string[],
+  program: string,
+): string | undefined {
+  const has = (step: string, ...beats: Beat[]) =>
+    entries.filter(isEntryOf(step, ...beats)).some((one) => one.program === program);
+  for (const [index, step] of steps.entries()) {
+    const others = entries.some((one) => one.step === step && one.program !== program);
+    const by = others ? " by this version of the program" : " in this run";
+    if (!has(step, "done", "found")) return `step ${step} was not done${by}`;
+    const acted = has(step, "act") || (index > 0 && has(steps[index - 1]!, "act"));
+    if (!acted) return `step ${step} found its work already done, but not${by}`;
+  }
+  return undefined;
 }

@@ -1,6 +1,7 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { alertRules, type AlertRuleOptions } from "./alertRules";
+import { OUR_LABELS } from "../../cluster/fieldOwners";
 
 const TYPE = "openbao-migration:components:OpenBaoAlerts";
 
@@ -24,7 +25,7 @@ export class OpenBaoAlerts extends pulumi.ComponentResource {
         metadata: {
           name: `${args.release}-raft`,
           namespace: args.namespace,
-          labels: { "app.kubernetes.io/managed-by": "openbao-raft-migration", ...args.labels },
+          labels: { ...OUR_LABELS, ...args.labels },
         },
         spec: alertRules(args),
       },

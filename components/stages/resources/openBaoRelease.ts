@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { deliveryOf } from "../../release/deliveryOf";
 import { OUR_MANAGERS } from "../../cluster/fieldOwners";
 import type { ReleaseName } from "../../release/helmRelease";
-import { raftLayer } from "../../release/raftLayer";
+import { raftLayer } from "../../release/values/raftLayer";
 import { valuesLayer } from "./valuesLayer";
 
 const TYPE = "openbao-migration:components:OpenBaoRelease";
@@ -22,8 +22,13 @@ export class OpenBaoRelease extends pulumi.ComponentResource {
     valuesLayer(
       name,
       {
-        ...{ namespace, release, helmRelease, ...(delivery !== undefined && { delivery }) },
-        ...{ manager: OUR_MANAGERS.values, layer: "raft", values: raftLayer(args.raftConfig, delivery) },
+        namespace,
+        release,
+        helmRelease,
+        ...(delivery !== undefined && { delivery }),
+        manager: OUR_MANAGERS.values,
+        layer: "raft",
+        values: raftLayer(args.raftConfig, delivery),
       },
       // Removing the layer would take the server back to an old, stale file storage: only a rollback may do that.
       {

@@ -2,7 +2,7 @@ import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
 import { deliveryOf } from "../../release/deliveryOf";
-import { LAYER_KEY, LAYERS } from "../../release/heldRelease";
+import { LAYER_KEY, LAYERS } from "../../release/helm/heldRelease";
 import type { ReleaseName } from "../../release/helmRelease";
 
 export interface ValuesLayer extends ReleaseName {

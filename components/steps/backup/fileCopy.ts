@@ -1,34 +1,32 @@
 // Before: the file storage lies on the volume of openbao-0; the server may run.
 // After: a checked copy lies beside it, and the journal holds its manifest's digest, counts and sizes.
-import { observeWorld } from "../../server/world";
-import { MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
+import { readServerState } from "../../server/serverState";
+import { DAMAGED, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
-import { Refused, type Facts, type Step } from "../../run/step";
+import { provedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step";
 import { fileCopyJob } from "../../jobs/stepJobs";
 
-let facts: Facts = {};
-
-export const fileCopy: Step = {
+export const fileCopy: Step<"file-copy", Facts<"file-copy">> = {
   id: "file-copy",
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"file-copy">> {
+    const current = await readServerState(ctx);
     const done = await ctx.journal.done("file-copy");
     if (done !== undefined) return { state: "done", observed: done.observed };
-    if (world.moved) return { state: "done", observed: { note: "the data is on Raft already" } };
-    if (world.status0?.storageType !== "file") {
+    if (current.moved) return { state: "done", observed: { note: "the data is on Raft already" } };
+    if (current.status0?.storageType !== "file") {
       return {
         state: "refuse",
         hazard: "H2",
-        why: `${ctx.input.release}-0 gives storage type "${world.status0?.storageType ?? "no answer"}", expected "file"`,
+        why: `${ctx.input.release}-0 gives storage type "${current.status0?.storageType ?? "no answer"}", expected "file"`,
       };
     }
-    return { state: "todo", observed: { node: world.pod0?.spec?.nodeName } };
+    return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
   },
 
-  async act(ctx) {
-    const world = await observeWorld(ctx);
-    const node = world.pod0?.spec?.nodeName;
+  async act(ctx): Promise<Facts<"file-copy">> {
+    const current = await readServerState(ctx);
+    const node = current.pod0?.spec?.nodeName;
     const result = await runJob(ctx, fileCopyJob(ctx.input, node));
     refuseOnCode(result, {
       20: [
@@ -55,22 +53,21 @@ export const fileCopy: Step = {
         "F20",
       ],
     });
-    facts = result.facts;
-    if (!(Number(facts["entries"]) > 0)) {
-      throw new Refused("the copy is empty, so it is no copy of this store. Look at the volume [I18]", "I18");
+    const facts: Facts<"file-copy"> = result.facts;
+    if (!(Number(facts.entries) > 0)) {
+      throw new Refused("the copy is empty, so it is no copy of this store. Look at the volume", "I18");
     }
-    const damaged = Number(facts["zeroByte"]) + Number(facts["temp"]);
+    const damaged = Number(facts.zeroByte) + Number(facts.temp);
     if (damaged > 0) {
       throw new Refused(
-        `the file storage has ${facts["zeroByte"]} empty and ${facts["temp"]} .temp files, which the move would drop silently. Look at them before you go on [F20]`,
+        `${facts.zeroByte} empty and ${facts.temp} .temp files are damaged: ${DAMAGED}`,
         "F20",
       );
     }
+    return facts;
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 export default fileCopy;

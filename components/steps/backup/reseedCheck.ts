@@ -1,32 +1,30 @@
 // Before: an inventory of the source is stored.
-// After: every entry of it is one that a named Job makes anew, or one that the config gives up by name. Of each such Job
-// that its TTL may remove a copy is kept.
+// After: a named Job makes each of its entries again, or the config gives the entry up. A Job that its TTL may delete has
+// a suspended copy, reseed-of-NAME.
 import { contentOf, coverage } from "../../openbao/inventory/coverage";
 import { loadInventory } from "../../openbao/inventory/inventoryStore";
 import { keepTemplates } from "./reseedTemplates";
-import { Refused, type Facts, type Step } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import { provedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step";
+import { readServerState } from "../../server/serverState";
 
-let facts: Facts = {};
-
-export const reseedCheck: Step = {
+export const reseedCheck: Step<"reseed-check", Facts<"reseed-check">> = {
   id: "reseed-check",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"reseed-check">> {
     const done = await ctx.journal.done(ctx.input.step);
     // Before the stop it is judged each time: the config may name other paths now.
-    const { moved, pod0 } = await observeWorld(ctx);
+    const { moved, pod0 } = await readServerState(ctx);
     if (done !== undefined && (moved || pod0 === undefined))
       return { state: "done", observed: done.observed };
     if (moved) return { state: "done", observed: { note: "the new store is in use already" } };
     return { state: "todo", observed: {} };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"reseed-check">> {
     await keepTemplates(ctx);
     const label = ctx.input.step === "reseed-check-backup" ? "backup" : "cutover";
     const inventory = await loadInventory(ctx.kube, ctx.input.namespace, label);
-    if (inventory === undefined) throw new Refused(`no inventory "${label}" is stored [I48]`, "I48");
+    if (inventory === undefined) throw new Refused(`no inventory "${label}" is stored`, "I48");
     const { jobs = [], discard = [] } = ctx.input.reseed ?? {};
     const seen = coverage(
       contentOf(inventory),
@@ -38,16 +36,14 @@ export const reseedCheck: Step = {
       const shown = seen.uncovered.slice(0, 12).map((one) => `${one.mount} (${one.kind}, ${one.entries})`);
       const more = seen.uncovered.length > 12 ? ` and ${seen.uncovered.length - 12} more` : "";
       throw new Refused(
-        `a reseed would lose content that no Job creates again: ${shown.join(", ")}${more}. If a Job creates it, name the paths under "rebuilds" of that Job. If you can do without it, name the paths in openbao-migration:reseed.discard [I48]`,
+        `a reseed would lose content that no Job creates again: ${shown.join(", ")}${more}. If a Job creates it, name the paths under "rebuilds" of that Job. If you can do without it, name the paths in openbao-migration:reseed.discard`,
         "I48",
       );
     }
-    facts = { rebuilt: seen.rebuilt, discarded: seen.discarded, uncovered: 0 };
+    return { rebuilt: seen.rebuilt, discarded: seen.discarded, uncovered: 0 };
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 export default reseedCheck;

@@ -1,16 +1,14 @@
 // Before: the source runs on Raft, unsealed; or a snapshot lies at hand.
 // After: the snapshot's file is whole, the journal has the file's digest, and a key in the key Secret is proved to
 // open it and has an immutable copy.
-import { createHash } from "node:crypto";
-import { createReadStream, existsSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
-import { pipeline } from "node:stream/promises";
-import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
-import type { JournalEntry } from "../../cluster/journal";
+import { digestOf, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { raftPeers } from "../../openbao/openBaoStatus";
-import { keepProvenKeys } from "../../server/keptKeys";
-import { assertProven, openerNow } from "../../server/opening";
-import type { Facts, Step, StepContext } from "../../run/step";
+import { keepProvenKeys } from "../../server/unseal/keyBackup";
+import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
+import { provedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import {
   notedSnapshot,
   provedSnapshot,
@@ -20,20 +18,18 @@ import {
   snapshotPath,
   wholeSnapshot,
 } from "../../server/snapshotFile";
-import { isStarted, observeWorld } from "../../server/world";
+import { isStarted, readServerState } from "../../server/serverState";
 
 /** A file system may round the time of a file down. */
 const FILE_CLOCK_MS = 2_000;
 
-let facts: Facts = {};
-
-export const snapshot: Step = {
+export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
   id: "snapshot",
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"snapshot">> {
+    const current = await readServerState(ctx);
     const done = await notedSnapshot(ctx);
-    const { snapshotAtHand: atHand, finalSnapshot } = ctx.input.path;
+    const { fromSnapshotFile: atHand, finalSnapshot } = ctx.input.path;
     const hasFile = () => (atHand ? isRead(done, snapshotPath(ctx)) : existsSync(snapshotPath(ctx)));
     // A key that was changed since does not open this file (hazard F26).
     const rekeyed = atHand
@@ -46,15 +42,15 @@ export const snapshot: Step = {
     };
     // A stopped source gives a newer one, to step final-snapshot or to restore: this one may have gone with its machine.
     const aside = (await ctx.journal.done("set-aside")) !== undefined;
-    const stopped = finalSnapshot && (aside || !isStarted(world));
-    if (done !== undefined && (world.moved || stopped || (await isThere()))) {
+    const stopped = finalSnapshot && (aside || !isStarted(current));
+    if (done !== undefined && (current.moved || stopped || (await isThere()))) {
       return { state: "done", observed: done.observed };
     }
-    if (world.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
-    const { status0 } = world;
+    if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
+    const { status0 } = current;
     if (!atHand && (status0?.storageType !== "raft" || status0.sealed)) {
       const { namespace, release } = ctx.input;
-      const next = isStarted(world)
+      const next = isStarted(current)
         ? ""
         : `. Start it with kubectl -n ${namespace} scale statefulset ${release} --replicas=1, and run again`;
       return {
@@ -64,7 +60,11 @@ export const snapshot: Step = {
       };
     }
     const file = snapshotPath(ctx);
-    const observed = { file, from: ctx.input.snapshot?.from, clock: new Date().toISOString() };
+    const observed: Facts<"snapshot"> = {
+      file,
+      from: ctx.input.snapshot?.from,
+      clock: new Date().toISOString(),
+    };
     if (atHand || !existsSync(file)) return { state: "todo", observed };
     const sha256 = await digestOf(file);
     if (await isOwn(ctx, file, sha256)) return { state: "todo", observed: { ...observed, sha256 } };
@@ -75,31 +75,29 @@ export const snapshot: Step = {
     };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"snapshot">> {
     const file = snapshotPath(ctx);
-    const atHand = ctx.input.path.snapshotAtHand;
+    const atHand = ctx.input.path.fromSnapshotFile;
     // An existing file is from a run that was killed before it wrote the journal. It is checked like any other.
     const seconds = atHand || existsSync(file) ? undefined : await take(ctx, file);
     // Only a key that this program has can be tried on the file.
-    const hasKey = (await openerNow(ctx)) === "secret";
+    const hasKey = (await readUnsealMethod(ctx)) === "secret";
     const read = hasKey ? await provedSnapshot(ctx, file) : await wholeSnapshot(file);
     await refuseOld(ctx, file, read);
-    const from = !atHand && { seconds, ...(await peerOf(ctx)) };
-    if (!hasKey) return void (facts = { ...snapshotFacts(file, read), ...from });
+    const from: Facts<"snapshot"> = atHand ? {} : { seconds, ...(await peerOf(ctx)) };
+    if (!hasKey) return { ...snapshotFacts(file, read), ...from };
     const { unsealKey } = await ctx.keys();
     const keyCopy = await keepProvenKeys(ctx, unsealKey);
-    facts = { ...snapshotFacts(file, read, unsealKey), keyCopy, ...from };
+    return { ...snapshotFacts(file, read, unsealKey), keyCopy, ...from };
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 /** False where the config names another snapshot than the journal, or a newer one lies there: restore takes the journal's. */
-async function isRead(done: JournalEntry | undefined, file: string): Promise<boolean> {
-  if (done?.observed["file"] !== file || !existsSync(file)) return false;
-  return (await digestOf(file)) === done.observed["sha256"];
+async function isRead(done: JournalEntry<"snapshot"> | undefined, file: string): Promise<boolean> {
+  if (done?.observed.file !== file || !existsSync(file)) return false;
+  return (await digestOf(file)) === done.observed.sha256;
 }
 
 /**
@@ -108,19 +106,13 @@ async function isRead(done: JournalEntry | undefined, file: string): Promise<boo
  * may be ahead of it (hazard F60).
  */
 async function isOwn(ctx: StepContext, file: string, sha256: string): Promise<boolean> {
-  const acts = (await ctx.journal.entries()).filter(
-    ({ step, beat, observed }) => step === "snapshot" && beat === "act" && observed["from"] !== "file",
-  );
-  if (acts.some((one) => one.observed["sha256"] === sha256)) return true;
+  const acts = (await ctx.journal.entries())
+    .filter(isEntryOf("snapshot", "act"))
+    .filter(({ observed }) => observed.from !== "file");
+  if (acts.some((one) => one.observed.sha256 === sha256)) return true;
   const last = acts.at(-1);
   if (last === undefined) return false;
-  return (await stat(file)).mtimeMs + FILE_CLOCK_MS >= Date.parse(String(last.observed["clock"]));
-}
-
-async function digestOf(file: string): Promise<string> {
-  const hash = createHash("sha256");
-  await pipeline(createReadStream(file), hash);
-  return hash.digest("hex");
+  return (await stat(file)).mtimeMs + FILE_CLOCK_MS >= Date.parse(String(last.observed.clock));
 }
 
 /** @returns the seconds that it took: it has to go the same way back (hazard F14) */
@@ -134,7 +126,7 @@ async function take(ctx: StepContext, file: string): Promise<number> {
 }
 
 /** Id and address of the one Raft node: a copy of its store only wakes under the same id. */
-async function peerOf(ctx: StepContext): Promise<Facts> {
+async function peerOf(ctx: StepContext): Promise<Facts<"snapshot">> {
   const rootToken = await ctx.token();
   const peers = await raftPeers(ctx.bao(`${ctx.input.release}-0`), rootToken);
   return { nodeId: peers[0]?.nodeId, address: peers[0]?.address, peers: peers.length };

@@ -1,69 +1,80 @@
 // Before: the content of the live server is listed, and the held key is proven to open its store.
-// After: a copy of the store was carried to Raft, and a server of the same image and config has opened it twice with all of
-// that content. The inventory has what it read there: the live server serves on, and is asked for no secret.
-import { compareInventory, TOKENS, type Comparison } from "../../openbao/inventory/compareInventory";
+// After: a copy of the store was carried to Raft, and a server of the same image and config has opened it twice with what was
+// listed. The inventory has what it read there: the live server serves on, and is asked for no secret.
+import { isEntryOf } from "../../cluster/journal";
+import {
+  compareInventory,
+  differenceNames,
+  TOKENS,
+  type CompareOptions,
+  type Difference,
+} from "../../openbao/inventory/compareInventory";
 import type { Inventory, InventoryEntry } from "../../openbao/inventory/entries";
-import { takeInventory } from "../../openbao/inventory/inventory";
-import { newestProof } from "../../openbao/seal/proveKey";
+import { takeInventory, isSecret, withValues } from "../../openbao/inventory/inventory";
+import { newestProof } from "../../openbao/keys/unsealMethod";
 import { encodePath } from "../../openbao/openBaoClient";
 import { inventoryKey, loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
-import { isSecret, withValues } from "../../openbao/inventory/withValues";
-import { mountsOfCopy } from "../../openbao/quietMounts";
-import { Refused, type Facts, type Step, type StepContext } from "../../run/step";
+import { mountsOfCopy } from "../../openbao/passiveEngines";
+import {
+  provedByAct,
+  Refused,
+  type Facts,
+  type Step,
+  type StepContext,
+  type Observation,
+} from "../../run/step";
 import { nodeAtStop } from "../../server/serverPods";
-import { tryMove } from "../../server/trialRun";
-import { isStarted, observeWorld } from "../../server/world";
-import { takeFrom } from "../inventorySteps";
+import { readUnmoved, tryMove, type TrialOptions } from "../../server/trialRun";
+import { isStarted, readServerState } from "../../server/serverState";
+import { HOW_TO_ACCEPT, takeFrom } from "../inventorySteps";
+import { writeNames } from "../namesFile";
 
-const TRIALS = ["trial", "trial-cutover"];
+const TRIALS = ["trial", "trial-cutover"] as const;
 /** The copy has none: it must write no audit log. */
 const AUDIT = "sys/audit";
 /** So many secrets that the copy lacks are looked for on the live server. */
 const LOOKED_FOR = 20;
+const SHOWN = 10;
 
-let facts: Facts = {};
-
-export const trial: Step = {
+export const trial: Step<"trial", Facts<"trial">> = {
   id: "trial",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"trial">> {
     const done = await ctx.journal.done(ctx.input.step);
     if (done !== undefined) return { state: "done", observed: done.observed };
-    const { moved, pod0 } = await observeWorld(ctx);
+    const { moved, pod0 } = await readServerState(ctx);
     if (moved || (await ctx.journal.done("carry")) !== undefined)
       return { state: "done", observed: { note: "the data is on Raft already" } };
     return { state: "todo", observed: { node: pod0?.spec?.nodeName } };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"trial">> {
     const earlier = await sameTrial(ctx);
-    const serves = isStarted(await observeWorld(ctx));
+    const serves = isStarted(await readServerState(ctx));
     if (earlier !== undefined) {
       ctx.log("nothing that it looks at was changed since the last trial, which counts");
       if (serves) await readSecrets(ctx);
     }
-    facts = earlier ?? (serves ? await tryServed(ctx) : await tryStopped(ctx));
+    return earlier ?? (serves ? await tryServed(ctx) : await tryStopped(ctx));
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 /** Facts of step key-proof and of a trial that must be the same for the trial to count on. */
-const SAME = ["store", "mounts", "version"];
+const SAME = ["store", "mounts", "version"] as const;
 
 /**
  * Where people have to open each copy, the last trial counts while the store has the same root key and mount tables and the
  * server the same version. @returns its facts
  */
-async function sameTrial({ input, journal }: StepContext): Promise<Facts | undefined> {
+async function sameTrial({ input, journal }: StepContext): Promise<Facts<"trial"> | undefined> {
   if (input.unseal !== "people") return undefined;
   const entries = await journal.entries();
-  const last = entries.findLast(({ step, beat }) => TRIALS.includes(step) && beat === "done")?.observed;
+  const last = entries.findLast(isEntryOf(TRIALS, "done"))?.observed;
   const proof = newestProof(entries)?.observed;
-  const isSame = (fact: string) => last?.[fact] !== undefined && last[fact] === proof?.[fact];
-  return last?.["opener"] === "people" && SAME.every(isSame) ? last : undefined;
+  const isSame = (fact: (typeof SAME)[number]) => last?.[fact] !== undefined && last[fact] === proof?.[fact];
+  return last?.opener === "people" && SAME.every(isSame) ? last : undefined;
 }
 
 /** The secrets that no copy is read for: without them only the names would be compared after the cutover. */
@@ -75,26 +86,57 @@ async function readSecrets(ctx: StepContext): Promise<void> {
 }
 
 /** While the server serves: what it has is compared with what the copy has. */
-async function tryServed(ctx: StepContext): Promise<Facts> {
+async function tryServed(ctx: StepContext): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
   const { before, label } = await listed(ctx);
   const live = ctx.bao(`${input.release}-0`);
   const rootToken = await ctx.token();
   const mounts = await mountsOfCopy(live, rootToken);
   const hmacKey = await inventoryKey(kube, input.namespace);
-  const { pod0 } = await observeWorld(ctx);
-  const tried = await tryMove(ctx, {
+  const { pod0 } = await readServerState(ctx);
+  const options: TrialOptions<Inventory> = {
     quiet: mounts.quiet,
     node: pod0?.spec?.nodeName,
     read: (bao, token) => takeInventory(bao, token, { hmacKey, before }),
-  });
-  const volatile = [...input.volatile, ...mounts.asleep, TOKENS, AUDIT];
-  const comparison = compareInventory(before, tried.read, { volatile, accepted: input.accepted });
-  refuseChanged(comparison);
-  await refuseMissing(ctx, before, tried.read);
+  };
+  const { facts: tried, read: copy } = await tryMove(ctx, options);
+  const allowed = {
+    volatile: [...input.volatile, ...mounts.asleep, TOKENS, AUDIT],
+    accepted: input.accepted,
+  };
+  let now = before;
+  let wrong = differences(before, copy, allowed);
+  const stillWrong = (other: Inventory) => {
+    const ids = new Set(wrong.map(({ id }) => id));
+    return differences(other, copy, allowed).filter(({ id }) => ids.has(id));
+  };
+  if (wrong.length > 0) {
+    // An administrator may have changed them since they were listed.
+    now = await takeFrom(ctx, `${input.release}-0`, { before, namesOnly: true });
+    wrong = stillWrong(now);
+  }
+  const differing = wrong.length;
+  if (differing > 0) {
+    ctx.log(
+      `${differing} entries differ on the copy. A second copy, which is not moved, shows whether the move is the cause`,
+    );
+    wrong = stillWrong(await readUnmoved(ctx, options));
+    writeNames(ctx, () => differenceNames(now, copy, allowed));
+    refuseChanged(wrong);
+    ctx.log(
+      "the move is not the cause: they differ in the same way on file storage, because the copy is shut in. They are compared on the real server after the cutover",
+    );
+  }
+  await refuseMissing(ctx, before, copy);
   await ctx.fence.assertHeld();
-  await saveInventory(kube, input.namespace, label, withValues(before, tried.read));
-  return { ...tried.facts, entries: tried.read.entries.length };
+  await saveInventory(kube, input.namespace, label, withValues(now, copy));
+  return { ...tried, entries: copy.entries.length, shutIn: differing > 0 ? differing : undefined };
+}
+
+/** What no client writes, and is missing or different on the copy. */
+function differences(other: Inventory, copy: Inventory, allowed: CompareOptions): Difference[] {
+  const { lost, regressed, changed } = compareInventory(other, copy, allowed);
+  return [...lost, ...regressed, ...changed].filter(({ byClients }) => !byClients);
 }
 
 /** What the step before has listed of the live server. @throws Refused when it is gone */
@@ -103,28 +145,28 @@ async function listed({ kube, input }: StepContext): Promise<{ before: Inventory
   const before = await loadInventory(kube, input.namespace, label);
   if (before !== undefined) return { before, label };
   throw new Refused(
-    `the list of the server's content ("${label}") is gone from namespace "${input.namespace}". Run \`pulumi destroy\`, which changes nothing of OpenBao, then begin again with stage backup [F23]`,
+    `the list of the server's content ("${label}") is gone from namespace "${input.namespace}". Run \`pulumi destroy\`, which changes nothing of OpenBao, then begin again with stage backup`,
     "F23",
   );
 }
 
 /**
  * With the server stopped, as by somebody who has changed a mount since the last trial: whether the store opens, and its
- * mount tables. The copy has no data of any engine, since nobody tells which of them act by themselves.
+ * mount tables. Of the mounts' data the copy has the identity store alone, since nobody tells which others act by themselves.
  */
-export async function tryStopped(ctx: StepContext): Promise<Facts> {
+export async function tryStopped(ctx: StepContext): Promise<Facts<"trial">> {
   const read = () => Promise.resolve(undefined);
   return (await tryMove(ctx, { quiet: [], node: await nodeAtStop(ctx), read })).facts;
 }
 
-/** @throws Refused when something that no client writes is missing or different on the copy */
-function refuseChanged({ lost, regressed, changed }: Comparison): void {
-  const wrong = [...lost, ...regressed, ...changed].filter(({ byClients }) => !byClients);
+/** @throws Refused when the move has changed entries */
+function refuseChanged(wrong: readonly Difference[]): void {
   if (wrong.length === 0) return;
-  const kinds = [...new Set(wrong.map(({ kind }) => kind))].sort().join(", ");
+  const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
   throw new Refused(
-    `the move would change this store: in the trial on a copy, ${wrong.length} entries (${kinds}) were missing or different after the second start on Raft. ` +
-      `The server keeps running, and nothing was moved. If an administrator has just changed them, run again. Otherwise this release of OpenBao cannot move this store safely: ask for help, with the log of this step [F23]`,
+    `the move would change this store: ${wrong.length} entries were missing or different on a copy after its second start on Raft, and not on a copy that stayed on file storage (${shown.join("; ")}). ` +
+      `The server keeps running, and nothing was moved. ${HOW_TO_ACCEPT} you can do without, or will write again after the move, go into inventory.accepted. ` +
+      "If there are others, this release of OpenBao cannot move this store safely: update it, then run again",
     "F23",
   );
 }
@@ -139,7 +181,7 @@ async function refuseMissing(ctx: StepContext, before: Inventory, copy: Inventor
     const { status } = await bao.request("GET", `/v1/${encodePath(pathOf(entry))}`, { token });
     if (status === 404) continue;
     throw new Refused(
-      `the move may lose up to ${missing.length} secrets: they were missing in the trial on a copy. The server keeps running, and nothing was moved. Run again. If it happens twice, this release of OpenBao cannot move this store safely [F23]`,
+      `the move may lose up to ${missing.length} secrets: they were missing in the trial on a copy. The server keeps running, and nothing was moved. Run again. If it happens twice, this release of OpenBao cannot move this store safely`,
       "F23",
     );
   }

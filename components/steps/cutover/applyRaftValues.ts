@@ -2,29 +2,64 @@
 // up at its next start, and a guard on its volume ends each start until the data is there.
 import { applyRelease, holdAgain } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
-import { raftLayer } from "../../release/raftLayer";
-import { raftTarget } from "../../release/raftTarget";
+import { raftLayer } from "../../release/values/raftLayer";
+import { raftTarget } from "../../release/values/raftTarget";
 import { largestFile } from "../../run/entrySize";
-import type { StepContext } from "../../run/step";
+import { Refused, type StepContext } from "../../run/step";
+import { labelActive } from "../../server/activeLabel";
+import { refuseUnlessRestartable } from "../../server/nextPod";
 import { rendersRaft } from "../../server/renderedConfig";
-import { setGuard } from "../../server/volumeGuard";
-import type { World } from "../../server/world";
+import { isKeptDown, setGuard } from "../../server/volumeGuard";
+import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
 
 /**
- * Does nothing where they are applied already: by a run that was killed since, or by people.
- * @throws Refused when they could not be applied; the server still serves (F54)
+ * Applies nothing that is applied already: by a run that was killed since, or by people.
+ * @throws Refused when they could not be applied, and the server still serves (F54)
  */
-export async function applyRaftValues(ctx: StepContext, { release, pod0 }: World): Promise<void> {
+export async function applyRaftValues(ctx: StepContext, current: ServerState): Promise<void> {
   const { kube, input, journal } = ctx;
+  const { release, pod0 } = current;
   const delivery = deliveryOf(input);
-  if ((await rendersRaft(ctx)) && delivery.isApplied(release)) return holdAgain(ctx);
+  await labelActive(ctx, current, true);
+  if ((await rendersRaft(ctx)) && (delivery.isApplied(release) || isGoingDown(ctx, current)))
+    return holdAgain(ctx);
   const config = await raftTarget(kube, input, release, largestFile(await journal.entries()));
   await setGuard(ctx, "raft", pod0?.spec?.nodeName);
   await ctx.fence.assertHeld();
   const { server } = raftLayer(config, input.delivery);
   // The chart's default is 3: without a number here two empty nodes would start at once (hazard H5).
   await delivery.patchValues(ctx, { server: { ...server, ha: { ...server.ha, replicas: 1 } } });
-  await applyRelease(ctx, async () =>
-    (await rendersRaft(ctx)) ? undefined : "the server's ConfigMap still says file storage",
-  );
+  try {
+    await applyRelease(ctx, async () =>
+      (await rendersRaft(ctx)) ? undefined : "the server's ConfigMap still says file storage",
+    );
+  } catch (error) {
+    if (!(error instanceof Refused) || error.hazard !== "F54") throw error;
+    return goOnIfDown(ctx, error);
+  }
+  const now = await readServerState(ctx);
+  if (!isGoingDown(ctx, now)) await refuseUnlessRestartable(ctx, now.statefulSet);
+}
+
+/** Helm may fail at its last objects, when the StatefulSet has replaced the pod. Then the move is the shortest way back to service. */
+async function goOnIfDown(ctx: StepContext, failure: Refused): Promise<void> {
+  const [now, rendered] = await Promise.all([readServerState(ctx), rendersRaft(ctx)]);
+  if (rendered && isGoingDown(ctx, now)) {
+    ctx.log(
+      `${failure.message}\nThe server is down, because that upgrade has replaced its pod. The move goes on to bring it back`,
+    );
+    return;
+  }
+  const state = rendered
+    ? "Clients are still served. But the server's config says Raft already, so it would stay down after a restart: go on or go back (openbao-migration:rollback true) soon"
+    : "Clients are still served";
+  throw new Refused(`${state}. ${failure.why}`, failure.hazard);
+}
+
+/** True when the StatefulSet is ready for Raft, and the old server is gone or is being replaced. */
+function isGoingDown(ctx: StepContext, current: ServerState): boolean {
+  const { statefulSet, pod0 } = current;
+  if (!hasNodeId(statefulSet.spec?.template)) return false;
+  const isReplaced = statefulSet.spec?.updateStrategy?.type === "RollingUpdate" && !hasNodeId(pod0);
+  return isReplaced || isKeptDown(ctx, current);
 }

@@ -1,59 +1,60 @@
 // Before: another tool than Flux or Helm applies the chart; the server serves from its file storage, and its move was tried.
 // After: that tool has applied the values for Raft, as the preview showed them. The server still serves: it takes them up at
 // its next start, which a guard on its volume ends until the data is there. Argo CD's automatic sync is paused.
-import type { V1StatefulSet } from "@kubernetes/client-node";
-import { serverContainer } from "../../cluster/serverContainer";
 import { isSameConfig } from "../../openbao/config/sameConfig";
 import { haRaftConfig } from "../../openbao/config/targetValues";
-import { pauseSync } from "../../release/argoSync";
-import { hasResumed, isPaused } from "../../release/pauseRecord";
-import { raftValuesToApply, showValues } from "../../release/valuesToApply";
-import { Refused, type Facts, type Step, type StepContext } from "../../run/step";
+import { pauseSync } from "../../release/external/argoSync";
+import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
+import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
+import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { until } from "../../run/until";
+import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
 import { setGuard } from "../../server/volumeGuard";
-import { observeWorld } from "../../server/world";
+import { hasNodeId, readServerState } from "../../server/serverState";
 
-export const askRaftValues: Step = {
+export const askRaftValues: Step<"ask-raft-values"> = {
   id: "ask-raft-values",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"ask-raft-values">> {
+    const current = await readServerState(ctx);
     const done = await ctx.journal.done("ask-raft-values");
-    const past = world.moved || (await ctx.journal.done("carry")) !== undefined || (await hasResumed(ctx));
-    if (world.flipped && (past || done !== undefined))
+    const past = current.moved || (await ctx.journal.done("carry")) !== undefined || (await hasResumed(ctx));
+    if (current.flipped && (past || done !== undefined))
       return { state: "done", observed: done?.observed ?? { rendered: "raft" } };
-    if (!isPaused(world.release)) {
+    if (!isPaused(current.release)) {
       return {
         state: "refuse",
         hazard: "F53",
         why: "step pause is not done, or somebody removed its Secret. Run stage cutover from its beginning",
       };
     }
-    const strategy = world.statefulSet.spec?.updateStrategy?.type;
-    if (strategy !== "OnDelete" && !world.flipped) {
+    const strategy = current.statefulSet.spec?.updateStrategy?.type;
+    if (strategy !== "OnDelete" && !current.flipped) {
       return {
         state: "refuse",
         hazard: "F56",
         why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so the server would stop as soon as the values for Raft are applied. Set server.updateStrategyType to OnDelete, the chart's default, apply that, then run again`,
       };
     }
-    return { state: "todo", observed: { node: world.pod0?.spec?.nodeName, moved: world.moved } };
+    return { state: "todo", observed: { node: current.pod0?.spec?.nodeName, moved: current.moved } };
   },
 
   async act(ctx) {
-    const { moved, pod0 } = await observeWorld(ctx);
+    const current = await readServerState(ctx);
+    const { moved, pod0 } = current;
+    await labelActive(ctx, current, true);
     if (!moved) await setGuard(ctx, "raft", pod0?.spec?.nodeName);
     await untilApplied(ctx);
     if (!moved) await pauseSync(ctx);
   },
 
-  async verify(ctx): Promise<Facts> {
+  async verify(ctx): Promise<Facts<"ask-raft-values">> {
     const lack = await missing(ctx);
     if (lack === undefined) return { rendered: "raft" };
     throw new Refused(
-      `somebody has taken back the values for Raft: ${lack}. Apply them again, then run again [F53]`,
+      `somebody has taken back the values for Raft: ${lack}. Apply them again, then run again`,
       "F53",
     );
   },
@@ -65,7 +66,14 @@ async function untilApplied(ctx: StepContext): Promise<void> {
   await showValues(ctx, why, "set", await raftValuesToApply(ctx.kube, ctx.input.namespace));
   const what =
     "your tool to apply the values for Raft (the server keeps running; take your time, and run pulumi up again when they are applied)";
+  let labelled = (await readServerState(ctx)).pod0?.metadata?.uid;
   await until(what, ctx.input.podTimeoutSeconds, async () => {
+    // A pod that was replaced while people take their time has lost the label.
+    const current = await readServerState(ctx);
+    if (current.status0 !== undefined && current.pod0?.metadata?.uid !== labelled) {
+      await labelActive(ctx, current, true);
+      labelled = current.pod0?.metadata?.uid;
+    }
     const lack = await missing(ctx);
     return lack === undefined ? { value: true } : { seen: lack };
   });
@@ -73,7 +81,7 @@ async function untilApplied(ctx: StepContext): Promise<void> {
 
 /** What the live objects lack of what the preview showed, in words. */
 async function missing(ctx: StepContext): Promise<string | undefined> {
-  const { statefulSet, flipped } = await observeWorld(ctx);
+  const { statefulSet, flipped } = await readServerState(ctx);
   if (!flipped) return "the server's ConfigMap still says file storage";
   const wanted = haRaftConfig(await raftValuesToApply(ctx.kube, ctx.input.namespace)) ?? "";
   if (!isSameConfig(await renderedText(ctx), wanted))
@@ -81,13 +89,9 @@ async function missing(ctx: StepContext): Promise<string | undefined> {
   const replicas = statefulSet.spec?.replicas ?? 0;
   if (replicas > 1)
     return `the StatefulSet has ${replicas} replicas: set server.ha.replicas to 1 until stage replicas`;
-  return hasNodeId(statefulSet) ? undefined : "the pods get no node id: set server.ha.raft.setNodeId to true";
-}
-
-/** The data is moved for a node of the pod's name. */
-function hasNodeId({ spec }: V1StatefulSet): boolean {
-  const env = serverContainer(spec?.template.spec?.containers)?.env ?? [];
-  return env.some(({ name }) => /^(BAO|VAULT)_RAFT_NODE_ID$/.test(name));
+  return hasNodeId(statefulSet.spec?.template)
+    ? undefined
+    : "the pods get no node id: set server.ha.raft.setNodeId to true";
 }
 
 export default askRaftValues;

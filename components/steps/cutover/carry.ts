@@ -1,28 +1,28 @@
 // Before: no pod of the server exists; its volume holds the file storage.
-// After: the volume also holds a Raft store, proved equal by manifest before any server has opened it.
+// After: the volume also holds a Raft store, proved equal by manifest before any server has opened it. If the Job runs out
+// of memory, it runs once more on the node's disk.
 import { otherWriters } from "../../server/otherWriters";
-import type { Facts, Step } from "../../run/step";
+import { provedByAct, type Facts, type Step, type Observation } from "../../run/step";
 import { stopServer } from "../../server/serverPods";
 import { isKeptDown } from "../../server/volumeGuard";
-import { isStarted, observeWorld, stopByHand } from "../../server/world";
-import { carryOver, refuseWhereNotCarried } from "./carryOver";
+import { isStarted, readServerState, stopByHand } from "../../server/serverState";
+import { runMigrateJob, refuseWhereNotCarried } from "./runMigrateJob";
 
-let facts: Facts = {};
-
-export const carry: Step = {
+export const carry: Step<"carry", Facts<"carry">> = {
   id: "carry",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"carry">> {
+    const current = await readServerState(ctx);
     const carried = (await ctx.journal.done("carry"))?.observed;
-    if (world.moved) return { state: "done", observed: { ...carried, note: "the data is on Raft already" } };
-    if (isStarted(world)) {
-      const serves = world.status0?.storageType === "file";
-      if (!serves && world.flipped && carried !== undefined) {
+    if (current.moved)
+      return { state: "done", observed: { ...carried, note: "the data is on Raft already" } };
+    if (isStarted(current)) {
+      const serves = current.status0?.storageType === "file";
+      if (!serves && current.flipped && carried !== undefined) {
         return { state: "done", observed: { note: "carried; the pod on Raft is starting" } };
       }
-      if (isKeptDown(ctx, world)) return { state: "todo", observed: { keptDown: true } };
+      if (isKeptDown(ctx, current)) return { state: "todo", observed: { keptDown: true } };
       return {
         state: "refuse",
         hazard: "F22",
@@ -32,17 +32,15 @@ export const carry: Step = {
     return (await otherWriters(ctx)) ?? { state: "todo", observed: {} };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"carry">> {
     // Somebody has started it again since the stop, and the guard keeps it down.
-    if (isStarted(await observeWorld(ctx))) await stopServer(ctx);
-    const result = await carryOver(ctx);
+    if (isStarted(await readServerState(ctx))) await stopServer(ctx);
+    const result = await runMigrateJob(ctx);
     refuseWhereNotCarried(result);
-    facts = result.facts;
+    return result.facts;
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 export default carry;

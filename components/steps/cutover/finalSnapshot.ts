@@ -8,10 +8,17 @@ import { auditDevices } from "../../openbao/config/serverConfig";
 import { removePartials, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { copyPod, openCopy } from "../../server/copyServer";
 import { migrationEnv } from "../../server/emptyStore";
-import { keepProvenKeys } from "../../server/keptKeys";
+import { keepProvenKeys } from "../../server/unseal/keyBackup";
 import { removeOwnJob, startJob } from "../../jobs/nodeJob";
 import { serverConfig } from "../../server/renderedConfig";
-import { Refused, type Facts, type Step, type StepContext } from "../../run/step";
+import {
+  provedByAct,
+  Refused,
+  type Facts,
+  type Step,
+  type StepContext,
+  type Observation,
+} from "../../run/step";
 import { nodeAtStop } from "../../server/serverPods";
 import {
   notedSnapshot,
@@ -21,33 +28,27 @@ import {
   snapshotPath,
 } from "../../server/snapshotFile";
 import { finalSnapshotJob } from "../../jobs/stepJobs";
-import { isStarted, observeWorld, stopByHand, type World } from "../../server/world";
+import { isStarted, readServerState, stopByHand, type ServerState } from "../../server/serverState";
 
-let facts: Facts = {};
-
-export const finalSnapshot: Step = {
+export const finalSnapshot: Step<"final-snapshot", Facts<"final-snapshot">> = {
   id: "final-snapshot",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
-    if (world.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
+  async observe(ctx): Promise<Observation<"final-snapshot">> {
+    const current = await readServerState(ctx);
+    if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
     const done = await ctx.journal.done("final-snapshot");
     const aside = (await ctx.journal.done("set-aside")) !== undefined;
     // Of a store that is set aside step restore takes it again, where it is not on this machine.
-    if (done !== undefined && (aside || !(await isDue(ctx, world))))
+    if (done !== undefined && (aside || !(await isDue(ctx, current))))
       return { state: "done", observed: done.observed };
-    if (isStarted(world)) return { state: "refuse", hazard: "F22", why: started(ctx) };
+    if (isStarted(current)) return { state: "refuse", hazard: "F22", why: started(ctx) };
     return { state: "todo", observed: {} };
   },
 
-  async act(ctx) {
-    facts = await snapshotStopped(ctx);
-  },
+  act: snapshotStopped,
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 /**
@@ -55,15 +56,15 @@ export const finalSnapshot: Step = {
  * scaling, up and down again, counts the StatefulSet's generation up, and what it took then is in no snapshot (hazard
  * F68). Or that one lies on another machine (hazard F28).
  */
-export async function isDue(ctx: StepContext, { statefulSet }: World): Promise<boolean> {
+export async function isDue(ctx: StepContext, { statefulSet }: ServerState): Promise<boolean> {
   const taken = await ctx.journal.done("final-snapshot");
   return (
-    taken === undefined || taken.observed["generation"] !== statefulSet.metadata?.generation || !isHere(taken)
+    taken === undefined || taken.observed.generation !== statefulSet.metadata?.generation || !isHere(taken)
   );
 }
 
-function isHere({ observed }: JournalEntry): boolean {
-  return existsSync(String(observed["file"]));
+function isHere({ observed }: JournalEntry<"final-snapshot">): boolean {
+  return existsSync(String(observed.file));
 }
 
 /**
@@ -77,15 +78,12 @@ export async function snapshotAgain(ctx: StepContext): Promise<void> {
 }
 
 /** Takes the snapshot of the stopped store. @throws Refused where the server runs */
-async function snapshotStopped(ctx: StepContext): Promise<Facts> {
-  const world = await observeWorld(ctx);
-  if (isStarted(world)) throw new Refused(`${started(ctx)} [F22]`, "F22");
+async function snapshotStopped(ctx: StepContext): Promise<Facts<"final-snapshot">> {
+  const current = await readServerState(ctx);
+  if (isStarted(current)) throw new Refused(started(ctx), "F22");
   const { nodeId, address } = (await notedSnapshot(ctx))?.observed ?? {};
   if (typeof nodeId !== "string" || typeof address !== "string")
-    throw new Refused(
-      "the journal does not say under which id the source ran; run stage backup [I15]",
-      "I15",
-    );
+    throw new Refused("the journal does not say under which id the source ran; run stage backup", "I15");
   const source = await serverConfig(ctx);
   const folders = auditDevices(source).flatMap((device) =>
     device.file_path?.startsWith("/") === true ? [dirname(device.file_path)] : [],
@@ -110,7 +108,7 @@ async function snapshotStopped(ctx: StepContext): Promise<Facts> {
   try {
     await startJob(ctx, job);
     const taken = await takeFrom(ctx, await copyPod(ctx, job.name), file);
-    return { ...taken, generation: world.statefulSet.metadata?.generation };
+    return { ...taken, generation: current.statefulSet.metadata?.generation };
   } finally {
     await removeOwnJob(ctx, job.name);
   }
@@ -120,7 +118,7 @@ function started(ctx: StepContext): string {
   return `${ctx.input.release}-0 runs, so clients can still write to the old store. ${stopByHand(ctx)}: what clients have written is moved, too`;
 }
 
-async function takeFrom(ctx: StepContext, pod: string, file: string): Promise<Facts> {
+async function takeFrom(ctx: StepContext, pod: string, file: string): Promise<Facts<"final-snapshot">> {
   const bao = ctx.bao(pod);
   const key = await ctx.keys();
   const { unsealKey } = key;

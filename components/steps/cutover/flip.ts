@@ -3,28 +3,35 @@
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { deliveryOf } from "../../release/deliveryOf";
 import { applyRelease, holdAgain } from "../../release/applyRelease";
-import { carryAgain, mayHaveServed } from "./carryAgain";
-import { hasResumed, isPaused } from "../../release/pauseRecord";
-import { Refused, type Step, type StepContext } from "../../run/step";
-import { observeWorld, scale, type World } from "../../server/world";
+import { repeatMigrateJob, mayHaveServed } from "./repeatMigrateJob";
+import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import { hasNodeId, readServerState, scale, type ServerState } from "../../server/serverState";
 import { until } from "../../run/until";
 import { condition, wantedReplicas } from "../../release/helmRelease";
 import { rendersRaft } from "../../server/renderedConfig";
 
 const START_SECONDS = 10;
 
-export const flip: Step = {
+export const flip: Step<"flip"> = {
   id: "flip",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"flip">> {
+    const current = await readServerState(ctx);
     if (await hasResumed(ctx)) return { state: "done", observed: { note: "landed" } };
     const rendered = await rendersRaft(ctx);
-    const started = (world.statefulSet.spec?.replicas ?? 0) > 0;
-    if (rendered && started && isPaused(world.release) && deliveryOf(ctx.input).isApplied(world.release))
+    const started = (current.statefulSet.spec?.replicas ?? 0) > 0;
+    // An upgrade that failed at its last objects is repeated only once clients are served again.
+    const canWait = hasNodeId(current.statefulSet.spec?.template) && current.status0?.sealed !== false;
+    if (
+      rendered &&
+      started &&
+      isPaused(current.release) &&
+      (deliveryOf(ctx.input).isApplied(current.release) || canWait)
+    )
       return { state: "done", observed: { rendered: "raft" } };
-    if (!world.flipped) {
+    if (!current.flipped) {
       return {
         state: "refuse",
         hazard: "I4",
@@ -35,7 +42,7 @@ export const flip: Step = {
     }
     // Where files are copied the volume tells, and the Job of step carry asks it.
     const { fromFileStorage, readyBy } = ctx.input.path;
-    if (!fromFileStorage && !world.moved && (await ctx.journal.done(readyBy)) === undefined) {
+    if (!fromFileStorage && !current.moved && (await ctx.journal.done(readyBy)) === undefined) {
       return {
         state: "refuse",
         hazard: "F40",
@@ -46,16 +53,16 @@ export const flip: Step = {
   },
 
   async act(ctx) {
-    const world = await observeWorld(ctx);
-    if (await isUnproved(ctx, world)) await carryAgain(ctx);
-    const replicas = wantedReplicas(world.release);
+    const current = await readServerState(ctx);
+    if (await isUnproved(ctx, current)) await repeatMigrateJob(ctx);
+    const replicas = wantedReplicas(current.release);
     // The chart's default is 3: without a number here three empty nodes would start at once (hazard H5).
-    if (!world.moved && replicas !== 1) {
+    if (!current.moved && replicas !== 1) {
       await ctx.fence.assertHeld();
       await deliveryOf(ctx.input).patchValues(ctx, { server: { ha: { replicas: 1 } } });
     }
-    const applied = !world.moved && (await isLeftToScale(ctx, world));
-    if (applied && (await mayHaveServed(ctx, world))) await carryAgain(ctx);
+    const applied = !current.moved && (await isLeftToScale(ctx, current));
+    if (applied && (await mayHaveServed(ctx, current))) await repeatMigrateJob(ctx);
     await ctx.fence.assertHeld();
     if (applied) {
       await holdAgain(ctx);
@@ -64,17 +71,17 @@ export const flip: Step = {
       return;
     }
     await applyRelease(ctx, async () => {
-      const now = await observeWorld(ctx);
+      const now = await readServerState(ctx);
       if (!(await rendersRaft(ctx))) return "the server's ConfigMap still says file storage";
       return (now.statefulSet.spec?.replicas ?? 0) > 0 ? undefined : "the StatefulSet still has no replica";
     });
   },
 
-  async verify(ctx) {
-    const world = await observeWorld(ctx);
-    const replicas = world.statefulSet.spec?.replicas ?? 0;
-    if (!world.moved && replicas !== 1) {
-      throw new Refused(`the StatefulSet has ${replicas} replicas after the flip, expected 1 [I35]`, "I35");
+  async verify(ctx): Promise<Facts<"flip">> {
+    const current = await readServerState(ctx);
+    const replicas = current.statefulSet.spec?.replicas ?? 0;
+    if (!current.moved && replicas !== 1) {
+      throw new Refused(`the StatefulSet has ${replicas} replicas after the flip, expected 1`, "I35");
     }
     await letStart(ctx);
     return { rendered: "raft", replicas };
@@ -94,19 +101,19 @@ async function letStart(ctx: StepContext): Promise<void> {
 }
 
 /** The copy may be older than the file storage; or the journal that knew of it is lost, and there may be none (F5, F40). */
-async function isUnproved(ctx: StepContext, world: World): Promise<boolean> {
-  if (!ctx.input.path.fromFileStorage || world.moved) return false;
+async function isUnproved(ctx: StepContext, current: ServerState): Promise<boolean> {
+  if (!ctx.input.path.fromFileStorage || current.moved) return false;
   if ((await ctx.journal.done("carry")) === undefined) return true;
-  return !(await rendersRaft(ctx)) && (await mayHaveServed(ctx, world));
+  return !(await rendersRaft(ctx)) && (await mayHaveServed(ctx, current));
 }
 
 /** A source on Raft asks for it from the beginning; else the values were applied before the stop. */
-async function isLeftToScale(ctx: StepContext, { release, statefulSet }: World): Promise<boolean> {
+async function isLeftToScale(ctx: StepContext, { release, statefulSet }: ServerState): Promise<boolean> {
   if (!(await rendersRaft(ctx))) return false;
   if (!ctx.input.path.fromFileStorage) return true;
   // Flux is paused before it has called the release ready.
   const isUpgraded = ["Released", "Ready"].some((type) => condition(release, type)?.status === "True");
-  return (statefulSet.spec?.replicas ?? 0) === 0 && isUpgraded;
+  return (statefulSet.spec?.replicas ?? 0) === 0 && (isUpgraded || hasNodeId(statefulSet.spec?.template));
 }
 
 export default flip;

@@ -1,93 +1,90 @@
 // Before: the key Secret holds the live keys; a file of the Git checkout is to hold them too, encrypted by SOPS.
 // After: on the branch of the config that file holds the same generation. Only a reseed, which made new keys, writes it, and
 // pushes that branch when the config asks for it: a runner's clone may go with its run.
-import { readKeySecret, type HeldKeys } from "../../openbao/keySecret";
-import { keyFingerprint } from "../../openbao/seal/proveKey";
+import { isEntryOf } from "../../cluster/journal";
+import { readKeySecret, type HeldKeys } from "../../openbao/keys/keySecret";
+import { keyFingerprint } from "../../openbao/keys/proveKey";
 import { git, isPushed, pushBranch, takeBranch } from "../../checkout/git";
-import { seeKeyCopy, writeKeyCopy, type KeyCopyPlace, type SeenCopy } from "../../checkout/keyCopy";
+import {
+  readSopsKeyFile,
+  writeSopsKeyFile,
+  type SopsKeyPlace,
+  type SeenCopy,
+} from "../../checkout/sopsKeyFile";
 import type { Keys } from "../../checkout/sopsSecret";
 import { lookAgain } from "../../server/emptyStore";
-import { escrowOf } from "../../server/keptKeys";
+import { keyBackupOf } from "../../server/unseal/keyBackup";
 import { landRefused } from "../land/landRefused";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
 
 /** Both steps of this script: after the init, and again before land, where another runner may hold another clone. */
-const STEPS = ["git-keys", "git-keys-land"];
+const STEPS = ["git-keys", "git-keys-land"] as const;
 const NOT_COMPARED = "encrypted for its recipients; not compared: no age identity of this user opens it";
 
-let written: SeenCopy | undefined;
-
-export const gitKeys: Step = {
+export const gitKeys: Step<"git-keys", SeenCopy> = {
   id: "git-keys",
 
-  async observe(ctx) {
-    written = undefined;
+  async observe(ctx): Promise<Observation<"git-keys">> {
     const live = await liveKeys(ctx);
     const place = placeOf(ctx);
     if (!ctx.input.path.makesNewKeys)
-      return observedOnly(ctx, await landRefused("H6", () => seeKeyCopy(place, live)), live);
+      return observedOnly(ctx, await landRefused("H6", () => readSopsKeyFile(place, live)), live);
     const pushed =
       place.push !== true || (await landRefused("F69", () => isPushed(place.checkout, place.branch)));
-    const old = await oldKeys(ctx);
-    const seen = await landRefused("H6", () => seeKeyCopy(place, live, old));
-    return observedAfterInit(ctx, seen, live, pushed);
+    const seen = await copyAfterInit(ctx, live);
+    if (seen.state === "differs") return otherGeneration(ctx);
+    // A written copy is not pushed if a run died between its commit and the push, or the remote did not take it.
+    if (pushed && (await isWritten(ctx, seen, live)))
+      return { state: "done", observed: factsOf(ctx, seen, live) };
+    return { state: "todo", observed: { copy: seen.state } };
   },
 
   async act(ctx) {
     const { checkout, branch, file, push = false } = placeOf(ctx);
     await ctx.fence.assertHeld();
     if (push && (await landRefused("F69", () => takeBranch(checkout, branch)))) await lookAgain(ctx, gitKeys);
-    written ??= await write(ctx);
+    const written = await writeOnce(ctx);
     if (!push) {
       ctx.log(
         `${file} is committed in this clone only. Push branch ${branch}, or the keys are lost with the clone`,
       );
-      return;
+      return written;
     }
     await ctx.fence.assertHeld();
     await landRefused("F69", async () =>
       pushBranch(checkout, branch, await git(checkout, "rev-parse", `refs/heads/${branch}`)),
     );
+    return written;
   },
 
-  async verify(ctx) {
-    const live = await liveKeys(ctx);
-    const seen = written ?? (await landRefused("H6", () => seeKeyCopy(placeOf(ctx), live)));
-    return factsOf(ctx, seen, live);
+  async verify(ctx, written): Promise<Facts<"git-keys">> {
+    return factsOf(ctx, written, await liveKeys(ctx));
   },
 };
 
 /** The keys were made by this move: the copy in Git is missing, of the store before, or written already. */
-async function observedAfterInit(
-  ctx: StepContext,
-  seen: SeenCopy,
-  live: Keys,
-  pushed: boolean,
-): Promise<Observation> {
-  if (seen.state === "differs") return otherGeneration(ctx);
-  if (seen.state === "same" || (seen.state === "unreadable" && (await isOwnCopy(ctx, seen, live)))) {
-    written = seen;
-    // Else a run died between its commit and the push, or the remote did not take it.
-    if (pushed) return { state: "done", observed: factsOf(ctx, seen, live) };
-  }
-  return { state: "todo", observed: { copy: seen.state } };
+async function copyAfterInit(ctx: StepContext, live: Keys): Promise<SeenCopy> {
+  const old = await oldKeys(ctx);
+  return landRefused("H6", () => readSopsKeyFile(placeOf(ctx), live, old));
 }
 
-async function write(ctx: StepContext): Promise<SeenCopy> {
+async function writeOnce(ctx: StepContext): Promise<SeenCopy> {
   const live = await liveKeys(ctx);
+  const seen = await copyAfterInit(ctx, live);
+  if (await isWritten(ctx, seen, live)) return seen;
   const about = fingerprint(ctx, live);
   const note = (ciphertext: string) =>
     ctx.journal.append({
       step: ctx.input.step,
       beat: "act",
-      observed: { ciphertext, fingerprint: about },
+      observed: { ciphertext, fingerprint: about } satisfies Facts<"git-keys">,
     });
   const { noted, outdated } = await notedDigests(ctx, about);
-  return landRefused("H6", () => writeKeyCopy(placeOf(ctx), live, noted, note, outdated));
+  return landRefused("H6", () => writeSopsKeyFile(placeOf(ctx), live, noted, note, outdated));
 }
 
 /** The keys stay valid over the move: nothing is written. */
-function observedOnly(ctx: StepContext, seen: SeenCopy, live: Keys): Observation {
+function observedOnly(ctx: StepContext, seen: SeenCopy, live: Keys): Observation<"git-keys"> {
   if (seen.state === "missing") {
     const why = `Git has no file "${placeOf(ctx).file}" on the branch to land on. Put the key Secret there, encrypted by SOPS, or remove git.keySecret from the config`;
     return { state: "refuse", hazard: "H6", why };
@@ -96,13 +93,13 @@ function observedOnly(ctx: StepContext, seen: SeenCopy, live: Keys): Observation
   return { state: "done", observed: factsOf(ctx, seen, live) };
 }
 
-function otherGeneration(ctx: StepContext): Observation {
+function otherGeneration(ctx: StepContext): Observation<"git-keys"> {
   const { file, secret } = placeOf(ctx);
   const why = `"${file}" in Git has other keys than Secret "${secret.name}". If Flux applies it, the right keys may be overwritten. Find out which one opens the store (step key-proof tests the Secret), and copy its keys into the other`;
   return { state: "refuse", hazard: "H6", why };
 }
 
-function factsOf(ctx: StepContext, seen: SeenCopy, live: Keys): Facts {
+function factsOf(ctx: StepContext, seen: SeenCopy, live: Keys): Facts<"git-keys"> {
   const compared = seen.state === "same";
   const { file, branch } = placeOf(ctx);
   if (!compared) ctx.log(`${file}: ${NOT_COMPARED}`);
@@ -116,21 +113,20 @@ function factsOf(ctx: StepContext, seen: SeenCopy, live: Keys): Facts {
   };
 }
 
-/** True if this migration wrote exactly this ciphertext for exactly these keys. */
-async function isOwnCopy(ctx: StepContext, { sha256 = "" }: SeenCopy, live: Keys): Promise<boolean> {
+/** True if the copy has the live keys. One that cannot be decrypted has them if this migration wrote it for them. */
+async function isWritten(ctx: StepContext, { state, sha256 = "" }: SeenCopy, live: Keys): Promise<boolean> {
+  if (state !== "unreadable") return state === "same";
   return (await notedDigests(ctx, fingerprint(ctx, live))).noted.has(sha256);
 }
 
 /** Ciphertexts that were announced: of the keys with this fingerprint, and of keys before them. */
 async function notedDigests(ctx: StepContext, about: string) {
-  const entries = (await ctx.journal.entries()).filter(
-    ({ step, observed }) => STEPS.includes(step) && typeof observed["ciphertext"] === "string",
-  );
+  const entries = (await ctx.journal.entries()).filter(isEntryOf(STEPS));
   const digests = (current: boolean) =>
     new Set(
       entries
-        .filter(({ observed }) => (observed["fingerprint"] === about) === current)
-        .map(({ observed }) => observed["ciphertext"] as string),
+        .filter(({ observed }) => (observed.fingerprint === about) === current)
+        .flatMap(({ observed }) => observed.ciphertext ?? []),
     );
   return { noted: digests(true), outdated: digests(false) };
 }
@@ -147,20 +143,17 @@ async function liveKeys(ctx: StepContext): Promise<Keys> {
 
 async function oldKeys(ctx: StepContext): Promise<HeldKeys | undefined> {
   const { namespace, keySecret } = ctx.input;
-  const name = await escrowOf(ctx);
+  const name = await keyBackupOf(ctx);
   // A reseed of a store without keys keeps none.
   if ((await ctx.kube.find(`/api/v1/namespaces/${namespace}/secrets/${name}`)) === undefined)
     return undefined;
   return await readKeySecret(ctx.kube, namespace, { ...keySecret, name });
 }
 
-function placeOf(ctx: StepContext): KeyCopyPlace {
+function placeOf(ctx: StepContext): SopsKeyPlace {
   const { git, namespace, keySecret } = ctx.input;
   if (git?.keySecret === undefined)
-    throw new Refused(
-      'the config names no file for the keys; set "openbao-migration:git.keySecret" [H6]',
-      "H6",
-    );
+    throw new Refused('the config names no file for the keys; set "openbao-migration:git.keySecret"', "H6");
   const { checkout, branch, keySecret: file, push } = git;
   return { checkout, branch, file, namespace, secret: keySecret, push };
 }

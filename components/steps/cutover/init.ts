@@ -3,8 +3,8 @@
 // Secret of their own; the server is unsealed and active.
 import { moveClaim, readClaim } from "../../openbao/initClaim";
 import { initOnce } from "../../openbao/initOnce";
-import { NoKey } from "../../openbao/keySecret";
-import { isWaiting, keepCopy, provenSink, emptyKeySecret } from "../../openbao/keySink";
+import { NoKey } from "../../openbao/keys/keySecret";
+import { isWaiting, keepCopy, provenSink, emptyKeySecret } from "../../openbao/keys/keySecretWriter";
 import { unexpected } from "../../openbao/openBaoStatus";
 import {
   byHand,
@@ -16,19 +16,19 @@ import {
   observeEmptyStore,
   startAgain,
 } from "../../server/emptyStore";
-import { escrowOf } from "../../server/keptKeys";
-import { Refused, type Step, type StepContext } from "../../run/step";
+import { keyBackupOf } from "../../server/unseal/keyBackup";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { keyFacts } from "../../server/snapshotFile";
-import { unsealPod, WRONG_KEY } from "../../server/unsealing";
-import { answeredStatus, observeWorld, untilActive } from "../../server/world";
+import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
+import { answeredStatus, readServerState, untilActive } from "../../server/serverState";
 
-export const init: Step = {
+export const init: Step<"init"> = {
   id: "init",
   needsPause: true,
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"init">> {
     const done = await ctx.journal.done("init");
-    if (done !== undefined && (await observeWorld(ctx)).moved)
+    if (done !== undefined && (await readServerState(ctx)).moved)
       return { state: "done", observed: done.observed };
     const seen = await observeEmptyStore(ctx);
     if (isObservation(seen)) return seen;
@@ -55,13 +55,13 @@ export const init: Step = {
     if ((await answeredStatus(ctx, pod)).sealed) await unsealPod(ctx, pod);
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"init">> {
     const bao = ctx.bao(`${ctx.input.release}-0`);
     await untilActive(ctx, `${ctx.input.release}-0`);
     const [rootToken, { unsealKey }] = await Promise.all([ctx.token(), ctx.keys()]);
     const reply = await bao.request("GET", "/v1/auth/token/lookup-self", { token: rootToken });
     if (reply.status !== 200)
-      throw new Refused(`the stored token is not known to the new store (HTTP ${reply.status}) [F15]`, "F15");
+      throw new Refused(`the stored token is not known to the new store (HTTP ${reply.status})`, "F15");
     // A deploy tool that has the old keys in Git may put them back over the only copy of the new ones (platform#1979).
     await ctx.fence.assertHeld();
     const copy = await keepCopy(ctx.kube, ctx.input.namespace, ctx.input.keySecret);
@@ -70,8 +70,10 @@ export const init: Step = {
       await moveClaim(ctx.kube, ctx.input.namespace, claim, { state: "kept" });
     const { clusterId } = await answeredStatus(ctx, `${ctx.input.release}-0`);
     return {
-      ...{ clusterId, keys: ctx.input.keySecret.name, keyCopy: copy?.name },
-      oldKeys: await escrowOf(ctx),
+      clusterId,
+      keys: ctx.input.keySecret.name,
+      keyCopy: copy?.name,
+      oldKeys: await keyBackupOf(ctx),
       ...keyFacts(unsealKey, clusterId ?? ""),
     };
   },
@@ -100,14 +102,14 @@ async function keysLost(ctx: StepContext): Promise<Refused> {
     ? `Clients use that store: remove nothing. Its keys are in a Secret "${name}-kept-...": put them back into "${name}", then run again`
     : `If a Secret "${name}-init-..." is there, put its keys into "${name}". Otherwise find out who has them. If nobody has, ${byHand(ctx)}. Then run again`;
   return new Refused(
-    `${release}-0 is initialised, but the keys in Secret "${name}" do not open it. Somebody has changed that Secret or initialised the server since this migration did. ${next} [F15]`,
+    `${release}-0 is initialised, but the keys in Secret "${name}" do not open it. Somebody has changed that Secret or initialised the server since this migration did. ${next}`,
     "F15",
   );
 }
 
 async function emptyAndTestKeySecret(ctx: StepContext) {
   const { namespace, keySecret } = ctx.input;
-  await emptyKeySecret(ctx.kube, namespace, keySecret, await escrowOf(ctx));
+  await emptyKeySecret(ctx.kube, namespace, keySecret, await keyBackupOf(ctx));
   return provenSink(ctx.kube, namespace, keySecret);
 }
 

@@ -2,28 +2,28 @@
 // After: the HelmRelease, the Kustomization that owns it and the namespace's CronJobs are suspended and idle, the
 // Kustomizations above leave that one alone, Flux's remediation is off for the window, and annotations name what was
 // paused by this program.
-import { hasResumed, isMarked, pauseBroken, recordBefore, writersOf } from "../../release/pauseRecord";
+import { hasResumed, isMarked, pauseBroken, recordBefore, writersOf } from "../../release/pause/pauseRecord";
 import { deliveryOf } from "../../release/deliveryOf";
 import { refuseObstacle } from "../../release/applyRelease";
-import { isMidway } from "../../server/midway";
-import { allPaused, pauseAll, waitUntilIdle } from "../../release/pausing";
+import { isPastStop } from "../../server/pastStop";
+import { allPaused, pauseAll, waitUntilIdle } from "../../release/pause/pausing";
 import { ALREADY_MOVED } from "../../run/rollbackState";
-import type { Step } from "../../run/step";
-import { hasValuesRecord } from "../../release/originalValues";
-import { observeWorld } from "../../server/world";
+import type { Step, Observation } from "../../run/step";
+import { hasValuesRecord } from "../../release/values/originalValues";
+import { readServerState } from "../../server/serverState";
 import { wantsRaft } from "../../release/helmRelease";
 
-export const pause: Step = {
+export const pause: Step<"pause"> = {
   id: "pause",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"pause">> {
     if (await hasResumed(ctx)) {
       return { state: "done", observed: { note: "the migration has landed; nothing is paused again" } };
     }
-    const midway = await isMidway(ctx);
+    const midway = await isPastStop(ctx);
     const broken = midway ? await pauseBroken(ctx) : undefined;
     if (broken !== undefined) return { state: "refuse", hazard: "F53", why: broken };
-    const { release, moved } = await observeWorld(ctx);
+    const { release, moved } = await readServerState(ctx);
     // Nobody would give back what is paused now: the inventories of the move are gone with its landing.
     if (ctx.input.path.fromFileStorage && !midway && moved && wantsRaft(release) && !isMarked(release)) {
       return {
@@ -40,7 +40,7 @@ export const pause: Step = {
   },
 
   async act(ctx) {
-    if (!(await isMidway(ctx))) {
+    if (!(await isPastStop(ctx))) {
       await refuseObstacle(ctx);
       await deliveryOf(ctx.input).prove(ctx);
     }

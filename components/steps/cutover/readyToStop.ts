@@ -3,10 +3,9 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { resolve } from "node:path";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { httpReadTimeout } from "../../openbao/config/readTimeout";
-import { sourceStorage } from "../../openbao/config/serverConfig";
+import { sourceStorage, httpReadTimeout } from "../../openbao/config/serverConfig";
 import { MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
-import { provenKey } from "../../server/provenKey";
+import { provenKey } from "../../server/unseal/provenKey";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
 import { serverConfig } from "../../server/renderedConfig";
 import { Refused, type StepContext } from "../../run/step";
@@ -30,15 +29,15 @@ export async function refuseUnready(ctx: StepContext, node: string | undefined):
   const read = (await notedSnapshot(ctx))?.observed ?? {};
   if (path.finalSnapshot) {
     await refuseUnwritable(`${snapshotPath(ctx)}.final`);
-    await refuseSlowUpload(ctx, Number(read["seconds"]));
+    await refuseSlowUpload(ctx, Number(read.seconds));
   }
-  const file = String(read["file"]);
-  if (path.snapshotAtHand) {
+  const file = String(read.file);
+  if (path.fromSnapshotFile) {
     await provenKey(
       ctx,
       "name a snapshot of the new keys in openbao-migration:snapshot.file, run stage backup",
     );
-    await provedSnapshot(ctx, file, String(read["sha256"]));
+    await provedSnapshot(ctx, file, String(read.sha256));
   } else await provenKey(ctx, `move "${file}" away and run stage backup, which proves the new key`);
 }
 
@@ -51,7 +50,7 @@ async function refuseSubfolder(ctx: StepContext): Promise<void> {
   const root = mounts?.find(({ name }) => name === "data")?.mountPath;
   if (type !== "raft" || path === undefined || root === undefined || resolve(path) === resolve(root)) return;
   throw new Refused(
-    `the Raft store is in "${path}", but must be at the root of the data volume, "${root}". The server keeps running. Set openbao-migration:carry to none, which leaves the store where it is. Or stop the server, move the store there, change the path in its config, and run again [I18]`,
+    `the Raft store is in "${path}", but must be at the root of the data volume, "${root}". The server keeps running. Set openbao-migration:carry to none, which leaves the store where it is. Or stop the server, move the store there, change the path in its config, and run again`,
     "I18",
   );
 }
@@ -75,7 +74,7 @@ async function refuseSlowUpload(ctx: StepContext, seconds: number): Promise<void
   const wanted = Math.ceil((seconds * UPLOAD_FACTOR * 2) / 60);
   const { namespace, release } = ctx.input;
   throw new Refused(
-    `the snapshot could not be sent back: it took ${seconds.toFixed(0)} s to download, and OpenBao ends each request after ${limit} s. The server keeps running. Put http_read_timeout = "${wanted}m" into the listener by kubectl -n ${namespace} edit configmap ${release}-config (not in Git, because Flux is paused), delete pod ${release}-0 so that it starts with it, then run again [F14]`,
+    `the snapshot could not be sent back: it took ${seconds.toFixed(0)} s to download, and OpenBao ends each request after ${limit} s. The server keeps running. Put http_read_timeout = "${wanted}m" into the listener by kubectl -n ${namespace} edit configmap ${release}-config (not in Git, because Flux is paused), delete pod ${release}-0 so that it starts with it, then run again`,
     "F14",
   );
 }

@@ -1,24 +1,25 @@
 // Before: the new store is initialised, unsealed and active; its keys are in the key Secret.
 // After: each named Job has run once on it, to its end, in the config's order.
 import type { V1Job } from "@kubernetes/client-node";
+import { isEntryOf } from "../../cluster/journal";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { endOfJob, removeJob } from "../../jobs/nodeJob";
 import { jobsPath, removeTemplates, templateOf, type ReseedJob } from "../backup/reseedTemplates";
-import { Refused, type Step, type StepContext } from "../../run/step";
-import { answeredStatus, observeWorld } from "../../server/world";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import { answeredStatus, readServerState } from "../../server/serverState";
 
 /** Cluster id of the store that a Job has filled: one of an earlier reseed has filled another. */
 const STORE = "openbao-raft-migration/store";
 
-export const reseedJobs: Step = {
+export const reseedJobs: Step<"reseed-jobs"> = {
   id: "reseed-jobs",
   needsPause: true,
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"reseed-jobs">> {
     const done = await ctx.journal.done("reseed-jobs");
     const due = await dueJobs(ctx);
     if (done !== undefined && due.length === 0) return { state: "done", observed: done.observed };
-    const { moved, status0 } = await observeWorld(ctx);
+    const { moved, status0 } = await readServerState(ctx);
     if (!moved || status0?.sealed !== false)
       return { state: "refuse", hazard: "I48", why: "the new store is sealed, so no Job can fill it" };
     return { state: "todo", observed: { jobs: due.length } };
@@ -29,7 +30,7 @@ export const reseedJobs: Step = {
     await removeTemplates(ctx);
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"reseed-jobs">> {
     for (const [at, job] of await dueJobs(ctx)) {
       const made = await ctx.kube.get<V1Job & KubeObject>(`${jobsPath(ctx)}/${nameOf(job, at)}`);
       if (!has(made, "Complete")) throw new Error(`Job ${nameOf(job, at)} is not complete`);
@@ -43,9 +44,8 @@ export const reseedJobs: Step = {
  * not run again in another place: clients may have changed what it made.
  */
 async function dueJobs(ctx: StepContext): Promise<(readonly [at: number, job: ReseedJob])[]> {
-  const ran = (await ctx.journal.entries()).flatMap(({ step, beat, observed }) =>
-    step === "reseed-jobs" && beat === "done" ? (observed["jobs"] as string[]) : [],
-  );
+  const done = (await ctx.journal.entries()).filter(isEntryOf("reseed-jobs", "done"));
+  const ran = done.flatMap(({ observed: { jobs } }) => (typeof jobs === "object" ? jobs : []));
   return [...(ctx.input.reseed?.jobs ?? []).entries()].filter(([, { name }]) => !ran.includes(name));
 }
 
@@ -81,7 +81,7 @@ async function runOnce(ctx: StepContext, job: ReseedJob, at: number): Promise<vo
   });
   if (has(ended, "Failed")) {
     throw new Refused(
-      `Job ${name} failed, so the new store is not filled. Look at its log, fix the cause, and run again [I48]`,
+      `Job ${name} failed, so the new store is not filled. Look at its log, fix the cause, and run again`,
       "I48",
     );
   }

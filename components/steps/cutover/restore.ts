@@ -3,6 +3,7 @@
 // After: openbao-0 holds the snapshot's content, is unsealed with the STORED key and active. The key Secret was only
 // read; the keys of the init in between were in this process's memory and are worth nothing any more (hazard H1).
 import { existsSync } from "node:fs";
+import { isEntryOf } from "../../cluster/journal";
 import { CLAIM_NAME, moveClaim, readClaim, type InitClaim } from "../../openbao/initClaim";
 import { initOnce } from "../../openbao/initOnce";
 import { sealStatusIfUp, unseal as giveKey } from "../../openbao/openBaoStatus";
@@ -17,14 +18,14 @@ import {
   observeEmptyStore,
   startAgain,
 } from "../../server/emptyStore";
-import { keysChanged, withStoredKey } from "../../server/keptKeys";
-import { provenKey } from "../../server/provenKey";
-import { Refused, type Step, type StepContext } from "../../run/step";
+import { keysChanged, withStoredKey } from "../../server/unseal/keyBackup";
+import { provenKey } from "../../server/unseal/provenKey";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { stopServer } from "../../server/serverPods";
 import { provedSnapshot } from "../../server/snapshotFile";
-import { unsealPod, WRONG_KEY } from "../../server/unsealing";
-import { answeredStatus, observeWorld, untilActive } from "../../server/world";
-import { untilServer } from "../../server/lastWords";
+import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
+import { answeredStatus, readServerState, untilActive } from "../../server/serverState";
+import { untilServer } from "../../server/crashLog";
 import { snapshotAgain } from "./finalSnapshot";
 
 /** Seconds after a refused or lost call until the store counts as not restored. */
@@ -32,13 +33,13 @@ const DOUBT_SECONDS = 30;
 /** If no answer has come after this time, the listener's own timeout of 30 s is the likely reason. */
 const READ_TIMEOUT_MS = 29_000;
 
-export const restore: Step = {
+export const restore: Step<"restore"> = {
   id: "restore",
   needsPause: true,
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"restore">> {
     const done = await ctx.journal.done("restore");
-    if (done !== undefined && (await observeWorld(ctx)).moved)
+    if (done !== undefined && (await readServerState(ctx)).moved)
       return { state: "done", observed: done.observed };
     const seen = await observeEmptyStore(ctx);
     if (isObservation(seen)) return seen;
@@ -78,19 +79,20 @@ export const restore: Step = {
       ...(clusterId !== undefined && { clusterId }),
     });
     await assertSecretAsBefore(ctx, before?.metadata?.resourceVersion);
-    await ctx.journal.append({ step: ctx.input.step, beat: "act", observed: { sending: file, sha256 } });
+    const observed: Facts<"restore"> = { sending: file, sha256 };
+    await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
     await ctx.fence.assertHeld();
     ctx.log(`restoring ${file}`);
     await replaceStore(ctx, temporary.keys.rootToken, file, clusterId);
     if (!(await opensWithStoredKey(ctx))) {
       throw new Refused(
-        "the stored key does not open the restored store, although it opens the snapshot. The old store and the snapshot are complete. Run again [F29]",
+        "the stored key does not open the restored store, although it opens the snapshot. The old store and the snapshot are complete. Run again",
         "F29",
       );
     }
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"restore">> {
     await untilActive(ctx, pod0(ctx));
     const status = await answeredStatus(ctx, pod0(ctx));
     const claim = await readClaim(ctx.kube, ctx.input.namespace);
@@ -107,7 +109,7 @@ async function chosen(ctx: StepContext): Promise<{ file: string; sha256: string 
   const step = ctx.input.path.finalSnapshot ? "final-snapshot" : "snapshot";
   const { file, sha256 } = (await ctx.journal.done(step))?.observed ?? {};
   if (typeof file !== "string" || typeof sha256 !== "string")
-    throw new Refused(`the journal names no snapshot of step ${step} [F28]`, "F28");
+    throw new Refused(`the journal names no snapshot of step ${step}`, "F28");
   return { file, sha256 };
 }
 
@@ -117,12 +119,13 @@ async function chosen(ctx: StepContext): Promise<{ file: string; sha256: string 
  * @throws Refused (hazard F30)
  */
 async function refuseOther(ctx: StepContext, noted: { file: string; sha256: string }): Promise<void> {
-  const sent = (await ctx.journal.entries()).findLast(({ observed }) => observed["sending"] !== undefined);
+  const acts = (await ctx.journal.entries()).filter(isEntryOf("restore", "act"));
+  const sent = acts.findLast(({ observed }) => observed.sending !== undefined);
   const { sending, sha256 } = sent?.observed ?? {};
   if (sent === undefined || sha256 === noted.sha256) return;
   const named = `"${noted.file}" (digest ${noted.sha256.slice(0, 12)})`;
   throw new Refused(
-    `${pod0(ctx)} serves the snapshot "${String(sending)}" (digest ${String(sha256).slice(0, 12)}), which an earlier run has restored, but the config now names ${named}. To keep the restored one, name it in openbao-migration:snapshot.file and run again. To give it up, with everything that clients have written since: ${byHand(ctx)}; then delete ConfigMap ${CLAIM_NAME}, and run again [F30]`,
+    `${pod0(ctx)} serves the snapshot "${String(sending)}" (digest ${String(sha256).slice(0, 12)}), which an earlier run has restored, but the config now names ${named}. To keep the restored one, name it in openbao-migration:snapshot.file and run again. To give it up, with everything that clients have written since: ${byHand(ctx)}; then delete ConfigMap ${CLAIM_NAME}, and run again`,
     "F30",
   );
 }

@@ -1,5 +1,6 @@
-// Before: openbao-0 serves the snapshot that lay at hand.
-// After: the inventory "restored" is stored: what stage verify compares with. No older one can be: the source is gone.
+// Before: openbao-0 serves the snapshot from the given file.
+// After: the inventory "restored" is stored, which stage verify compares with. There is no older one, since the source is
+// gone.
 import { inventoryStep } from "../inventorySteps";
 
 export const restoredInventory = inventoryStep("inventory-restored", "restored", "moved");

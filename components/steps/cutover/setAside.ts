@@ -3,30 +3,28 @@
 // File storage is not touched.
 import { migrationEnv, strangeMark } from "../../server/emptyStore";
 import { MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
-import { keepKeys, keepProvenKeys } from "../../server/keptKeys";
-import { provenKey } from "../../server/provenKey";
+import { keepKeys, keepProvenKeys } from "../../server/unseal/keyBackup";
+import { provenKey } from "../../server/unseal/provenKey";
 import { runJob } from "../../jobs/nodeJob";
 import { rendersRaft } from "../../server/renderedConfig";
-import type { Facts, Step } from "../../run/step";
+import { provedByAct, type Facts, type Step, type Observation } from "../../run/step";
 import { SERVER_RUNS } from "../../run/setAside";
 import { nodeAtStop } from "../../server/serverPods";
 import { oldRaftAsideJob } from "../../jobs/stepJobs";
-import { isStarted, observeWorld, stopByHand } from "../../server/world";
+import { isStarted, readServerState, stopByHand } from "../../server/serverState";
 import { isDue, snapshotAgain } from "./finalSnapshot";
 
-let facts: Facts = {};
-
-export const setAside: Step = {
+export const setAside: Step<"set-aside", Facts<"set-aside">> = {
   id: "set-aside",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"set-aside">> {
+    const current = await readServerState(ctx);
     const done = await ctx.journal.done("set-aside");
     if (done !== undefined) return { state: "done", observed: done.observed };
-    if (world.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
+    if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
     const fromSource = ctx.input.path.finalSnapshot;
-    if (isStarted(world)) {
+    if (isStarted(current)) {
       const why = `${ctx.input.release}-0 runs, so its store is in use. ${stopByHand(ctx)}${fromSource ? ": what clients have written is moved, too" : ""}`;
       return { state: "refuse", hazard: "F22", why };
     }
@@ -36,8 +34,8 @@ export const setAside: Step = {
     return { state: "todo", observed: { storage: (await rendersRaft(ctx)) ? "raft" : "file" } };
   },
 
-  async act(ctx) {
-    while (ctx.input.path.finalSnapshot && (await isDue(ctx, await observeWorld(ctx))))
+  async act(ctx): Promise<Facts<"set-aside">> {
+    while (ctx.input.path.finalSnapshot && (await isDue(ctx, await readServerState(ctx))))
       await snapshotAgain(ctx);
     // A reseed needs no old key, and copies the one that is held. The others refuse a wrong one before anything is moved.
     const keyCopy = ctx.input.path.makesNewKeys
@@ -47,7 +45,11 @@ export const setAside: Step = {
     const result = await runJob(ctx, oldRaftAsideJob(ctx.input, { env, node: await nodeAtStop(ctx) }));
     // With these it has never moved a file: by this entry the gate lets another carry go on.
     if ([20, 21].includes(result.exitCode))
-      await ctx.journal.append({ step: ctx.input.step, beat: "refused", observed: { moved: 0 } });
+      await ctx.journal.append({
+        step: ctx.input.step,
+        beat: "refused",
+        observed: { moved: 0 } satisfies Facts<"set-aside">,
+      });
     refuseOnCode(result, {
       20: [
         "the volume has an older Raft store in .openbao-raft-migration/old-raft, from an earlier migration. Move it off the volume, then run again",
@@ -61,12 +63,10 @@ export const setAside: Step = {
       ],
       29: MISSING_TOOL,
     });
-    facts = { ...result.facts, keyCopy };
+    return { ...result.facts, keyCopy };
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 export default setAside;

@@ -2,19 +2,21 @@
 // After: no pod of the server exists; the journal names the node that had the volume. Where files are copied, the values for
 // Raft are applied, and a guard on the volume ends each start of a server until the data is there.
 import { DEFAULT_MAX_ENTRY_BYTES, largestFile, limitTooLow, maxEntryBytes } from "../../run/entrySize";
-import { assertProven } from "../../server/opening";
-import { holdsProvenKey } from "../../server/provenKey";
+import { assertProven } from "../../server/unseal/unseal";
+import { holdsProvenKey } from "../../server/unseal/provenKey";
+import { refuseUnlessRestartable } from "../../server/nextPod";
 import { otherWriters } from "../../server/otherWriters";
 import { isLeftOpen, refuseObstacle } from "../../release/applyRelease";
-import { isPaused, pauseBroken } from "../../release/pauseRecord";
-import type { LastLook } from "../../config/dataPath";
+import { isPaused, pauseBroken } from "../../release/pause/pauseRecord";
+import { outageSteps, preStopSteps, type StepName } from "../../run/plan";
+import { actAndRecord } from "../runStep";
 import { serverPods, stopPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods";
 import { applyRaftValues } from "./applyRaftValues";
 import { refuseUnready } from "./readyToStop";
-import { DO_AGAIN, Refused, type Step, type StepContext } from "../../run/step";
+import { DO_AGAIN, Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { notedDone } from "../../server/snapshotFile";
 import { isKeptDown } from "../../server/volumeGuard";
-import { observeWorld, scale } from "../../server/world";
+import { readServerState, scale } from "../../server/serverState";
 import { cutoverInventory } from "./cutoverInventory";
 import { keyProof } from "../backup/keyProof";
 import { trial } from "../backup/trial";
@@ -24,32 +26,36 @@ import { flip } from "./flip";
 import { roll } from "./roll";
 import { unseal } from "./unseal";
 
-/** Those of `lastLooks`; each judges what the one before it found. */
-const LOOKS: Readonly<Record<LastLook, Step>> = {
-  "inventory-cutover": cutoverInventory,
-  "key-proof-cutover": keyProof,
-  "trial-cutover": trial,
-  "reseed-check": reseedCheck,
+/** The steps that this process can run, by the names of their files. The plan says which it runs, and in what order. */
+const SCRIPTS: Readonly<Record<string, Step>> = {
+  carry,
+  cutoverInventory,
+  flip,
+  keyProof,
+  reseedCheck,
+  roll,
+  trial,
+  unseal,
 };
 
-export const stop: Step = {
+export const stop: Step<"stop"> = {
   id: "stop",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"stop">> {
+    const current = await readServerState(ctx);
     // A source on Raft asks for Raft from the beginning: there the journal tells.
     const { fromFileStorage, neededToStop } = ctx.input.path;
     // The values for Raft are applied before the stop: only the carry tells.
     const past = fromFileStorage
-      ? world.flipped && (await ctx.journal.done("carry")) !== undefined
+      ? current.flipped && (await ctx.journal.done("carry")) !== undefined
       : (await ctx.journal.done("set-aside")) !== undefined;
-    if (world.moved || past) return { state: "done", observed: { note: "the data is on Raft already" } };
-    if (world.statefulSet.spec?.replicas === 0 && world.pod0 === undefined) {
+    if (current.moved || past) return { state: "done", observed: { note: "the data is on Raft already" } };
+    if (current.statefulSet.spec?.replicas === 0 && current.pod0 === undefined) {
       return { state: "done", observed: { replicas: 0 } };
     }
     // A run that died while it had the values applied has left the release open; this step holds it again.
-    if (!isPaused(world.release) && !isLeftOpen(world.release)) {
+    if (!isPaused(current.release) && !isLeftOpen(current.release)) {
       return {
         state: "refuse",
         hazard: "I1",
@@ -75,73 +81,80 @@ export const stop: Step = {
         why: `the key in Secret "${ctx.input.keySecret.name}" was not tested on this store, so nobody knows whether it opens it after the stop. Run stage backup, which tests it; ${DO_AGAIN}`,
       };
     }
-    const low = await limitFault(ctx);
+    const low = await limitProblem(ctx);
     if (low !== undefined) return { state: "refuse", hazard: "I13", why: low };
-    return (await otherWriters(ctx)) ?? { state: "todo", observed: { node: world.pod0?.spec?.nodeName } };
+    return (await otherWriters(ctx)) ?? { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
   },
 
   async act(ctx) {
-    const world = await observeWorld(ctx);
-    const { statefulSet, pod0 } = world;
-    // An earlier run died while it stopped the server, which answers no look any more.
+    const current = await readServerState(ctx);
+    const { statefulSet, pod0 } = current;
+    // An earlier run died while it stopped the server, which no longer answers.
     if (statefulSet.spec?.replicas === 0) return stopOthers(ctx);
-    if (isKeptDown(ctx, world)) ctx.log("the server was restarted, and is down until its data is moved");
-    else await lookAgain(ctx);
-    const low = await limitFault(ctx);
-    if (low !== undefined) throw new Refused(`${low} [I13]`, "I13");
-    // The looks take minutes on a large store, and the Secret may have been written meanwhile.
-    const opener =
+    const isUp = !isKeptDown(ctx, current);
+    if (isUp) await repeatPreStopSteps(ctx);
+    else ctx.log("the server was restarted, and is down until its data is moved");
+    const low = await limitProblem(ctx);
+    if (low !== undefined) throw new Refused(low, "I13");
+    // The repeated steps take minutes on a large store, and the Secret may have been written meanwhile.
+    const unsealMethod =
       ctx.input.path.fromFileStorage &&
       (await assertProven(ctx, "run stage backup, which tests the new key"));
     await refuseObstacle(ctx);
     await refuseUnready(ctx, pod0?.spec?.nodeName);
-    if (opener === "people")
+    // Under RollingUpdate the values alone replace the pod.
+    if (isUp) await refuseUnlessRestartable(ctx, statefulSet);
+    if (unsealMethod === "people")
       ctx.log("the server stops now. People are asked for their key shares as soon as its data is on Raft");
-    if (ctx.input.path.fromFileStorage) await applyRaftValues(ctx, world);
+    if (ctx.input.path.fromFileStorage) await applyRaftValues(ctx, current);
     await ctx.fence.assertHeld();
     await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
     await stopOthers(ctx);
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"stop">> {
     await waitUntilGone(ctx, [`${ctx.input.release}-0`]);
     await waitUntilStopped(ctx);
     return { replicas: 0 };
   },
 
-  next: [carry, flip, roll, unseal],
+  next: (path) => outageSteps(path).map(stepOf),
 };
 
-/** What a snapshot at hand replaces may have several servers: an ordered StatefulSet waits for one whose node is lost (F41). */
+/** A store that a snapshot file replaces may have several servers: an ordered StatefulSet waits for one whose node is lost (F41). */
 async function stopOthers(ctx: StepContext): Promise<void> {
   const pods = await serverPods(ctx);
   if (pods.length > 1) await stopPods(ctx, pods);
 }
 
 /** A larger entry than planned stops migrate while the server is down. */
-async function limitFault(ctx: StepContext): Promise<string | undefined> {
+async function limitProblem(ctx: StepContext): Promise<string | undefined> {
   const limit = maxEntryBytes(largestFile(await ctx.journal.entries()));
   const planned = ctx.input.maxEntryBytes ?? DEFAULT_MAX_ENTRY_BYTES;
   return ctx.input.path.fromFileStorage && limit > planned ? limitTooLow(limit, planned) : undefined;
 }
 
 /**
- * A run that ended between its last looks and the stop may lie days back, and for Pulumi those steps are done: what was
- * deleted, written or rekeyed since shows only in new ones (hazards F23, F24, F33, I13, I48).
+ * An earlier run may have ended days ago, just before the stop, and for Pulumi its steps are done. What was deleted,
+ * written or rekeyed since shows only if they run again (hazards F23, F24, F33, I13, I48).
  */
-async function lookAgain(ctx: StepContext): Promise<void> {
-  let anew = false;
-  for (const id of ctx.input.path.lastLooks) {
-    const done = await ctx.journal.done(id);
+async function repeatPreStopSteps(ctx: StepContext): Promise<void> {
+  // Each step judges what the one before it found, so all after the first stale one are repeated.
+  let isStale = false;
+  for (const record of preStopSteps(ctx.input.path)) {
+    const done = await ctx.journal.done(record.id);
     if (done === undefined) continue;
-    anew ||= done.holder !== ctx.fence.holder;
-    if (!anew) continue;
-    ctx.log(`step ${id} was done by an earlier run, and is repeated`);
-    const own = { ...ctx, input: { ...ctx.input, step: id } };
-    const look = LOOKS[id];
-    await look.act(own);
-    await ctx.journal.append({ step: id, beat: "done", observed: await look.verify(own) });
+    isStale ||= done.holder !== ctx.fence.holder;
+    if (!isStale) continue;
+    ctx.log(`step ${record.id} was done by an earlier run, and is repeated`);
+    await actAndRecord(stepOf(record), { ...ctx, input: { ...ctx.input, step: record.id } });
   }
+}
+
+function stepOf({ script }: StepName): Step {
+  const step = SCRIPTS[script];
+  if (step === undefined) throw new Error(`step stop does not import ${script}.ts; this is a bug`);
+  return step;
 }
 
 export default stop;

@@ -2,36 +2,39 @@
 // After: it is unsealed, active, the only Raft peer under the pod's own address, and its cluster
 // id is the source's.
 import { isAt, peerOf, raftPeers } from "../../openbao/openBaoStatus";
-import { openPod } from "../../server/opening";
-import { Refused, type Step } from "../../run/step";
-import { answeredStatus, observeWorld, untilActive } from "../../server/world";
+import { ensureUnsealed } from "../../server/unseal/unseal";
+import { Refused, type Step, type Facts, type Observation } from "../../run/step";
+import { answeredStatus, readServerState, untilActive } from "../../server/serverState";
 
-export const unseal: Step = {
+export const unseal: Step<"unseal-0"> = {
   id: "unseal-0",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
-    if (world.status0 === undefined)
+  async observe(ctx): Promise<Observation<"unseal-0">> {
+    const current = await readServerState(ctx);
+    if (current.status0 === undefined)
       return { state: "refuse", hazard: "I3", why: `${ctx.input.release}-0 gives no answer` };
-    if (!world.moved) {
+    if (!current.moved) {
       return {
         state: "refuse",
         hazard: "I2",
-        why: `${ctx.input.release}-0: storage "${world.status0.storageType}", initialized ${world.status0.initialized}; expected an initialised Raft store`,
+        why: `${ctx.input.release}-0: storage "${current.status0.storageType}", initialized ${current.status0.initialized}; expected an initialised Raft store`,
       };
     }
     const done = await ctx.journal.done("unseal-0");
-    if (done !== undefined && !world.status0.sealed) return { state: "done", observed: done.observed };
-    return { state: "todo", observed: { sealed: world.status0.sealed, threshold: world.status0.threshold } };
+    if (done !== undefined && !current.status0.sealed) return { state: "done", observed: done.observed };
+    return {
+      state: "todo",
+      observed: { sealed: current.status0.sealed, threshold: current.status0.threshold },
+    };
   },
 
   async act(ctx) {
     const status = await answeredStatus(ctx, `${ctx.input.release}-0`);
-    if (status.sealed) await openPod(ctx, `${ctx.input.release}-0`, status);
+    if (status.sealed) await ensureUnsealed(ctx, `${ctx.input.release}-0`, status);
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"unseal-0">> {
     const pod = `${ctx.input.release}-0`;
     const bao = ctx.bao(pod);
     await untilActive(ctx, pod);
@@ -40,15 +43,15 @@ export const unseal: Step = {
     const own = peerOf(peers, pod) ?? peers[0];
     if (own === undefined || !isAt(own, pod)) {
       throw new Refused(
-        `the Raft peer is ${own?.nodeId ?? "none"} at ${own?.address ?? "?"}, expected one at ${pod}.${ctx.input.release}-internal:8201: followers could not reach it [I15]`,
+        `the Raft peer is ${own?.nodeId ?? "none"} at ${own?.address ?? "?"}, expected one at ${pod}.${ctx.input.release}-internal:8201: followers could not reach it`,
         "I15",
       );
     }
     // A reseed makes another cluster on purpose.
     const inventoried = await ctx.journal.done("inventory-cutover");
-    const before = ctx.input.path.makesNewKeys ? undefined : inventoried?.observed["clusterId"];
+    const before = ctx.input.path.makesNewKeys ? undefined : inventoried?.observed.clusterId;
     if (typeof before === "string" && status.clusterId !== before) {
-      throw new Refused(`the cluster id is ${status.clusterId}, the source's was ${before} [I28]`, "I28");
+      throw new Refused(`the cluster id is ${status.clusterId}, the source's was ${before}`, "I28");
     }
     return { clusterId: status.clusterId, peers };
   },

@@ -1,18 +1,18 @@
 // Before: the move has landed, and clients have written since.
 // After: an inventory of the content is stored, to compare with once the servers open in another way.
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
-import { DO_AGAIN, type Step, type StepContext } from "../../run/step";
-import { observeWorld, podNames } from "../../server/world";
+import { DO_AGAIN, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import { readServerState, podNames } from "../../server/serverState";
 import { takeFromLeader } from "../inventorySteps";
 
 /** Label of the inventory. */
 export const HARDEN = "harden";
 const ID = `inventory-${HARDEN}`;
 
-export const hardenInventory: Step = {
+export const hardenInventory: Step<"inventory-harden"> = {
   id: ID,
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"inventory-harden">> {
     const done = await ctx.journal.done(ID);
     if (done !== undefined) return { state: "done", observed: done.observed };
     if ((await ctx.journal.done("resume")) !== undefined) return { state: "todo", observed: {} };
@@ -21,13 +21,13 @@ export const hardenInventory: Step = {
   },
 
   async act(ctx) {
-    const { statefulSet } = await observeWorld(ctx);
+    const { statefulSet } = await readServerState(ctx);
     const inventory = await takeFromLeader(ctx, podNames(statefulSet));
     await ctx.fence.assertHeld();
     await saveInventory(ctx.kube, ctx.input.namespace, HARDEN, inventory);
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"inventory-harden">> {
     const stored = await loadInventory(ctx.kube, ctx.input.namespace, HARDEN);
     if (stored === undefined) throw new Error(`the inventory "${HARDEN}" was not found after it was stored`);
     return { entries: stored.entries.length };

@@ -2,28 +2,28 @@
 // After: a new key opens them, of which each person has a share. The point of no return is the moment in which enough people
 // have given theirs: until then only the old key opens the servers, and a run that ends leaves nothing to mend.
 import { resolve } from "node:path";
-import { NoKey, readRootToken } from "../../openbao/keySecret";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { sealStatus } from "../../openbao/openBaoStatus";
-import { readPgpKeys, type PgpKey } from "../../openbao/seal/pgpKeys";
-import { pendingRotation, rotateKey, verificationOf, type Verification } from "../../openbao/seal/rotation";
-import { allowChecks, endChecks, newCheckToken } from "../../openbao/seal/shareCheck";
-import { Refused, type Facts, type Step, type StepContext } from "../../run/step";
-import { untilServer } from "../../server/lastWords";
+import { readPgpKeys, type PgpKey } from "../../openbao/keys/pgpKeys";
+import { pendingRotation, rotateKey, verificationOf, type Verification } from "../../openbao/keys/rotation";
+import { allowChecks, endChecks, newCheckToken } from "../../openbao/keys/shareCheck";
+import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
+import { untilServer } from "../../server/crashLog";
 import { leaderOf } from "../../server/leader";
-import { containerOf, typedCommand, whatToType } from "../../server/people";
-import { podUids } from "../../server/podUids";
-import { leaderPod } from "../../server/world";
+import { containerOf, typedCommand, whatToType } from "../../server/unseal/keyHolders";
+import { leaderPod } from "../../server/serverState";
 import { renewInventory } from "./hardenInventory";
 import { handedOutIn, writeShares } from "./shareFile";
+import { storedToken } from "./storedToken";
+import { podUids } from "../../server/serverPods";
 
 /** Between two looks: people type slowly. */
 const LOOK_MS = 1000;
 
-export const hardenShares: Step = {
+export const hardenShares: Step<"harden-shares"> = {
   id: "harden-shares",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"harden-shares">> {
     const seen = await sharesNow(ctx);
     if (isWanted(ctx, seen) && (await ctx.journal.done("harden-shares")) !== undefined)
       return { state: "done", observed: seen };
@@ -37,7 +37,7 @@ export const hardenShares: Step = {
     // Once the new key shares open the servers, the inventory stays as it is.
     if (!isWanted(ctx, await sharesNow(ctx))) await renewInventory(ctx);
     const end = Date.now() + ctx.input.unsealTimeoutSeconds * 1000;
-    const rootToken = await rootTokenOf(ctx);
+    const rootToken = (await storedToken(ctx)) ?? (await ctx.token());
     const first = ctx.bao(await leaderOf(ctx));
     // People who have their parts of the file from a run before go on with the same token.
     const check = handedOutIn(file).token ?? newCheckToken();
@@ -61,11 +61,11 @@ export const hardenShares: Step = {
     await endChecks(ctx.bao(await leaderOf(ctx)), rootToken, check);
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"harden-shares">> {
     const seen = await sharesNow(ctx);
     if (isWanted(ctx, seen)) return seen;
     throw new Refused(
-      `the key in Secret "${ctx.input.keySecret.name}" does not open the store, so no key shares were made. Put the right key there and run again [F24]`,
+      `the key in Secret "${ctx.input.keySecret.name}" does not open the store, so no key shares were made. Put the right key there and run again`,
       "F24",
     );
   },
@@ -76,7 +76,7 @@ interface Shares {
   readonly needed: number;
 }
 
-async function sharesNow(ctx: StepContext): Promise<Shares & Facts> {
+async function sharesNow(ctx: StepContext): Promise<Shares> {
   const { shares, threshold } = await sealStatus(ctx.bao(await leaderOf(ctx)));
   return { shares, needed: threshold };
 }
@@ -140,19 +140,9 @@ function wantedOf({ input }: StepContext): Wanted {
   const [fault] = faults;
   if (fault === undefined) return { keys, needed, file: resolve(file) };
   throw new Refused(
-    `openbao-migration:harden.shares.pgpKeys[${fault.at}] is ${fault.found}, expected ${fault.expected}. The old key still opens the servers [F24]`,
+    `openbao-migration:harden.shares.pgpKeys[${fault.at}] is ${fault.found}, expected ${fault.expected}. The old key still opens the servers`,
     "F24",
   );
-}
-
-/** Of the key Secret, which this step needs anyway: the token of `tokenFile` may do far less. */
-async function rootTokenOf(ctx: StepContext): Promise<string> {
-  try {
-    return await readRootToken(ctx.kube, ctx.input.namespace, ctx.input.keySecret);
-  } catch (error) {
-    if (error instanceof NoKey) return ctx.token();
-    throw error;
-  }
 }
 
 export default hardenShares;

@@ -5,19 +5,23 @@ import { resolve } from "node:path";
 import { labelsAt, listAt, nameOf } from "../../cluster/fields";
 import { replacePrivateFile } from "../../cluster/privateFile";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { shareNames } from "../../openbao/keySecret";
-import { secretsPath } from "../../release/helmRecord";
-import { Refused, type Step, type StepContext } from "../../run/step";
+import { asHex, isOfKey, secretText, shareNames, type UnsealKey } from "../../openbao/keys/keySecret";
+import { bareValue, storedKeys, withoutKeys } from "../../openbao/keys/storedKeys";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { assertSealed } from "./sealValues";
+import { secretsPath } from "../../cluster/paths";
 
 interface KeyHolder extends KubeObject {
   readonly data?: Readonly<Record<string, string>>;
 }
 
-export const removeOldKey: Step = {
+/** `kubectl apply` keeps a copy of the whole Secret there, keys included. */
+const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
+
+export const removeOldKey: Step<"remove-old-key"> = {
   id: "remove-old-key",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"remove-old-key">> {
     const holders = (await holdersOf(ctx)).map(nameOf);
     if (holders.length === 0) return { state: "done", observed: { holders } };
     const proved = ["restart-sealed", "compare-hardened"].map((step) => ctx.journal.done(step));
@@ -29,23 +33,24 @@ export const removeOldKey: Step = {
 
   async act(ctx) {
     await assertSealed(ctx);
-    await keepKey(ctx);
+    const key = await ctx.keys();
     // The key Secret comes last: a run that died on the way reads the key there again.
     const isCopy = (holder: KeyHolder) => nameOf(holder) !== ctx.input.keySecret.name;
     const holders = await holdersOf(ctx);
+    keepKey(ctx, key, holders);
     for (const holder of [...holders.filter(isCopy), ...holders.filter((one) => !isCopy(one))]) {
       refuseManaged(ctx, holder);
       await ctx.fence.assertHeld();
-      await takeOut(ctx, holder);
+      await takeOut(ctx, holder, key);
     }
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"remove-old-key">> {
     const left = (await holdersOf(ctx)).map(nameOf);
     if (left.length === 0) return { holders: left };
     const names = left.join(", ");
     throw new Refused(
-      `the old key is in the cluster again, in Secret ${names}. Take it out where that comes from, then run again [F26]`,
+      `the old key is in the cluster again, in Secret ${names}. Take it out where that comes from, then run again`,
       "F26",
     );
   },
@@ -57,25 +62,34 @@ async function holdersOf({ kube, input }: StepContext): Promise<KeyHolder[]> {
   const all = await kube.list<KeyHolder>(secretsPath(input.namespace));
   return all.filter((one) => {
     const isOne = nameOf(one) === name || nameOf(one).startsWith(`${name}-kept-`);
-    return isOne && shareNames(input.keySecret).some((key) => one.data?.[key] !== undefined);
+    return isOne && shareNames(input.keySecret).some((key) => keysAt(one, key).length > 0);
   });
 }
 
-/** One key share a line, as the Secret has them. @throws Refused for a file with something else */
-async function keepKey(ctx: StepContext): Promise<void> {
+/** What may be key shares in one key of a Secret; none in the output of an init from which they were taken. */
+function keysAt(holder: KeyHolder, name: string): readonly string[] {
+  const text = secretText(holder, name);
+  return text === undefined ? [] : (storedKeys(text)?.keys ?? [bareValue(text)]);
+}
+
+/** One key share a line: those that the config names, then others of the same key. @throws Refused for a file with something else */
+function keepKey(ctx: StepContext, key: UnsealKey, holders: readonly KeyHolder[]): void {
   const file = ctx.input.harden?.keepKeyIn;
   if (file === undefined) throw new Error("the step has no harden.keepKeyIn; this is a bug");
-  const { unsealKey, shares = [unsealKey] } = await ctx.keys();
-  const text = `${shares.join("\n")}\n`;
+  const named = key.shares ?? [key.unsealKey];
+  const found = holders.flatMap((one) => Object.keys(one.data ?? {}).flatMap((name) => keysAt(one, name)));
+  const all = [...named, ...found.filter((value) => isOfKey(value, key))];
+  const lines = (values: readonly string[]) => `${values.join("\n")}\n`;
+  const text = lines(all.filter((value, n) => all.findIndex((one) => asHex(one) === asHex(value)) === n));
   const path = resolve(file);
   const held = existsSync(path) ? readFileSync(path, "utf8") : undefined;
-  if (held !== undefined && held !== text) {
+  if (held !== undefined && held !== text && held !== lines(named)) {
     throw new Refused(
-      `"${file}" exists and does not hold the old key. Name another file in openbao-migration:harden.keepKeyIn, then run again [F26]`,
+      `"${file}" exists and does not hold the old key. Name another file in openbao-migration:harden.keepKeyIn, then run again`,
       "F26",
     );
   }
-  if (held === undefined) replacePrivateFile(path, text);
+  if (held !== text) replacePrivateFile(path, text);
   if (readFileSync(path, "utf8") !== text) throw new Error(`"${file}" does not hold what was written`);
   const use =
     ctx.input.harden?.seal === undefined
@@ -94,23 +108,32 @@ function refuseManaged(ctx: StepContext, holder: KeyHolder): void {
   const by = isApplied ? `Kustomization ${flux}` : owner;
   if (by === undefined) return;
   throw new Refused(
-    `Secret "${nameOf(holder)}" is written by ${by}, which would bring the old key back. Take the key out there ("${ctx.input.harden?.keepKeyIn}" has it), then run again [F26]`,
+    `Secret "${nameOf(holder)}" is written by ${by}, which would bring the old key back. Take the key out there ("${ctx.input.harden?.keepKeyIn}" has it), then run again`,
     "F26",
   );
 }
 
 /** The token stays where it is; a Secret with nothing else in it goes. */
-async function takeOut({ kube, input }: StepContext, holder: KeyHolder): Promise<void> {
+async function takeOut({ kube, input }: StepContext, holder: KeyHolder, key: UnsealKey): Promise<void> {
   const path = `${secretsPath(input.namespace)}/${nameOf(holder)}`;
-  const names = shareNames(input.keySecret);
-  const isCopy = nameOf(holder) !== input.keySecret.name;
-  if (isCopy || Object.keys(holder.data ?? {}).every((key) => names.includes(key))) {
+  const data = Object.entries(holder.data ?? {}).flatMap(([name, value]) => {
+    const isOld =
+      shareNames(input.keySecret).includes(name) || keysAt(holder, name).some((one) => isOfKey(one, key));
+    if (!isOld) return [[name, value] as const];
+    const rest = withoutKeys(secretText(holder, name)!);
+    return rest === undefined ? [] : [[name, Buffer.from(rest).toString("base64")] as const];
+  });
+  if (nameOf(holder) !== input.keySecret.name || data.length === 0) {
     await kube.remove(path, { preconditions: { uid: holder.metadata?.uid } });
     return;
   }
+  const { [LAST_APPLIED]: _copy, ...annotations } = holder.metadata?.annotations ?? {};
   // With the version that was read: a write in between is refused.
-  const data = Object.entries(holder.data ?? {}).filter(([key]) => !names.includes(key));
-  await kube.replace(path, { ...holder, data: Object.fromEntries(data) });
+  await kube.replace(path, {
+    ...holder,
+    metadata: { ...holder.metadata, annotations },
+    data: Object.fromEntries(data),
+  });
 }
 
 export default removeOldKey;

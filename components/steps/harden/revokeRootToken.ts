@@ -1,21 +1,31 @@
 // Before: the token of `tokenFile` has done the whole stage, so another token can do what is needed.
-// After: the root token of the key Secret is revoked, and gone from the Secret. Tokens that were made with it live on.
-import { NoKey, readRootToken } from "../../openbao/keySecret";
-import { removeKeys } from "../../openbao/keySink";
+// After: the root token of the key Secret is revoked, and gone from the Secret. Tokens that were made with it live on, but for
+// batch tokens; its leases end.
+import type { KubeObject } from "../../cluster/kubeObject";
+import {
+  GENERATE_ROOT,
+  generateRootNeedsToken,
+  howToAllow,
+  leasingMounts,
+  LEASES_REMEDY,
+  mayDo,
+} from "../../openbao/hardenNeeds";
+import { initOutputIn } from "../../openbao/keys/keySecret";
+import { removeToken } from "../../openbao/keys/keySecretWriter";
 import type { OpenBao } from "../../openbao/openBaoClient";
-import { raftPeers, record, unexpected } from "../../openbao/openBaoStatus";
-import type { Step, StepContext } from "../../run/step";
+import { raftPeers, record, sealStatus, unexpected } from "../../openbao/openBaoStatus";
+import type { Observation, Step, StepContext, Facts } from "../../run/step";
 import { leaderOf } from "../../server/leader";
+import { storedToken } from "./storedToken";
+import { secretsPath } from "../../cluster/paths";
 
-export const revokeRootToken: Step = {
+export const revokeRootToken: Step<"revoke-root-token"> = {
   id: "revoke-root-token",
 
-  async observe(ctx) {
-    const { tokenFile, keySecret } = ctx.input;
+  async observe(ctx): Promise<Observation<"revoke-root-token">> {
+    const { tokenFile, harden } = ctx.input;
     const root = await storedToken(ctx);
-    if (root === undefined)
-      return { state: "done", observed: { found: `no token in Secret "${keySecret.name}"` } };
-    const refuse = (why: string) => ({ state: "refuse", hazard: "I44", why }) as const;
+    if (root === undefined) return withoutToken(ctx);
     const bao = ctx.bao(await leaderOf(ctx));
     const own = await ctx.token();
     if (tokenFile === undefined || own === root)
@@ -25,6 +35,21 @@ export const revokeRootToken: Step = {
     if ((await policiesOf(bao, own))?.includes("root") !== false)
       return refuse(
         `the token in "${tokenFile}" is not known to OpenBao, or is a root token itself. Make one with the rights of docs/openbao-policy.hcl`,
+      );
+    // A run that died may have revoked it: then nothing is left to lose.
+    const isAlive = (await policiesOf(bao, root)) !== undefined;
+    if (
+      isAlive &&
+      generateRootNeedsToken((await sealStatus(bao)).version) &&
+      !(await mayDo(bao, own, GENERATE_ROOT))
+    )
+      return refuse(
+        `without the root token, the token in "${tokenFile}" could not make another one, not even with all key shares. The root token is not revoked. To go on, ${howToAllow(GENERATE_ROOT)}`,
+      );
+    const leases = isAlive && harden?.rootLeases === undefined ? await leasingMounts(bao, root) : [];
+    if (leases.length > 0)
+      return refuse(
+        `there are leases in ${leases.slice(0, 8).join(", ")}. Those of the root token would end with it: OpenBao drops such database users, and revokes such certificates. The root token is not revoked. ${LEASES_REMEDY}`,
       );
     // It reads what only the program's rights show.
     const voters = (await raftPeers(bao, own)).length;
@@ -39,10 +64,13 @@ export const revokeRootToken: Step = {
     // A run that died may have revoked it.
     if ((await policiesOf(bao, root)) !== undefined) await revoke(bao, root);
     const { kube, input } = ctx;
-    await removeKeys(kube, input.namespace, input.keySecret.name, [input.keySecret.rootToken]);
+    await removeToken(kube, input.namespace, input.keySecret);
+    ctx.log(
+      "the root token is revoked. Keep a way to make another one before you revoke the program's token: docs/seals.md#the-root-token",
+    );
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"revoke-root-token">> {
     if ((await storedToken(ctx)) !== undefined)
       throw new Error("somebody has put a token back into the key Secret");
     await raftPeers(ctx.bao(await leaderOf(ctx)), await ctx.token());
@@ -50,13 +78,18 @@ export const revokeRootToken: Step = {
   },
 };
 
-async function storedToken({ kube, input }: StepContext): Promise<string | undefined> {
-  try {
-    return await readRootToken(kube, input.namespace, input.keySecret);
-  } catch (error) {
-    if (error instanceof NoKey) return undefined;
-    throw error;
-  }
+function refuse(why: string): Observation<"revoke-root-token"> {
+  return { state: "refuse", hazard: "I44", why };
+}
+
+/** Nothing is left to do, unless the config names the wrong key of the Secret. */
+async function withoutToken({ kube, input }: StepContext): Promise<Observation<"revoke-root-token">> {
+  const { name } = input.keySecret;
+  const key = initOutputIn(await kube.find<KubeObject>(`${secretsPath(input.namespace)}/${name}`));
+  if (key === undefined) return { state: "done", observed: { found: `no token in Secret "${name}"` } };
+  return refuse(
+    `key "${key}" of Secret "${name}" holds a root token, and the config names another key. Type pulumi config set --plaintext --path openbao-migration:keySecret.rootToken ${key}, then run again`,
+  );
 }
 
 /** @returns undefined for a token that OpenBao does not know */

@@ -4,8 +4,8 @@ import { land } from "../../checkout/landing";
 import { landFiles, type LandPlan } from "../../checkout/landPlan";
 import { hardenedValues, type HardenedValues } from "../../openbao/config/hardenedValues";
 import { deliveryOf } from "../../release/deliveryOf";
-import type { Kustomization } from "../../release/fluxObjects";
-import { Refused, type Facts, type StepContext } from "../../run/step";
+import type { Kustomization } from "../../release/flux/fluxObjects";
+import { Refused, type StepContext } from "../../run/step";
 import { followedCommit, namespaceOf, variablesOf } from "../land/followedSource";
 import { landRefused } from "../land/landRefused";
 
@@ -18,7 +18,7 @@ export function sealInGit(
   ctx: StepContext,
   owner: string | undefined,
   wanted: HardenedValues,
-): Promise<Facts> {
+): Promise<void> {
   return landRefused("F69", async () => {
     const plan = await planOf(ctx, owner, wanted);
     const { branch, head } = await land(plan);
@@ -27,9 +27,9 @@ export function sealInGit(
       await pushBranch(plan.checkout, branch, head);
     }
     const values = await appliedValues(ctx, owner, plan);
-    if (values === undefined || hardenedValues(values, wanted).length === 0) return { branch, head };
+    if (values === undefined || hardenedValues(values, wanted).length === 0) return;
     throw new Refused(
-      `branch ${branch} of ${await git(plan.checkout, "rev-parse", "--show-toplevel")} has the new seal, and what is applied from Git does not yet. No server was touched. Merge the branch, then run pulumi up again [F69]`,
+      `branch ${branch} of ${await git(plan.checkout, "rev-parse", "--show-toplevel")} has the new seal, and what is applied from Git does not yet. No server was touched. Merge the branch, then run pulumi up again`,
       "F69",
     );
   });

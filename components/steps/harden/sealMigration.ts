@@ -3,21 +3,20 @@
 // THE POINT OF NO RETURN is the moment at which a node with the new seal leads: it writes the store's root key under that
 // seal. It comes with the step-down, or earlier if the leader is lost. Until then the old values and a restart undo all.
 import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus";
-import { Refused, type Step, type StepContext } from "../../run/step";
-import { podUids } from "../../server/podUids";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { restartInTurn } from "../../server/restartInTurn";
-import { leaderPod } from "../../server/world";
+import { leaderPod } from "../../server/serverState";
 import { renewInventory } from "./hardenInventory";
 import { assertSealed } from "./sealValues";
-import { wantedSeal } from "./wantedSeal";
+import { podUids } from "../../server/serverPods";
 
-export const sealMigration: Step = {
+export const sealMigration: Step<"seal-migration"> = {
   id: "seal-migration",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"seal-migration">> {
     await assertSealed(ctx);
     const seals = await sealsNow(ctx);
-    return { state: isMigrated(ctx, seals) ? "done" : "todo", observed: { seals: inWords(seals) } };
+    return { state: isMigrated(seals) ? "done" : "todo", observed: { seals: inWords(seals) } };
   },
 
   async act(ctx) {
@@ -25,16 +24,15 @@ export const sealMigration: Step = {
     await restartInTurn(ctx, async () => {
       // Somebody may take the values back at any time, and the next server would start without its seal.
       await assertSealed(ctx);
-      const type = wantedSeal(ctx).seal?.type;
-      return [...(await sealsNow(ctx))].filter(([, seal]) => seal?.type !== type).map(([pod]) => pod);
+      return [...(await sealsNow(ctx))].filter(([, seal]) => !hasNewSeal(seal)).map(([pod]) => pod);
     });
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"seal-migration">> {
     const seals = await sealsNow(ctx);
-    if (isMigrated(ctx, seals)) return { seals: inWords(seals) };
+    if (isMigrated(seals)) return { seals: inWords(seals) };
     throw new Refused(
-      `the servers do not all have the new seal: ${JSON.stringify(inWords(seals))}. Look at the leader's log, then run again [I45]`,
+      `the servers do not all have the new seal: ${JSON.stringify(inWords(seals))}. Look at the leader's log, then run again`,
       "I45",
     );
   },
@@ -50,20 +48,24 @@ async function sealsNow(ctx: StepContext): Promise<Seals> {
   );
 }
 
+/** Not by the stanza's label: a server calls seal "Transit" transit, and a plugin's seal what the plugin calls it. */
+function hasNewSeal(seal: SealStatus | undefined): boolean {
+  return seal !== undefined && seal.type !== "shamir";
+}
+
 /** False also without a leader: what a run that died has left sealed is opened first. */
 async function leadsWithOldSeal(ctx: StepContext): Promise<boolean> {
   const seals = await sealsNow(ctx);
   const leader = await leaderPod(ctx, [...seals.keys()]);
   const seal = leader === undefined ? undefined : seals.get(leader);
-  return seal !== undefined && seal.type !== wantedSeal(ctx).seal?.type;
+  return seal !== undefined && !hasNewSeal(seal);
 }
 
 /** Each server is open, and the store has the seal that it was started with. */
-function isMigrated(ctx: StepContext, seals: Seals): boolean {
-  const type = wantedSeal(ctx).seal?.type;
+function isMigrated(seals: Seals): boolean {
   const isOpen = (seal: SealStatus | undefined) =>
     seal !== undefined &&
-    seal.type === type &&
+    hasNewSeal(seal) &&
     !seal.sealed &&
     seal.migrating !== true &&
     seal.betweenSeals !== true;

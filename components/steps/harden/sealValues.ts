@@ -4,27 +4,35 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { serverContainer } from "../../cluster/serverContainer";
 import { editedValues, hardenedValues, type HardenedValues } from "../../openbao/config/hardenedValues";
-import { hasSeal } from "../../openbao/config/sealStanza";
+import { hasSeal, pluginSealProblem } from "../../openbao/config/sealStanza";
 import { deliveryOf } from "../../release/deliveryOf";
-import { exactPatch } from "../../release/originalValues";
-import { isMarked, ownerPath } from "../../release/pauseRecord";
-import { showValues } from "../../release/valuesToApply";
-import { Refused, type Step, type StepContext } from "../../run/step";
+import { exactPatch } from "../../release/values/originalValues";
+import { isMarked, ownerPath } from "../../release/pause/pauseRecord";
+import { showValues } from "../../release/external/valuesToApply";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { until } from "../../run/until";
 import { renderedText } from "../../server/renderedConfig";
-import { observeWorld } from "../../server/world";
+import { readServerState } from "../../server/serverState";
 import { sealInGit } from "./sealInGit";
 import { asRefusal, wantedSeal } from "./wantedSeal";
 
-export const sealValues: Step = {
+const NO_STANZA = "the server's ConfigMap has no such seal stanza";
+
+export const sealValues: Step<"seal-values"> = {
   id: "seal-values",
 
-  async observe(ctx) {
-    const { release, statefulSet } = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"seal-values">> {
+    const { release, statefulSet, status0 } = await readServerState(ctx);
     const lack = await missing(ctx, wantedSeal(ctx));
     // Helm's release is held by this program while it is upgraded.
     if (lack === undefined && !isMarked(release))
       return { state: "done", observed: { seal: "in the values" } };
+    if (lack === NO_STANZA && status0?.recoverySeal === true) {
+      const why = `the servers unseal themselves already (${status0.type}), and the program changes only a seal of key shares. Take harden.seal out of the config; OpenBao's documentation says how one auto-unseal replaces another`;
+      return { state: "refuse", hazard: "I45", why };
+    }
+    const tooOld = wantedSeal(ctx).seal?.plugin && pluginSealProblem(status0?.version ?? "");
+    if (tooOld !== undefined) return { state: "refuse", hazard: "I45", why: tooOld };
     const strategy = statefulSet.spec?.updateStrategy?.type;
     if (strategy === "OnDelete") return { state: "todo", observed: { lack } };
     return {
@@ -34,10 +42,10 @@ export const sealValues: Step = {
     };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<void> {
     const wanted = wantedSeal(ctx);
     const delivery = deliveryOf(ctx.input);
-    const { release } = await observeWorld(ctx);
+    const { release } = await readServerState(ctx);
     const owner = delivery.hasHelmRelease ? ownerPath(release) : undefined;
     if (ctx.input.git !== undefined) await sealInGit(ctx, owner, wanted);
     const values = release.spec?.values ?? {};
@@ -65,7 +73,7 @@ export const sealValues: Step = {
     });
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"seal-values">> {
     await assertSealed(ctx);
     return { seal: wantedSeal(ctx).seal?.type ?? "without the old key" };
   },
@@ -76,7 +84,7 @@ export async function assertSealed(ctx: StepContext): Promise<void> {
   const lack = await missing(ctx, wantedSeal(ctx));
   if (lack === undefined) return;
   throw new Refused(
-    `somebody has taken back the values of stage harden: ${lack}. Apply them again, then run again [F53]`,
+    `somebody has taken back the values of stage harden: ${lack}. Apply them again, then run again`,
     "F53",
   );
 }
@@ -87,9 +95,8 @@ export async function missing(
   { seal, keySecret }: HardenedValues,
 ): Promise<string | undefined> {
   const config = await renderedText(ctx);
-  if (seal !== undefined && !asRefusal(() => hasSeal(config, seal)))
-    return "the server's ConfigMap has no such seal stanza";
-  const { spec } = (await observeWorld(ctx)).statefulSet;
+  if (seal !== undefined && !asRefusal(() => hasSeal(config, seal))) return NO_STANZA;
+  const { spec } = (await readServerState(ctx)).statefulSet;
   return oldKeyIn(spec?.template.spec, keySecret);
 }
 

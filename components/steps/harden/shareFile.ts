@@ -1,7 +1,7 @@
 import { readFileSync, renameSync } from "node:fs";
 import { replacePrivateFile } from "../../cluster/privateFile";
-import type { PgpKey } from "../../openbao/seal/pgpKeys";
-import type { EncryptedShares } from "../../openbao/seal/rotation";
+import type { PgpKey } from "../../openbao/keys/pgpKeys";
+import type { EncryptedShares } from "../../openbao/keys/rotation";
 
 const ROTATION = /^Key shares of OpenBao, of rotation ([-0-9a-f]+)\.$/m;
 const TOKEN = /^Token: ([-\w]+)$/m;

@@ -2,16 +2,16 @@
 // After: the file storage and its copy are gone from that volume; Raft's own files are as they were.
 import { raftPeers, sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
-import { runJob } from "../../jobs/nodeJob";
-import type { Facts, Observation, Step, StepContext } from "../../run/step";
-import { leaderPod, observeWorld, podNames } from "../../server/world";
+import { removeOwnJob, runJob } from "../../jobs/nodeJob";
+import { provedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
+import { leaderPod, readServerState, podNames } from "../../server/serverState";
 
-let facts: Facts = {};
+const JOB = "openbao-raft-cleanup";
 
-export const cleanupFileData: Step = {
+export const cleanupFileData: Step<"cleanup-file-data", Facts<"cleanup-file-data">> = {
   id: "cleanup-file-data",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"cleanup-file-data">> {
     const claim = `data-${ctx.input.release}-0`;
     if (ctx.input.cleanup?.fileData !== claim) {
       return refuse(
@@ -26,7 +26,7 @@ export const cleanupFileData: Step = {
       ctx.journal.done("compare-verify"),
     ]);
     if (landed === undefined) return refuse("F38", "the journal does not say that the move has landed");
-    if (compared?.observed["lost"] !== 0 || compared.observed["regressed"] !== 0) {
+    if (compared?.observed.lost !== 0 || compared.observed.regressed !== 0) {
       return refuse(
         "F38",
         "the journal does not say that stage verify found all content. Run stage verify first",
@@ -38,11 +38,11 @@ export const cleanupFileData: Step = {
       : refuse("F43", `${missing}. The old file storage is kept until all nodes are healthy`);
   },
 
-  async act(ctx) {
-    const { pod0 } = await observeWorld(ctx);
+  async act(ctx): Promise<Facts<"cleanup-file-data">> {
+    const { pod0 } = await readServerState(ctx);
     const node = pod0?.spec?.nodeName;
     const result = await runJob(ctx, {
-      name: "openbao-raft-cleanup",
+      name: JOB,
       script: "cleanup.sh",
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(node !== undefined && { node }),
@@ -56,21 +56,20 @@ export const cleanupFileData: Step = {
       29: ["the volume has no list of the files that were moved, so nothing was removed", "F38"],
       27: MISSING_TOOL,
     });
-    facts = result.facts;
+    await removeOwnJob(ctx, JOB);
+    return result.facts;
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
-function refuse(hazard: string, why: string): Observation {
+function refuse(hazard: string, why: string): Observation<"cleanup-file-data"> {
   return { state: "refuse", hazard, why };
 }
 
 /** What keeps the Raft cluster from being whole, or undefined. */
 async function missingNodes(ctx: StepContext): Promise<string | undefined> {
-  const pods = podNames((await observeWorld(ctx)).statefulSet);
+  const pods = podNames((await readServerState(ctx)).statefulSet);
   const { replicas } = ctx.input;
   if (pods.length !== replicas) return `${pods.length} replicas are asked for, expected ${replicas}`;
   const leader = await leaderPod(ctx, pods);

@@ -5,9 +5,9 @@ import { committedSays, hasRemote, valuesAt } from "../../checkout/committedValu
 import { landFiles } from "../../checkout/landPlan";
 import { refusal } from "../../run/landRefusal";
 import type { ClusterVariables } from "../../checkout/renderedValues";
-import { differenceLine, valueDifferences } from "../../release/valueDifferences";
+import { differenceLine, valueDifferences } from "../../release/values/valueDifferences";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
-import { substitutes, variableSaid, type Kustomization } from "../../release/fluxObjects";
+import { substitutes, variableSaid, type Kustomization } from "../../release/flux/fluxObjects";
 import {
   commitOf,
   findSource,
@@ -15,8 +15,8 @@ import {
   sourceWords,
   type FluxSource,
   type SourceRef,
-} from "../../release/fluxSources";
-import { isMarked, journaledRecord, ownerPath, RECONCILE, shortName } from "../../release/pauseRecord";
+} from "../../release/flux/fluxSources";
+import { isMarked, journaledRecord, ownerPath, RECONCILE, shortName } from "../../release/pause/pauseRecord";
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { type HelmRelease, wantedReplicas, wantsRaft } from "../../release/helmRelease";

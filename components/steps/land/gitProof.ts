@@ -2,8 +2,8 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { landFiles } from "../../checkout/landPlan";
 import { committedSays, hasRemote, openAt, valuesAt } from "../../checkout/committedValues";
 import { followedCommit } from "./followedSource";
-import { substitutes, type Kustomization } from "../../release/fluxObjects";
-import { ownerPath } from "../../release/pauseRecord";
+import { substitutes, type Kustomization } from "../../release/flux/fluxObjects";
+import { ownerPath } from "../../release/pause/pauseRecord";
 import type { StepContext } from "../../run/step";
 import { type HelmRelease, wantsRaft } from "../../release/helmRelease";
 

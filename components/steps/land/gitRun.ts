@@ -4,10 +4,10 @@ import {
   readyWords,
   runSeconds,
   type Kustomization,
-} from "../../release/fluxObjects";
-import { requestNow } from "../../release/fluxPause";
+} from "../../release/flux/fluxObjects";
+import { requestNow } from "../../release/flux/fluxPause";
 import type { RunningOwner } from "./landedValues";
-import { ownerPath } from "../../release/pauseRecord";
+import { ownerPath } from "../../release/pause/pauseRecord";
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import type { HelmRelease } from "../../release/helmRelease";

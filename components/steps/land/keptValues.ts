@@ -3,36 +3,38 @@ import { stringify } from "yaml";
 import { replacePrivateFile } from "../../cluster/privateFile";
 import { haRaftConfig, holdsCredential } from "../../openbao/config/targetValues";
 import { record } from "../../openbao/openBaoStatus";
-import { appliedByHelm } from "../../release/appliedByHelm";
+import { appliedByHelm } from "../../release/helm/appliedByHelm";
 import { deliveryOf } from "../../release/deliveryOf";
-import { merged } from "../../release/heldRelease";
+import { merged } from "../../release/helm/heldRelease";
 import { helmReleaseOf, type HelmRelease } from "../../release/helmRelease";
-import { valuesAsRecord } from "../../release/originalValues";
-import { ownValues } from "../../release/ownChart";
+import { valuesAsRecord } from "../../release/values/originalValues";
+import { ownValues } from "../../release/flux/ownChart";
 import { readRelease } from "../../release/releaseReader";
 import { Refused, type Facts, type StepContext } from "../../run/step";
 
-const HIDDEN = "# server.ha.raft.config is left out, because it holds a credential.";
+const HIDDEN =
+  '# server.ha.raft.config is left out, because it holds a credential. Set "openbao-migration:valuesFile" to get it into a file';
 
 /**
  * Without a checkout to write: shows the values of the move, as Helm has applied them, to whoever keeps the release's
- * values. With `valuesFile` they are in that file, too.
+ * values. With `valuesFile` they go into that file instead.
  * @throws Refused when the file cannot be written (F69)
  */
-export async function keepValues(ctx: StepContext): Promise<Facts> {
+export async function keepValues(ctx: StepContext): Promise<Facts<"land-git">> {
   const release = await readRelease(ctx.kube, ctx.input);
   const values = movedValues((await appliedValues(ctx, release)) ?? release.spec?.values ?? {});
   const { valuesFile } = ctx.input;
   const textOf = (some: object) => stringify(ownValues(ctx.input, some), { lineWidth: 0 });
-  if (valuesFile !== undefined) write(valuesFile, textOf(values));
+  if (valuesFile !== undefined) {
+    write(valuesFile, textOf(values));
+    ctx.log(`${whereTo(ctx)}: they are in the file "${valuesFile}"`);
+    return { values: "written" };
+  }
   const config = haRaftConfig(values);
   const secret = config !== undefined && holdsCredential(config);
   const shown = secret ? merged(values, { server: { ha: { raft: { config: null } } } }) : values;
-  const where = valuesFile === undefined ? "" : `; the file "${valuesFile}" has them, too`;
-  ctx.log(
-    `${whereTo(ctx)}${where}:\n\n${secret ? `${HIDDEN} ${elsewhere(valuesFile)}\n` : ""}${textOf(shown)}`,
-  );
-  return { values: valuesFile === undefined ? "shown" : "shown and written" };
+  ctx.log(`${whereTo(ctx)}:\n\n${secret ? `${HIDDEN}\n` : ""}${textOf(shown)}`);
+  return { values: "shown" };
 }
 
 /** Values of OpenBao's chart as Helm applied them last; undefined where its record is gone. */
@@ -49,12 +51,6 @@ function whereTo({ input }: StepContext): string {
   return deliveryOf(input).runsHelm
     ? "keep these values for your next helm upgrade (in a file for -f, or by --reuse-values)"
     : "keep these values where the HelmRelease comes from, in its spec.values, over those that are there";
-}
-
-function elsewhere(valuesFile: string | undefined): string {
-  return valuesFile === undefined
-    ? 'Set "openbao-migration:valuesFile" to get it into a file'
-    : "The file has it";
 }
 
 /** The owned values alone, as a tree. */
@@ -76,7 +72,7 @@ function write(file: string, text: string): void {
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? "unknown";
     throw new Refused(
-      `the values could not be written to "${file}" (${code}). Set "openbao-migration:valuesFile" to another path, or remove it [F69]`,
+      `the values could not be written to "${file}" (${code}). Set "openbao-migration:valuesFile" to another path, or remove it`,
       "F69",
     );
   }

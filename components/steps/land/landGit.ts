@@ -7,33 +7,39 @@ import { mutating } from "../../cluster/failpoint";
 import type { JournalEntry } from "../../cluster/journal";
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
-import { KEY_COPY_SUBJECT } from "../../checkout/keyCopy";
+import { SOPS_KEY_SUBJECT } from "../../checkout/sopsKeyFile";
 import { git, pushBranch } from "../../checkout/git";
 import { land, type LandPlan, type LandResult } from "../../checkout/landing";
 import { landPlan } from "../../checkout/landPlan";
 import { livePolicies } from "../../checkout/livePolicies";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
-import { differenceLine, valueDifferences } from "../../release/valueDifferences";
+import { differenceLine, valueDifferences } from "../../release/values/valueDifferences";
 import { evidenceDigest, pullRequestText } from "../../checkout/pullRequest";
 import { largestFile } from "../../run/entrySize";
-import type { Kustomization } from "../../release/fluxObjects";
+import type { Kustomization } from "../../release/flux/fluxObjects";
 import { namespaceOf, variablesOf } from "./followedSource";
 import { keepValues } from "./keptValues";
 import { landRefused } from "./landRefused";
 import { askedValues } from "../../release/helmRelease";
-import { ownerPath } from "../../release/pauseRecord";
-import { DO_AGAIN, Refused, type Facts, type Step, type StepContext } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import { ownerPath } from "../../release/pause/pauseRecord";
+import {
+  provedByAct,
+  DO_AGAIN,
+  Refused,
+  type Facts,
+  type Step,
+  type StepContext,
+  type Observation,
+} from "../../run/step";
+import { readServerState } from "../../server/serverState";
 
 /** In Git's own folder, where it makes no tree dirty. */
 const PULL_REQUEST_FILE = "openbao-raft-pull-request.md";
 
-let facts: Facts = {};
-
-export const landGit: Step = {
+export const landGit: Step<"land-git", Facts<"land-git">> = {
   id: "land-git",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"land-git">> {
     const verified = await ctx.journal.done("services");
     if (verified === undefined)
       return {
@@ -48,25 +54,21 @@ export const landGit: Step = {
     return { state: "todo", observed: {} };
   },
 
-  act(ctx) {
+  async act(ctx): Promise<Facts<"land-git">> {
     if (deliveryOf(ctx.input).asksPeople) {
       // They have put the values there before the server was moved.
-      facts = { values: "where the tool that applies the chart takes them from" };
-      return Promise.resolve();
+      return { values: "where the tool that applies the chart takes them from" };
     }
-    return landRefused("F69", async () => {
+    return landRefused("F69", async (): Promise<Facts<"land-git">> => {
       const { git: checkout } = ctx.input;
-      if (checkout === undefined) {
-        facts = await keepValues(ctx);
-        return;
-      }
+      if (checkout === undefined) return keepValues(ctx);
       const plan = await planOf(ctx, checkout);
       const result = await land(plan);
-      const { release } = await observeWorld(ctx);
+      const { release } = await readServerState(ctx);
       const differences = valueDifferences(result.values, release.spec?.values ?? {}, OWNED_VALUES);
       if (differences.length > 0) {
         throw new Refused(
-          `Git and the live release differ: ${differences.slice(0, 10).map(differenceLine).join("; ")}. Expected none: make the file on the branch say what is live [F69]`,
+          `Git and the live release differ: ${differences.slice(0, 10).map(differenceLine).join("; ")}. Expected none: make the file on the branch say what is live`,
           "F69",
         );
       }
@@ -76,13 +78,11 @@ export const landGit: Step = {
         await ctx.fence.assertHeld();
         await pushBranch(plan.checkout, result.branch, result.head);
       }
-      facts = { branch: result.branch, commits: result.commits, head: result.head, evidence, pushed };
+      return { branch: result.branch, commits: result.commits, head: result.head, evidence, pushed };
     });
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 /** Gives the digest of the evidence that the text names. */
@@ -97,15 +97,15 @@ async function writePullRequest(ctx: StepContext, plan: LandPlan, result: LandRe
   });
   const file = resolve(checkout, await git(checkout, "rev-parse", "--git-path", PULL_REQUEST_FILE));
   await mutating(`write ${PULL_REQUEST_FILE}`, () => writeFileSync(file, text));
-  ctx.log(`text for the pull request of branch ${result.branch}, also in ${file}:\n${text}`);
+  ctx.log(`the text for the pull request of branch ${result.branch} is in ${file}`);
   return evidenceDigest(journal);
 }
 
 /** The commit that step git-keys made on the same branch is reviewed with the others. */
-function withKeyCopy({ themes, files }: LandResult, written: JournalEntry | undefined) {
-  const file = written?.observed["file"];
+function withKeyCopy({ themes, files }: LandResult, written: JournalEntry<"git-keys"> | undefined) {
+  const file = written?.observed.file;
   return typeof file === "string"
-    ? { themes: [KEY_COPY_SUBJECT, ...themes], files: [file, ...files] }
+    ? { themes: [SOPS_KEY_SUBJECT, ...themes], files: [file, ...files] }
     : { themes, files };
 }
 

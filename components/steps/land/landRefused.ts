@@ -6,7 +6,7 @@ export async function landRefused<T>(hazard: string, work: () => Promise<T>): Pr
   try {
     return await work();
   } catch (error) {
-    if (error instanceof LandRefusal) throw new Refused(`${error.message} [${hazard}]`, hazard);
+    if (error instanceof LandRefusal) throw new Refused(error.message, hazard);
     throw error;
   }
 }

@@ -1,10 +1,11 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { record } from "../../openbao/openBaoStatus";
-import { appliedByHelm } from "../../release/appliedByHelm";
-import type { HelmRecord } from "../../release/helmRecord";
-import { manifestDrift } from "../../release/manifestDrift";
-import { dependencyWith, manifestParts } from "../../release/manifestParts";
-import { valueDifferences } from "../../release/valueDifferences";
+import { appliedByHelm } from "../../release/helm/appliedByHelm";
+import { recordedRelease } from "../../release/helm/helmName";
+import type { HelmRecord } from "../../release/helm/helmRecord";
+import { manifestDrift } from "../../release/helm/manifestDrift";
+import { dependencyWith, manifestParts } from "../../release/helm/manifestParts";
+import { valueDifferences } from "../../release/values/valueDifferences";
 import { CHART_WORDS, type Drift } from "./drift";
 import type { StepContext } from "../../run/step";
 import { helmReleaseOf, type HelmRelease } from "../../release/helmRelease";
@@ -46,7 +47,7 @@ export async function releaseLook(
   release: HelmRelease,
   before: Partial<AppliedRelease>,
 ): Promise<ReleaseLook> {
-  const object = `Helm release ${ctx.input.release}`;
+  const object = `Helm release ${recordedRelease(ctx.input, release).name}`;
   const of = (field: string, how: string): Drift => ({ part: "release", object, field, how });
   const applied = await appliedByHelm(ctx.kube, ctx.input, release);
   const { asksPeople, hasHelmRelease } = deliveryOf(ctx.input);

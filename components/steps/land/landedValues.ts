@@ -3,11 +3,11 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { ownersOf, ownerWords } from "../../cluster/fieldOwners";
 import { valuesAt } from "../../checkout/committedValues";
 import { landFiles } from "../../checkout/landPlan";
-import { valueDifferences, type ValueDifference } from "../../release/valueDifferences";
+import { valueDifferences, type ValueDifference } from "../../release/values/valueDifferences";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import type { Drift } from "./drift";
-import { appliedRevision, type Kustomization } from "../../release/fluxObjects";
-import { commitOf, findSource, sourceOf } from "../../release/fluxSources";
+import { appliedRevision, type Kustomization } from "../../release/flux/fluxObjects";
+import { commitOf, findSource, sourceOf } from "../../release/flux/fluxSources";
 import { namespaceOf, variablesOf } from "./followedSource";
 import { Refused, type StepContext } from "../../run/step";
 import { type HelmRelease, wantedReplicas, wantsRaft } from "../../release/helmRelease";
@@ -51,7 +51,7 @@ export async function valuesLook(
   if (git === undefined) return { drift: notRaft(ctx, release, delivery), compared: "none", besides: [] };
   const commit = (owner && (await appliedCommit(ctx, owner))) ?? (await landedCommit(ctx));
   if (commit === undefined) {
-    throw new Refused("the journal names no landed commit; step land-git names it [I39]", "I39");
+    throw new Refused("the journal names no landed commit; step land-git names it", "I39");
   }
   const variables = owner && (await variablesOf(ctx, owner.object, namespaceOf(owner.path)));
   const files = {
@@ -128,6 +128,6 @@ async function appliedCommit(ctx: StepContext, { path, object }: RunningOwner): 
 }
 
 async function landedCommit(ctx: StepContext): Promise<string | undefined> {
-  const head = (await ctx.journal.done("land-git"))?.observed["head"];
+  const head = (await ctx.journal.done("land-git"))?.observed.head;
   return typeof head === "string" ? head : undefined;
 }

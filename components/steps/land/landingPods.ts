@@ -1,23 +1,22 @@
-import type { JournalEntry } from "../../cluster/journal";
+import type { PodIdentities } from "../../cluster/stepFacts";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { record } from "../../openbao/openBaoStatus";
 import { CHART_WORDS, PODS_WORDS, type Drift } from "./drift";
 import type { AppliedRelease } from "./landedRelease";
-import { appliedByHelm } from "../../release/appliedByHelm";
-import { isMarked } from "../../release/pauseRecord";
-import { podUids, restartedPods } from "../../server/podUids";
+import { appliedByHelm } from "../../release/helm/appliedByHelm";
+import { isMarked } from "../../release/pause/pauseRecord";
 import type { Facts, StepContext } from "../../run/step";
 import type { HelmRelease } from "../../release/helmRelease";
-
-/** Server pods by name, each as uid and restart count. */
-export type PodIdentities = Readonly<Record<string, string>>;
+import { podUids, restartedPods } from "../../server/serverPods";
 
 /** What the proof after step resume compares with; nothing once the release runs, since then it may be too late. */
-export async function beforeUnpause(ctx: StepContext, release: HelmRelease): Promise<Facts> {
+export async function beforeUnpause(ctx: StepContext, release: HelmRelease): Promise<Facts<"resume">> {
   if (!isMarked(release)) return {};
   const applied = await appliedByHelm(ctx.kube, ctx.input, release);
   return {
     pods: Object.fromEntries(await podUids(ctx)),
-    ...(applied && { revision: applied.revision, chart: applied.chart }),
+    revision: applied?.revision,
+    chart: applied?.chart,
   };
 }
 
@@ -28,32 +27,29 @@ export interface Baseline extends Partial<AppliedRelease> {
   readonly told: boolean;
 }
 
-/** Pure: by the newest entry of step resume that was written before Flux was resumed, and by what `step` has told since. */
-export function baselineOf(entries: readonly JournalEntry[], step: string): Baseline {
-  const found = entries.findLastIndex((one) => one.step === "resume" && one.beat === "act" && hasPods(one));
-  const since = entries.slice(found + 1).filter((one) => one.step === step);
-  const hasTold = (words: string) => (one: JournalEntry) =>
-    one.beat === "refused" && String(one.observed["why"]).includes(words);
+/** Pure: by the newest entry of step resume that was written before Flux was resumed, and by what zero-drift has told since. */
+export function baselineOf(entries: readonly JournalEntry[]): Baseline {
+  const found = entries.filter(isEntryOf("resume", "act")).findLast(hasPods);
+  const since = entries.slice(found ? entries.indexOf(found) + 1 : 0).filter(isEntryOf("zero-drift"));
+  const hasTold = (words: string) => (one: JournalEntry<"zero-drift">) =>
+    one.beat === "refused" && String(one.observed.why).includes(words);
   const refused = since.findLastIndex(hasTold(PODS_WORDS));
   const told = since.slice(0, refused + 1).findLast((one) => one.beat === "act" && hasPods(one));
-  const { revision, chart } = entries[found]?.observed ?? {};
-  const pods = (told ?? entries[found])?.observed["pods"] as PodIdentities | undefined;
+  const { revision, chart } = found?.observed ?? {};
+  const pods = (told ?? found)?.observed.pods;
   return {
     told: told !== undefined,
-    ...(pods !== undefined && { pods }),
+    ...(typeof pods === "object" && { pods }),
     ...(typeof revision === "number" && { revision }),
     // A newer chart that Git has brought meanwhile is told once, too.
     ...(typeof chart === "string" && !since.some(hasTold(CHART_WORDS)) && { chart }),
   };
 }
 
-/** Pure: the texts of what `step` has refused since step resume began. */
-export function refusalsOf(entries: readonly JournalEntry[], step: string): string[] {
-  const found = entries.findLastIndex((one) => one.step === "resume" && one.beat === "act");
-  return entries
-    .slice(found + 1)
-    .filter((one) => one.step === step && one.beat === "refused")
-    .map(({ observed }) => String(observed["why"]));
+/** Pure: the texts of what step zero-drift has refused since step resume began. */
+export function refusalsOf(entries: readonly JournalEntry[]): string[] {
+  const since = entries.slice(entries.findLastIndex(isEntryOf("resume", "act")) + 1);
+  return since.filter(isEntryOf("zero-drift", "refused")).map(({ observed }) => String(observed.why));
 }
 
 /** Pure: pods that are not those of before, that are gone, or that are new. */
@@ -74,6 +70,6 @@ export function podDrift(before: PodIdentities, now: PodIdentities): Drift[] {
   }));
 }
 
-function hasPods({ observed }: JournalEntry): boolean {
-  return Object.keys(record(observed["pods"])).length > 0;
+function hasPods({ observed }: { readonly observed: Pick<Facts<"zero-drift">, "pods"> }): boolean {
+  return Object.keys(record(observed.pods)).length > 0;
 }

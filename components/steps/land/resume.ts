@@ -8,18 +8,18 @@ import { LandRefusal } from "../../run/landRefusal";
 import { oldGit } from "./followedSource";
 import { keepValues } from "./keptValues";
 import { beforeUnpause } from "./landingPods";
-import { isMarked, journaledRecord } from "../../release/pauseRecord";
+import { isMarked, journaledRecord } from "../../release/pause/pauseRecord";
 import { resumeWithoutRestart } from "./resuming";
 import { unseenGit } from "./unseenGit";
-import { Refused, type Step, type StepContext } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import { readServerState } from "../../server/serverState";
 import type { HelmRelease } from "../../release/helmRelease";
 
-export const resume: Step = {
+export const resume: Step<"resume"> = {
   id: "resume",
 
-  async observe(ctx) {
-    const { release } = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"resume">> {
+    const { release } = await readServerState(ctx);
     const done = await ctx.journal.done("resume");
     // Landed is landed: whoever suspends it later means it.
     if (done !== undefined && !isMarked(release)) return { state: "done", observed: done.observed };
@@ -46,8 +46,8 @@ export const resume: Step = {
     }
   },
 
-  async verify(ctx) {
-    const { release, statefulSet } = await observeWorld(ctx);
+  async verify(ctx): Promise<Facts<"resume">> {
+    const { release, statefulSet } = await readServerState(ctx);
     const suspended = release.spec?.suspend === true;
     if (isMarked(release) || suspended !== (await wasSuspended(ctx))) {
       throw new Error(
@@ -56,7 +56,7 @@ export const resume: Step = {
     }
     if (statefulSet.spec?.replicas !== ctx.input.replicas) {
       throw new Refused(
-        `the StatefulSet has ${statefulSet.spec?.replicas} replicas after resuming, expected ${ctx.input.replicas} [I39]`,
+        `the StatefulSet has ${statefulSet.spec?.replicas} replicas after resuming, expected ${ctx.input.replicas}`,
         "I39",
       );
     }

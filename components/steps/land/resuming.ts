@@ -1,8 +1,8 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
-import { isMarked, journaledRecord, ownerUnmarked, writersOf } from "../../release/pauseRecord";
-import { podUids, restartedPods } from "../../server/podUids";
+import { isMarked, journaledRecord, ownerUnmarked, writersOf } from "../../release/pause/pauseRecord";
 import { Refused, type StepContext } from "../../run/step";
+import { podUids, restartedPods } from "../../server/serverPods";
 
 /**
  * Gives back what pauseAll took: only what carries our mark, and exactly as it was found; what the user had suspended
@@ -33,6 +33,6 @@ export async function resumeWithoutRestart(ctx: StepContext): Promise<void> {
   if (release.spec?.suspend !== true) await deliveryOf(ctx.input).waitSettled(ctx);
   const restarted = restartedPods(before, await podUids(ctx));
   if (restarted.length > 0) {
-    throw new Refused(`resuming Flux restarted ${restarted.join(", ")}, expected no restart [I39]`, "I39");
+    throw new Refused(`resuming Flux restarted ${restarted.join(", ")}, expected no restart`, "I39");
   }
 }

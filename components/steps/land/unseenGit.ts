@@ -1,9 +1,9 @@
-import { isFromGit, wasFromGit } from "../../release/fieldConflicts";
-import { appliedRevision, type Kustomization } from "../../release/fluxObjects";
-import { sourceOf, sourceWords } from "../../release/fluxSources";
+import { isFromGit, wasFromGit } from "../../release/flux/fieldConflicts";
+import { appliedRevision, type Kustomization } from "../../release/flux/fluxObjects";
+import { sourceOf, sourceWords } from "../../release/flux/fluxSources";
 import type { HelmRelease } from "../../release/helmRelease";
-import { journaledRecord, ownerPath, shortName } from "../../release/pauseRecord";
-import { differenceLine, valueDifferences } from "../../release/valueDifferences";
+import { journaledRecord, ownerPath, shortName } from "../../release/pause/pauseRecord";
+import { differenceLine, valueDifferences } from "../../release/values/valueDifferences";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import type { StepContext } from "../../run/step";
 import { lookedAgain, namespaceOf } from "./followedSource";

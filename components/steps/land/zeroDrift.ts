@@ -1,24 +1,24 @@
 // Before: step resume has given back what was paused.
-// After: it is proved that what runs is what was landed: values, Helm's record and chart, the objects of its manifest,
-// and no pod has changed since step resume. One more run of Flux over Git changed nothing. Only looks, but for
-// asking Flux for that run.
+// After: it is proved that what runs is what was landed: values, Helm's record and chart, the objects of its manifest, and
+// no pod has changed since step resume. One more run of Flux changed nothing. A difference is named by object and field,
+// never by value. What an admission webhook changes each time is reported once, and the next run accepts it.
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
-import { valueDifferences } from "../../release/valueDifferences";
+import { valueDifferences } from "../../release/values/valueDifferences";
 import { driftWords, newDrifts, type Drift } from "./drift";
 import { idleOwner, runOverGit } from "./gitRun";
 import { baselineOf, podDrift, refusalsOf } from "./landingPods";
 import { releaseLook } from "./landedRelease";
 import { valuesLook } from "./landedValues";
 import { landRefused } from "./landRefused";
-import { podUids } from "../../server/podUids";
-import { Refused, type Facts, type Step, type StepContext } from "../../run/step";
+import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import type { HelmRelease } from "../../release/helmRelease";
+import { podUids } from "../../server/serverPods";
 
-export const zeroDrift: Step = {
+export const zeroDrift: Step<"zero-drift"> = {
   id: "zero-drift",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"zero-drift">> {
     const done = await ctx.journal.done("zero-drift");
     // It is the proof of one moment: what changes later is not of the landing.
     if (done !== undefined) return { state: "done", observed: done.observed };
@@ -45,20 +45,20 @@ export const zeroDrift: Step = {
 };
 
 /** All at once. @throws Refused that names each place. */
-async function look(ctx: StepContext): Promise<Facts> {
+async function look(ctx: StepContext): Promise<Facts<"zero-drift">> {
   const first = await readRelease(ctx.kube, ctx.input);
   if (first.spec?.suspend !== true) await deliveryOf(ctx.input).waitSettled(ctx);
   const owner = await idleOwner(ctx, first);
   const release = await readRelease(ctx.kube, ctx.input);
   const entries = await ctx.journal.entries();
-  const before = baselineOf(entries, ctx.input.step);
+  const before = baselineOf(entries);
   const pods = Object.fromEntries(await podUids(ctx));
   const values = await landRefused("F69", () => valuesLook(ctx, release, owner));
   const applied = await releaseLook(ctx, release, before);
   refuseDrift(ctx, [
     ...(before.pods === undefined ? [] : podDrift(before.pods, pods)),
     ...values.drift,
-    ...newDrifts(applied.drift, refusalsOf(entries, ctx.input.step)),
+    ...newDrifts(applied.drift, refusalsOf(entries)),
   ]);
   const toldObjects = applied.drift.length;
   if (values.besides.length > 0) {
@@ -69,7 +69,9 @@ async function look(ctx: StepContext): Promise<Facts> {
     values: values.compared,
     besides: values.besides.slice(0, 20),
     commit: values.commit,
-    ...{ revision: applied.revision, chart: applied.chart, digest: applied.digest },
+    revision: applied.revision,
+    chart: applied.chart,
+    digest: applied.digest,
     objects: applied.compared,
     notCompared: applied.left,
     // Told once by an earlier run, and still so.
@@ -91,7 +93,7 @@ function changedByFlux(before: HelmRelease, after: HelmRelease): Drift[] {
 
 function refuseDrift(ctx: StepContext, drifts: readonly Drift[]): void {
   if (drifts.length === 0) return;
-  throw new Refused(`${driftWords(drifts, ctx.input)} [I39]`, "I39");
+  throw new Refused(driftWords(drifts, ctx.input), "I39");
 }
 
 export default zeroDrift;

@@ -1,33 +1,32 @@
-// Before: the network policy of stage network is applied.
-// After: pods with the server's labels on the nodes that fit it reach each other on 8200 and 8201, both ways, the running
-// server by its name, and the API server; proved by connections. The probe pods are removed again. Of an only node the API
-// server alone is asked.
+// Before: the policies openbao-raft are applied, if others restrict the server. They open only the directions that are
+// restricted.
+// After: probe pods with the server's labels have reached each other on ports 8200 and 8201 between the nodes, the running
+// server by its name, and the API server. With one node only the API server is tried. The probe pods are removed.
 import type { V1Node, V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { factsWhileDown } from "../../server/midway";
+import { factsWhileDown } from "../../server/pastStop";
 import { readProbe, removeProbes, startProbes, type ProbeResult } from "./probeRun";
 import { withUser } from "../../jobs/podSecurity";
 import { probePods, PROBE_PORTS } from "../../jobs/probePods";
-import { Refused, type Step } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import { Refused, throwAll, type Step, type Facts, type Observation } from "../../run/step";
+import { readServerState } from "../../server/serverState";
 import { statefulSetsPath } from "../../cluster/paths";
 
-export const networkProbe: Step = {
+export const networkProbe: Step<"network-probe"> = {
   id: "network-probe",
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
-    const ready = world.statefulSet.status?.readyReplicas ?? 0;
-    if (world.moved && ready >= ctx.input.replicas) {
+  async observe(ctx): Promise<Observation<"network-probe">> {
+    const current = await readServerState(ctx);
+    const ready = current.statefulSet.status?.readyReplicas ?? 0;
+    if (current.moved && ready >= ctx.input.replicas) {
       return {
         state: "done",
         observed: { proof: "the Raft nodes of this cluster talk to each other", ready },
       };
     }
-    const before = await factsWhileDown(ctx, world);
-    const { nodes } = before;
-    if (Array.isArray(nodes) && nodes.length >= ctx.input.replicas)
+    const before = await factsWhileDown(ctx, "network-probe", current);
+    if (before?.nodes !== undefined && before.nodes.length >= ctx.input.replicas)
       return { state: "done", observed: before };
     return { state: "todo", observed: { ports: PROBE_PORTS } };
   },
@@ -40,16 +39,22 @@ export const networkProbe: Step = {
       ctx.kube.list<V1Node & KubeObject>("/api/v1/nodes"),
     ]);
     const probes = probePods(await withUser(ctx.kube, statefulSet), nodes, replicas);
-    if (probes.length < replicas) {
+    const probed = [...new Set(probes.map(({ node }) => node))];
+    if (probed.length === 0) {
       throw new Refused(
-        `${probes.length} nodes fit the server (ready, open, selected and tolerated), ${replicas} are needed, because two servers never share a node. Add nodes, or correct taints, nodeSelector or affinity [I42]`,
+        "no node fits the server (ready, open, selected and tolerated). Uncordon one, or correct taints, nodeSelector or affinity",
         "I42",
       );
     }
+    // Check nodes-for-replicas judges whether that is enough: servers may share a node, and a pool may grow.
+    if (probed.length < replicas)
+      ctx.log(
+        `only ${probed.length} node(s) fit the server now, so the way to nodes that come later is not probed`,
+      );
     ctx.log(
       replicas === 1
         ? "there is one node, so no port between nodes is probed, only the way to the API server"
-        : `probing ${PROBE_PORTS.join(" and ")} between ${probes.map((p) => p.node).join(", ")}`,
+        : `probing ${PROBE_PORTS.join(" and ")} between pods on ${probed.join(", ")}`,
     );
     try {
       await startProbes(ctx, probes);
@@ -60,12 +65,12 @@ export const networkProbe: Step = {
     }
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"network-probe">> {
     try {
       const result = await readProbe(ctx);
       const faults = faultsOf(result, await selectsComponent(ctx.kube, ctx.input.namespace, result));
-      if (faults.length > 0)
-        throw new Refused(faults.map(({ text, id }) => `${text} [${id}]`).join(". "), faults[0]!.id);
+      const refusals = faults.map(({ text, id }) => new Refused(text, id));
+      throwAll(refusals, ". ");
       const { open: connections, nodes, named, api } = result;
       return { connections, nodes, named, api };
     } finally {

@@ -11,6 +11,9 @@ import {
   type ProbePod,
 } from "../../jobs/probePods";
 import { withUser } from "../../jobs/podSecurity";
+import { podHost, type JoinRoute } from "../../openbao/config/retryJoin";
+import { joinRoute } from "../../release/values/raftTarget";
+import { readRelease } from "../../release/releaseReader";
 import type { StepContext } from "../../run/step";
 import type { StepInput } from "../../run/stepInput";
 import { podsPath, statefulSetsPath } from "../../cluster/paths";
@@ -69,15 +72,19 @@ async function runningServer({ kube, input }: StepContext): Promise<NamedServer 
   const { namespace, release } = input;
   const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(namespace)}/${release}-0`);
   const gone = !isReady(pod) || pod?.metadata?.deletionTimestamp !== undefined;
-  return gone ? undefined : namedServer(input);
+  return gone ? undefined : namedServer(input, await joinRoute(kube, input, await readRelease(kube, input)));
 }
 
 /** Pure: `<release>-0` by its name in the headless Service. */
-export function namedServer({ release, tls }: Pick<StepInput, "release" | "tls">): NamedServer {
-  const host = `${release}-0.${release}-internal`;
-  if (tls === undefined) return { url: `http://${host}:${PROBE_PORTS[0]}` };
+export function namedServer(
+  { release, tls }: Pick<StepInput, "release" | "tls">,
+  { joinDomain = "" }: JoinRoute = {},
+): NamedServer {
+  const host = podHost(release, 0);
+  const address = `${host}${joinDomain}:${PROBE_PORTS[0]}`;
+  if (tls === undefined) return { url: `http://${address}` };
   const { caSecret, caKey, serverName = host } = tls;
-  return { url: `https://${host}:${PROBE_PORTS[0]}`, tls: { serverName, caSecret, caKey } };
+  return { url: `https://${address}`, tls: { serverName, caSecret, caKey } };
 }
 
 /** Waits for all clients and reads what they found. */

@@ -7,18 +7,18 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import { record } from "../../openbao/openBaoStatus";
 import { networkRule } from "../../checkout/talosRule";
-import { factsWhileDown } from "../../server/midway";
-import type { Facts, Step, StepContext } from "../../run/step";
+import { factsWhileDown } from "../../server/pastStop";
+import type { Facts, Step, StepContext, Observation } from "../../run/step";
 import { firewallOf, patchNode, TalosctlError, type Firewall } from "./talosctl";
-import { observeWorld } from "../../server/world";
+import { readServerState } from "../../server/serverState";
 import { until } from "../../run/until";
 
 const SETTLE_SECONDS = 60;
 
-export const talosFirewall: Step = {
+export const talosFirewall: Step<"talos-firewall"> = {
   id: "talos-firewall",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"talos-firewall">> {
     const { nodes, nodeSubnets } = talosOf(ctx);
     try {
       const seen = await firewalls(nodes, nodeSubnets);
@@ -29,8 +29,8 @@ export const talosFirewall: Step = {
       return { state: "todo", observed: { firewalls: seen } };
     } catch (error) {
       if (!(error instanceof TalosctlError)) throw error;
-      const before = await factsWhileDown(ctx, await observeWorld(ctx));
-      const known = record(before["firewalls"]);
+      const before = (await factsWhileDown(ctx, "talos-firewall", await readServerState(ctx))) ?? {};
+      const known = record(before.firewalls);
       if (nodes.every((node) => Object.hasOwn(known, node))) return { state: "done", observed: before };
       return { state: "refuse", hazard: "F44", why: `${error.message}; expected a node that takes the rule` };
     }
@@ -48,15 +48,19 @@ export const talosFirewall: Step = {
     });
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"talos-firewall">> {
     const { nodes, nodeSubnets } = talosOf(ctx);
-    return until<Facts>("each node's ingress firewall to let Raft in", SETTLE_SECONDS, async () => {
-      const seen = await firewalls(nodes, nodeSubnets);
-      const closed = nodes.filter((node) => seen[node] === "closed");
-      return closed.length === 0
-        ? { value: { firewalls: seen } }
-        : { seen: `closed on ${closed.join(", ")} [F44]` };
-    });
+    return until<Facts<"talos-firewall">>(
+      "each node's ingress firewall to let Raft in",
+      SETTLE_SECONDS,
+      async () => {
+        const seen = await firewalls(nodes, nodeSubnets);
+        const closed = nodes.filter((node) => seen[node] === "closed");
+        return closed.length === 0
+          ? { value: { firewalls: seen } }
+          : { seen: `closed on ${closed.join(", ")} [F44]` };
+      },
+    );
   },
 };
 

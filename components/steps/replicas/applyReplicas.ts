@@ -2,52 +2,58 @@
 // After: the chart's objects agree with the live ones (replicas, PodDisruptionBudget), and no pod was restarted. With one
 // node there is nothing to apply, since the flip has brought its count, and no budget is asked for.
 import type { V1PodDisruptionBudget, V1StatefulSet } from "@kubernetes/client-node";
+import { isEntryOf } from "../../cluster/journal";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { raftPeers } from "../../openbao/openBaoStatus";
 import { allowedDisruptions, budgetView } from "../../cluster/budget";
 import { selectorTakes } from "../../cluster/selector";
 import { applyRelease } from "../../release/applyRelease";
-import { hasResumed, isPaused } from "../../release/pauseRecord";
-import { Refused, type Step, type StepContext } from "../../run/step";
-import { activePod, observeWorld, podNames } from "../../server/world";
+import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import { activePod, readServerState, podNames } from "../../server/serverState";
 import { wantedReplicas } from "../../release/helmRelease";
-import { podUids, restartedPods } from "../../server/podUids";
+import { hasRun } from "../../run/setAside";
+import { membership, release } from "./votes";
+import { podUids, restartedPods } from "../../server/serverPods";
 
-export const applyReplicas: Step = {
+const MOST_NODES = 7;
+
+export const applyReplicas: Step<"apply-replicas"> = {
   id: "apply-replicas",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"apply-replicas">> {
+    const current = await readServerState(ctx);
     const { replicas } = ctx.input;
-    if (wantedReplicas(world.release) !== replicas) {
+    if (wantedReplicas(current.release) !== replicas) {
       return {
         state: "refuse",
         hazard: "I35",
-        why: `the HelmRelease asks for ${wantedReplicas(world.release)} replicas, expected ${replicas}`,
+        why: `the HelmRelease asks for ${wantedReplicas(current.release)} replicas, expected ${replicas}`,
       };
     }
-    if ((world.statefulSet.spec?.replicas ?? 0) !== replicas) {
+    if ((current.statefulSet.spec?.replicas ?? 0) !== replicas) {
       return {
         state: "refuse",
         hazard: "I35",
-        why: `the StatefulSet has ${world.statefulSet.spec?.replicas} replicas, expected ${replicas}`,
+        why: `the StatefulSet has ${current.statefulSet.spec?.replicas} replicas, expected ${replicas}`,
       };
     }
     const done = await ctx.journal.done("apply-replicas");
-    const peers = done?.observed["peers"];
+    const peers = done?.observed.peers;
     // `replicas` may have been raised since.
     const raised = Array.isArray(peers) && peers.length !== replicas;
-    if (done !== undefined && !raised && (isPaused(world.release) || (await hasResumed(ctx)))) {
+    if (done !== undefined && !raised && (isPaused(current.release) || (await hasResumed(ctx)))) {
       return { state: "done", observed: done.observed };
     }
     return { state: "todo", observed: { replicas } };
   },
 
   async act(ctx) {
+    await releaseUnwanted(ctx);
     if (ctx.input.replicas === 1) {
       ctx.log(
-        "one node was asked for, and it runs: no follower is added. docs/one-node.md tells how to add some later",
+        "one node was asked for, and it runs: no follower is added. docs/migrating.md#one-node tells how to add some later",
       );
       return;
     }
@@ -56,21 +62,21 @@ export const applyReplicas: Step = {
     const before = await podUids(ctx);
     await ctx.fence.assertHeld();
     await applyRelease(ctx, async () => {
-      const { statefulSet } = await observeWorld(ctx);
+      const { statefulSet } = await readServerState(ctx);
       const live = statefulSet.spec?.replicas;
       return live === ctx.input.replicas ? undefined : `the StatefulSet has ${live} replicas`;
     });
     const restarted = restartedPods(before, await podUids(ctx));
     if (restarted.length > 0) {
       throw new Refused(
-        `applying the replica count restarted ${restarted.join(", ")}, expected no restart [I39]`,
+        `applying the replica count restarted ${restarted.join(", ")}, expected no restart`,
         "I39",
       );
     }
   },
 
-  async verify(ctx) {
-    const { statefulSet } = await observeWorld(ctx);
+  async verify(ctx): Promise<Facts<"apply-replicas">> {
+    const { statefulSet } = await readServerState(ctx);
     const leader = await activePod(ctx, podNames(statefulSet));
     if (leader === undefined)
       throw new Error("no pod says that it is the active node; look at `bao status` of each");
@@ -79,7 +85,7 @@ export const applyReplicas: Step = {
     const leaders = peers.filter((peer) => peer.leader).length;
     if (voters !== ctx.input.replicas || peers.length !== voters || leaders !== 1) {
       throw new Refused(
-        `${voters} voters of ${peers.length} peers and ${leaders} leaders were found, expected ${ctx.input.replicas} voters and one leader [I28]`,
+        `${voters} voters of ${peers.length} peers and ${leaders} leaders were found, expected ${ctx.input.replicas} voters and one leader`,
         "I28",
       );
     }
@@ -87,6 +93,23 @@ export const applyReplicas: Step = {
     return { peers, leader, podDisruptionBudget: await onlyBudget(ctx, statefulSet) };
   },
 };
+
+/** A run that died may have held back the vote of a follower that is not wanted any more; it may be wanted again later. */
+async function releaseUnwanted(ctx: StepContext): Promise<void> {
+  const { release: name, replicas } = ctx.input;
+  const entries = await ctx.journal.entries();
+  // Step ask-replicas holds back all followers at once.
+  const wasAsked = entries.some(isEntryOf("ask-replicas", "act"));
+  const ordinals = Array.from({ length: MOST_NODES - replicas }, (_, at) => replicas + at);
+  const unwanted = ordinals.filter((ordinal) => wasAsked || hasRun(entries, ordinal));
+  const raft = unwanted.length === 0 ? undefined : await membership(ctx);
+  if (raft !== undefined)
+    await release(
+      ctx,
+      raft,
+      unwanted.map((ordinal) => `${name}-${ordinal}`),
+    );
+}
 
 /** @throws Refused unless exactly one PodDisruptionBudget selects the pods, and lets one of them go (hazard I37). */
 async function onlyBudget(ctx: StepContext, statefulSet: V1StatefulSet): Promise<string> {
@@ -99,7 +122,7 @@ async function onlyBudget(ctx: StepContext, statefulSet: V1StatefulSet): Promise
   const [only] = selecting;
   if (selecting.length !== 1 || only === undefined) {
     throw new Refused(
-      `${selecting.length} PodDisruptionBudgets select the server's pods (${selecting.map((b) => b.metadata?.name).join(", ")}), expected one [I37]`,
+      `${selecting.length} PodDisruptionBudgets select the server's pods (${selecting.map((b) => b.metadata?.name).join(", ")}), expected one`,
       "I37",
     );
   }
@@ -107,7 +130,7 @@ async function onlyBudget(ctx: StepContext, statefulSet: V1StatefulSet): Promise
   if (!(away >= 1 && away <= allowed)) {
     const found = Number.isNaN(away) ? "names no number of servers" : `lets ${away} server(s) go at once`;
     throw new Refused(
-      `PodDisruptionBudget "${only.metadata?.name}" ${found}, expected 1 to ${allowed} [I36]`,
+      `PodDisruptionBudget "${only.metadata?.name}" ${found}, expected 1 to ${allowed}`,
       "I36",
     );
   }

@@ -1,21 +1,22 @@
 // Before: another tool than Flux or Helm applies the chart; openbao-0 serves from Raft.
 // After: that tool asks for all nodes, and their pods start. It does so first, so that it never finds more of them than its
 // values say, and takes them away with the quorum. Argo CD's automatic sync runs again.
-import { resumeSync } from "../../release/argoSync";
-import { disown } from "../../release/holding";
-import { showValues } from "../../release/valuesToApply";
-import { assertProven } from "../../server/opening";
-import { Refused, type Step, type StepContext } from "../../run/step";
+import { resumeSync } from "../../release/external/argoSync";
+import { disown } from "../../release/pause/pauseSecret";
+import { showValues } from "../../release/external/valuesToApply";
+import { assertProven } from "../../server/unseal/unseal";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { until } from "../../run/until";
-import { observeWorld } from "../../server/world";
+import { readServerState } from "../../server/serverState";
 import { refuseLeftovers } from "./follower";
+import { holdBack } from "./votes";
 
-export const askReplicas: Step = {
+export const askReplicas: Step<"ask-replicas"> = {
   id: "ask-replicas",
   needsPause: true,
 
-  async observe(ctx) {
-    const { moved } = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"ask-replicas">> {
+    const { moved } = await readServerState(ctx);
     if (!moved) {
       return {
         state: "refuse",
@@ -28,13 +29,15 @@ export const askReplicas: Step = {
     return { state: isDone ? "done" : "todo", observed: { replicas } };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<void> {
     const { release, replicas } = ctx.input;
     const before = await replicasNow(ctx);
     for (let ordinal = before; ordinal < replicas; ordinal++)
       await refuseLeftovers(ctx, `${release}-${ordinal}`, ordinal);
     // Each pod's own hook gives it the Secret's key: a wrong one wedges a node that joins (hazard F26).
     await assertProven(ctx);
+    // The tool starts all pods at once, perhaps while no run watches, and a hook or an auto-unseal opens them.
+    for (let ordinal = 1; ordinal < replicas; ordinal++) await holdBack(ctx, `${release}-${ordinal}`);
     await disown(ctx);
     await resumeSync(ctx);
     if (before === replicas) return;
@@ -47,18 +50,18 @@ export const askReplicas: Step = {
     });
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"ask-replicas">> {
     const replicas = await replicasNow(ctx);
     if (replicas === ctx.input.replicas) return { replicas };
     throw new Refused(
-      `the StatefulSet has ${replicas} replicas, expected ${ctx.input.replicas}: somebody has taken the change back [I35]`,
+      `the StatefulSet has ${replicas} replicas, expected ${ctx.input.replicas}: somebody has taken the change back`,
       "I35",
     );
   },
 };
 
 async function replicasNow(ctx: StepContext): Promise<number> {
-  return (await observeWorld(ctx)).statefulSet.spec?.replicas ?? 0;
+  return (await readServerState(ctx)).statefulSet.spec?.replicas ?? 0;
 }
 
 export default askReplicas;

@@ -1,48 +1,46 @@
-// Before: the Raft nodes below this ordinal are voters.
-// After: the pod of this ordinal has joined the same cluster, is unsealed, and is a voter.
-import type { V1PersistentVolumeClaim } from "@kubernetes/client-node";
+// Before: the pods below this ordinal have joined.
+// After: the pod of this ordinal has joined the same cluster, is unsealed, and has stayed up for 20 s. A pod with a hook,
+// a sidecar or an init container is also restarted once; a hook that waits delays it. After an even ordinal all pods up to
+// it are voters. If a follower fails, those without a vote are taken out again.
+import type { V1PersistentVolumeClaim, V1StatefulSet } from "@kubernetes/client-node";
+import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { peerOf, raftPeers, sealStatusIfUp } from "../../openbao/openBaoStatus";
-import { deliveryOf } from "../../release/deliveryOf";
-import { hasResumed } from "../../release/pauseRecord";
-import { assertProven } from "../../server/opening";
-import { Refused, type Step, type StepContext } from "../../run/step";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus";
+import { VOTE_PATHS } from "../../openbao/raftVotes";
+import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { hasRun, isSetAside } from "../../run/setAside";
 import { joinPod } from "../../server/joining";
-import { startedTwice } from "../../server/oneUnseal";
-import {
-  activePod,
-  endBackOff,
-  leaderPod,
-  observeWorld,
-  openStatus,
-  podNames,
-  replacePod,
-  scale,
-  waitForRunning,
-} from "../../server/world";
-import { untilServer } from "../../server/lastWords";
-import { makeLogFolders } from "../auditVolumes";
+import { troubleOf, untilServer } from "../../server/crashLog";
+import { readUnsealMethod } from "../../server/unseal/unseal";
+import { WRONG_KEY } from "../../server/unseal/giveKey";
+import { activePod, readServerState, podNames } from "../../server/serverState";
+import { bringUp } from "./bringUp";
+import { assertSameCluster, untilSteady } from "./probation";
+import { othersScale, takeOut } from "./takeOut";
+import { controlsVotes, hasVote, membership, release, type Membership } from "./votes";
 
-/** Autopilot makes a voter of a stable member after 10 s; the rest is head-room. */
+/** Autopilot gives the votes at its next round, within 10 s; the rest is head-room. */
 const VOTER_SECONDS = 120;
+/** Refusals that are the follower's own fault. It calls the proved key wrong if it has a store of its own. */
+const OWN_FAULTS = ["F42", "I28", WRONG_KEY];
 
-export const follower: Step = {
+export const follower: Step<`follower-${number}`> = {
   id: "follower",
   needsPause: true,
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<`follower-${number}`>> {
     const { pod, ordinal } = target(ctx);
-    const world = await observeWorld(ctx);
-    if (!world.moved) {
+    const current = await readServerState(ctx);
+    if (!current.moved) {
       return {
         state: "refuse",
         hazard: "I5",
         why: `${ctx.input.release}-0 does not run on Raft, so a follower has nothing to join`,
       };
     }
-    const replicas = world.statefulSet.spec?.replicas ?? 0;
-    if (replicas < ordinal) {
+    const replicas = current.statefulSet.spec?.replicas ?? 0;
+    // The one before it may have been taken out together with this one.
+    if (replicas < ordinal && !hasRun(await ctx.journal.entries(), ordinal)) {
       return {
         state: "refuse",
         hazard: "I5",
@@ -52,8 +50,7 @@ export const follower: Step = {
     if (replicas > ordinal && (await isVoter(ctx, pod))) {
       const status = await sealStatusIfUp(ctx.bao(pod));
       // One that this program has not started is looked at once all the same: of delivery external, or new since the landing.
-      const isTheirs = deliveryOf(ctx.input).asksPeople || (await hasResumed(ctx));
-      const isNew = isTheirs && (await ctx.journal.done(ctx.input.step)) === undefined;
+      const isNew = (await othersScale(ctx)) && (await ctx.journal.done(ctx.input.step)) === undefined;
       if (status !== undefined && !status.sealed && !isNew)
         return { state: "done", observed: { voter: true } };
     }
@@ -63,48 +60,91 @@ export const follower: Step = {
 
   async act(ctx) {
     const { pod, ordinal } = target(ctx);
-    const { statefulSet } = await observeWorld(ctx);
+    const { statefulSet } = await readServerState(ctx);
     await openVoters(ctx, podNames(statefulSet), ordinal);
-    if ((statefulSet.spec?.replicas ?? 0) <= ordinal) {
-      // The pod's own hook gives it the Secret's key: a wrong one wedges a node that joins (hazard F26).
-      await assertProven(ctx, startByHand(ctx, ordinal));
-      await ctx.fence.assertHeld();
-      await scale(ctx.kube, ctx.input.namespace, ctx.input.release, ordinal + 1);
-    } else await endBackOff(ctx, pod);
-    const joining = await waitForRunning(ctx, pod);
-    await makeLogFolders(ctx, pod, ordinal);
-    await joinPod(ctx, pod);
-    if (!(await startedTwice(ctx, pod))) return;
-    if (await isVoter(ctx, pod)) {
+    const before = await membership(ctx);
+    const ordinals = toBringUp(ctx, statefulSet, before, ordinal);
+    const pods = ordinals.map((one) => podOf(ctx, one));
+    const newcomers = pods.filter((one) => !hasVote(before, one));
+    if (before !== undefined && newcomers.length > 0 && !(await controlsVotes(before))) {
       ctx.log(
-        `${pod} got the unseal key twice and can no longer hand over its leadership. Restart it when all nodes are voters`,
+        `OpenBao gives ${pod} its vote ten seconds after it has joined, whether it stays up or not. To prevent that, autopilot must be on, and the token needs "update" on ${VOTE_PATHS.join(", ")}`,
       );
-      return;
     }
-    ctx.log(
-      `${pod} got the unseal key twice and could not hand over its leadership. It is replaced before it has a vote`,
-    );
-    await ctx.fence.assertHeld();
-    await replacePod(ctx, pod, joining?.metadata?.uid ?? "");
-    await waitForRunning(ctx, pod);
-    await joinPod(ctx, pod);
+    let atWork = pod;
+    try {
+      for (const one of ordinals) {
+        atWork = podOf(ctx, one);
+        await bringUp(ctx, one);
+      }
+      if (newcomers.length > 0) await untilSteady(ctx, newcomers);
+    } catch (error) {
+      throw (await hasFailed(ctx, atWork, error)) ? await afterTakingOut(ctx, error as Error, pods) : error;
+    }
+    const raft = await membership(ctx);
+    if (endsPair(ordinal) && raft !== undefined) await release(ctx, raft, followersUpTo(ctx, ordinal));
   },
 
-  async verify(ctx) {
-    const { pod } = target(ctx);
-    await untilServer(ctx, pod, `${pod} to be a voter`, VOTER_SECONDS, async () =>
-      (await isVoter(ctx, pod)) ? { value: true } : { seen: "not a voter yet" },
-    );
-    const [first, own] = await Promise.all([openStatus(ctx, `${ctx.input.release}-0`), openStatus(ctx, pod)]);
-    if (own.clusterId !== first.clusterId) {
-      throw new Refused(
-        `${pod} is in cluster ${own.clusterId}, ${ctx.input.release}-0 in ${first.clusterId} [I28]`,
-        "I28",
-      );
-    }
-    return { voter: pod, clusterId: own.clusterId };
+  async verify(ctx): Promise<Facts<`follower-${number}`>> {
+    const { pod, ordinal } = target(ctx);
+    if (endsPair(ordinal)) await untilVoters(ctx, followersUpTo(ctx, ordinal));
+    const clusterId = await assertSameCluster(ctx, pod);
+    return endsPair(ordinal) ? { voter: pod, clusterId } : { member: pod, clusterId };
   },
 };
+
+/** With this follower the number of nodes is odd again. */
+function endsPair(ordinal: number): boolean {
+  return ordinal % 2 === 0;
+}
+
+/** This ordinal, and the lower ones that do not run or have no vote. */
+function toBringUp(
+  ctx: StepContext,
+  { spec }: V1StatefulSet,
+  raft: Membership | undefined,
+  ordinal: number,
+): number[] {
+  const isDue = (one: number) =>
+    one >= (spec?.replicas ?? 0) || (raft !== undefined && !hasVote(raft, podOf(ctx, one)));
+  return Array.from({ length: ordinal }, (_, at) => at + 1).filter((one) => one === ordinal || isDue(one));
+}
+
+async function untilVoters(ctx: StepContext, pods: readonly string[]): Promise<void> {
+  await untilServer(ctx, pods.at(-1)!, `${pods.join(" and ")} to be voters`, VOTER_SECONDS, async () => {
+    const raft = await membership(ctx);
+    if (raft === undefined) return { seen: "no server leads" };
+    const waiting = pods.find((pod) => !hasVote(raft, pod));
+    if (waiting === undefined) return { value: true };
+    return {
+      seen: `${waiting} has no vote. If a run with another token held it back: bao operator raft promote ${waiting}`,
+    };
+  });
+}
+
+/** False for an error that says nothing against the follower, such as a changed key Secret, or people who have not come. */
+async function hasFailed(ctx: StepContext, pod: string, error: unknown): Promise<boolean> {
+  if (error instanceof Refused) return OWN_FAULTS.includes(error.hazard);
+  if (!(error instanceof KubeError) || error.reason !== "Timeout") return false;
+  if ((await readUnsealMethod(ctx)) !== "people") return true;
+  const status = await sealStatusIfUp(ctx.bao(pod));
+  return !(status?.initialized === true && status.sealed);
+}
+
+/** @returns the error, of the same kind, with how things stand and what to do before its own words */
+async function afterTakingOut(ctx: StepContext, error: Error, pods: readonly string[]): Promise<Error> {
+  // A pod may not come because the one before it has failed. Its words go with it, so they are read first.
+  const others = pods.filter((pod) => !error.message.includes(pod));
+  const troubles = await Promise.all(others.map((pod) => troubleOf(ctx, pod).catch(() => undefined)));
+  // Nobody can describe a pod that is gone, and its warnings are shown already.
+  const why = error instanceof Refused ? error.why : error.message;
+  const own = why.replace(/ \(kubectl -n \S+ describe pod \S+ says more\)/, "");
+  const cause = [...troubles, own].filter(Boolean).join(". ");
+  const message = `a follower has failed. ${await takeOut(ctx)}. Mend the cause, then run pulumi up again (docs/troubleshooting.md#a-follower-fails). The cause: ${cause}`;
+  return error instanceof Refused
+    ? new Refused(message, error.hazard)
+    : new KubeError(message, 0, "Timeout", { cause: error });
+}
 
 /**
  * One that was restarted since stage cutover, or since it joined, gets its key before another node comes: of two voters
@@ -117,24 +157,24 @@ async function openVoters(ctx: StepContext, pods: readonly string[], ordinal: nu
   }
 }
 
-function startByHand({ input: { namespace, release } }: StepContext, ordinal: number): string {
-  return `start ${release}-${ordinal} by hand (kubectl -n ${namespace} scale statefulset ${release} --replicas=${ordinal + 1}) and unseal it`;
-}
-
 /** The step's id ends with the ordinal: follower-1 is openbao-1. */
 function target(ctx: StepContext): { pod: string; ordinal: number } {
   const ordinal = Number(/^follower-(\d+)$/.exec(ctx.input.step)?.[1]);
   if (!Number.isInteger(ordinal) || ordinal < 1)
     throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
-  return { pod: `${ctx.input.release}-${ordinal}`, ordinal };
+  return { pod: podOf(ctx, ordinal), ordinal };
+}
+
+function podOf({ input }: StepContext, ordinal: number): string {
+  return `${input.release}-${ordinal}`;
+}
+
+function followersUpTo(ctx: StepContext, ordinal: number): string[] {
+  return Array.from({ length: ordinal }, (_, at) => podOf(ctx, at + 1));
 }
 
 async function isVoter(ctx: StepContext, pod: string): Promise<boolean> {
-  const { statefulSet } = await observeWorld(ctx);
-  const leader = await leaderPod(ctx, podNames(statefulSet));
-  if (leader === undefined) return false;
-  const rootToken = await ctx.token();
-  return peerOf(await raftPeers(ctx.bao(leader), rootToken), pod)?.voter === true;
+  return hasVote(await membership(ctx), pod);
 }
 
 /** A volume from an earlier life of this ordinal may hold another cluster's Raft state (hazard I33). */
@@ -146,17 +186,17 @@ export async function refuseLeftovers(ctx: StepContext, pod: string, ordinal: nu
   // Scaled down since: its data may be needed for a quorum.
   if (hasRun(entries, ordinal) || isSetAside(entries, ordinal, claim.metadata?.uid ?? "")) return;
   // The journal may be lost; the cluster knows its members, and without a leader nobody does.
-  const { namespace, release, replicas } = ctx.input;
-  const { statefulSet } = await observeWorld(ctx);
+  const { namespace, release: name, replicas } = ctx.input;
+  const { statefulSet } = await readServerState(ctx);
   if ((await activePod(ctx, podNames(statefulSet))) === undefined) {
     throw new Refused(
-      `there is no leader, and the election may need the node on volume "data-${pod}". Do not delete a volume. Start all nodes that there were: kubectl -n ${namespace} scale statefulset ${release} --replicas=${replicas}, then run again [I33]`,
+      `there is no leader, and the election may need the node on volume "data-${pod}". Do not delete a volume. Start all nodes that there were: kubectl -n ${namespace} scale statefulset ${name} --replicas=${replicas}, then run again`,
       "I33",
     );
   }
   if (await isVoter(ctx, pod)) return;
   throw new Refused(
-    `PersistentVolumeClaim "data-${pod}" is from before this migration. With its old data, ${pod} could never join. If you need nothing on it, delete it: kubectl -n ${namespace} delete pvc data-${pod} [I33]`,
+    `PersistentVolumeClaim "data-${pod}" is from before this migration. With its old data, ${pod} could never join. If you need nothing on it, delete it: kubectl -n ${namespace} delete pvc data-${pod}`,
     "I33",
   );
 }

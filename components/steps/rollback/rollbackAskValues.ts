@@ -1,21 +1,21 @@
 // Before: another tool than Flux or Helm applies the chart, with the values for Raft; the server may run.
 // After: that tool has applied the values of before, while the server still runs where it did: a guard on its volume ends each
 // start on the old file storage until Raft's files are set aside. Argo CD's automatic sync is paused.
-import { pauseSync, resumeSync } from "../../release/argoSync";
+import { pauseSync, resumeSync } from "../../release/external/argoSync";
 import { deliveryOf } from "../../release/deliveryOf";
-import { isPaused } from "../../release/pauseRecord";
-import { raftValuesToApply, showValues } from "../../release/valuesToApply";
-import type { Step, StepContext } from "../../run/step";
+import { isPaused } from "../../release/pause/pauseRecord";
+import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
+import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import { until } from "../../run/until";
 import { setGuard } from "../../server/volumeGuard";
-import { observeWorld } from "../../server/world";
+import { readServerState } from "../../server/serverState";
 
-export const rollbackAskValues: Step = {
+export const rollbackAskValues: Step<"rollback-ask-values"> = {
   id: "rollback-ask-values",
   needsPause: true,
 
-  async observe(ctx) {
-    const { release, flipped, pod0 } = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"rollback-ask-values">> {
+    const { release, flipped, pod0 } = await readServerState(ctx);
     if (!isPaused(release)) return { state: "done", observed: { note: "nothing is paused" } };
     const entries = await ctx.journal.entries();
     if (!flipped && !entries.some(({ step }) => step === "ask-raft-values"))
@@ -26,27 +26,27 @@ export const rollbackAskValues: Step = {
   },
 
   async act(ctx) {
-    const { moved, pod0 } = await observeWorld(ctx);
+    const { moved, pod0 } = await readServerState(ctx);
     const node = pod0?.spec?.nodeName;
     if (moved) await setGuard(ctx, "file", node);
     await resumeSync(ctx);
     await untilTakenBack(ctx);
-    const { release, status0 } = await observeWorld(ctx);
+    const { release, status0 } = await readServerState(ctx);
     await deliveryOf(ctx.input).restoreValues(ctx, release);
     // It was never stopped: nothing comes after this that would look at its volume.
     if (status0?.storageType === "file") await setGuard(ctx, "none", node);
     else await pauseSync(ctx);
   },
 
-  async verify(ctx) {
-    const { flipped } = await observeWorld(ctx);
+  async verify(ctx): Promise<Facts<"rollback-ask-values">> {
+    const { flipped } = await readServerState(ctx);
     if (flipped) throw new Error("the server's ConfigMap says Raft again");
     return { rendered: "file" };
   },
 };
 
 async function untilTakenBack(ctx: StepContext): Promise<void> {
-  const { flipped, statefulSet } = await observeWorld(ctx);
+  const { flipped, statefulSet } = await readServerState(ctx);
   if (!flipped) return;
   const values = await raftValuesToApply(ctx.kube, ctx.input.namespace);
   const quorum =
@@ -57,7 +57,9 @@ async function untilTakenBack(ctx: StepContext): Promise<void> {
   const what =
     "your tool to apply the values from before the move (nothing was stopped; run pulumi up again when they are applied)";
   await until(what, ctx.input.podTimeoutSeconds, async () =>
-    (await observeWorld(ctx)).flipped ? { seen: "the server's ConfigMap still says Raft" } : { value: true },
+    (await readServerState(ctx)).flipped
+      ? { seen: "the server's ConfigMap still says Raft" }
+      : { value: true },
   );
 }
 

@@ -1,22 +1,32 @@
 // Before: the move has not landed.
 // After: the writers are paused, and the journal says that a rollback is under way: nothing goes forward until it ends.
-import { hasValuesRecord } from "../../release/originalValues";
-import { isMarked, isPaused, recordBefore, writersOf } from "../../release/pauseRecord";
-import { pauseAll, waitUntilIdle } from "../../release/pausing";
-import { isForward, landedRefusal, pathRefusal, rollbackState } from "../../run/rollbackState";
+import { isEntryOf, isForward } from "../../cluster/journal";
+import { hasValuesRecord } from "../../release/values/originalValues";
+import { isMarked, isPaused, recordBefore, writersOf } from "../../release/pause/pauseRecord";
+import { pauseAll, waitUntilIdle } from "../../release/pause/pausing";
+import {
+  landedRefusal,
+  otherWayRefusal,
+  pathRefusal,
+  rollbackState,
+  wayUnderWay,
+} from "../../run/rollbackState";
 import { rendersRaft } from "../../server/renderedConfig";
 import type { Observation, Step, StepContext } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import { readServerState } from "../../server/serverState";
 
-export const rollbackBegin: Step = {
+export const rollbackBegin: Step<"rollback-begin"> = {
   id: "rollback-begin",
 
-  async observe(ctx) {
-    const state = rollbackState(await ctx.journal.entries());
-    const { release, status0, flipped } = await observeWorld(ctx);
-    const { path } = ctx.input;
+  async observe(ctx): Promise<Observation<"rollback-begin">> {
+    const entries = await ctx.journal.entries();
+    const state = rollbackState(entries);
+    const { release, status0, flipped } = await readServerState(ctx);
+    const { path, way } = ctx.input;
     const source = path.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
-    const otherPath = pathRefusal(path, state, source);
+    const otherPath =
+      (way === "one-node" ? undefined : pathRefusal(path, state, source)) ??
+      otherWayRefusal(entries, way ?? "discard-writes");
     if (otherPath !== undefined) return { state: "refuse", hazard: "F67", why: otherPath };
     // Without the mark of the pause Flux has its work back, whatever a lost journal says.
     if (state.landedAt !== undefined || (flipped && !isMarked(release) && !state.underWay)) {
@@ -32,14 +42,14 @@ export const rollbackBegin: Step = {
       // The store was lost before the move (carry restore from a file), so a rollback could not bring it back.
       if (!status0.initialized && !state.underWay) return nothingDone("its file storage is empty, as it was");
     }
-    if (flipped && !hasValuesRecord(release)) {
+    if (flipped && !hasValuesRecord(release) && way !== "one-node") {
       return {
         state: "refuse",
         hazard: "I1",
         why: `the HelmRelease carries no record of its old values; ${
           state.fileDataAsOf === undefined && status0?.storageType !== "file"
             ? "and the journal has no record of a stop. So the move has landed, and the file storage lacks everything written since. Set openbao-migration:rollback to false"
-            : "put them back by hand, leave it suspended, and run again (docs/going-back.md)"
+            : "put them back by hand, leave it suspended, and run again (docs/rollback.md)"
         }`,
       };
     }
@@ -47,29 +57,30 @@ export const rollbackBegin: Step = {
     const before = isPaused(release) ? undefined : await recordBefore(ctx, await writersOf(ctx), flipped);
     return {
       state: "todo",
-      observed: { fileDataAsOf: state.fileDataAsOf, flipped, ...(before && { before }) },
+      observed: { fileDataAsOf: state.fileDataAsOf, flipped, before, way },
     };
   },
 
   async act(ctx) {
-    const { release } = await observeWorld(ctx);
+    const { release } = await readServerState(ctx);
     if (!isPaused(release)) await pauseAll(ctx);
   },
 
-  verify: waitUntilIdle,
+  verify: async (ctx) => ({ ...(await waitUntilIdle(ctx)), way: ctx.input.way }),
 };
 
-function nothingDone(note: string): Observation {
+function nothingDone(note: string): Observation<"rollback-begin"> {
   return { state: "done", observed: { note } };
 }
 
 /**
- * An "act" alone does not count: a Job that writes may still be at work. Nor does a rollback that was called off since.
+ * An "act" alone does not count: a Job that writes may still be at work. Nor does a rollback that was called off since, or
+ * that went another way.
  */
-async function hasBegun({ journal }: StepContext): Promise<boolean> {
+async function hasBegun({ journal, input }: StepContext): Promise<boolean> {
   const entries = await journal.entries();
-  const done = entries.findLastIndex(({ step, beat }) => step === "rollback-begin" && beat === "done");
-  return done > entries.findLastIndex(isForward);
+  const done = entries.findLastIndex(isEntryOf("rollback-begin", "done"));
+  return done > entries.findLastIndex(isForward) && wayUnderWay(entries) === (input.way ?? "discard-writes");
 }
 
 export default rollbackBegin;

@@ -1,22 +1,22 @@
 // Before: openbao-0 serves from the file storage.
 // After: the journal says what of the cutover's inventory is there, and how much of Raft's is not. It stops nothing: the
-// file storage is what it was at the stop, by manifest, and there is no better store to go to.
+// file storage is what it was at the stop, by manifest, and there is no better store to go to. Where the writes were
+// kept, it is compared with what the trial has read of Raft, and refuses like the comparison of the cutover.
+import { isForward, lastDone } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
-import { compareInventory, differenceNames } from "../../openbao/inventory/compareInventory";
+import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { TokenRefused } from "../../openbao/inventory/inventoryReader";
 import { loadInventory } from "../../openbao/inventory/inventoryStore";
-import { factsOf, takeFrom } from "../inventorySteps";
+import { assertKept, factsOf, takeFrom } from "../inventorySteps";
 import { writeNames } from "../namesFile";
-import { isForward, rollbackState } from "../../run/rollbackState";
-import type { Facts, Step, StepContext } from "../../run/step";
+import { rollbackState } from "../../run/rollbackState";
+import { provedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 
-let facts: Facts = {};
-
-export const rollbackCompare: Step = {
+export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">> = {
   id: "rollback-compare",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"rollback-compare">> {
     const done = await ctx.journal.done("rollback-compare");
     if (done !== undefined) return { state: "done", observed: done.observed };
     // An inventory of an earlier try may still be stored: only the journal tells that this one has taken its own.
@@ -25,8 +25,10 @@ export const rollbackCompare: Step = {
       : { state: "todo", observed: {} };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"rollback-compare">> {
     const { release, volatile } = ctx.input;
+    const kept = (await ctx.journal.done("rollback-swap"))?.observed.kept;
+    if (kept !== undefined) return compareKept(ctx);
     const before = await stored(ctx, "cutover");
     if (before === undefined) return notCompared(ctx, 'the inventory "cutover" is no longer stored');
     const now = await takeFrom(ctx, `${release}-0`, { before }).catch((error: unknown) => {
@@ -45,31 +47,39 @@ export const rollbackCompare: Step = {
       ...(onRaft ? differenceNames(onRaft, now, { volatile: [] }).map((name) => `on Raft, ${name}`) : []),
     ]);
     const { fileDataAsOf } = rollbackState(await ctx.journal.entries());
-    facts = {
-      ...factsOf(comparison),
-      fileDataAsOf,
-      ...(left && { leftBehind: { entries: left.lost.length, newerVersions: left.regressed.length } }),
-    };
-    ctx.log(
-      `the content is as of ${fileDataAsOf ?? "an unknown time"}; writes on Raft since then are not in it`,
-    );
+    if (ctx.input.way === undefined)
+      ctx.log(
+        `the content is as of ${fileDataAsOf ?? "an unknown time"}; writes on Raft since then are not in it`,
+      );
     const missing = comparison.lost.length + comparison.regressed.length;
     if (missing > 0) {
       ctx.log(
         `${missing} entries of the inventory are missing or older. Clients may have removed them before the stop. Look at the journal's counts [F23]`,
       );
     }
+    const leftBehind = left && { entries: left.lost.length, newerVersions: left.regressed.length };
+    return { ...factsOf(comparison), fileDataAsOf, leftBehind };
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
+async function compareKept(ctx: StepContext): Promise<Facts<"rollback-compare">> {
+  const before = await stored(ctx, "rollback");
+  if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
+  const now = await takeFrom(ctx, `${ctx.input.release}-0`, { before });
+  const options = { volatile: [...ctx.input.volatile, TOKENS], accepted: ctx.input.accepted };
+  const comparison = compareInventory(before, now, options);
+  writeNames(ctx, () => differenceNames(before, now, options));
+  assertKept(comparison, "Raft's files lie in .openbao-raft-migration/rolled-back/ on the volume");
+  return factsOf(comparison);
+}
+
 /** Says that nothing was compared. The rollback goes on, because what was paused must run again. */
-function notCompared(ctx: StepContext, why: string): void {
-  facts = { note: `not compared: ${why}` };
-  ctx.log(String(facts["note"]));
+function notCompared(ctx: StepContext, why: string): Facts<"rollback-compare"> {
+  const note = `not compared: ${why}`;
+  ctx.log(note);
+  return { note };
 }
 
 /** Undefined also where only a part of it is left: somebody has tidied up in the namespace. */
@@ -85,10 +95,8 @@ async function stored({ kube, input }: StepContext, label: string): Promise<Inve
 /** False where Raft gave no answer at the start of this rollback: a stored inventory would be an earlier one's. */
 async function countedOnRaft({ journal }: StepContext): Promise<boolean> {
   const entries = await journal.entries();
-  const counted = entries.findLastIndex(({ step, beat }) => step === "rollback-inventory" && beat === "done");
-  return (
-    counted > entries.findLastIndex(isForward) && typeof entries[counted]?.observed["entries"] === "number"
-  );
+  const since = entries.slice(entries.findLastIndex(isForward) + 1);
+  return typeof lastDone(since, "rollback-inventory")?.observed.entries === "number";
 }
 
 export default rollbackCompare;

@@ -1,17 +1,17 @@
 // Before: the rollback has ended; what was paused runs again, or waits for Git to say standalone.
 // After: it runs. Until Git is right this step refuses and says why, and each `pulumi up` looks again.
 import { gitProof } from "../land/gitProof";
-import { isMarked, writersOf } from "../../release/pauseRecord";
+import { isMarked, writersOf } from "../../release/pause/pauseRecord";
 import { resumeWithoutRestart } from "../land/resuming";
-import type { Step } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import type { Step, Facts, Observation } from "../../run/step";
+import { readServerState } from "../../server/serverState";
 import { refuseRaft, notServing } from "./rollbackResume";
 
-export const rollbackFlux: Step = {
+export const rollbackFlux: Step<"rollback-flux"> = {
   id: "rollback-flux",
 
-  async observe(ctx) {
-    const { release } = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"rollback-flux">> {
+    const { release } = await readServerState(ctx);
     // Not the HelmRelease alone: a run that died may have given that one back and no other, or have paused its owner only.
     // What somebody resumed by hand keeps its mark.
     if (!(await writersOf(ctx)).some(({ object }) => isMarked(object) && object.spec?.suspend === true))
@@ -30,7 +30,7 @@ export const rollbackFlux: Step = {
 
   act: resumeWithoutRestart,
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"rollback-flux">> {
     return { suspended: await refuseRaft(ctx) };
   },
 };

@@ -2,17 +2,17 @@
 // After: the key Secret holds the keys of the old store again, where the old server's hook finds them; those of a reseed
 // are in a copy. Another init may be claimed.
 import { moveClaim, readClaim } from "../../openbao/initClaim";
-import { isCopied, putCopyBack } from "../../openbao/keySink";
+import { isCopied, putCopyBack } from "../../openbao/keys/keySecretWriter";
 import { heldAsRefusal } from "../../server/emptyStore";
-import { copyOf } from "../../server/keptKeys";
-import { Refused, type Step } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import { copyOf } from "../../server/unseal/keyBackup";
+import { Refused, type Step, type Facts, type Observation } from "../../run/step";
+import { readServerState } from "../../server/serverState";
 
-export const rollbackInit: Step = {
+export const rollbackInit: Step<"rollback-init"> = {
   id: "rollback-init",
   needsPause: true,
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"rollback-init">> {
     const { namespace, keySecret } = ctx.input;
     const [copy, claim] = await Promise.all([copyOf(ctx), readClaim(ctx.kube, namespace)]);
     const isBack = copy === undefined || (await isCopied(ctx.kube, namespace, keySecret, copy));
@@ -20,7 +20,7 @@ export const rollbackInit: Step = {
     if (isBack && isFree) return { state: "done", observed: { keyCopy: copy } };
     // While that store may serve, its keys stay where its followers and its hook look for them. On file storage somebody
     // went back by hand.
-    const { status0 } = await observeWorld(ctx);
+    const { status0 } = await readServerState(ctx);
     if (status0?.storageType !== "file" && (await ctx.journal.done("rollback-swap")) === undefined) {
       return {
         state: "refuse",
@@ -44,17 +44,17 @@ export const rollbackInit: Step = {
     await heldAsRefusal(ctx, () => moveClaim(ctx.kube, namespace, claim, { state: "not-made" }));
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"rollback-init">> {
     const { namespace, keySecret } = ctx.input;
     const copy = await copyOf(ctx);
     if (copy !== undefined && !(await isCopied(ctx.kube, namespace, keySecret, copy))) {
       throw new Refused(
-        `Secret "${keySecret.name}" was changed after the old keys were put back. Suspend whatever changed it, then run again [F26]`,
+        `Secret "${keySecret.name}" was changed after the old keys were put back. Suspend whatever changed it, then run again`,
         "F26",
       );
     }
     ctx.log(
-      `Secret "${keySecret.name}" holds the old keys again. Flux still leaves it alone: docs/carry.md, "Going back"`,
+      `Secret "${keySecret.name}" holds the old keys again. Flux still leaves it alone: docs/data-paths.md, "Going back"`,
     );
     return { keyCopy: copy };
   },

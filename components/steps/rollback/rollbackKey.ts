@@ -1,40 +1,43 @@
 // Before: the store that this migration has initialised may serve; the keys of the old one are in a copy.
 // After: those keys are proved to open the file storage. No step has done so before, and once Raft is put aside there is
 // no other way than back.
-import { NoKey, readUnsealKey, type UnsealKey } from "../../openbao/keySecret";
-import { proveKey } from "../../openbao/seal/proveKey";
-import { readSealedEntries } from "../../server/provenKey";
-import { copyOf } from "../../server/keptKeys";
-import { Refused, type Facts, type Step, type StepContext } from "../../run/step";
-import { observeWorld } from "../../server/world";
-import { isBack } from "./rollbackStop";
+import { NoKey, readUnsealKey, type UnsealKey } from "../../openbao/keys/keySecret";
+import { proveKey } from "../../openbao/keys/proveKey";
+import { readSealedEntries } from "../../server/unseal/provenKey";
+import { copyOf } from "../../server/unseal/keyBackup";
+import {
+  provedByAct,
+  Refused,
+  type Facts,
+  type Step,
+  type StepContext,
+  type Observation,
+} from "../../run/step";
+import { readServerState } from "../../server/serverState";
+import { isBack } from "./isBack";
 
-let facts: Facts = {};
-
-export const rollbackKey: Step = {
+export const rollbackKey: Step<"rollback-key", Facts<"rollback-key">> = {
   id: "rollback-key",
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
-    if (await isBack(ctx, world)) return { state: "done", observed: { note: "it runs on file storage" } };
+  async observe(ctx): Promise<Observation<"rollback-key">> {
+    const current = await readServerState(ctx);
+    if (await isBack(ctx, current)) return { state: "done", observed: { note: "it runs on file storage" } };
     if ((await ctx.journal.done("rollback-swap")) !== undefined)
       return { state: "done", observed: { note: "Raft's files are set aside already" } };
-    return { state: "todo", observed: { node: world.pod0?.spec?.nodeName } };
+    return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"rollback-key">> {
     const { keySecret } = ctx.input;
-    const { pod0 } = await observeWorld(ctx);
+    const { pod0 } = await readServerState(ctx);
     const { entries } = await readSealedEntries(ctx, pod0?.spec?.nodeName);
     const name = (await copyOf(ctx)) ?? keySecret.name;
     const proof = proveKey([(await keysIn(ctx, name)).unsealKey], entries);
     if (!proof.proven) throw missingKey(`the unseal key in Secret "${name}" does not open it: ${proof.why}`);
-    facts = { keys: name, terms: proof.terms };
+    return { keys: name, terms: proof.terms };
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 /** @throws Refused when the copy is gone, or holds no key */
@@ -49,7 +52,7 @@ async function keysIn({ kube, input }: StepContext, name: string): Promise<Unsea
 
 function missingKey(why: string): Refused {
   return new Refused(
-    `there is no key for the old file storage: ${why}. Nothing was stopped. Put its keys into that Secret, then run again. To stay on Raft, set openbao-migration:rollback to false [F24]`,
+    `there is no key for the old file storage: ${why}. Nothing was stopped. Put its keys into that Secret, then run again. To stay on Raft, set openbao-migration:rollback to false`,
     "F24",
   );
 }

@@ -1,42 +1,45 @@
 // Before: openbao-0 serves from the file storage, with the old values.
 // After: what was paused runs again, where it is proved that Git still asks for the standalone server; otherwise it
-// stays paused, and the journal says why. The stored inventories are removed. Its end ends the rollback.
+// stays paused, and the journal says why. The stored inventories are removed, and so is what a failed upgrade has left.
+// Its end ends the rollback.
 import { removeInventories } from "../../openbao/inventory/inventoryStore";
 import { gitProof } from "../land/gitProof";
-import { isPaused } from "../../release/pauseRecord";
+import { isPaused } from "../../release/pause/pauseRecord";
+import { removeStrayObjects } from "../../release/helm/strayObjects";
+import { labelActive } from "../../server/activeLabel";
 import { rendersRaft } from "../../server/renderedConfig";
 import { resumeWithoutRestart } from "../land/resuming";
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
-import { observeWorld } from "../../server/world";
+import { readServerState } from "../../server/serverState";
 
-let facts: Facts = {};
-
-export const rollbackResume: Step = {
+export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> = {
   id: "rollback-resume",
 
-  async observe(ctx) {
-    const { release } = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"rollback-resume">> {
+    const { release } = await readServerState(ctx);
     // Once the rollback has ended, step rollback-flux looks after what is paused still.
     if (!rollbackState(await ctx.journal.entries()).underWay)
       return { state: "done", observed: { suspended: isPaused(release) } };
     return (await notServing(ctx)) ?? { state: "todo", observed: {} };
   },
 
-  async act(ctx) {
-    const { release } = await observeWorld(ctx);
+  async act(ctx): Promise<Facts<"rollback-resume">> {
+    const current = await readServerState(ctx);
+    const { release } = current;
+    await labelActive(ctx, current, false);
+    await removeStrayObjects(ctx, release);
     const proof = await gitProof(ctx, release);
     if (!proof.standalone) {
       ctx.log(`Flux stays paused: ${proof.why}`);
-      facts = { suspended: true, why: proof.why };
-      return;
+      return { suspended: true, why: proof.why };
     }
     // Also when the HelmRelease runs already: a killed run may have left what comes after it.
     await resumeWithoutRestart(ctx);
-    facts = { suspended: false, git: proof.why };
+    return { suspended: false, git: proof.why };
   },
 
-  async verify(ctx) {
+  async verify(ctx, facts): Promise<Facts<"rollback-resume">> {
     const suspended = await refuseRaft(ctx);
     await ctx.fence.assertHeld();
     // They name every secret, with the key of their digests beside them. Another migration makes its own.
@@ -46,8 +49,8 @@ export const rollbackResume: Step = {
 };
 
 /** The refusal where the old server does not serve: Flux would start another one (I1). */
-export async function notServing(ctx: StepContext): Promise<Observation | undefined> {
-  const { status0, flipped } = await observeWorld(ctx);
+export async function notServing(ctx: StepContext): Promise<Observation<"rollback-resume"> | undefined> {
+  const { status0, flipped } = await readServerState(ctx);
   if (!flipped && status0?.storageType === "file" && !status0.sealed) return undefined;
   return {
     state: "refuse",
@@ -58,10 +61,10 @@ export async function notServing(ctx: StepContext): Promise<Observation | undefi
 
 /** Whether the release is suspended after resuming. @throws Refused when it asks for Raft again (I1) */
 export async function refuseRaft(ctx: StepContext): Promise<boolean> {
-  const { release, flipped } = await observeWorld(ctx);
+  const { release, flipped } = await readServerState(ctx);
   if (flipped || (await rendersRaft(ctx))) {
     throw new Refused(
-      "Flux has applied the values for Raft again, because Git still has them. Suspend the HelmRelease and revert the change in Git [I1]",
+      "Flux has applied the values for Raft again, because Git still has them. Suspend the HelmRelease and revert the change in Git",
       "I1",
     );
   }

@@ -4,22 +4,20 @@ import type { V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { CLOSED_FOLDER, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
-import type { Facts, Step, StepContext } from "../../run/step";
+import { provedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { asideName, isSetAside, VOLUME_FULL } from "../../run/setAside";
 import { lostNodeWords, serverPods } from "../../server/serverPods";
-import { observeWorld } from "../../server/world";
+import { readServerState } from "../../server/serverState";
 
-let facts: Facts = {};
-
-export const rollbackSetAside: Step = {
+export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollback-set-aside-${number}`>> = {
   id: "rollback-set-aside",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<`rollback-set-aside-${number}`>> {
     const ordinal = ordinalOf(ctx);
-    const [claim, entries, world, pods] = await Promise.all([
+    const [claim, entries, current, pods] = await Promise.all([
       claimOf(ctx, ordinal),
       ctx.journal.entries(),
-      observeWorld(ctx),
+      readServerState(ctx),
       serverPods(ctx),
     ]);
     if (claim === undefined) return { state: "done", observed: { note: "no volume of this ordinal" } };
@@ -27,22 +25,24 @@ export const rollbackSetAside: Step = {
       return { state: "done", observed: { claimUid: claim.metadata?.uid } };
     }
     const pod = `${ctx.input.release}-${ordinal}`;
-    const replicas = world.statefulSet.spec?.replicas ?? 0;
+    const replicas = current.statefulSet.spec?.replicas ?? 0;
+    const storage = ctx.input.way === "one-node" ? "raft" : "file";
+    const store = storage === "raft" ? "Raft" : "file storage";
     if (
-      world.status0?.storageType !== "file" ||
+      current.status0?.storageType !== storage ||
       replicas > 1 ||
       pods.some((one) => one.metadata?.name === pod)
     ) {
       return {
         state: "refuse",
         hazard: "I33",
-        why: `${pod} runs or may start, or ${ctx.input.release}-0 is not on file storage, so the volume was left as it is. Run pulumi up again when ${ctx.input.release}-0 alone runs, on file storage (${pod}: ${lostNodeWords(ctx, pod)})`,
+        why: `${pod} runs or may start, or ${ctx.input.release}-0 is not on ${store}, so the volume was left as it is. Run pulumi up again when ${ctx.input.release}-0 alone runs, on ${store} (${pod}: ${lostNodeWords(ctx, pod)})`,
       };
     }
     return { state: "todo", observed: { claim: claim.metadata?.name } };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<`rollback-set-aside-${number}`>> {
     const ordinal = ordinalOf(ctx);
     const result = await runJob(ctx, {
       name: `openbao-raft-set-aside-${ordinal}`,
@@ -52,12 +52,10 @@ export const rollbackSetAside: Step = {
       timeoutSeconds: ctx.input.podTimeoutSeconds,
     });
     refuseOnCode(result, { 24: VOLUME_FULL, 25: CLOSED_FOLDER, 29: MISSING_TOOL });
-    facts = { ...result.facts, claimUid: (await claimOf(ctx, ordinal))?.metadata?.uid };
+    return { ...result.facts, claimUid: (await claimOf(ctx, ordinal))?.metadata?.uid };
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
 
 function ordinalOf(ctx: StepContext): number {

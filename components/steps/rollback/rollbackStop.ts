@@ -1,10 +1,10 @@
 // Before: a rollback is under way, and nothing starts the server by itself.
 // After: no pod of the server exists, but for one follower's whose node is lost.
-import { holdsProvenKey } from "../../server/provenKey";
+import { holdsProvenKey } from "../../server/unseal/provenKey";
 import { deliveryOf } from "../../release/deliveryOf";
-import { isPaused } from "../../release/pauseRecord";
+import { isPaused } from "../../release/pause/pauseRecord";
 import { OTHER_KEY, rollbackState } from "../../run/rollbackState";
-import type { Step, StepContext } from "../../run/step";
+import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import {
   isOnLostNode,
   lostNodeWords,
@@ -13,20 +13,24 @@ import {
   stopPods,
   waitUntilStopped,
 } from "../../server/serverPods";
-import { rendersRaft } from "../../server/renderedConfig";
-import { observeWorld, scale, type World } from "../../server/world";
+import { readServerState, scale, type ServerState } from "../../server/serverState";
+import { isBack } from "./isBack";
+import { readyToKeepWrites } from "./rollbackTrial";
+import { rollbackSwap } from "./rollbackSwap";
+import { rollbackUnseal } from "./rollbackUnseal";
+import { rollbackValues } from "./rollbackValues";
 
-export const rollbackStop: Step = {
+export const rollbackStop: Step<"rollback-stop"> = {
   id: "rollback-stop",
   needsPause: true,
 
-  async observe(ctx) {
-    const [world, pods] = await Promise.all([observeWorld(ctx), podsInTheWay(ctx)]);
-    if (await isBack(ctx, world)) return { state: "done", observed: { note: "it runs on file storage" } };
-    if (world.statefulSet.spec?.replicas === 0 && pods.length === 0) {
+  async observe(ctx): Promise<Observation<"rollback-stop">> {
+    const [current, pods] = await Promise.all([readServerState(ctx), podsInTheWay(ctx)]);
+    if (await isBack(ctx, current)) return { state: "done", observed: { note: "it runs on file storage" } };
+    if (current.statefulSet.spec?.replicas === 0 && pods.length === 0) {
       return { state: "done", observed: { replicas: 0 } };
     }
-    if (!isPaused(world.release) || !rollbackState(await ctx.journal.entries()).underWay) {
+    if (!isPaused(current.release) || !rollbackState(await ctx.journal.entries()).underWay) {
       return {
         state: "refuse",
         hazard: "I1",
@@ -34,39 +38,46 @@ export const rollbackStop: Step = {
       };
     }
     const pod0 = `${ctx.input.release}-0`;
-    if ((world.statefulSet.spec?.replicas ?? 0) > 0 && (await isOutOfReach(ctx, world))) {
+    if ((current.statefulSet.spec?.replicas ?? 0) > 0 && (await isOutOfReach(ctx, current))) {
       return {
         state: "refuse",
         hazard: "F22",
         why: `the node of ${pod0} is not ready, and the old file storage is on the volume of that pod. Nothing was stopped. Run pulumi up again when ${pod0} runs (${lostNodeWords(ctx, pod0)}). To stay on Raft, set openbao-migration:rollback to false`,
       };
     }
-    const obstacle = world.status0?.sealed === false && (await deliveryOf(ctx.input).obstacle(ctx));
+    const obstacle = current.status0?.sealed === false && (await deliveryOf(ctx.input).obstacle(ctx));
     if (obstacle) return { state: "refuse", hazard: "F54", why: obstacle };
-    // On the other paths step rollback-init puts the old key back.
-    if (ctx.input.path.fromFileStorage && (await holdsProvenKey(ctx)) === false) {
+    // On the other paths step rollback-init puts the old key back. With the writes, Raft's own key comes back, too.
+    if (
+      ctx.input.path.fromFileStorage &&
+      ctx.input.way === undefined &&
+      (await holdsProvenKey(ctx)) === false
+    ) {
       return { state: "refuse", hazard: "F24", why: `Secret "${ctx.input.keySecret.name}" ${OTHER_KEY}` };
     }
     return {
       state: "todo",
-      observed: { node: world.pod0?.spec?.nodeName, pods: pods.map((pod) => pod.metadata?.name) },
+      observed: { node: current.pod0?.spec?.nodeName, pods: pods.map((pod) => pod.metadata?.name) },
     };
   },
 
   async act(ctx) {
+    if (ctx.input.way === "keep-writes") await readyToKeepWrites(ctx);
     await ctx.fence.assertHeld();
     await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
     await stopPods(ctx, await serverPods(ctx));
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"rollback-stop">> {
     await waitUntilStopped(ctx);
     return { replicas: 0 };
   },
+
+  next: () => [rollbackSwap, rollbackValues, rollbackUnseal],
 };
 
 /** Where the volume of openbao-0 cannot be had, others that serve would be stopped for nothing (hazard F41). */
-async function isOutOfReach(ctx: StepContext, { pod0, statefulSet }: World): Promise<boolean> {
+async function isOutOfReach(ctx: StepContext, { pod0, statefulSet }: ServerState): Promise<boolean> {
   if (await isOnLostNode(ctx, pod0)) return true;
   // Another reason, such as its distance from the others, ends with them.
   const unplaced = pod0?.status?.conditions?.some(
@@ -74,13 +85,6 @@ async function isOutOfReach(ctx: StepContext, { pod0, statefulSet }: World): Pro
       type === "PodScheduled" && status === "False" && /volume/.test(message),
   );
   return unplaced === true && (statefulSet.status?.readyReplicas ?? 0) > 0;
-}
-
-/** True for a server on file storage, or one that can only start on it: it is not stopped again. */
-export async function isBack(ctx: StepContext, world: World): Promise<boolean> {
-  if (world.status0?.storageType === "file") return true;
-  if (world.flipped || world.moved || (world.statefulSet.spec?.replicas ?? 0) === 0) return false;
-  return (await ctx.journal.done("rollback-swap")) !== undefined && !(await rendersRaft(ctx));
 }
 
 export default rollbackStop;

@@ -1,43 +1,50 @@
 // Before: no pod of the server exists, but for one follower's whose node is lost.
 // After: the volume of openbao-0 shows the file storage alone, proved equal to what was carried over; Raft's files
-// lie aside on the same volume, none is deleted.
-import type { JournalEntry } from "../../cluster/journal";
+// lie aside on the same volume, none is deleted. Where the writes are kept, it is a new file storage with Raft's entries, and
+// the old one lies aside, too.
+import { isEntryOf, allDone, type JournalEntry } from "../../cluster/journal";
 import { CLOSED_FOLDER, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
-import { removeJob, runJob } from "../../jobs/nodeJob";
+import { removeJob, runJob, type NodeJob } from "../../jobs/nodeJob";
 import { rollbackState } from "../../run/rollbackState";
-import type { Facts, Step, StepContext } from "../../run/step";
+import {
+  provedByAct,
+  Refused,
+  type Facts,
+  type Step,
+  type StepContext,
+  type Observation,
+} from "../../run/step";
 import { lostNodeWords, podsInTheWay } from "../../server/serverPods";
 import { asideName, VOLUME_FULL } from "../../run/setAside";
-import { observeWorld } from "../../server/world";
-import { isBack } from "./rollbackStop";
+import { readServerState } from "../../server/serverState";
+import { carryBack, NothingMoved, serveFromRaftAgain } from "./carryBack";
+import { isBack } from "./isBack";
 
-let facts: Facts = {};
-
-export const rollbackSwap: Step = {
+export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
   id: "rollback-swap",
   needsPause: true,
 
-  async observe(ctx) {
-    const [world, pods] = await Promise.all([observeWorld(ctx), podsInTheWay(ctx)]);
-    if (await isBack(ctx, world)) return { state: "done", observed: { note: "it runs on file storage" } };
-    if (pods.length > 0 || (world.statefulSet.spec?.replicas ?? 0) > 0) {
+  async observe(ctx): Promise<Observation<"rollback-swap">> {
+    const [current, pods] = await Promise.all([readServerState(ctx), podsInTheWay(ctx)]);
+    if (await isBack(ctx, current)) return { state: "done", observed: { note: "it runs on file storage" } };
+    if (pods.length > 0 || (current.statefulSet.spec?.replicas ?? 0) > 0) {
       return {
         state: "refuse",
         hazard: "F22",
         why: `a pod of the server runs or may start, and would write to the files while they are moved. Stop it with kubectl -n ${ctx.input.namespace} scale statefulset ${ctx.input.release} --replicas=0, and run pulumi up again once no pod is left (${lostNodeWords(ctx)})`,
       };
     }
-    return { state: "todo", observed: {} };
+    return { state: "todo", observed: ctx.input.way === "keep-writes" ? { keepsWrites: true } : {} };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"rollback-swap">> {
     const entries = await ctx.journal.entries();
     const node = entries
-      .filter((entry) => ["stop", "rollback-stop"].includes(entry.step) && entry.beat === "act")
-      .findLast((entry) => typeof entry.observed["node"] === "string")?.observed["node"];
+      .filter(isEntryOf(["stop", "rollback-stop"], "act"))
+      .findLast((entry) => typeof entry.observed.node === "string")?.observed.node;
     // A carry that a killed run left may still be at work on the same volume.
     await removeJob(ctx.kube, ctx.input.namespace, "openbao-raft-carry");
-    const result = await runJob(ctx, {
+    const job = {
       name: "openbao-raft-rollback",
       script: "rollbackAside.sh",
       files: {
@@ -46,34 +53,46 @@ export const rollbackSwap: Step = {
       },
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(typeof node === "string" && { node }),
-    });
+    };
+    if (ctx.input.way === "keep-writes") return keepingWrites(ctx, job);
+    const result = await runJob(ctx, job);
     const refusals = refusalsOf(ctx, entries);
-    // The Job refuses before it moves a file: by this entry the gate lets the way forward go on (hazard F68).
-    if (result.exitCode in refusals)
-      await ctx.journal.append({ step: ctx.input.step, beat: "refused", observed: { moved: 0 } });
+    if (result.exitCode in refusals) await noteNothingMoved(ctx);
     refuseOnCode(result, refusals);
-    facts = result.facts;
+    return result.facts;
   },
 
-  verify() {
-    return Promise.resolve(facts);
-  },
+  verify: provedByAct,
 };
+
+/** The Job refuses before it moves a file: by this entry the gate lets the way forward go on (hazard F68). */
+function noteNothingMoved({ journal, input }: StepContext): Promise<void> {
+  const observed: Facts<"rollback-swap"> = { moved: 0 };
+  return journal.append({ step: input.step, beat: "refused", observed });
+}
+
+/** Where the writes cannot go back, clients must not wait until somebody has found out why. */
+async function keepingWrites(ctx: StepContext, job: NodeJob): Promise<Facts<"rollback-swap">> {
+  try {
+    return await carryBack(ctx, job);
+  } catch (error) {
+    if (!(error instanceof NothingMoved)) throw error;
+    await noteNothingMoved(ctx);
+    throw new Refused(`${error.why}. ${await serveFromRaftAgain(ctx)}`, error.hazard);
+  }
+}
 
 function refusalsOf(
   { input }: StepContext,
   entries: readonly JournalEntry[],
 ): Record<number, [string, string]> {
   const { namespace, release } = input;
-  const begun = entries.findLastIndex(({ step, beat }) => step === "rollback-begin" && beat === "act");
+  const begun = entries.findLastIndex(isEntryOf("rollback-begin", "act"));
   // One that was killed while it stopped them noted all; its next try those that were left.
-  const counts = entries.slice(Math.max(0, begun)).map(({ step, observed: { pods } }) => {
-    return step === "rollback-stop" && Array.isArray(pods) ? pods.length : 1;
-  });
+  const stops = entries.slice(Math.max(0, begun)).filter(isEntryOf("rollback-stop"));
+  const counts = stops.map(({ observed }) => observed.pods?.length ?? 1);
   // Where somebody had scaled to 0 before, it noted none: the way forward tells which followers joined.
-  const followers = entries
-    .filter(({ beat }) => beat === "done")
-    .map(({ step }) => 1 + Number(/^follower-(\d+)$/.exec(step)?.[1] ?? 0));
+  const followers = allDone(entries).map(({ step }) => 1 + Number(/^follower-(\d+)$/.exec(step)?.[1] ?? 0));
   const count = Math.max(1, ...counts, ...followers);
   const forward =
     `Nothing was moved. To stay on Raft: kubectl -n ${namespace} scale statefulset ${release} --replicas=${count}, unseal ` +

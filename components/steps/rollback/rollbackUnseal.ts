@@ -1,16 +1,16 @@
 // Before: the standalone server is asked for, on the file storage.
 // After: openbao-0 serves from it, unsealed, under the cluster id that it had before the move.
 import { rollbackState } from "../../run/rollbackState";
-import { Refused, type Step } from "../../run/step";
-import { openPod } from "../../server/opening";
-import { answeredStatus, observeWorld, untilActive, waitForPod } from "../../server/world";
+import { Refused, type Step, type Facts, type Observation } from "../../run/step";
+import { ensureUnsealed } from "../../server/unseal/unseal";
+import { answeredStatus, readServerState, untilActive, waitForPod } from "../../server/serverState";
 
-export const rollbackUnseal: Step = {
+export const rollbackUnseal: Step<"rollback-unseal"> = {
   id: "rollback-unseal",
   needsPause: true,
 
-  async observe(ctx) {
-    const { status0, pod0, moved } = await observeWorld(ctx);
+  async observe(ctx): Promise<Observation<"rollback-unseal">> {
+    const { status0, pod0, moved } = await readServerState(ctx);
     if (status0?.storageType === "file" && status0.initialized && !status0.sealed) {
       return { state: "done", observed: { clusterId: status0.clusterId } };
     }
@@ -37,22 +37,22 @@ export const rollbackUnseal: Step = {
     if (status.storageType !== "file" || !status.initialized) {
       // Never init here: a key Secret exists, and new keys over it would lose the store (platform#1982).
       throw new Refused(
-        `${pod}: storage "${status.storageType}", initialized ${status.initialized}; expected the file storage with its data. Do not initialise it. Scale the StatefulSet to 0 and look at the volume [I2]`,
+        `${pod}: storage "${status.storageType}", initialized ${status.initialized}; expected the file storage with its data. Do not initialise it. Scale the StatefulSet to 0 and look at the volume`,
         "I2",
       );
     }
     // On some data paths the tested key is that of the store on Raft.
-    if (status.sealed) await openPod(ctx, pod, status, { key: () => ctx.keys() });
+    if (status.sealed) await ensureUnsealed(ctx, pod, status, { key: () => ctx.keys() });
   },
 
-  async verify(ctx) {
+  async verify(ctx): Promise<Facts<"rollback-unseal">> {
     const pod = `${ctx.input.release}-0`;
     await untilActive(ctx, pod);
     const status = await answeredStatus(ctx, pod);
-    const before = (await ctx.journal.done("inventory-cutover"))?.observed["clusterId"];
+    const before = (await ctx.journal.done("inventory-cutover"))?.observed.clusterId;
     if (typeof before === "string" && status.clusterId !== before) {
       throw new Refused(
-        `the cluster id is ${status.clusterId}, the source's was ${before}: this is another store. Flux stays paused; look at the volume data-${pod} before anything writes to it [I28]`,
+        `the cluster id is ${status.clusterId}, the source's was ${before}: this is another store. Flux stays paused; look at the volume data-${pod} before anything writes to it`,
         "I28",
       );
     }

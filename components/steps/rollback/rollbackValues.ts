@@ -3,54 +3,54 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
 import { applyRelease, holdAgain, isLeftOpen } from "../../release/applyRelease";
-import { originalValues } from "../../release/originalValues";
-import { isPaused } from "../../release/pauseRecord";
+import { originalValues } from "../../release/values/originalValues";
+import { isPaused } from "../../release/pause/pauseRecord";
 import { rendersRaft } from "../../server/renderedConfig";
-import { Refused, type Step } from "../../run/step";
+import { Refused, type Step, type Facts, type Observation } from "../../run/step";
 import { setGuard } from "../../server/volumeGuard";
-import { observeWorld, scale } from "../../server/world";
+import { readServerState, scale } from "../../server/serverState";
 
-export const rollbackValues: Step = {
+export const rollbackValues: Step<"rollback-values"> = {
   id: "rollback-values",
   needsPause: true,
 
-  async observe(ctx) {
-    const world = await observeWorld(ctx);
-    const replicas = world.statefulSet.spec?.replicas ?? 0;
-    const leftOpen = isLeftOpen(world.release);
-    const applied = deliveryOf(ctx.input).isApplied(world.release);
-    if (!world.flipped && replicas > 0 && !leftOpen && applied && !(await rendersRaft(ctx))) {
+  async observe(ctx): Promise<Observation<"rollback-values">> {
+    const current = await readServerState(ctx);
+    const replicas = current.statefulSet.spec?.replicas ?? 0;
+    const leftOpen = isLeftOpen(current.release);
+    const applied = deliveryOf(ctx.input).isApplied(current.release);
+    if (!current.flipped && replicas > 0 && !leftOpen && applied && !(await rendersRaft(ctx))) {
       return { state: "done", observed: { rendered: "file", replicas } };
     }
-    if (!isPaused(world.release) && !leftOpen) {
+    if (!isPaused(current.release) && !leftOpen) {
       return {
         state: "refuse",
         hazard: "I1",
         why: "the HelmRelease is not paused, so Flux could undo the change. Run step rollback-begin by hand (docs/steps.md), then pulumi up",
       };
     }
-    if (world.flipped && originalValues(world.release) === undefined) {
+    if (current.flipped && originalValues(current.release) === undefined) {
       return {
         state: "refuse",
         hazard: "I1",
-        why: "the HelmRelease carries no record of its old values; put them back by hand (docs/going-back.md)",
+        why: "the HelmRelease carries no record of its old values; put them back by hand (docs/rollback.md)",
       };
     }
-    if (world.status0?.storageType !== "file" && (await ctx.journal.done("rollback-swap")) === undefined) {
+    if (current.status0?.storageType !== "file" && (await ctx.journal.done("rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F40",
         why: "Raft's files are not set aside yet, so the old server would start beside them. Run step rollback-swap by hand (docs/steps.md), then pulumi up",
       };
     }
-    return { state: "todo", observed: { replicas, flipped: world.flipped } };
+    return { state: "todo", observed: { replicas, flipped: current.flipped } };
   },
 
   async act(ctx) {
     const { namespace, release: name } = ctx.input;
     await ctx.fence.assertHeld();
     await holdAgain(ctx);
-    const { release, status0, pod0 } = await observeWorld(ctx);
+    const { release, status0, pod0 } = await readServerState(ctx);
     await deliveryOf(ctx.input).restoreValues(ctx, release);
     // Of an upgrade that failed in the middle the ConfigMap may have come, and Helm still have the values of Raft.
     const { isApplied } = deliveryOf(ctx.input);
@@ -63,19 +63,19 @@ export const rollbackValues: Step = {
     // It was never stopped: step rollback-swap, which lifts the guard elsewhere, has found nothing to do.
     if (status0?.storageType === "file") await setGuard(ctx, "none", pod0?.spec?.nodeName);
     // Where no upgrade was needed, the count is still that of the stop.
-    if ((await observeWorld(ctx)).statefulSet.spec?.replicas !== 1) {
+    if ((await readServerState(ctx)).statefulSet.spec?.replicas !== 1) {
       await ctx.fence.assertHeld();
       await scale(ctx.kube, namespace, name, 1);
     }
   },
 
-  async verify(ctx) {
-    const { flipped, statefulSet } = await observeWorld(ctx);
+  async verify(ctx): Promise<Facts<"rollback-values">> {
+    const { flipped, statefulSet } = await readServerState(ctx);
     const replicas = statefulSet.spec?.replicas ?? 0;
     if (flipped || (await rendersRaft(ctx))) throw new Error("the release still asks for Raft");
     if (replicas !== 1) {
       throw new Refused(
-        `the StatefulSet has ${replicas} replicas after the way back, expected 1. Scale it to 1, and run pulumi up again [I35]`,
+        `the StatefulSet has ${replicas} replicas after the way back, expected 1. Scale it to 1, and run pulumi up again`,
         "I35",
       );
     }

@@ -3,7 +3,7 @@
 // the moved store by the address and with the credential that they had.
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
-import type { Step, StepContext } from "../../run/step";
+import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import { until } from "../../run/until";
 
 /** external-secrets' own word: any new value makes it read at once. */
@@ -24,15 +24,15 @@ interface ExternalSecret extends KubeObject {
 type Sample = NonNullable<StepContext["input"]["externalSecrets"]>[number];
 
 /** What was there before the annotation, by sample: a refresh is one that came after it. */
-const before = new Map<string, ExternalSecret["status"]>();
+type Statuses = ReadonlyMap<string, ExternalSecret["status"]>;
 
-export const externalSecrets: Step = {
+export const externalSecrets: Step<"external-secrets", Statuses> = {
   id: "external-secrets",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"external-secrets">> {
     const samples = samplesOf(ctx);
     const done = await ctx.journal.done("external-secrets");
-    const read = done?.observed["refreshed"];
+    const read = done?.observed.refreshed;
     if (done !== undefined && samples.every((one) => Array.isArray(read) && read.includes(nameOf(one))))
       return { state: "done", observed: done.observed };
     const found = await Promise.all(samples.map(async (one) => ({ one, path: await pathOf(ctx, one) })));
@@ -47,6 +47,7 @@ export const externalSecrets: Step = {
   },
 
   async act(ctx) {
+    const before = new Map<string, ExternalSecret["status"]>();
     for (const sample of samplesOf(ctx)) {
       const path = await knownPath(ctx, sample);
       before.set(nameOf(sample), (await ctx.kube.get<ExternalSecret>(path)).status);
@@ -54,11 +55,12 @@ export const externalSecrets: Step = {
       await ctx.kube.mergePatch(path, { metadata: { annotations } });
       ctx.log(`${nameOf(sample)}: asked to read again`);
     }
+    return before;
   },
 
-  async verify(ctx) {
+  async verify(ctx, before): Promise<Facts<"external-secrets">> {
     const samples = samplesOf(ctx);
-    await Promise.all(samples.map((sample) => refreshed(ctx, sample)));
+    await Promise.all(samples.map((sample) => refreshed(ctx, sample, before)));
     return { refreshed: samples.map(nameOf) };
   },
 };
@@ -70,7 +72,7 @@ function readsOnce({ refreshPolicy, refreshInterval }: ExternalSecret["spec"] = 
   return refreshPolicy !== "OnChange" && /^0[^1-9]*$/.test(refreshInterval ?? "");
 }
 
-async function refreshed(ctx: StepContext, sample: Sample): Promise<void> {
+async function refreshed(ctx: StepContext, sample: Sample, before: Statuses): Promise<void> {
   const path = await knownPath(ctx, sample);
   const what = `ExternalSecret ${nameOf(sample)} to be Ready after a new read [I7]`;
   await until(what, ctx.input.podTimeoutSeconds, async () => {

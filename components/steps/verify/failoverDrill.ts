@@ -2,39 +2,37 @@
 // After: the leader has stepped down, another node took over within the bound, and all are voters still. An only node has
 // nobody to hand over to, and is left alone.
 import { raftPeers } from "../../openbao/openBaoStatus";
-import { handOver } from "../../server/handOver";
-import { startedTwice } from "../../server/oneUnseal";
-import { Refused, type Facts, type Step } from "../../run/step";
-import { activePod, leaderPod, observeWorld, openStatus, podNames } from "../../server/world";
+import { stepDown } from "../../server/stepDown";
+import { startedTwice } from "../../server/unseal/doubleUnseal";
+import { Refused, type Facts, type Step, type Observation } from "../../run/step";
+import { activePod, leaderPod, readServerState, openStatus, podNames } from "../../server/serverState";
 import { until } from "../../run/until";
 
 const FAILOVER_SECONDS = 60;
 /** Raft may elect the same node again, for one when the others lag or have just stepped down themselves. */
 const ATTEMPTS = 3;
 
-let facts: Facts = {};
-
-export const failoverDrill: Step = {
+export const failoverDrill: Step<"failover-drill", Facts<"failover-drill">> = {
   id: "failover-drill",
   needsPause: true,
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"failover-drill">> {
     const done = await ctx.journal.done("failover-drill");
     // Followers may have come to an only node since.
-    const hasGrown = done?.observed["voters"] === 1 && ctx.input.replicas > 1;
+    const hasGrown = done?.observed.voters === 1 && ctx.input.replicas > 1;
     if (done !== undefined && !hasGrown) return { state: "done", observed: done.observed };
-    const { statefulSet } = await observeWorld(ctx);
+    const { statefulSet } = await readServerState(ctx);
     const leader = await activePod(ctx, podNames(statefulSet));
     if (leader === undefined)
       return { state: "refuse", hazard: "I28", why: "no pod says that it is the active node" };
     return { state: "todo", observed: { leader } };
   },
 
-  async act(ctx) {
-    const pods = podNames((await observeWorld(ctx)).statefulSet);
+  async act(ctx): Promise<Facts<"failover-drill">> {
+    const pods = podNames((await readServerState(ctx)).statefulSet);
     if (ctx.input.replicas === 1) {
       ctx.log("there is one node, so no other could take over, and no failover is tried");
-      return;
+      return {};
     }
     let seen = "";
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
@@ -42,11 +40,9 @@ export const failoverDrill: Step = {
       if (before === undefined) throw new Error("no pod says that it is the active node");
       await ctx.fence.assertHeld();
       const started = Date.now();
-      const after = await handOver(ctx, pods, before);
-      if (after !== before) {
-        facts = { from: before, to: after, seconds: (Date.now() - started) / 1000, attempts: attempt };
-        return;
-      }
+      const after = await stepDown(ctx, pods, before);
+      if (after !== before)
+        return { from: before, to: after, seconds: (Date.now() - started) / 1000, attempts: attempt };
       seen = after;
       ctx.log(`${before} was asked to step down but leads again. It is asked once more`);
     }
@@ -54,11 +50,11 @@ export const failoverDrill: Step = {
     const remedy = (await startedTwice(ctx, seen, 0))
       ? `Its log says "vault is unsealed" twice: it got the unseal key twice and cannot hand over its leadership. Restart it: kubectl -n ${ctx.input.namespace} delete pod ${seen}. Wait until all nodes are unsealed, then run again`
       : "Look at the logs of the others, then run again";
-    throw new Refused(`${why}. ${remedy} [F70]`, "F70");
+    throw new Refused(`${why}. ${remedy}`, "F70");
   },
 
-  async verify(ctx) {
-    const pods = podNames((await observeWorld(ctx)).statefulSet);
+  async verify(ctx, drill): Promise<Facts<"failover-drill">> {
+    const pods = podNames((await readServerState(ctx)).statefulSet);
     const rootToken = await ctx.token();
     const voters = await until("all nodes to be voters after the drill", FAILOVER_SECONDS, async () => {
       const leader = await leaderPod(ctx, pods);
@@ -68,8 +64,8 @@ export const failoverDrill: Step = {
     });
     const ids = new Set(await Promise.all(pods.map(async (pod) => (await openStatus(ctx, pod)).clusterId)));
     if (ids.size !== 1)
-      throw new Refused(`${ids.size} cluster ids were found after the drill, expected one [I28]`, "I28");
-    return { ...facts, voters, clusterId: [...ids][0] };
+      throw new Refused(`${ids.size} cluster ids were found after the drill, expected one`, "I28");
+    return { ...drill, voters, clusterId: [...ids][0] };
   },
 };
 

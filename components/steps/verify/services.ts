@@ -1,35 +1,34 @@
 // Before: the cluster is complete.
-// After: the active Service has one endpoint, each node has answered a read, its data volume has room, and its audit volume
-// takes its log: a full one blocks every request while health stays 200.
+// After: the active Service has one endpoint, each node has answered a read, its data volume has 32 MiB free, and its
+// audit volume takes its log: a full one blocks every request while health stays 200. A ReadWriteOncePod volume cannot be
+// tried.
 import type { V1EndpointSlice } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { unexpected } from "../../openbao/openBaoStatus";
 import { tryVolumes } from "../auditVolumes";
-import type { Facts, Step, StepContext } from "../../run/step";
-import { untilServer } from "../../server/lastWords";
-import { observeWorld, podNames } from "../../server/world";
+import type { Facts, Step, StepContext, Observation } from "../../run/step";
+import { untilServer } from "../../server/crashLog";
+import { readServerState, podNames } from "../../server/serverState";
 import { until } from "../../run/until";
 
 const SETTLE_SECONDS = 60;
 
-let volumes: Facts = {};
-
-export const services: Step = {
+export const services: Step<"services", Facts<"services">> = {
   id: "services",
 
-  async observe(ctx) {
+  async observe(ctx): Promise<Observation<"services">> {
     const done = await ctx.journal.done("services");
     // `replicas` may have been raised since.
     const { replicas } = ctx.input;
-    return done !== undefined && (done.observed["replicas"] ?? replicas) === replicas
+    return done !== undefined && (done.observed.replicas ?? replicas) === replicas
       ? { state: "done", observed: done.observed }
       : { state: "todo", observed: {} };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"services">> {
     const rootToken = await ctx.token();
-    const { statefulSet } = await observeWorld(ctx);
-    volumes = await tryVolumes(ctx, statefulSet);
+    const { statefulSet } = await readServerState(ctx);
+    const volumes = await tryVolumes(ctx, statefulSet);
     const pods = podNames(statefulSet);
     await Promise.all(
       pods.map(async (pod) => {
@@ -47,9 +46,10 @@ export const services: Step = {
         });
       }),
     );
+    return volumes;
   },
 
-  async verify(ctx) {
+  async verify(ctx, volumes): Promise<Facts<"services">> {
     const name = `${ctx.input.release}-active`;
     const bound = Math.min(SETTLE_SECONDS, ctx.input.podTimeoutSeconds);
     const endpoints = await until("the active Service to have one endpoint", bound, async () => {

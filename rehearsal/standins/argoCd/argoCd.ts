@@ -1,14 +1,19 @@
 import { isDeepStrictEqual } from "node:util";
 import { setTimeout as delay } from "node:timers/promises";
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { currentEntries, readJournal, type JournalEntry } from "../../../components/cluster/journal";
+import {
+  currentEntries,
+  readJournal,
+  isEntryOf,
+  type JournalEntry,
+} from "../../../components/cluster/journal";
 import type { KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { syncsByItself } from "../../../components/release/argoApplications";
-import { layerOf, layerPath, merged } from "../../../components/release/heldRelease";
+import { syncsByItself } from "../../../components/release/external/argoApplications";
+import { layerOf, layerPath, merged } from "../../../components/release/helm/heldRelease";
 import { wantedReplicas } from "../../../components/release/helmRelease";
-import { APPLICATIONS, ARGO_NAMESPACE } from "../../source/byArgoCd";
-import { OWNED_LABEL, SOURCE_NAMESPACE } from "../../source/sourceCluster";
+import { APPLICATIONS, ARGO_NAMESPACE } from "../../objects/gitOps";
+import { OWNED_LABEL, SOURCE_NAMESPACE } from "../../objects/namespaces";
 import { installCrds } from "../crds/installCrds";
 
 const SET = `/apis/apps/v1/namespaces/${SOURCE_NAMESPACE}/statefulsets/openbao`;
@@ -30,8 +35,8 @@ async function raftLayer(kube: KubeClient): Promise<Values> {
 
 /** Pure: the step that waits for people now; undefined when none does. */
 export function askingStep(entries: readonly JournalEntry[]): string | undefined {
-  const last = entries.findLast(({ step }) => step in ASKED);
-  return last?.beat === "act" && last.observed["asked"] !== undefined ? last.step : undefined;
+  const last = entries.findLast(isEntryOf(["ask-raft-values", "ask-replicas", "rollback-ask-values"]));
+  return last?.beat === "act" && last.observed.asked !== undefined ? last.step : undefined;
 }
 
 /** With it, the gate would take another delivery for one that Argo CD undoes. */

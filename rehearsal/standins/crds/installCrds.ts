@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ApiextensionsV1Api, KubeConfig, V1CustomResourceDefinition } from "@kubernetes/client-node";
 import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { OWNED_LABEL } from "../../source/sourceCluster";
+import { OWNED_LABEL } from "../../objects/namespaces";
 
 const establishedMs = 20_000;
 const pollMs = 100;

@@ -1,5 +1,5 @@
 import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { CLIENT_LABEL, LOAD_NAMESPACE } from "../../load/clientObjects";
+import { CLIENT_LABEL, LOAD_NAMESPACE, programSpec } from "../../objects/clientObjects";
 
 /** Name of the stand-in's pod, and of all that belongs to it. */
 export const OPERATOR = "external-secrets";
@@ -109,36 +109,13 @@ export function accountObjects(): Placed[] {
 
 /** @param parts ConfigMaps that hold the program; @param image one with a shell, cat, gunzip and chmod. */
 export function operatorPod(parts: readonly string[], image: string): Placed {
-  const unpack = `cat /parts/* | gunzip > /tmp/${OPERATOR} && chmod 0755 /tmp/${OPERATOR} && exec /tmp/${OPERATOR}`;
   return [
     `/api/v1/${SPACE}/pods`,
     {
       apiVersion: "v1",
       kind: "Pod",
       metadata: { name: OPERATOR, labels: { ...CLIENT_LABEL, app: OPERATOR } },
-      spec: {
-        serviceAccountName: OPERATOR,
-        terminationGracePeriodSeconds: 1,
-        securityContext: { runAsNonRoot: true, runAsUser: 100, runAsGroup: 1000, fsGroup: 1000 },
-        containers: [
-          {
-            name: OPERATOR,
-            image,
-            imagePullPolicy: "IfNotPresent",
-            command: ["/bin/sh", "-ec", unpack],
-            resources: { requests: { cpu: "10m", memory: "32Mi" } },
-            securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
-            volumeMounts: [
-              { name: "parts", mountPath: "/parts", readOnly: true },
-              { name: "tmp", mountPath: "/tmp" },
-            ],
-          },
-        ],
-        volumes: [
-          { name: "parts", projected: { sources: parts.map((name) => ({ configMap: { name } })) } },
-          { name: "tmp", emptyDir: {} },
-        ],
-      },
+      spec: { ...programSpec(OPERATOR, parts, image), serviceAccountName: OPERATOR },
     },
   ];
 }

@@ -1,24 +1,16 @@
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
+import type { KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { openBaoInPod, unexpected } from "../../../components/openbao/openBaoStatus";
-import { podBinary } from "../../load/clientBinary";
-import { createOrReplace, nodeArch } from "../../load/clientLoad";
-import { clientParts, LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../../load/clientObjects";
-import { openBaoImage } from "../../source/names";
-import { serviceAddress, SOURCE_NAMESPACE } from "../../source/sourceCluster";
+import { unexpected } from "../../../components/openbao/openBaoStatus";
+import { placeProgram } from "../../cluster/placeProgram";
+import { LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../../objects/clientObjects";
+import { openBaoImage, type SourceNames } from "../../objects/names";
+import { serviceAddress } from "../../objects/namespaces";
 import { installCrds } from "../crds/installCrds";
-import {
-  accountObjects,
-  operatorPod,
-  OPERATOR,
-  SAMPLE,
-  SAMPLE_KEY,
-  sampleObjects,
-  type Placed,
-} from "./objects";
+import { accountObjects, operatorPod, OPERATOR, SAMPLE, SAMPLE_KEY, sampleObjects } from "./objects";
+import { withServer } from "../../cluster/servers";
+import { ignoreStatus } from "../../objects/requests";
 
 const SYNC_SECONDS = 120;
 
@@ -29,35 +21,33 @@ const SYNC_SECONDS = 120;
  * @returns the sample, for the program's config.
  * @throws Error when the sample is not read in time.
  */
-export async function startExternalSecrets(kube: KubeClient, image = openBaoImage()): Promise<typeof SAMPLE> {
+export async function startExternalSecrets(
+  kube: KubeClient,
+  names: SourceNames,
+  image = openBaoImage(),
+): Promise<typeof SAMPLE> {
   await installCrds(kube.config, join(__dirname, "crds"));
   const value = randomBytes(16).toString("hex");
-  await writeEntry(kube, value);
-  const binary = await podBinary(join(__dirname, "controller"), OPERATOR, await nodeArch(kube));
-  const parts = clientParts(readFileSync(binary), OPERATOR);
-  for (const part of parts) await createOrReplace(kube, part);
-  const names = parts.map(({ metadata }) => metadata?.name ?? "");
-  for (const placed of [
+  await writeEntry(kube, names, value);
+  const parts = await placeProgram(kube, join(__dirname, "controller"), OPERATOR);
+  for (const [collection, object] of [
     ...accountObjects(),
-    ...sampleObjects(await serviceAddress(kube)),
-    operatorPod(names, image),
+    ...sampleObjects(await serviceAddress(kube, names)),
+    operatorPod(parts, image),
   ])
-    await createOnce(kube, placed);
+    await ignoreStatus(409, kube.create(collection, object));
   await synced(kube, value);
   return SAMPLE;
 }
 
 /** With the client's own token, which may write below secret/load. */
-async function writeEntry(kube: KubeClient, value: string): Promise<void> {
-  const bao = openBaoInPod(kube, { namespace: SOURCE_NAMESPACE, release: "openbao" }, "openbao-0");
-  try {
+async function writeEntry(kube: KubeClient, names: SourceNames, value: string): Promise<void> {
+  await withServer(kube, { names }, async (bao) => {
     const token = (await secretData(kube, LOAD_TOKEN_SECRET))?.["token"] ?? "";
     const path = `/v1/secret/data/${SAMPLE_KEY}`;
     const reply = await bao.request("POST", path, { token, body: { data: { value } } });
     if (reply.status !== 200) throw unexpected(bao, "writing the sample", reply);
-  } finally {
-    bao.close();
-  }
+  });
 }
 
 async function synced(kube: KubeClient, value: string): Promise<void> {
@@ -78,12 +68,4 @@ async function secretData(kube: KubeClient, name: string): Promise<Record<string
       Object.entries(data).map(([key, text]) => [key, Buffer.from(text, "base64").toString()]),
     )
   );
-}
-
-async function createOnce(kube: KubeClient, [collection, object]: Placed): Promise<void> {
-  try {
-    await kube.create(collection, object);
-  } catch (error) {
-    if (!(error instanceof KubeError && error.status === 409)) throw error;
-  }
 }

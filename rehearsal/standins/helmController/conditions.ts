@@ -1,13 +1,4 @@
-import type { HelmReleaseStatus } from "./helmRelease";
-
-export interface Condition {
-  type: string;
-  status: "True" | "False" | "Unknown";
-  reason: string;
-  message: string;
-  lastTransitionTime: string;
-  observedGeneration?: number;
-}
+import type { HelmReleaseStatus, Condition } from "./helmRelease";
 
 const longestMessage = 8000;
 

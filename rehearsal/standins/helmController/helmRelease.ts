@@ -1,5 +1,4 @@
 import { createHash } from "node:crypto";
-import type { Condition } from "./conditions";
 
 /** The group, version and plural of Flux's HelmRelease. */
 export const helmReleaseApi = {
@@ -10,6 +9,8 @@ export const helmReleaseApi = {
 
 /** The finalizer by which Flux holds a HelmRelease until its release is uninstalled. */
 export const finalizer = "finalizers.fluxcd.io";
+
+const prefix = "reconcile.fluxcd.io";
 
 export interface Remediation {
   retries?: number;
@@ -87,6 +88,15 @@ export interface Snapshot {
   firstDeployed: string;
   lastDeployed: string;
   deleted?: string;
+}
+
+export interface Condition {
+  type: string;
+  status: "True" | "False" | "Unknown";
+  reason: string;
+  message: string;
+  lastTransitionTime: string;
+  observedGeneration?: number;
 }
 
 export interface HelmReleaseStatus {
@@ -196,4 +206,27 @@ export function remediationFor(
     exhausted: retries >= 0 && failures > retries,
     remediateLastFailure: given.remediateLastFailure ?? (action === "upgrade" && retries > 0),
   };
+}
+
+/** The value of `reconcile.fluxcd.io/requestedAt`, by which a user asks for a reconcile now. */
+export function requestedAt(release: HelmRelease): string | undefined {
+  return release.metadata.annotations?.[`${prefix}/requestedAt`];
+}
+
+/**
+ * Whether a force or reset is asked for and not yet done; notes it in the status as seen in any case.
+ * It counts only together with a new `requestedAt` of the same value.
+ */
+export function takeRequest(
+  release: HelmRelease,
+  status: HelmReleaseStatus,
+  kind: "force" | "reset",
+): boolean {
+  const field = kind === "force" ? "lastHandledForceAt" : "lastHandledResetAt";
+  const asked = release.metadata.annotations?.[`${prefix}/${kind}At`];
+  if (asked === undefined) return false;
+  const handled = status[field];
+  status[field] = asked;
+  const now = requestedAt(release);
+  return now === asked && now !== status.lastHandledReconcileAt && handled !== asked;
 }

@@ -2,8 +2,9 @@ import { findChart } from "./chartFolder";
 import type { ClusterAccess } from "./clusterAccess";
 import { composeValues, valuesDigest, type Values } from "./composeValues";
 import { findCondition, removeCondition, setCondition } from "./conditions";
-import { takeRequest, requestedAt } from "./handleRequest";
 import {
+  takeRequest,
+  requestedAt,
   durationMs,
   finalizer,
   releaseNamespace,
@@ -11,15 +12,8 @@ import {
   type HelmRelease,
   type HelmReleaseStatus,
 } from "./helmRelease";
-import { Pass, type Outcome } from "./releasePass";
+import { Pass, type Outcome, type Tools } from "./releasePass";
 import { ReleaseStorage } from "./releaseStorage";
-import type { Helm } from "./runHelm";
-
-export interface Tools {
-  cluster: ClusterAccess;
-  helm: Helm;
-  chartsDir: string;
-}
 
 /** When to come back: at once with backoff, after a time in ms, or only at a change. */
 export type Next = { kind: "retry" } | { kind: "after"; ms: number } | { kind: "wait" };

@@ -1,6 +1,18 @@
 import type { Chart } from "./chartFolder";
 import { valuesDigest, type Values } from "./composeValues";
-import { findCondition, removeCondition, setCondition, summarize, type Condition } from "./conditions";
+import { findCondition, removeCondition, setCondition, summarize } from "./conditions";
+import {
+  type Condition,
+  actionTimeoutMs,
+  activeRemediation,
+  helmReleaseApi,
+  releaseName,
+  releaseNamespace,
+  type HelmRelease,
+  type HelmReleaseStatus,
+  type Snapshot,
+  takeRequest,
+} from "./helmRelease";
 import {
   decideAction,
   kindOf,
@@ -12,20 +24,15 @@ import {
   type ReleaseState,
 } from "./decideAction";
 import { detectDrift } from "./detectDrift";
-import { takeRequest } from "./handleRequest";
-import {
-  actionTimeoutMs,
-  activeRemediation,
-  helmReleaseApi,
-  releaseName,
-  releaseNamespace,
-  type HelmRelease,
-  type HelmReleaseStatus,
-  type Snapshot,
-} from "./helmRelease";
-import type { Tools } from "./reconcileRelease";
 import { ReleaseStorage, snapshotOf, type StoredRelease } from "./releaseStorage";
-import { helmArguments } from "./runHelm";
+import { helmArguments, type Helm } from "./runHelm";
+import type { ClusterAccess } from "./clusterAccess";
+
+export interface Tools {
+  cluster: ClusterAccess;
+  helm: Helm;
+  chartsDir: string;
+}
 
 /** How a pass ended: nothing left to do, to be retried, or given up until a change. */
 export type Outcome = "settled" | "retry" | "stalled";

@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from "node:child_process";
+import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import {
   actionTimeoutMs,
   releaseName,
@@ -84,20 +84,34 @@ export function helmArguments(
   }
 }
 
+/** The same action for Helm 4, which by itself would apply on the server's side and wait in another way than Helm 3. */
+export function forHelm4(argv: readonly string[]): string[] {
+  const renamed: Readonly<Record<string, string>> = {
+    "--wait": "--wait=legacy",
+    "--force": "--force-replace",
+  };
+  const words = argv.map((word) => (word.startsWith("--") && renamed[word]) || word);
+  return argv[0] === "uninstall" ? words : [...words, "--server-side=false"];
+}
+
 /** Runs the real Helm as a child process, one at a time for each release; remembers the children to stop them. */
 export class Helm {
   private readonly running = new Set<ChildProcess>();
+  private readonly isHelm3: boolean;
 
   constructor(
     private readonly binary: string,
     private readonly kubeconfig: string,
     private readonly home: string,
-  ) {}
+  ) {
+    const version = execFileSync(binary, ["version", "--short"], { encoding: "utf8", timeout: 20_000 });
+    this.isHelm3 = version.startsWith("v3.");
+  }
 
   /** Runs Helm; `timeoutMs` is Helm's own, after which it gets a minute more before it is told to stop. */
   run(argv: string[], stdin: string, timeoutMs: number): Promise<HelmResult> {
     return new Promise((resolve) => {
-      const child = spawn(this.binary, argv, {
+      const child = spawn(this.binary, this.isHelm3 ? argv : forHelm4(argv), {
         stdio: ["pipe", "ignore", "pipe"],
         env: {
           PATH: process.env["PATH"],

@@ -20,6 +20,11 @@ spec:
   {{- if and $ui.externalTrafficPolicy (has $ui.serviceType (list "LoadBalancer" "NodePort")) }}
   externalTrafficPolicy: {{ $ui.externalTrafficPolicy }}
   {{- end }}
+  {{- range list "loadBalancerIP" "loadBalancerSourceRanges" }}
+  {{- if and (eq $ui.serviceType "LoadBalancer") (index $ui .) }}
+  {{ . }}: {{ index $ui . | toJson }}
+  {{- end }}
+  {{- end }}
   {{- with $ui.serviceIPFamilyPolicy }}
   ipFamilyPolicy: {{ . }}
   {{- end }}

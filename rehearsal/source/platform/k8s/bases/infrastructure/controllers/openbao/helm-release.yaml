@@ -30,12 +30,24 @@ spec:
       # A sealed or uninitialised pod counts as ready, so that the Job which initialises it can reach it.
       readinessProbe:
         path: /v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204
+      # No ingress controller has this class, so none publishes the host.
+      ingress:
+        enabled: true
+        ingressClassName: openbao-rehearsal
+        hosts:
+          - host: openbao.rehearsal.example
       resources:
         requests:
           cpu: 25m
           memory: 128Mi
         limits:
           memory: 512Mi
+      # The company's CA has signed the certificate of the issuer that JWT auth asks.
+      extraEnvironmentVars:
+        SSL_CERT_FILE: /openbao/userconfig/company-ca/ca.crt
+      extraVolumes:
+        - type: secret
+          name: company-ca
       volumes:
         # Optional: the Secret appears only after the first initialisation.
         - name: unseal-keys

@@ -37,7 +37,7 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
-    # The API server, by its Service and by its own port.
+    # The API server, by its Service and by its own port; and the issuer of JWTs.
     - ports:
         - port: 443
           protocol: TCP

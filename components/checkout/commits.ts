@@ -1,0 +1,151 @@
+import type { HardenedValues } from "../openbao/config/hardenedValues";
+import { hardenedFile } from "./hardenedFile";
+import { helmReleaseEdit } from "./helmReleaseEdit";
+import { noFile } from "../run/landRefusal";
+import type { LandPlan, Texts } from "./landPlan";
+import { kustomizationOf, networkPolicyEdit, type PolicyFile } from "./networkPolicyEdit";
+import { allVariables, variablesOf } from "./renderedValues";
+import { replicaFloorEdit } from "./replicaFloorEdit";
+import { talosEdit } from "./talosEdit";
+import { variablesEdit } from "./variablesEdit";
+
+/** One theme of the change set, and so one commit. */
+export interface PlannedCommit {
+  readonly subject: string;
+  /** What a reviewer should know besides. */
+  readonly note?: string;
+  /** The files that `change` looks at. */
+  readonly files: readonly string[];
+  /**
+   * Gives the new texts of the files that the theme changes. @throws LandRefusal for a file or a shape that does not
+   * fit.
+   */
+  readonly change: (texts: Texts) => Texts;
+}
+
+/**
+ * The change set in its order. The count comes before the release: at no commit does Git ask for Raft with one node while
+ * three run, which would cost the quorum. The ports come before both, and the exemption from the floor falls last.
+ */
+export function plannedCommits(plan: LandPlan): PlannedCommit[] {
+  if (plan.harden !== undefined) return [sealTheme(plan, plan.harden)];
+  return [
+    ...(plan.talos === undefined ? [] : [talosTheme(plan.talos)]),
+    ...(plan.networkPolicy === undefined || plan.networkPolicy.objects.length === 0
+      ? []
+      : [policyTheme(plan.networkPolicy)]),
+    ...(plan.variables === undefined ? [] : [countTheme(plan, plan.variables)]),
+    releaseTheme(plan),
+    ...(plan.replicaFloor === undefined ? [] : [floorTheme(plan, plan.replicaFloor)]),
+  ];
+}
+
+function commitOfFile(
+  file: string,
+  subject: string,
+  change: (text: string) => string,
+  note?: string,
+): PlannedCommit {
+  return {
+    subject,
+    ...(note !== undefined && { note }),
+    files: [file],
+    change: (texts) => new Map([[file, change(textOf(texts, file))]]),
+  };
+}
+
+function textOf(texts: Texts, file: string): string {
+  const text = texts.get(file);
+  if (text === undefined) throw noFile(file);
+  return text;
+}
+
+function variablesIn(texts: Texts, plan: LandPlan): Record<string, string> {
+  const file = plan.variables;
+  return allVariables(plan, file === undefined ? {} : variablesOf(textOf(texts, file), file));
+}
+
+function talosTheme({ file, nodeSubnets }: NonNullable<LandPlan["talos"]>): PlannedCommit {
+  return commitOfFile(file, "feat(talos): let nodes reach nodes on OpenBao's Raft ports", (text) =>
+    talosEdit(text, { file, nodeSubnets }),
+  );
+}
+
+function policyTheme(policy: PolicyFile): PlannedCommit {
+  const { file, objects } = policy;
+  const kustomization = kustomizationOf(file);
+  const names = objects.map(({ kind, metadata }) => `${kind} ${metadata.name}`).join(" and ");
+  return {
+    subject: "feat(openbao): let its nodes reach each other on the Raft ports",
+    note: `${names}; the cluster has the same already, so nothing changes there`,
+    files: [file, kustomization],
+    change: (texts) => {
+      const edited = networkPolicyEdit(policy, texts.get(file), texts.get(kustomization));
+      return new Map([
+        [file, edited.text],
+        ...(edited.kustomization === undefined ? [] : [[kustomization, edited.kustomization] as const]),
+      ]);
+    },
+  };
+}
+
+function countTheme({ replicas, replicasVariable: variable }: LandPlan, file: string): PlannedCommit {
+  return commitOfFile(file, `feat(openbao): ask for ${replicas} replicas`, (text) =>
+    variablesEdit(text, { file, variable, value: String(replicas) }),
+  );
+}
+
+function releaseTheme(plan: LandPlan): PlannedCommit {
+  const { helmRelease: file, release, namespace, replicas, variables, secretVariables, substitutes } = plan;
+  return {
+    subject: `feat(openbao): run on Raft with ${replicas} nodes`,
+    files: variables === undefined ? [file] : [file, variables],
+    change: (texts) => {
+      const edited = helmReleaseEdit(textOf(texts, file), {
+        file,
+        release,
+        namespace,
+        replicas,
+        ...(plan.plainValues === true && { plainValues: true }),
+        ...(plan.ref !== undefined && { ref: plan.ref }),
+        referred: plan.referred,
+        ...(variables !== undefined && substitutes !== false && { replicasVariable: plan.replicasVariable }),
+        ...plan.raft,
+        runningConfig: plan.runningConfig,
+        variables: variablesIn(texts, plan),
+        ...(secretVariables !== undefined && { secretVariables }),
+        ...(substitutes !== undefined && { substitutes }),
+      });
+      return new Map([[file, edited]]);
+    },
+  };
+}
+
+function sealTheme(plan: LandPlan, wanted: HardenedValues): PlannedCommit {
+  const { helmRelease: file, variables } = plan;
+  return {
+    subject:
+      wanted.seal === undefined
+        ? "feat(openbao): let people open the servers, with key shares of their own"
+        : `feat(openbao): let the servers open themselves by a ${wanted.seal.type} seal`,
+    note: "the unseal hook and the old key leave the pods; nothing is restarted by it",
+    files: variables === undefined ? [file] : [file, variables],
+    change: (texts) => {
+      const known = { ...plan, variables: variablesIn(texts, plan) };
+      return new Map([[file, hardenedFile(textOf(texts, file), file, known, wanted)]]);
+    },
+  };
+}
+
+function floorTheme(plan: LandPlan, file: string): PlannedCommit {
+  const { namespace, release } = plan;
+  return {
+    subject: `feat(policies): end the exemption of ${release} from the replica minimum`,
+    note: "it was there for a single node",
+    files: plan.variables === undefined ? [file] : [file, plan.variables],
+    change: (texts) => {
+      const options = { file, namespace, release, variables: variablesIn(texts, plan) };
+      return new Map([[file, replicaFloorEdit(textOf(texts, file), options)]]);
+    },
+  };
+}

@@ -1,0 +1,215 @@
+import { existsSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { basename, join, resolve } from "node:path";
+import { clean } from "../../cluster/text";
+import { ownCommand } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import { parseConfig } from "../../config/readConfig";
+import { findServers, type FoundServer } from "../../gate/read/findServers";
+import { contextOf, topKey, withLiveAccess } from "../../gate/read/liveAccess";
+import { observe } from "../../gate/read/observed";
+import { prose } from "../../gate/statusText";
+import { readTokenFile } from "../../openbao/keys/tokenFile";
+import { stackFile, stackName } from "../stackFile";
+import { askUser, parseWords, print, type Command } from "../terminal";
+import { discover, type Discovered } from "./discover";
+import { isUnused, layProject, makeStack, PROJECT_FILES } from "./project";
+import { stackText, unsealOf, type Answers } from "./stackText";
+
+const USAGE = `npm run init -- [options]
+  (of the installed package: npx openbao-raft-migration init)
+  finds your OpenBao, and makes a Pulumi project and stack for it here;
+  it changes nothing in the cluster, and asks for what it cannot see
+  --context NAME     of the kubeconfig; default: the current one
+  --namespace NAME   default: it looks in all
+  --release NAME     the StatefulSet or Helm release, where there are several
+  --token-file FILE  has a token for OpenBao, where no Secret has one
+  --unseal WHO       secret or people: who has the key shares
+  --backend URL      where Pulumi keeps its state if it is not logged in,
+                     or "local" for this machine
+  --stack NAME       default: prod`;
+
+const TEXT = { type: "string" } as const;
+const FLAGS = {
+  context: TEXT,
+  namespace: TEXT,
+  release: TEXT,
+  "token-file": TEXT,
+  unseal: TEXT,
+  backend: TEXT,
+  stack: TEXT,
+};
+type Flags = { readonly [Name in keyof typeof FLAGS]?: string };
+
+const SEARCH_MS = 5_000;
+/** Tries at the terminal for the name of a file with a token. */
+const TRIES = 3;
+/** It does not repeat what was typed, which may be the token itself. */
+const NO_TOKEN_FILE = "That is no file with a token. Give the file's path, never the token.";
+
+const ask = (question: string) => askUser(question, { hidden: false });
+
+export const initCommand: Command = {
+  usage: USAGE,
+  async run(words) {
+    const { values: flags, positionals } = parseWords(words, FLAGS, USAGE);
+    const stack = stackName([flags.stack ?? "prod", ...positionals], USAGE);
+    const folder = process.cwd();
+    const { config, given } = checked(flags);
+    const present = PROJECT_FILES.filter((file) => existsSync(join(folder, file)));
+    const taken = `found ${present.join(", ")} in ${folder}; run init in a folder without a Pulumi project`;
+    if (present.length > 0 && !isUnused(folder, stack)) throw new Error(taken);
+
+    const found = await findOne(config, flags);
+    if (typeof found === "string") {
+      // Whoever names a cluster expects its config.
+      if (words.length > 0) throw new Error(`Nothing was written: ${found}`);
+      if (present.length > 0) throw new Error(`${taken}\nNo server was found: ${found}`);
+      layProject(folder);
+      print(`Made ${PROJECT_FILES.join(", ")}.\nPulumi.prod.yaml has defaults only: ${found}`);
+      print("Run init again, or edit that file and go on with:\n  pulumi stack init prod\n  pulumi preview");
+      return 0;
+    }
+    print(describe(found, given).join("\n"));
+    const answers = await withToken(found, given);
+    if (present.length === 0) layProject(folder);
+    writeFileSync(stackFile(folder, stack), stackText(found, answers));
+    print(`\nWrote ${basename(stackFile(folder, stack))}. It holds no secret.`);
+    // A script that calls init without options makes the stack itself.
+    const left =
+      process.stdin.isTTY || words.length > 0
+        ? await makeStack(stack, flags.backend)
+        : [`pulumi stack init ${stack}`];
+    const first = [...left, ownCommand("rehearse", `--like ${stack}`)].map((command) => `  ${command}`);
+    print(["", "Next, rehearse the move on a cluster that can be thrown away:", ...first].join("\n"));
+    print(
+      `Then the first preview. It asks before it changes anything:\n  ${ownCommand("stage", `${stack} network`)}`,
+    );
+    return 0;
+  },
+};
+
+/** @throws Error for each flag whose value the config would not take */
+function checked({ context, namespace, release, unseal, "token-file": file }: Flags): {
+  config: MigrationConfig;
+  given: Answers;
+} {
+  const set = Object.entries({ context, namespace, release, unseal }).filter(
+    ([, value]) => value !== undefined,
+  );
+  const result = parseConfig({ stage: "network", ...Object.fromEntries(set) });
+  if (!result.ok) {
+    const lines = result.findings.map(
+      ({ key, found, expected }) => `--${topKey(key)} is ${clean(found)}; expected ${expected}`,
+    );
+    throw new Error(`Nothing was written: ${lines.join(". ")}.`);
+  }
+  const tokenFile = file === undefined ? undefined : tokenFileAt(file);
+  if (file !== undefined && tokenFile === undefined)
+    throw new Error(`Nothing was written. --token-file: ${NO_TOKEN_FILE}`);
+  return {
+    config: result.config,
+    given: { ...(unseal && { unseal: result.config.unseal }), ...(tokenFile && { tokenFile }) },
+  };
+}
+
+/** The absolute path, if a token can be read there. */
+function tokenFileAt(typed: string): string | undefined {
+  const file = resolve(typed.replace(/^~(?=\/)/, homedir()));
+  try {
+    readTokenFile(file);
+    return file;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The server to move, or why there is none. */
+function findOne(config: MigrationConfig, { namespace, release }: Flags): Promise<Discovered | string> {
+  return withLiveAccess(config, async (access) => {
+    const { kube, why = "" } = access;
+    const withFlag = (text: string) => text.replace(/pulumi config set \S+ NAME/, "--context NAME");
+    if (kube === undefined) return withFlag(why);
+    const context = contextOf(config, access);
+    const seen = await observe("the StatefulSets", SEARCH_MS, () => findServers(kube, namespace));
+    if (!seen.known)
+      return `${withFlag(seen.why)}. Name the cluster with --context, and OpenBao's namespace with --namespace.`;
+    const named = seen.value.filter(
+      (one) => release === undefined || [release, `${release}-openbao`].includes(one.release),
+    );
+    const where = `context ${clean(context)}${namespace === undefined ? "" : `, namespace ${namespace},`}`;
+    if (named.length === 0) {
+      const others =
+        seen.value.length === 0 ? "" : ` called ${release}, only ${seen.value.map(serverName).join(", ")}`;
+      return `${where} has no server of OpenBao's chart${others}. Look elsewhere with --context or --namespace.`;
+    }
+    const one = named.length === 1 ? named[0] : await choose(named);
+    if (one !== undefined) return discover(kube, context, one);
+    return `${where} has ${named.map(serverName).join(", ")}. Choose one with --namespace and --release.`;
+  });
+}
+
+function serverName({ namespace, release }: FoundServer): string {
+  return clean(`${namespace} / ${release}`);
+}
+
+async function choose(servers: readonly FoundServer[]): Promise<FoundServer | undefined> {
+  if (!process.stdin.isTTY) return undefined;
+  print(
+    [
+      "This cluster has several servers:",
+      ...servers.map((one, at) => `  ${at + 1}  ${serverName(one)}`),
+    ].join("\n"),
+  );
+  return servers[Number(await ask("Which one is to move? Type its number: ")) - 1];
+}
+
+function describe(found: Discovered, given: Answers): string[] {
+  const { context, helmRelease, delivery, storage, tls, seal, keySecret } = found;
+  const by = { flux: "Flux", helm: "Helm", external: "another tool" };
+  const server = [
+    seal ? `OpenBao ${seal.version}` : "no answer",
+    storage && `storage ${storage}`,
+    tls ? "TLS" : "no TLS",
+  ];
+  const rows = {
+    Installed:
+      delivery === undefined
+        ? "not seen by whom; taken for another tool"
+        : `by ${by[delivery]}${helmRelease ? `, release ${helmRelease}` : ""}`,
+    Server: server.filter(Boolean).join(", "),
+    Unsealed: {
+      itself: `by itself (${seal?.type})`,
+      secret: `with the keys in ${keySecret === undefined ? "a Secret that was not found" : `Secret ${keySecret.name}`}`,
+      people: `by people${seal ? `, ${seal.threshold} of ${seal.shares} key shares` : ""}${given.unseal ? "" : ": no Secret seems to have them"}`,
+    }[unsealOf(found, given)],
+    Token:
+      given.tokenFile ??
+      (keySecret?.rootToken === undefined ? "in no Secret" : `in Secret ${keySecret.name}`),
+  };
+  return [
+    `Found ${clean(context)} / ${serverName(found)}`,
+    ...Object.entries(rows).map(([name, text]) => `  ${name.padEnd(10)} ${clean(text)}`),
+  ];
+}
+
+async function withToken({ keySecret }: Discovered, given: Answers): Promise<Answers> {
+  if (given.tokenFile !== undefined || keySecret?.rootToken !== undefined || !process.stdin.isTTY)
+    return given;
+  print(
+    [
+      "",
+      ...prose(
+        "The program compares the content before and after. For that it needs a token that lasts two hours or more, in a file outside this folder.",
+      ),
+    ].join("\n"),
+  );
+  for (let left = TRIES; left > 0; left--) {
+    const typed = (await ask("Path of that file (Enter: later): "))?.trim();
+    if (!typed) break;
+    const tokenFile = tokenFileAt(typed);
+    if (tokenFile !== undefined) return { ...given, tokenFile };
+    print(NO_TOKEN_FILE);
+  }
+  return given;
+}

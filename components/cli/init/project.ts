@@ -1,0 +1,72 @@
+// The Pulumi project and stack that `init` makes.
+import { copyFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { readTextFile } from "../../cluster/textFile";
+import { PROJECT_ROOT } from "../../config/projectRoot";
+import { runPulumi } from "../stage/loggedPulumi";
+import { stackFile, stackValues } from "../stackFile";
+import { confirm, print } from "../terminal";
+import { REHEARSAL_STACK, VALUES_FILE } from "./stackText";
+
+const SETTINGS = ["Pulumi.yaml", "Pulumi.dev.yaml", "Pulumi.prod.yaml"];
+/** They lead to the installed package. */
+const LAUNCHERS = ["program.cjs", "components/steps/launch.mjs"];
+export const PROJECT_FILES: readonly string[] = [...SETTINGS, ...LAUNCHERS];
+
+/** The values of Pulumi.prod.yaml as it is shipped. */
+const SHIPPED = {
+  stage: "network",
+  namespace: "openbao",
+  release: "openbao",
+  rehearsal: JSON.stringify({ stack: REHEARSAL_STACK }),
+};
+
+/** True for a whole project whose stack has no config yet but the shipped one: then init may write it. */
+export function isUnused(folder: string, stack: string): boolean {
+  if (!["Pulumi.yaml", ...LAUNCHERS].every((file) => existsSync(join(folder, file)))) return false;
+  const file = stackFile(folder, stack);
+  if (!existsSync(file)) return true;
+  const isMade = /^(?!config:)\w/m.test(readTextFile(file));
+  return !isMade && isDeepStrictEqual(stackValues(folder, stack), SHIPPED);
+}
+
+export function layProject(folder: string): void {
+  for (const file of SETTINGS) copyFileSync(join(PROJECT_ROOT, file), join(folder, file));
+  for (const file of LAUNCHERS) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    copyFileSync(join(PROJECT_ROOT, "package/project", file), join(folder, file));
+  }
+  // npm packs no file of this name.
+  const ignored = join(folder, ".gitignore");
+  if (!existsSync(ignored))
+    writeFileSync(ignored, `node_modules\n.pulumi-plans/\n${VALUES_FILE}\nopenbao-backup.*\n`);
+}
+
+/** Logs in where that is needed, and makes the stack. @returns the commands that are left for the user */
+export async function makeStack(stack: string, backend: string | undefined): Promise<string[]> {
+  const left = ["pulumi login --local", `pulumi stack init ${stack}`];
+  const whoami = await runPulumi(["whoami", "--non-interactive"], {}, "ignore").catch(() => undefined);
+  if (whoami === undefined) {
+    print("There is no pulumi on your PATH. Install it: https://www.pulumi.com/docs/install/");
+    return left;
+  }
+  if (whoami !== 0) {
+    const url =
+      backend ??
+      ((await confirm("Pulumi is not logged in. Keep its record of the steps in ~/.pulumi?"))
+        ? "local"
+        : undefined);
+    if (url === undefined) {
+      print("For another backend, put its URL in the place of --local below.");
+      return left;
+    }
+    // At a terminal, Pulumi would go on with a menu of its own.
+    const login = ["login", "--non-interactive", ...(url === "local" ? ["--local"] : ["--", url])];
+    if ((await runPulumi(login, {}, "inherit")) !== 0) return left;
+  } else if (backend !== undefined)
+    print("Pulumi is logged in already, so --backend is not used: pulumi whoami -v shows where.");
+  if (process.stdin.isTTY)
+    print("If Pulumi asks for a passphrase, choose a new one. Each stage will ask for it.");
+  return (await runPulumi(["stack", "init", stack], {}, "inherit")) === 0 ? [] : left.slice(1);
+}

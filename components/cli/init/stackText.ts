@@ -1,0 +1,113 @@
+// The config file that `init` writes: each key that it has found, under a comment that says what the key is.
+import { stringify } from "yaml";
+import { configKey, PROJECT } from "../../config/configSchema";
+import { unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
+import type { Discovered } from "./discover";
+
+/** Git ignores it, since a server config may hold a credential. */
+export const VALUES_FILE = "openbao-raft-values.yaml";
+
+/** Git ignores these, too. */
+export const BACKUP_FILES = { file: "openbao-backup.tar.gz", snapshotFile: "openbao-backup.snap" } as const;
+
+/** On a self-managed backend. No template string, for the reason given at `configKey`. */
+export const REHEARSAL_STACK = ["organization", PROJECT, "dev"].join("/");
+
+/** What cannot be seen in the cluster. */
+export interface Answers {
+  readonly tokenFile?: string;
+  readonly unseal?: "secret" | "people";
+}
+
+/** Who unseals: the server itself, the keys of a Secret if it has enough of them, or else people. */
+export function unsealOf({ seal, keySecret }: Discovered, answers: Answers): UnsealMethod {
+  const keys = keySecret?.unsealKeys ?? [];
+  const isInitOutput = keys.length === 1 && keys[0] === keySecret?.rootToken;
+  const inSecret = isInitOutput || keys.length >= Math.max(1, seal?.threshold ?? 1);
+  const method = answers.unseal ?? (inSecret ? "secret" : "people");
+  return seal === undefined ? method : unsealMethodOf(method, seal);
+}
+
+/** Pure. */
+export function stackText(found: Discovered, answers: Answers): string {
+  const { context, namespace, release, delivery, storage, tls, seal, keySecret } = found;
+  const unseal = unsealOf(found, answers);
+  const keys = unseal === "secret" ? (keySecret?.unsealKeys ?? []) : [];
+  const rootToken = answers.tokenFile === undefined ? keySecret?.rootToken : undefined;
+  const secret = {
+    name: keySecret?.name,
+    ...(keys.length > 0 && { unsealKey: keys.length === 1 ? keys[0] : keys }),
+    ...(rootToken !== undefined && { rootToken }),
+  };
+  const shares = seal === undefined ? "" : ` (${seal.threshold} of ${seal.shares})`;
+  return [
+    "# The real cluster. docs/config.md has every key.",
+    "config:",
+    ...entry(
+      "The furthest stage to reach: network, backup, cutover, replicas, verify, land.",
+      "stage",
+      "network",
+    ),
+    ...entry("The context of your kubeconfig. The program works in no other.", "context", context),
+    ...entry("OpenBao's namespace.", "namespace", namespace),
+    ...entry("OpenBao's StatefulSet.", "release", release),
+    ...entry(
+      "Who applies the chart: flux, helm, or external (another tool).",
+      "delivery",
+      delivery ?? "external",
+    ),
+    ...(storage === "raft"
+      ? entry("The server is on Raft already, so only nodes are added.", "carry", "none")
+      : []),
+    ...(storage === "raft"
+      ? entry("Where its snapshot is saved first.", "snapshot", { file: "raft.snap" })
+      : []),
+    ...entry(
+      "Encrypted backups on this machine, which outlive the volumes (docs/backups.md).",
+      "backup",
+      storage === "raft" ? { snapshotFile: BACKUP_FILES.snapshotFile } : BACKUP_FILES,
+    ),
+    ...(tls === undefined
+      ? []
+      : entry(
+          "The listener has TLS: the Secret with its CA.",
+          "tls",
+          { caSecret: "SECRET", ...tls },
+          tls.caSecret !== undefined,
+        )),
+    ...(unseal === "people"
+      ? entry(`People hold the key shares${shares}, and type them when a stage asks.`, "unseal", unseal)
+      : []),
+    ...(keys.length > 0 || rootToken !== undefined
+      ? entry("The Secret with the keys, guessed from the names of its keys.", "keySecret", secret)
+      : []),
+    ...(rootToken === undefined
+      ? entry(
+          "A file on this machine with a token (docs/security.md#the-token).",
+          "tokenFile",
+          answers.tokenFile ?? "FILE",
+          answers.tokenFile !== undefined,
+        )
+      : []),
+    ...(delivery === "flux" || delivery === "helm"
+      ? entry(
+          "Gets the values to keep in stage land. To have them committed, see docs/delivery.md.",
+          "valuesFile",
+          VALUES_FILE,
+        )
+      : []),
+    ...entry("A stack whose rehearsal counts too, besides that of rehearse --like.", "rehearsal", {
+      stack: REHEARSAL_STACK,
+    }),
+    "",
+  ].join("\n");
+}
+
+/** @param isSet false writes the key as a comment, for the user to fill in */
+function entry(comment: string, key: string, value: unknown, isSet = true): string[] {
+  // Pulumi reads YAML 1.1, where a name such as "no" or "010" needs quotes.
+  const lines = stringify({ [configKey(key)]: value }, { version: "1.1", lineWidth: 0 })
+    .trimEnd()
+    .split("\n");
+  return [`  # ${comment}`, ...lines.map((line) => `  ${isSet ? "" : "# "}${line}`)];
+}

@@ -1,0 +1,46 @@
+import { ownCommand } from "../config/commands";
+import type { MigrationConfig } from "../config/configSchema";
+import type { Advice, Status } from "../gate/status";
+import { readEvidenceFile } from "../run/evidence/evidenceFile";
+import { programDigest } from "../run/evidence/programDigest";
+
+const HOUR_MS = 3_600_000;
+
+/**
+ * Says to rehearse if the next stage lacks its evidence, as far as the project's folder tells. Only the gate compares the
+ * whole plan, and only it can read another stack.
+ */
+export function rehearsalAdvice(
+  folder: string,
+  { rehearsal, waivers }: MigrationConfig,
+  { stack, stages, takenAt, run, clients }: Status,
+): Advice | undefined {
+  const due = stages.find(({ state }) => state !== "passed");
+  const isWaived = waivers.some(
+    ({ check, expires }) => check === "rehearsal-evidence" && expires >= takenAt.slice(0, 10),
+  );
+  // A stage that has begun is finished first.
+  if (
+    rehearsal.throwAway ||
+    isWaived ||
+    due?.state !== "to do" ||
+    run !== undefined ||
+    clients.served !== true
+  )
+    return undefined;
+  const advice = (why: string) => ({
+    text: `${why} Rehearse first:`,
+    commands: [ownCommand("rehearse", `--like ${stack}`)],
+  });
+  const kept = readEvidenceFile(folder, stack);
+  // Whoever has passed a stage without the file has evidence in another stack.
+  if (kept === undefined)
+    return due === stages[0] ? advice("This folder has no evidence of a rehearsal.") : undefined;
+  const passed = "evidence" in kept ? kept.evidence.stages[due.stage] : undefined;
+  if (passed === undefined) return advice(`This folder has no evidence for stage ${due.stage}.`);
+  if (Date.parse(takenAt) - Date.parse(passed.passedAt) > rehearsal.maxAgeHours * HOUR_MS)
+    return advice(`The last rehearsal is more than ${rehearsal.maxAgeHours} h old.`);
+  return passed.plan.program === programDigest()
+    ? undefined
+    : advice("Another version of this program was rehearsed.");
+}

@@ -1,0 +1,149 @@
+// A report as a page: the same tables in HTML and in Markdown. Each text is escaped, since much of it comes from a cluster.
+
+/** One table of the report, the same in Markdown and in HTML. */
+export interface ReportTable {
+  readonly title: string;
+  /** One sentence on what it shows. */
+  readonly about?: string;
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  /** Columns of numbers, by index: aligned right. */
+  readonly numbers?: readonly number[];
+  /** Long, so folded away in HTML. */
+  readonly long?: boolean;
+}
+
+export interface ReportDocument {
+  readonly title: string;
+  /** One word or two. */
+  readonly verdict: string;
+  readonly isGood: boolean;
+  /** The few figures that the HTML page shows first, each with what it counts. */
+  readonly tiles: readonly (readonly [value: string, what: string])[];
+  readonly tables: readonly ReportTable[];
+}
+
+/** GitHub-flavoured Markdown. */
+export function markdownOf({ title, verdict, tables }: ReportDocument): string {
+  return `${[`# ${cell(title)}`, `**Verdict: ${cell(verdict.toUpperCase())}**`, ...tables.map(section)].join("\n\n")}\n`;
+}
+
+function section(table: ReportTable): string {
+  const rule = table.head.map((_, column) => (table.numbers?.includes(column) === true ? "---:" : "---"));
+  const lines = [table.head, rule, ...table.rows.map((row) => row.map(cell))].map(
+    (cells) => `| ${cells.join(" | ")} |`,
+  );
+  const about = table.about === undefined ? "" : `${table.about}\n\n`;
+  return `## ${table.title}\n\n${about}${table.rows.length === 0 ? "None." : lines.join("\n")}`;
+}
+
+/** Text that can neither end its cell nor become markup. */
+function cell(value: string): string {
+  return value.replace(/[\\`*_[\]<>|]/g, "\\$&").replace(/\s+/g, " ");
+}
+
+/** Style of the HTML report, light and dark. The colours of data are steps of one hue per meaning. */
+const STYLE = `
+:root { color-scheme: light dark; --page: #f6f6f4; --card: #fff; --ink: #16181d; --soft: #5b606b; --line: #e2e2de;
+  --axis: #a9adb5; --preview: #9cc2ee; --up: #2a6fc4; --ok: #2a6fc4; --failed: #c8372d; --outage: #f7d9d5; --good: #1a7f46; }
+@media (prefers-color-scheme: dark) { :root { --page: #121316; --card: #1b1d21; --ink: #eceef2; --soft: #a2a8b4; --line: #30333a;
+  --axis: #6a707c; --preview: #2f5c93; --up: #5f9fe8; --ok: #5f9fe8; --failed: #f0766b; --outage: #4a2523; --good: #4cc38a; } }
+* { box-sizing: border-box; }
+body { margin: 0; background: var(--page); color: var(--ink); font: 15px/1.5 system-ui, "Segoe UI", "DejaVu Sans", sans-serif; }
+main { max-width: 1040px; margin: 0 auto; padding: 32px 20px 64px; }
+header { display: flex; flex-wrap: wrap; gap: 8px 20px; align-items: center; justify-content: space-between; }
+h1 { font-size: 24px; line-height: 1.25; margin: 0; overflow-wrap: anywhere; }
+h2 { font-size: 17px; margin: 0 0 8px; }
+h3 { font-size: 14px; margin: 16px 0 4px; color: var(--soft); font-weight: 600; }
+p { margin: 0 0 10px; color: var(--soft); }
+.verdict { margin: 0; padding: 4px 16px; border-radius: 999px; border: 2px solid; font-weight: 700; text-transform: uppercase; letter-spacing: .04em; }
+.passed { color: var(--good); } .failed-run, .bad { color: var(--failed); }
+section, .tiles > div { background: var(--card); border: 1px solid var(--line); border-radius: 10px; }
+section { padding: 18px 20px; margin-top: 16px; }
+.tiles { display: grid; grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); gap: 12px; margin: 20px 0 0; }
+.tiles > div { padding: 14px 16px; display: flex; flex-direction: column; }
+.tiles dd { margin: 0; font-size: 24px; font-weight: 650; } .tiles dt { color: var(--soft); font-size: 13px; }
+.scroll { overflow-x: auto; }
+table { border-collapse: collapse; width: 100%; font-size: 14px; }
+th { text-align: left; color: var(--soft); font-weight: 600; font-size: 13px; }
+th, td { padding: 6px 14px 6px 0; border-bottom: 1px solid var(--line); vertical-align: top; }
+.short { white-space: nowrap; } .long { overflow-wrap: anywhere; }
+tbody tr:last-child td { border-bottom: 0; }
+.number { text-align: right; font-variant-numeric: tabular-nums; }
+summary { cursor: pointer; } summary h2 { display: inline; }
+details[open] summary { margin-bottom: 8px; }
+@media (max-width: 600px) { main { padding: 16px 8px 32px; } section { padding: 14px 12px; } th, td { padding-right: 10px; } }
+@media print { section { break-inside: avoid; } }
+`;
+
+/**
+ * One HTML file that loads nothing from elsewhere.
+ * @param charts markup and style of the caller's own, shown after the first table
+ */
+export function htmlOf(
+  { title, verdict, isGood, tiles, tables }: ReportDocument,
+  charts = { html: "", style: "" },
+): string {
+  const figures = tiles.map(
+    ([value, what]) => `<div><dd>${escapeHtml(value)}</dd><dt>${escapeHtml(what)}</dt></div>`,
+  );
+  return [
+    '<!doctype html><html lang="en"><head><meta charset="utf-8">',
+    '<meta name="viewport" content="width=device-width, initial-scale=1">',
+    // The page may hold hostile names: whatever slipped through could still load and run nothing.
+    `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">`,
+    `<title>${escapeHtml(`${title}: ${verdict}`)}</title><style>${STYLE}${charts.style}</style></head><body><main>`,
+    `<header><h1>${escapeHtml(title)}</h1><p class="verdict ${isGood ? "passed" : "failed-run"}">${escapeHtml(verdict)}</p></header>`,
+    `<dl class="tiles">${figures.join("")}</dl>`,
+    ...tables.slice(0, 1).map(table),
+    charts.html,
+    ...tables.slice(1).map(table),
+    "</main></body></html>",
+  ].join("\n");
+}
+
+/** Text that is safe as HTML and SVG content and in quoted attributes. */
+export function escapeHtml(value: string): string {
+  return (
+    value
+      // Control characters are not allowed in XML, escaped or not.
+      .replace(/[^\P{Cc}\t\n]/gu, "\ufffd")
+      .replace(/&/g, "&amp;")
+      .replace(/</g, "&lt;")
+      .replace(/>/g, "&gt;")
+      .replace(/"/g, "&quot;")
+      .replace(/'/g, "&#39;")
+  );
+}
+
+function table({ title, about, head, rows, numbers = [], long }: ReportTable): string {
+  const right = (column: number) => (numbers.includes(column) ? ' class="number"' : "");
+  const cells = (row: readonly string[]) =>
+    row.map(
+      (value, column) => `<td${right(column)}>${value === "FAILS" ? mark(value) : cellText(value)}</td>`,
+    );
+  const body =
+    rows.length === 0
+      ? "<p>None.</p>"
+      : `<div class="scroll"><table><thead><tr>${head.map((name, column) => `<th scope="col"${right(column)}>${escapeHtml(name)}</th>`).join("")}</tr></thead>` +
+        `<tbody>${rows.map((row) => `<tr>${cells(row).join("")}</tr>`).join("\n")}</tbody></table></div>`;
+  const told = about === undefined ? "" : `<p>${escapeHtml(about)}</p>`;
+  return long === true
+    ? `<section><details><summary><h2>${escapeHtml(title)} (${rows.length})</h2></summary>${told}${body}</details></section>`
+    : `<section><h2>${escapeHtml(title)}</h2>${told}${body}</section>`;
+}
+
+/** Short values stay on one line. Only what is longer than any word, such as a digest, may break within itself. */
+function cellText(value: string): string {
+  if (value.length <= 14) return `<span class="short">${escapeHtml(value)}</span>`;
+  return value
+    .split(/(\S{25,})/)
+    .map((part, index) =>
+      index % 2 === 1 ? `<span class="long">${escapeHtml(part)}</span>` : escapeHtml(part),
+    )
+    .join("");
+}
+
+function mark(value: string): string {
+  return `<strong class="bad">${value}</strong>`;
+}

@@ -1,0 +1,79 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { OUR_LABELS } from "../../cluster/fieldOwners";
+import { nameOf } from "../../cluster/fields";
+import { readJournal } from "../../cluster/journal";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { collectionPath } from "../../cluster/paths";
+import { withLiveAccess } from "../../gate/read/liveAccess";
+import { targetLine } from "../../gate/statusText";
+import { stackConfig, stackName } from "../stackFile";
+import { readStatus } from "../statusCommand";
+import { parseWords, print, type Command } from "../terminal";
+import { htmlOf, markdownOf } from "./document";
+import { moveReport, type Leftover } from "./moveReport";
+
+const USAGE = `npm run report -- STACK [--out FOLDER]
+  (of the installed package: npx openbao-raft-migration report STACK)
+  writes report-STACK.html and report-STACK.md from the cluster's journal
+  --out  where to write them; default: this folder`;
+
+export const reportCommand: Command = {
+  usage: USAGE,
+  async run(words) {
+    const { values, positionals } = parseWords(words, { out: { type: "string" } }, USAGE);
+    print(await writeReport(process.cwd(), stackName(positionals, USAGE), values.out ?? process.cwd()));
+    return 0;
+  },
+};
+
+/** @returns a sentence with the two files @throws Error if the cluster has no journal, or cannot be read */
+export async function writeReport(folder: string, stack: string, out: string): Promise<string> {
+  const config = stackConfig(folder, stack);
+  const report = await withLiveAccess(config, async (access) => {
+    const status = await readStatus(config, access, stack);
+    const { kube } = access;
+    if (kube === undefined || status.stages.length === 0)
+      throw new Error(
+        `No report was written: the journal of ${targetLine(status)} cannot be read. ${status.clients.why ?? ""}`,
+      );
+    const history = await readJournal(kube, config.namespace);
+    if (history.length === 0)
+      throw new Error(`No report was written: no stage has run on ${targetLine(status)}.`);
+    return moveReport({ status, config, history, leftovers: await readLeftovers(kube, config.namespace) });
+  });
+  mkdirSync(out, { recursive: true });
+  const base = join(out, `report-${stack.split("/").at(-1)}`);
+  writeFileSync(`${base}.html`, htmlOf(report));
+  writeFileSync(`${base}.md`, markdownOf(report));
+  const shown = relative(process.cwd(), base);
+  return `The report is in ${shown}.html and ${shown}.md.`;
+}
+
+const KINDS = {
+  Job: "batch/v1",
+  ConfigMap: "v1",
+  Secret: "v1",
+  Lease: "coordination.k8s.io/v1",
+  NetworkPolicy: "networking.k8s.io/v1",
+};
+
+/** Secrets are found by their label, so that no other one is read; all else by its name. */
+function readLeftovers(kube: KubeClient, namespace: string): Promise<Leftover[]> {
+  const labelSelector = Object.entries(OUR_LABELS)
+    .map((pair) => pair.join("="))
+    .join(",");
+  return Promise.all(
+    Object.entries(KINDS).map(async ([kind, apiVersion]): Promise<Leftover> => {
+      const path = collectionPath({ apiVersion, kind }, namespace);
+      const isSecret = kind === "Secret";
+      const objects = await kube
+        .list<KubeObject>(path, isSecret ? { labelSelector } : {})
+        .catch(() => undefined);
+      if (objects === undefined || isSecret) return { kind, count: objects?.length };
+      const names = objects.map(nameOf).filter((name) => name.startsWith("openbao-raft"));
+      return { kind, count: names.length, names };
+    }),
+  );
+}

@@ -1,0 +1,136 @@
+// What a rollback that discards the writes on Raft would lose. Raft may be broken, so nothing here ever stops that rollback.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { replacePrivateFile } from "../../cluster/privateFile";
+import type { KubeClient } from "../../cluster/kubeClient";
+import { clean } from "../../cluster/text";
+import type { MigrationConfig } from "../../config/configSchema";
+import { briefingRow } from "../../gate/briefing";
+import { withLiveAccess } from "../../gate/read/liveAccess";
+import type { Inventory } from "../../openbao/inventory/entries";
+import { takeInventory } from "../../openbao/inventory/inventory";
+import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
+import { judgeEntry } from "../../openbao/inventory/judgeEntry";
+import { readRootToken } from "../../openbao/keys/keySecret";
+import { readTokenFile } from "../../openbao/keys/tokenFile";
+import type { OpenBao } from "../../openbao/openBaoClient";
+import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
+import { readStatus } from "../statusCommand";
+
+/** In the project; Git ignores it. */
+const FOLDER = "discarded";
+/** Clients may be waiting for the old server. */
+const COUNT_SECONDS = 120;
+
+export interface Discarded {
+  /** Reads Raft. @returns lines for the briefing */
+  count(): Promise<string[]>;
+  /** Saves a snapshot, and the names of the last count. @returns what was saved and what was not, in words */
+  save(): Promise<string[]>;
+}
+
+/** What Raft has and the old file storage has not, by name. */
+export type Loss = Readonly<Record<"new" | "changed" | "deleted", readonly string[]>>;
+
+/** Pure. What was deleted on Raft comes back. */
+export function lossOf(atStop: Inventory, onRaft: Inventory): Loss {
+  const old = new Map(atStop.entries.map((entry) => [entry.id, entry]));
+  const [added, changed]: [string[], string[]] = [[], []];
+  for (const entry of onRaft.entries) {
+    const before = old.get(entry.id);
+    old.delete(entry.id);
+    if (before === undefined) added.push(entry.name);
+    else if (!["equal", "notCompared"].includes(judgeEntry(before, entry).outcome)) changed.push(entry.name);
+  }
+  return {
+    new: added.sort(),
+    changed: changed.sort(),
+    deleted: [...old.values()].map(({ name }) => name).sort(),
+  };
+}
+
+export function liveDiscarded(folder: string, stack: string, config: MigrationConfig): Discarded {
+  let loss: Loss | undefined;
+  const onLeader = <T>(work: (leader: Leader) => Promise<T>) => withLeader(config, stack, work);
+  return {
+    async count() {
+      try {
+        loss = await onLeader((leader) => readLoss(config, leader));
+      } catch (error) {
+        return briefingRow("", `It could not be counted: ${clean((error as Error).message, 300)}`);
+      }
+      if (loss === undefined) return [];
+      const counts = `${loss.new.length} new and ${loss.changed.length} changed entries so far. ${loss.deleted.length} that were deleted come back`;
+      return [
+        ...briefingRow("", counts),
+        ...briefingRow("Kept", `a Raft snapshot and the lost names, in ${FOLDER}/`),
+      ];
+    },
+
+    async save() {
+      const base = join(
+        FOLDER,
+        `${stack.split("/").at(-1)}-${new Date().toISOString().replace(/\.\d+|[-:]/g, "")}`,
+      );
+      const place = (ending: string) => {
+        mkdirSync(join(folder, FOLDER), { recursive: true, mode: 0o700 });
+        writeFileSync(join(folder, FOLDER, ".gitignore"), "*\n");
+        return join(folder, base + ending);
+      };
+      const lines: string[] = [];
+      try {
+        if (loss !== undefined) {
+          const names = Object.entries(loss).flatMap(([what, all]) =>
+            all.map((name) => `${what} ${JSON.stringify(name)}\n`),
+          );
+          replacePrivateFile(place(".txt"), names.join(""));
+          lines.push(`The names of what is lost are in ${base}.txt.`);
+        }
+        const seconds = config.copyTimeoutSeconds;
+        const saved = await onLeader(({ bao, token }) =>
+          saveSnapshot(bao, token, place(".snap"), seconds * 1000),
+        );
+        if (saved !== undefined) lines.push(`A snapshot of Raft is in ${base}.snap.`);
+      } catch (error) {
+        lines.push(
+          `No snapshot was saved: ${clean((error as Error).message, 300)}. Raft's files stay on the volumes.`,
+        );
+      }
+      return lines;
+    },
+  };
+}
+
+interface Leader {
+  readonly kube: KubeClient;
+  readonly bao: OpenBao;
+  readonly token: string;
+}
+
+/** Undefined if no server has run on Raft yet, or none does any more. @throws Error if one does, and none leads */
+function withLeader<T>(
+  config: MigrationConfig,
+  stack: string,
+  work: (leader: Leader) => Promise<T>,
+): Promise<T | undefined> {
+  return withLiveAccess(config, async (access) => {
+    const onRaft = (await readStatus(config, access, stack)).servers.filter(
+      ({ storage }) => storage === "raft",
+    );
+    const { kube } = access;
+    if (kube === undefined || onRaft.length === 0) return undefined;
+    const leader = onRaft.find(({ state }) => state === "active");
+    if (leader === undefined) throw new Error("no server leads");
+    const { namespace, keySecret, tokenFile } = config;
+    const token =
+      tokenFile === undefined ? await readRootToken(kube, namespace, keySecret) : readTokenFile(tokenFile);
+    return work({ kube, bao: access.openBao(leader.pod), token });
+  });
+}
+
+async function readLoss({ namespace }: MigrationConfig, { kube, bao, token }: Leader): Promise<Loss> {
+  const before = await loadInventory(kube, namespace, "cutover");
+  if (before === undefined) throw new Error("no inventory of the old file storage is stored");
+  const hmacKey = await inventoryKey(kube, namespace);
+  return lossOf(before, await takeInventory(bao, token, { hmacKey, before, seconds: COUNT_SECONDS }));
+}

@@ -1,0 +1,90 @@
+import { rollbackCommand as commandFor } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import { dataPath } from "../../config/dataPath";
+import { rollbackValue, type WayBack } from "../../config/wayBack";
+import { stackConfig, stackName } from "../stackFile";
+import { ioOf, isVerbose } from "../stage/stageCommand";
+import { carryOut, passphraseFor, type StageIo } from "../stage/stageRun";
+import { parseWords, type Command } from "../terminal";
+import { liveDiscarded, type Discarded } from "./discarded";
+
+const USAGE = `npm run rollback -- STACK [--one-node | --discard-writes] [--yes] [--verbose]
+  (of the installed package: npx openbao-raft-migration rollback STACK)
+  takes the move back, until stage land: previews, asks, and sets the config key rollback
+  without a flag    to the standalone server on file storage, with every write
+  --one-node        to one node on Raft, with every write and no outage
+  --discard-writes  to the file storage as it was at the stop; needs no healthy Raft
+  --yes             does not ask
+  --verbose         shows Pulumi's own output, and lists every check
+Exit code: 0 done, 10 refused with nothing done, 1 failed`;
+
+export interface RollbackArguments {
+  readonly stack: string;
+  readonly way: WayBack;
+  readonly yes: boolean;
+  readonly verbose: boolean;
+}
+
+export const rollbackCommand: Command = {
+  usage: USAGE,
+  run(words) {
+    const wanted = parseRollbackArguments(words);
+    const io = ioOf("rollback", { ...wanted, json: false });
+    const config = stackConfig(io.folder, wanted.stack);
+    refuseOtherPath(wanted, config);
+    return runRollback(wanted, io, liveDiscarded(io.folder, wanted.stack, config));
+  },
+};
+
+/** @throws Error with the usage */
+export function parseRollbackArguments(words: readonly string[]): RollbackArguments {
+  const flag = { type: "boolean", default: false } as const;
+  const options = { "one-node": flag, "discard-writes": flag, yes: flag, verbose: flag };
+  const { values, positionals } = parseWords(words, options, USAGE);
+  const [way = "keep-writes", other] = (["one-node", "discard-writes"] as const).filter((one) => values[one]);
+  if (other !== undefined) throw new Error(`Choose one: --one-node or --discard-writes.\n${USAGE}`);
+  return { stack: stackName(positionals, USAGE), way, yes: values.yes, verbose: isVerbose(values.verbose) };
+}
+
+/** The gate would name a config key that the user has not set. @throws Error */
+export function refuseOtherPath({ stack, way }: RollbackArguments, config: MigrationConfig): void {
+  const { fromFileStorage, keepsStore } = dataPath(config);
+  if (fromFileStorage || way === "one-node" || (way === "discard-writes" && !keepsStore)) return;
+  const ways = [`To go back to one node on Raft, with every write:\n  ${commandFor(stack, "one-node")}`];
+  if (!keepsStore)
+    ways.push(
+      `If the source was on file storage, to go back there WITHOUT the writes:\n  ${commandFor(stack, "discard-writes")}`,
+    );
+  throw new Error(
+    `Nothing was done: a move by carry ${config.carry} cannot go back this way.\n${ways.join("\n")}`,
+  );
+}
+
+/** @returns the exit code, as of the command `stage` */
+export async function runRollback(
+  wanted: RollbackArguments,
+  io: StageIo,
+  discarded: Discarded,
+): Promise<number> {
+  const { stack, way, yes } = wanted;
+  const run = {
+    ...wanted,
+    name: "rollback",
+    json: false,
+    passphrase: await passphraseFor(stack, io),
+    settings: { rollback: rollbackValue(way) },
+  };
+  if (way !== "discard-writes") return carryOut(run, io);
+  return carryOut(
+    {
+      ...run,
+      more: () => discarded.count(),
+      async before() {
+        // Clients have written while the question was on the screen.
+        if (!yes) await discarded.count();
+        for (const line of await discarded.save()) io.say(line);
+      },
+    },
+    io,
+  );
+}

@@ -1,0 +1,67 @@
+// A stack's config, read from its file: that needs no Pulumi run and no passphrase.
+import { existsSync } from "node:fs";
+import { basename, join } from "node:path";
+import { parse } from "yaml";
+import { at, isMap } from "../cluster/fields";
+import { clean } from "../cluster/text";
+import { readTextFile } from "../cluster/textFile";
+import { ownCommand } from "../config/commands";
+import type { MigrationConfig } from "../config/configSchema";
+import { parseConfig, plainConfig } from "../config/readConfig";
+import { PLACE_KEYS, readableConfig, topKey } from "../gate/read/liveAccess";
+
+/** The one word that names a stack. It becomes part of a file's name, and an argument of pulumi. @throws Error */
+export function stackName([name, ...more]: readonly (string | undefined)[], usage: string): string {
+  if (more.length > 0) throw new Error(`Unknown argument "${clean(more[0] ?? "")}".\n${usage}`);
+  if (name !== undefined && /^\w[-\w.]*(?:\/\w[-\w.]*){0,2}$/.test(name)) return name;
+  throw new Error(
+    `${name === undefined ? "No stack is named" : `"${clean(name)}" is no name of a stack`}.\n${usage}`,
+  );
+}
+
+export function stackFile(folder: string, stack: string): string {
+  return join(folder, `Pulumi.${stack.split("/").at(-1)}.yaml`);
+}
+
+/** The keys that a stack's file sets, as Pulumi hands them to the program. @throws Error if there is no such file */
+export function stackValues(folder: string, stack: string): Record<string, unknown> {
+  const file = stackFile(folder, stack);
+  if (!existsSync(file)) {
+    const init = ownCommand("init", `--stack ${stack.split("/").at(-1)}`);
+    throw new Error(
+      `There is no ${basename(file)} in ${folder}. Go to your project's folder, or make one:\n  ${init}`,
+    );
+  }
+  let config: unknown;
+  try {
+    config = at(parse(readTextFile(file)), "config");
+  } catch (cause) {
+    // The parser's message quotes the file.
+    throw new Error(`${file} cannot be read as YAML. This shows where:\n  pulumi config --stack ${stack}`, {
+      cause,
+    });
+  }
+  const texts = Object.entries(isMap(config) ? config : {}).map(
+    ([key, value]) => [key, typeof value === "object" ? JSON.stringify(value ?? {}) : String(value)] as const,
+  );
+  return plainConfig(Object.fromEntries(texts));
+}
+
+/**
+ * The config to read the cluster by. A wrong key gets its default, since the gate reports it.
+ * @throws Error if the file does not tell where the server is: a default would lead to another one
+ */
+export function stackConfig(folder: string, stack: string): MigrationConfig {
+  const values = stackValues(folder, stack);
+  const result = parseConfig(values);
+  const encrypted = PLACE_KEYS.find((key) => String(values[key]).startsWith('{"secure":'));
+  const wrong = result.ok ? undefined : result.findings.find(({ key }) => PLACE_KEYS.includes(topKey(key)));
+  const file = basename(stackFile(folder, stack));
+  if (encrypted !== undefined)
+    throw new Error(
+      `${file} has the key ${encrypted} as a secret, which only Pulumi can read. Set it again without --secret.`,
+    );
+  if (wrong !== undefined)
+    throw new Error(`${file}: ${wrong.key} is ${wrong.found}; expected ${wrong.expected}.`);
+  return readableConfig(result);
+}

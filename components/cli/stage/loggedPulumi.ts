@@ -1,0 +1,96 @@
+// Pulumi as a child process: either with its output on the screen, or with its output in a log and its events followed.
+import { spawn, type StdioOptions } from "node:child_process";
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  readSync,
+  rmSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import type { Progress } from "./progress";
+
+type Env = Readonly<Record<string, string>>;
+
+const FOLLOW_MS = 200;
+
+/** @returns Pulumi's exit code @throws Error if it cannot be started */
+export function runPulumi(args: readonly string[], env: Env, stdio: StdioOptions): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const child = spawn("pulumi", [...args], { env: { ...process.env, ...env }, stdio });
+    // Ctrl-C goes to both processes: Pulumi ends the current step, and this one waits for it.
+    const wait = () => undefined;
+    process.on("SIGINT", wait);
+    child.once("error", (error) => reject(new Error(cannotStart(error))));
+    child.once("close", (code) => {
+      process.off("SIGINT", wait);
+      resolve(code ?? 1);
+    });
+  });
+}
+
+function cannotStart(error: NodeJS.ErrnoException): string {
+  if (error.code !== "ENOENT") return `Nothing was done: pulumi cannot be started (${error.message}).`;
+  return "Nothing was done: there is no pulumi on your PATH. Install it: https://www.pulumi.com/docs/install/";
+}
+
+/** One log for all Pulumi commands of a stage's run. Only its owner can read it, and Git ignores its folder. */
+export class PulumiLog {
+  /** Where the output of the last command begins, in bytes. */
+  private lastFrom = 0;
+  private size = 0;
+
+  constructor(readonly file: string) {}
+
+  /** Runs pulumi, and hands `progress` each of its events as it happens. */
+  async run(args: readonly string[], env: Env, progress: Progress): Promise<number> {
+    mkdirSync(dirname(this.file), { recursive: true, mode: 0o700 });
+    writeFileSync(join(dirname(this.file), ".gitignore"), "*\n");
+    const events = `${this.file}.events`;
+    const [log, reader] = [openSync(this.file, "a", 0o600), openSync(events, "w+", 0o600)];
+    this.lastFrom = this.size + writeSync(log, `\n$ pulumi ${args.join(" ")}\n`);
+    const follow = lineFollower(reader, (line) => progress.take(line));
+    const timer = setInterval(() => (follow(), progress.tick()), FOLLOW_MS);
+    // Pulumi's own Automation API follows a run in the same way.
+    const more = args[0] === "config" ? [] : ["--event-log", events];
+    try {
+      const own = { ...env, PULUMI_DEBUG_COMMANDS: "true" };
+      return await runPulumi([...args, ...more, "--color", "never"], own, ["ignore", log, log]);
+    } finally {
+      clearInterval(timer);
+      follow();
+      progress.end("stopped");
+      [log, reader].forEach((one) => closeSync(one));
+      rmSync(events, { force: true });
+      this.size = readFileSync(this.file).length;
+    }
+  }
+
+  /** What the last command said of an error, for a failure that has no event: a wrong passphrase, a locked stack. */
+  lastError(): string {
+    const output = readFileSync(this.file).subarray(this.lastFrom).toString("utf8");
+    return output
+      .slice(Math.max(0, output.search(/^error: /m)))
+      .trim()
+      .split("\n")
+      .slice(-12)
+      .join("\n");
+  }
+}
+
+/** @returns a function that hands over the whole lines that were added to the file since its last call */
+function lineFollower(file: number, take: (line: string) => void): () => void {
+  const [decoder, chunk] = [new StringDecoder("utf8"), Buffer.alloc(1 << 16)];
+  let [position, rest] = [0, ""];
+  return () => {
+    for (let size; (size = readSync(file, chunk, 0, chunk.length, position)) > 0; position += size) {
+      const lines = (rest + decoder.write(chunk.subarray(0, size))).split("\n");
+      rest = lines.pop() ?? "";
+      lines.forEach(take);
+    }
+  };
+}

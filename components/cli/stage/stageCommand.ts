@@ -1,0 +1,156 @@
+import { join } from "node:path";
+import { createLogUpdate } from "log-update";
+import { currentEntries, readJournal, type JournalEntry } from "../../cluster/journal";
+import { clean } from "../../cluster/text";
+import { remedyFor } from "../../config/commands";
+import { STAGES } from "../../config/configSchema";
+import { DATA_PATHS } from "../../config/dataPath";
+import { VERBOSE } from "../../gate/report";
+import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
+import { placeOf } from "../../gate/status";
+import { statusLines } from "../../gate/statusText";
+import { isInOutage, isTakenBack } from "../../run/rollbackState";
+import { writeReport } from "../report/reportCommand";
+import { stackConfig, stackValues } from "../stackFile";
+import { liveStatus } from "../statusCommand";
+import { askUser, paintFor, print, say, type Command } from "../terminal";
+import { PulumiLog, runPulumi } from "./loggedPulumi";
+import { helpLines, messageLines, Progress, type ProgressOutput } from "./progress";
+import { parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
+import { runStage, type StageIo } from "./stageRun";
+
+const LOGS = ".pulumi-logs";
+/** In a CI log, how often a long step says how far it has come. */
+const LOG_PROGRESS_MS = 30_000;
+
+export const stageCommand: Command = {
+  usage: USAGE,
+  run(words) {
+    const wanted = parseStageArguments(words);
+    const all = { ...wanted, verbose: isVerbose(wanted.verbose) };
+    return runStage(all, ioOf(all.stage, all));
+  },
+};
+
+export function isVerbose(byFlag: boolean): boolean {
+  return byFlag || process.env[VERBOSE] === "1";
+}
+
+/** The terminal, Pulumi and the cluster, for one run. @param name of its log */
+export function ioOf(
+  name: string,
+  { stack, json, verbose }: Pick<StageArguments, "stack" | "json" | "verbose">,
+): StageIo {
+  const folder = process.cwd();
+  const time = new Date().toISOString().replace(/\.\d+|[-:]/g, "");
+  const log = new PulumiLog(join(LOGS, `${stack.replaceAll("/", ".")}-${name}-${time}.log`));
+  const isQuiet = !json && !verbose;
+  // With --json, standard output has the report alone.
+  const stream = json ? process.stderr : process.stdout;
+  const tell = json ? say : print;
+  const paint = paintFor(stream);
+  let progress: Progress | undefined;
+  let isInterrupted = false;
+  const loudly = (args: readonly string[], env: Readonly<Record<string, string>>) => {
+    const interrupted = () => void (isInterrupted = true);
+    process.once("SIGINT", interrupted);
+    return runPulumi(args, env, ["ignore", stream.fd, 2]).finally(() => process.off("SIGINT", interrupted));
+  };
+  const quietly = async (args: readonly string[], env: Readonly<Record<string, string>>) => {
+    if (args[0] === "preview") tell(`Checking the cluster. Pulumi's log: ${log.file}`);
+    const interrupted = () => {
+      isInterrupted = true;
+      progress?.end("stopped");
+      tell("Stopping. This takes a moment.");
+    };
+    process.once("SIGINT", interrupted);
+    progress = new Progress(args[0] === "up" ? outputOn(stream) : NOWHERE, paint);
+    return log.run(args, env, progress).finally(() => process.off("SIGINT", interrupted));
+  };
+  // The stage's result stands, whatever happens to these.
+  const besides = (work: () => Promise<void>) => work().catch((error: Error) => tell(error.message));
+  return {
+    folder,
+    say: tell,
+    print,
+    ask: (question) => askUser(question, { hidden: false }),
+    askHidden: (question) => askUser(question, { hidden: true }),
+    pulumi: (args, env) => (isQuiet ? quietly : loudly)(args, env),
+    sayErrors() {
+      if (progress === undefined) return;
+      if (isInterrupted) return tell("The run was interrupted. Another run goes on where this one ended.");
+      const place = attempt(() => {
+        const config = stackConfig(folder, stack);
+        return placeOf(config, { stack, context: contextOf(config, {}) });
+      });
+      const errors = progress.errors.size > 0 ? [...progress.errors] : [log.lastError()];
+      const filled = (text: string) => (place ? remedyFor(text, place) : text);
+      const lines = errors.flatMap((text) => filled(text).split("\n"));
+      const said = lines.flatMap((line) => messageLines(clean(line, 4000)));
+      tell(["", ...said, ...helpLines(errors).map(filled), `Pulumi's log: ${log.file}`].join("\n"));
+    },
+    sayStatus: (afterUpdate) =>
+      besides(async () =>
+        tell(["", ...statusLines(await liveStatus(folder, stack, afterUpdate), paint)].join("\n")),
+      ),
+    writeReport: () => besides(async () => tell(await writeReport(folder, stack, folder))),
+    async isTakenBack() {
+      const config = attempt(() => stackConfig(folder, stack));
+      return (
+        config !== undefined &&
+        config.rollback !== false &&
+        isTakenBack(await liveJournal(folder, stack), config)
+      );
+    },
+    isDownInCutover: async () =>
+      !isInterrupted &&
+      isInOutage(await liveJournal(folder, stack)) &&
+      (await liveStatus(folder, stack, true)).clients.served !== true,
+    assertUndoable() {
+      const { carry } = stackConfig(folder, stack);
+      if (DATA_PATHS[carry].fromFileStorage) return;
+      throw new Error(
+        `Nothing was done: --undo-on-failure is for carry migrate, and the config says ${carry}. Leave the flag out.`,
+      );
+    },
+    configuredStage: () => STAGES.find((one) => one === attempt(() => stackValues(folder, stack)["stage"])),
+  };
+}
+
+/** The entries that count; none if the cluster cannot be read, which the gate then says. */
+function liveJournal(folder: string, stack: string): Promise<readonly JournalEntry[]> {
+  const config = stackConfig(folder, stack);
+  return withLiveAccess(config, async ({ kube }) =>
+    kube === undefined ? [] : currentEntries(await readJournal(kube, config.namespace).catch(() => [])),
+  );
+}
+
+/** For what Pulumi itself reports better, such as a stack without a file. */
+function attempt<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+const NOWHERE: ProgressOutput = { line: () => undefined, working: () => undefined };
+
+/** On a terminal the last line changes in place; a log gets a new one now and then. */
+function outputOn(stream: NodeJS.WriteStream): ProgressOutput {
+  const write = (text: string) => void stream.write(`${text}\n`);
+  if (stream.isTTY) {
+    const live = createLogUpdate(stream, { showCursor: true });
+    return {
+      line: (text) => (live.clear(), write(text)),
+      working: (text) => (text === undefined ? live.clear() : live(text.slice(0, stream.columns - 1))),
+    };
+  }
+  let written = performance.now();
+  const line = (text: string) => ((written = performance.now()), write(text));
+  return {
+    line,
+    working: (text) =>
+      void (text !== undefined && performance.now() - written > LOG_PROGRESS_MS && line(text)),
+  };
+}

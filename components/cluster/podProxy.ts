@@ -1,0 +1,79 @@
+import type { V1Container, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import { at, listAt, textAt } from "./fields";
+import type { KubeClient } from "./kubeClient";
+import type { KubeObject } from "./kubeObject";
+import { podsPath } from "./paths";
+import { serverContainer } from "./serverContainer";
+
+/** HTTP_PROXY, HTTPS_PROXY and NO_PROXY, in either case. A proxy's address may hold a password, so it is not the real one. */
+export type ProxyVariables = Readonly<Record<string, string>>;
+
+const NAMES = /^(?:(?:HTTPS?|NO)_PROXY|(?:https?|no)_proxy)$/;
+
+/**
+ * The proxy variables that a new server will have. A webhook may add them, so they are read from the first pod if that was
+ * made from today's template.
+ */
+export async function readPodProxy(
+  kube: KubeClient,
+  namespace: string,
+  set: V1StatefulSet,
+): Promise<ProxyVariables> {
+  const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(namespace)}/${set.metadata?.name}-0`);
+  const isCurrent = pod?.metadata?.labels?.["controller-revision-hash"] === set.status?.updateRevision;
+  const containers = [set.spec?.template.spec, isCurrent ? pod?.spec : undefined].flatMap(
+    (spec) => serverContainer(spec?.containers) ?? [],
+  );
+  const all = (await Promise.all(containers.map((one) => variablesOf(kube, namespace, one)))).flat();
+  return Object.fromEntries(
+    all.map(([name, value]) => [name, /^no/i.test(name) || value === "" ? value : "http://proxy"]),
+  );
+}
+
+/** In the order in which a later one replaces an earlier one. */
+async function variablesOf(
+  kube: KubeClient,
+  namespace: string,
+  container: V1Container,
+): Promise<[string, string][]> {
+  const whole = listAt(container, "envFrom").map(async (source) => {
+    const data = await dataOf(kube, namespace, at(source, "configMapRef"), at(source, "secretRef"));
+    return Object.entries(data).map(([key, value]): [string, string] => [
+      (textAt(source, "prefix") ?? "") + key,
+      value,
+    ]);
+  });
+  const single = (container.env ?? [])
+    .filter(({ name }) => NAMES.test(name))
+    .map(async ({ name, value, valueFrom }): Promise<[string, string][]> => {
+      const { configMapKeyRef, secretKeyRef } = valueFrom ?? {};
+      const data = await dataOf(kube, namespace, configMapKeyRef, secretKeyRef);
+      return [[name, value ?? data[(configMapKeyRef ?? secretKeyRef)?.key ?? ""] ?? ""]];
+    });
+  const found = (await Promise.all([...whole, ...single])).flat().filter(([name]) => NAMES.test(name));
+  // Kubernetes fills in $(NAME), as in no_proxy: $(NO_PROXY).
+  const known = new Map<string, string>();
+  for (const [name, value] of found)
+    known.set(
+      name,
+      value.replace(/\$\((\w+)\)/g, (text, other: string) => known.get(other) ?? text),
+    );
+  return [...known];
+}
+
+async function dataOf(
+  kube: KubeClient,
+  namespace: string,
+  configMap: unknown,
+  secret: unknown,
+): Promise<Record<string, string>> {
+  const name = textAt(secret ?? configMap, "name");
+  if (name === undefined) return {};
+  const kind = secret === undefined ? "configmaps" : "secrets";
+  const object = await kube.find<KubeObject & { data?: Record<string, string> }>(
+    `/api/v1/namespaces/${namespace}/${kind}/${name}`,
+  );
+  const decoded = (value: string) =>
+    secret === undefined ? value : Buffer.from(value, "base64").toString("utf8");
+  return Object.fromEntries(Object.entries(object?.data ?? {}).map(([key, value]) => [key, decoded(value)]));
+}

@@ -1,0 +1,31 @@
+import { z } from "zod";
+
+/** The ways back that lose no write, by their values of the config key `rollback`. */
+export const KEEPING_WAYS = ["keep-writes", "one-node"] as const;
+
+export type KeepingWay = (typeof KEEPING_WAYS)[number];
+export type WayBack = KeepingWay | "discard-writes";
+
+/** The ways that end on file storage. */
+export const TO_FILE_STORAGE: readonly WayBack[] = ["keep-writes", "discard-writes"];
+
+export const rollbackSchema = z
+  .literal([false, true, ...KEEPING_WAYS])
+  .default(false)
+  .describe(
+    "go back instead of going on: keep-writes (to file storage, with every write), one-node (to one node on Raft), or true (to the file storage as it was at the stop)",
+  );
+
+/** The way that the config key `rollback` asks for; undefined for the way forward. */
+export function wayBackOf({
+  rollback,
+}: {
+  readonly rollback: z.output<typeof rollbackSchema>;
+}): WayBack | undefined {
+  return typeof rollback === "string" ? rollback : rollback ? "discard-writes" : undefined;
+}
+
+/** The value of the config key `rollback` for a way. */
+export function rollbackValue(way: WayBack): string {
+  return way === "discard-writes" ? "true" : way;
+}

@@ -1,0 +1,87 @@
+import { createHash } from "node:crypto";
+import { planDigest } from "../../run/evidence/planDigest";
+import type { Gate } from "../evaluate";
+import type { Observed } from "../read/observed";
+import { clean } from "../../cluster/text";
+import { planPartsOf } from "../planParts";
+
+/** What a preview saw, by name, in short texts without a secret. */
+export type PreviewedState = Readonly<Record<string, string>>;
+
+/**
+ * Pure: the facts that must be the same when the preview is carried out (hazard F64). Figures that always change, such as
+ * free space or times, are not among them, but the verdicts of the checks that read them are.
+ */
+export function previewedState({ snapshot, config, report, observed }: Gate): PreviewedState {
+  const facts: Record<string, string> = {
+    config: digest(config),
+    plan: planDigest(planPartsOf(snapshot, config)),
+    "stage observed": observed,
+    HelmRelease: told(snapshot.release, (one) =>
+      one === undefined
+        ? "absent"
+        : `generation ${one.generation ?? "?"}, ${one.mode}${one.suspended ? ", suspended" : ""}`,
+    ),
+    StatefulSet: told(snapshot.statefulSet, (one) =>
+      one === undefined ? "absent" : `${one.replicas} replicas, ${one.image}, revision ${one.updateRevision}`,
+    ),
+    "server config": told(snapshot.serverConfig, digest),
+    "key Secret": told(snapshot.keySecret, (one) => (one.present ? `version ${one.version}` : "absent")),
+    "network policies": told(snapshot.policies, digest),
+    "Cilium policies": told(snapshot.ciliumPolicies, digest),
+    journal: told(snapshot.journal, (entries) => `${entries.length} entries`),
+    "run id": told(snapshot.runId, (id) => id ?? "none"),
+    rehearsal: told(snapshot.rehearsal, digest),
+    checkout: told(snapshot.checkout, (one) =>
+      one === undefined ? "none" : `${one.folder}, branch ${one.branch}, ${one.changed.length} changes`,
+    ),
+    ...each(snapshot.pods, "pod", (pod) => `uid ${pod.uid}, revision ${pod.revision}, ${pod.image}`),
+    ...each(snapshot.claims, "claim", (claim) => `${claim.phase}, volume ${claim.volume}`),
+    ...each(snapshot.owners, "writer", (one) => (one.suspended ? "suspended" : "active")),
+    ...each(snapshot.cronJobs, "CronJob", (one) => (one.suspended ? "suspended" : "active")),
+  };
+  for (const [pod, status] of Object.entries(snapshot.servers)) {
+    facts[clean(`server ${pod}`)] = told(
+      status,
+      ({ seal }) =>
+        `storage ${seal.storageType}, ${seal.initialized ? "initialised" : "not initialised"}, ${seal.sealed ? "sealed" : "unsealed"}, version ${seal.version}, cluster ${seal.clusterId ?? "none"}`,
+    );
+  }
+  for (const row of report.rows) facts[`check ${row.check.id}`] = row.outcome;
+  return facts;
+}
+
+/** What differs, fact by fact, and what appeared or went. */
+export function factDifferences(
+  before: PreviewedState,
+  now: PreviewedState,
+): { readonly fact: string; readonly before: string; readonly now: string }[] {
+  return [...new Set([...Object.keys(before), ...Object.keys(now)])]
+    .map((fact) => ({ fact, before: factOf(before, fact), now: factOf(now, fact) }))
+    .filter((one) => one.before !== one.now);
+}
+
+function factOf(facts: PreviewedState, fact: string): string {
+  return Object.hasOwn(facts, fact) ? facts[fact]! : "absent";
+}
+
+/** Without the reason if a part is not known: a server that crashes gives another error each time. */
+function told<T>(part: Observed<T>, say: (value: T) => string): string {
+  return clean(part.known ? say(part.value) : "not known", 500);
+}
+
+function each<T extends { readonly name: string }>(
+  part: Observed<readonly T[]>,
+  kind: string,
+  say: (value: T) => string,
+): Record<string, string> {
+  if (!part.known) return { [`${kind}s`]: told(part, () => "") };
+  return Object.fromEntries(
+    part.value.map((one) => [clean(`${kind} ${one.name}`), told({ known: true, value: one }, say)]),
+  );
+}
+
+function digest(value: unknown): string {
+  if (value === undefined) return "none";
+  return createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, 16);
+}

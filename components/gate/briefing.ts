@@ -1,0 +1,263 @@
+// What `stage` shows before its question: the changes, then what the run does, its outage and its way back.
+import { structuredPatch } from "diff";
+import { lastDone } from "../cluster/journal";
+import { at } from "../cluster/fields";
+import type { KubeClient } from "../cluster/kubeClient";
+import { clean } from "../cluster/text";
+import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
+import type { ServerConfig } from "../openbao/config/configBlocks";
+import { holdsCredential, OWNED_VALUES } from "../openbao/config/targetValues";
+import { askedValues, wantsRaft } from "../release/helmRelease";
+import { readRelease } from "../release/releaseReader";
+import { raftLayer } from "../release/values/raftLayer";
+import { raftTarget, sourceConfig } from "../release/values/raftTarget";
+import { largestFile } from "../run/entrySize";
+import { expectedOutageSeconds } from "../run/expectedOutage";
+import { ageWords, rollbackState } from "../run/rollbackState";
+import type { ClusterState } from "./read/clusterState";
+import { valueOr } from "./read/observed";
+import { hasMoved, server0 } from "./progress";
+import { sealOf, unsealMethodIn, unsealRounds } from "./seal";
+import { stagesOf } from "./status";
+import { prose } from "./statusText";
+
+export interface Briefing {
+  readonly lines: readonly string[];
+  /** What the answer yes allows, such as "Stop the server of". The target follows it. */
+  readonly question: string;
+}
+
+/** The stages up to the config's that the journal does not have as passed. */
+function dueStages(snapshot: ClusterState, config: MigrationConfig): Stage[] {
+  return stagesOf(snapshot, config)
+    .filter(({ stage, state }) => state !== "passed" && reaches(config.stage, stage))
+    .map(({ stage }) => stage);
+}
+
+/** Pure. */
+export function briefingOf(snapshot: ClusterState, config: MigrationConfig): Briefing {
+  if (config.rollback) return rollbackBriefing(snapshot, config);
+  const due = dueStages(snapshot, config);
+  const journal = valueOr(snapshot.journal, []);
+  const stops =
+    due.includes("cutover") && !snapshot.path.keepsStore && lastDone(journal, "stop") === undefined;
+  const cleans = config.cleanup !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
+  const sentences = [
+    ...due.map((stage) =>
+      stage === "cutover" && lastDone(journal, "stop") !== undefined
+        ? "Stage cutover goes on where the last run ended."
+        : `Stage ${stage} ${deedOf(stage, snapshot, config)}.`,
+    ),
+    ...(cleans
+      ? [
+          `The old file storage and its copy are DELETED from claim data-${config.release}-0, since the config has the key cleanup. Raft's data there stays.`,
+        ]
+      : []),
+  ];
+  if (sentences.length === 0) {
+    const lines = prose(`Stage ${config.stage} is passed already. This run repeats no step that is done.`);
+    return { lines, question: `Run stage ${config.stage} again on` };
+  }
+  const lines = [
+    ...sentences.flatMap((sentence) => prose(sentence)),
+    ...briefingRow("Outage", outageOf(due, snapshot, config)),
+    ...briefingRow("Key shares", roundsOf(due, snapshot, config)),
+    ...briefingRow("Way back", wayBackOf(snapshot, config)),
+  ];
+  if (cleans && due.length === 0) return { lines, question: "Delete the old file storage of" };
+  return { lines, question: stops ? "Stop the server of" : `Carry out stage ${config.stage} on` };
+}
+
+function rollbackBriefing(snapshot: ClusterState, config: MigrationConfig): Briefing {
+  const { fileDataAsOf } = rollbackState(valueOr(snapshot.journal, []));
+  const first = `${config.release}-0`;
+  const unsealed = `until that server is unsealed${peopleWords(snapshot, config, " by ")}`;
+  if (config.rollback === "one-node") {
+    const lines = [
+      ...prose(
+        `The rollback makes ${first} the leader, and then takes the other nodes out. It stays on Raft.`,
+      ),
+      ...briefingRow("Outage", "a moment, if the leader changes"),
+      ...briefingRow("Lost", "nothing"),
+    ];
+    return { lines, question: "Go back to one node on" };
+  }
+  if (fileDataAsOf === undefined || server0(snapshot)?.seal.storageType === "file") {
+    const lines = prose(
+      "The rollback ends what is left of the move. The server runs on file storage, and is not stopped.",
+    );
+    return { lines, question: "Take back the move of" };
+  }
+  if (config.rollback === true) {
+    const lines = [
+      ...prose(`The rollback stops all servers, and starts ${first} on the old file storage.`),
+      ...briefingRow("Outage", unsealed),
+      ...briefingRow("LOST", `every write since ${ageWords(fileDataAsOf, new Date(snapshot.takenAt))}`),
+    ];
+    return { lines, question: "DISCARD the writes on Raft of" };
+  }
+  const isServed = Object.values(snapshot.servers).some((one) => one.known && one.value.health === 200);
+  const tries = isServed && hasMoved(snapshot);
+  const lines = [
+    ...prose(
+      `The rollback ${tries ? "first tries the way back on a copy, while Raft serves. Then it stops all servers, carries" : "carries"} Raft's entries back to file storage, starts ${first} on it, and compares the content.`,
+    ),
+    ...briefingRow("Outage", `${tries ? "from the stop " : ""}${unsealed}`),
+    ...briefingRow(
+      "Key shares",
+      tries && unsealMethodIn(snapshot, config) === "people"
+        ? "3 rounds for the copy, 1 for the server"
+        : undefined,
+    ),
+    ...briefingRow("Lost", "nothing. Raft's files and the old file storage stay on the volume"),
+  ];
+  return { lines, question: "Go back to file storage on" };
+}
+
+/** One row of the table below the sentences; none without a text. */
+export function briefingRow(name: string, text: string | undefined): string[] {
+  if (text === undefined) return [];
+  const indent = " ".repeat(14);
+  const [first = "", ...more] = prose(text, indent);
+  return [`  ${name.padEnd(12)}${first.trimStart()}`, ...more];
+}
+
+function copiedEntries({ journal, path }: ClusterState): number | undefined {
+  return path.fromFileStorage ? lastDone(valueOr(journal, []), "file-copy")?.observed.entries : undefined;
+}
+
+function deedOf(
+  stage: Stage,
+  snapshot: ClusterState,
+  { release, replicas, git, backup }: MigrationConfig,
+): string {
+  const { fromFileStorage, keepsStore, makesNewKeys, fromSnapshotFile } = snapshot.path;
+  const entries = copiedEntries(snapshot)?.toLocaleString("en");
+  const data = fromFileStorage
+    ? `moves ${entries === undefined ? "its data" : `${entries} entries`} to Raft`
+    : makesNewKeys
+      ? "starts an EMPTY store with new keys"
+      : `restores ${fromSnapshotFile ? "the snapshot file" : "its last snapshot"} into a new store`;
+  const deeds: Readonly<Record<Stage, string>> = {
+    network:
+      "opens ports 8200 and 8201 between the servers where a policy closes them, and proves it with probe pods",
+    backup: fromFileStorage
+      ? `copies the file storage on its volume${backup?.file === undefined ? "" : ` and to ${clean(backup.file)}`}, and tries the whole move on that copy`
+      : "saves and checks what the cutover needs",
+    cutover: keepsStore
+      ? "pauses what applies the chart"
+      : `stops ${release}-0, ${data}, and compares the content`,
+    replicas: replicas === 1 ? "adds no node" : `adds ${replicas - 1} nodes, one at a time`,
+    verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and restarts each node once${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and proves it`}`,
+    land: `${git === undefined ? "gives you the values to keep" : "commits the change to your Git checkout"}, and resumes what was paused`,
+    harden: "changes the seal or the root token, as the config key harden says",
+  };
+  return deeds[stage];
+}
+
+function outageOf(due: readonly Stage[], snapshot: ClusterState, config: MigrationConfig): string {
+  const entries = copiedEntries(snapshot);
+  const people = peopleWords(snapshot, config, ", then until it is unsealed by ");
+  if (due.includes("cutover") && !snapshot.path.keepsStore && !servesOnRaft(snapshot)) {
+    if (lastDone(valueOr(snapshot.journal, []), "stop") !== undefined)
+      return "it has begun, and this run ends it";
+    return entries === undefined
+      ? `from the stop until the data is on Raft${people}`
+      : `about ${expectedOutageSeconds(entries)} s on a local disk${people}`;
+  }
+  if (!due.includes("verify") && !due.includes("harden")) return "none";
+  return config.replicas === 1
+    ? `while the only node restarts${people}`
+    : "a moment, each time the leader changes";
+}
+
+/** True once the cutover's outage is over, whoever has unsealed the server. */
+function servesOnRaft(snapshot: ClusterState): boolean {
+  return hasMoved(snapshot) && server0(snapshot)?.seal.sealed === false;
+}
+
+function peopleWords(snapshot: ClusterState, config: MigrationConfig, before: string): string {
+  if (unsealMethodIn(snapshot, config) !== "people") return "";
+  return `${before}${sealOf(snapshot)?.threshold || "the"} key holders`;
+}
+
+function roundsOf(
+  due: readonly Stage[],
+  snapshot: ClusterState,
+  config: MigrationConfig,
+): string | undefined {
+  if (unsealMethodIn(snapshot, config) !== "people") return undefined;
+  const left = dueStages(snapshot, { ...config, stage: "land" });
+  const rounds = unsealRounds(snapshot, config).filter(
+    ({ stage }) => stage !== "cutover" || !servesOnRaft(snapshot),
+  );
+  const count = (stages: readonly Stage[]) =>
+    rounds.reduce((sum, one) => sum + (stages.includes(one.stage) ? one.rounds : 0), 0);
+  if (count(left) === 0) return undefined;
+  const seal = sealOf(snapshot);
+  const each = seal?.threshold ? `, each with ${seal.threshold} of ${seal.shares} shares` : "";
+  return `${count(due)} ${count(due) === 1 ? "round" : "rounds"} now, ${count(left)} until stage land${each}`;
+}
+
+function wayBackOf({ path }: ClusterState, { stage }: MigrationConfig): string {
+  if (reaches(stage, "land")) return "NONE from stage land on: new writes exist only on Raft";
+  if (!reaches(stage, "cutover")) return "not needed: the server goes on as it is";
+  return path.fromFileStorage
+    ? "rollback, with every write, until stage land"
+    : 'see "Going back" in docs/data-paths.md';
+}
+
+/** The changes of the chart's values and of the server config that the due stages make. */
+export async function readChanges(
+  kube: KubeClient,
+  snapshot: ClusterState,
+  config: MigrationConfig,
+): Promise<string[]> {
+  const due = config.rollback ? [] : dueStages(snapshot, config);
+  if (!due.includes("cutover") && !due.includes("replicas")) return [];
+  const release = await readRelease(kube, config);
+  const isFlipped = wantsRaft(release) || !due.includes("cutover");
+  const values = OWNED_VALUES.filter((path) => path.at(-1) !== "config").flatMap((path) => {
+    const isCount = path.at(-1) === "replicas";
+    const first = isFlipped ? undefined : (at(raftLayer(""), ...path) ?? 1);
+    const [from, to] = [
+      at(askedValues(release), ...path),
+      isCount && due.includes("replicas") ? config.replicas : first,
+    ];
+    if (to === undefined || to === from) return [];
+    return `  ${path.join(".")}: ${clean(JSON.stringify(from) ?? "not set")} -> ${JSON.stringify(to)}`;
+  });
+  const lines = values.length === 0 ? [] : ["Changes of the chart's values:", ...values];
+  if (isFlipped) return lines;
+  const [before, after] = await Promise.all([
+    sourceConfig(kube, config, release),
+    raftTarget(kube, config, release, largestFile(valueOr(snapshot.journal, []))),
+  ]);
+  return [...lines, "Changes of the server config (server.ha.raft.config):", ...configDiff(before, after)];
+}
+
+/** Pure: a unified diff. If the config holds a credential, only lines that cannot hold one keep their values. */
+export function configDiff(before: ServerConfig, after: ServerConfig): string[] {
+  const text = (config: ServerConfig) =>
+    `${(typeof config === "string" ? config : JSON.stringify(config, undefined, 2)).trim()}\n`;
+  const shown = holdsCredential(before) || holdsCredential(after) ? withoutValue : (line: string) => line;
+  const { hunks } = structuredPatch("", "", text(before), text(after), "", "", { context: 2 });
+  return hunks.flatMap(({ lines }, index) => [
+    ...(index === 0 ? [] : ["    ..."]),
+    ...lines.map((line) =>
+      `  ${line[0]} ${clean(shown(line.slice(1)).replaceAll("\t", "  ").trimEnd(), 2000)}`.trimEnd(),
+    ),
+  ]);
+}
+
+const HARMLESS = [
+  /^[\s{}[\],]*$/,
+  /^\s*(?:\w+(?: "[\w-]+")?|"[\w-]+":) [{[]\s*\}?,?\s*$/,
+  /^\s*"?(?:path|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
+];
+
+function withoutValue(line: string): string {
+  if (HARMLESS.some((one) => one.test(line))) return line;
+  const [, indent = "", key] = /^(\s*)("?[a-z_]+"?(?: *=|:) )?/.exec(line) ?? [];
+  return `${indent}${key ?? ""}(hidden)`;
+}

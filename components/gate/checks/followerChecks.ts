@@ -1,0 +1,229 @@
+import type { StatefulSetView } from "../../cluster/readWorkload";
+import { goesByProxy, routePast } from "../../openbao/config/joinRoute";
+import { podHost } from "../../openbao/config/retryJoin";
+import { missingVotePaths, VOTE_PATHS } from "../../openbao/raftVotes";
+import { valueOr } from "../read/observed";
+import { withFollowersDue } from "../withFollowersDue";
+import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
+
+const ONE_NODE = "Or stay with one node: set openbao-migration:replicas to 1";
+
+/** What does no harm to one server, and keeps a second from joining or from staying up. Each stops the first preview. */
+export const followerChecks: readonly Check[] = [
+  {
+    id: "start-scripts",
+    stage: "every",
+    hazard: {
+      ids: ["I27", "F51", "I52"],
+      loss: "a follower starts on an empty volume, where the script makes a second, empty OpenBao of it, or fails for want of its key file",
+    },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe:
+      "the postStart hook, sidecars and init containers of the server's pod, with the scripts that they mount",
+    explains: ["hook-wait"],
+    judge: withFollowersDue(({ followerStart }) => {
+      const expected =
+        "nothing in the pod that initialises a server, or unseals it by a file that only the first one has";
+      return seen(followerStart, expected, ({ scripts }) => {
+        const found = scripts.flatMap(({ what, initialises, ownKeyFile }) => {
+          const acts = [
+            ...(initialises ? ["initialises the server"] : []),
+            ...(ownKeyFile === undefined
+              ? []
+              : [`unseals by ${ownKeyFile}, which lies on the first server's own volume`]),
+          ];
+          return acts.length === 0 ? [] : [`${what} ${acts.join(", and ")}`];
+        });
+        return problems(found, "none does", expected);
+      });
+    }),
+    remedy: `in the values (server.postStart, server.extraContainers, server.extraInitContainers), take "bao operator init" out, since the store is initialised already. Let the script read its key from the key Secret, mounted by server.volumes and server.volumeMounts, and end it with "exit 0", since a follower takes no key before it has met the leader. Then apply the values. ${ONE_NODE}`,
+    source: "openbao#2274; kubernetes.io, Container Lifecycle Hooks: a hook that fails ends its container",
+  },
+  {
+    id: "server-addresses",
+    stage: "every",
+    hazard: { ids: ["I15", "I31"], loss: "the servers cannot reach each other, so no follower joins" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "the listener's addresses in the server config, and BAO_CLUSTER_ADDR of the server's container",
+    judge: withFollowersDue(({ serverConfig, statefulSet }, { release }) => {
+      const expected =
+        "a listener that other pods reach, and each pod's own name with port 8201 as its cluster address";
+      const listener = valueOr(serverConfig, undefined)?.unreachable;
+      if (listener !== undefined) {
+        const remedy = `in the server config, give the listener address = "[::]:8200" and cluster_address = "[::]:8201" (0.0.0.0 without IPv6). Apply the values, and restart the server. ${ONE_NODE}`;
+        return fail(listener, expected, remedy);
+      }
+      const address = valueOr(statefulSet, undefined)?.clusterAddress;
+      if (address === undefined || isOwnName(address, release))
+        return pass("they can reach each other", expected);
+      const remedy = `take server.ha.clusterAddr, and BAO_CLUSTER_ADDR in server.extraEnvironmentVars, out of the values, and apply them. ${ONE_NODE}`;
+      return fail(`BAO_CLUSTER_ADDR is ${address}`, expected, remedy);
+    }),
+    remedy: 'listen on "[::]:8200" and "[::]:8201", and leave server.ha.clusterAddr to the chart',
+    source:
+      "openbao-helm templates/server-statefulset.yaml; openbao command/server.go, where the variable wins over cluster_addr",
+  },
+  {
+    id: "server-names",
+    stage: "every",
+    hazard: { ids: ["F49", "I31"], loss: "the servers cannot look each other up, so no follower joins" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "hostNetwork, dnsPolicy, dnsConfig and hostAliases of the StatefulSet's template",
+    explains: ["host-network"],
+    judge: withFollowersDue(({ statefulSet }, { release, namespace }) => {
+      const expected = `pods that look up ${podHost(release, 0)} in the cluster's DNS`;
+      return seenObject(statefulSet, "the StatefulSet", expected, (set) => {
+        const fault = lookupProblem(set, release, namespace);
+        return fault === undefined
+          ? pass("they do", expected)
+          : fail(fault.found, expected, `${fault.remedy}. ${ONE_NODE}`);
+      });
+    }),
+    remedy:
+      "leave the pods on the pod network with the cluster's DNS, or give them dnsPolicy: ClusterFirstWithHostNet",
+    source: "kubernetes.io, DNS for Services and Pods: Pod's DNS Policy",
+  },
+  {
+    id: "join-proxy",
+    stage: "every",
+    hazard: {
+      ids: ["F49"],
+      loss: "a follower sends its request to join to the proxy, which cannot reach the leader",
+    },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe:
+      "HTTP_PROXY, HTTPS_PROXY and NO_PROXY of the server's container, against the names in retry_join",
+    judge: withFollowersDue(({ followerStart, serverConfig }, config) => {
+      const expected = "no proxy, or a NO_PROXY that covers the servers' names";
+      const first = podHost(config.release, 0);
+      // Check start-scripts says why the pod could not be read.
+      const { proxy = {} } = valueOr(followerStart, undefined) ?? {};
+      const written = valueOr(serverConfig, undefined)?.joins?.find((host) => host.startsWith(first));
+      const host = written ?? first + (routePast(proxy, config).joinDomain ?? "");
+      if (!goesByProxy(proxy, host, config)) return pass(`${host} is reached directly`, expected);
+      const remedy = `add ${host.slice(host.indexOf("."))} to NO_PROXY of the server (server.extraEnvironmentVars), and apply the values`;
+      return fail(`the pods have a proxy, and NO_PROXY does not cover ${host}`, expected, remedy);
+    }),
+    remedy: "add .RELEASE-internal to NO_PROXY of the server (server.extraEnvironmentVars)",
+    source: "openbao vault/raft.go, getRaftChallenge",
+  },
+  {
+    id: "standby-liveness",
+    stage: "every",
+    hazard: { ids: ["I8", "F42"], loss: "Kubernetes ends each server that does not lead, again and again" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "path of the server's liveness probe",
+    explains: ["liveness-probe"],
+    judge: withFollowersDue(({ statefulSet }) => {
+      const expected = "a liveness probe that a standby passes, or none";
+      const path = valueOr(statefulSet, undefined)?.livenessPath;
+      return failsStandby(path)
+        ? fail(`${path}, which a standby answers with 429`, expected)
+        : pass(path ?? "none", expected);
+    }),
+    remedy:
+      'set server.livenessProbe.path to "/v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204", and apply the values',
+    source: "openbao.org/api-docs/system/health",
+  },
+  {
+    id: "ordered-ready-probe",
+    stage: "every",
+    hazard: {
+      ids: ["I5", "I8"],
+      loss: "the first follower is never Ready, and an ordered StatefulSet does not start the second",
+    },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "pod management policy and readiness probe of the StatefulSet",
+    judge: withFollowersDue(({ statefulSet }) => {
+      const expected = "a readiness probe that an unsealed standby passes, or parallel pods";
+      const { podManagementPolicy, readinessPath } = valueOr(statefulSet, undefined) ?? {};
+      // Not "pass": a waiver for a check that passes is an error, and the chart's own probe may have one.
+      if (podManagementPolicy === "Parallel" || !failsStandby(readinessPath))
+        return notApplicable("no pod waits for a standby that is never Ready");
+      return fail(`${podManagementPolicy}, and ${readinessPath}, which a standby answers with 429`, expected);
+    }),
+    remedy: "add standbyok=true to the query of server.readinessProbe.path, and apply the values",
+    source: "planton#473",
+  },
+  {
+    id: "vote-rights",
+    stage: "replicas",
+    hazard: {
+      ids: ["F27", "F42"],
+      loss: "OpenBao gives a follower its vote ten seconds after it has joined. If that follower fails then, no server leads",
+    },
+    severity: "warn",
+    waivable: true,
+    followersOnly: true,
+    observe: "capabilities-self of the program's token on the paths that hold back a follower's vote",
+    judge: ({ token }) => {
+      const expected = `a token with "update" on ${VOTE_PATHS.join(", ")}`;
+      const view = valueOr(token, undefined);
+      const held = view === undefined ? {} : valueOr(view.capabilities, {});
+      const isKnown = Object.values(held).some((one) => one.length > 0);
+      if (!isKnown) return notApplicable("check token-rights asks for a token first");
+      const missing = missingVotePaths((path) => held[path] ?? []);
+      return missing.length === 0
+        ? pass("it has", expected)
+        : fail(`the token lacks "update" on ${missing.join(", ")}`, expected);
+    },
+    remedy: "bao policy write raft-migration docs/openbao-policy.hcl. The token gets the rights at once",
+    source: "openbao physical/raft/raft_autopilot_promoter.go",
+  },
+];
+
+/** True for OpenBao's health path without a word that lets a standby pass. */
+function failsStandby(path: string | undefined): boolean {
+  return (
+    path !== undefined &&
+    /^\/?v1\/sys\/health\b/.test(path) &&
+    !/[?&](?:standbyok(?!=(?:f|0))|standbycode=[23])/i.test(path)
+  );
+}
+
+/** An address that is another one in each pod, and the same after a restart. */
+function isOwnName(address: string, release: string): boolean {
+  const own = /^https?:\/\/\$\((?:HOSTNAME|\w*POD_NAME)\)\.([^.:]+)[^:]*:8201\/?$/.exec(address);
+  return own?.[1] === `${release}-internal`;
+}
+
+function lookupProblem(
+  { hostNetwork, dnsPolicy, dnsSearches, hostAliases }: StatefulSetView,
+  release: string,
+  namespace: string,
+) {
+  const pinned = hostAliases.find(
+    (name) => /^-\d+\.(.+?)(?:\.|$)/.exec(name.slice(release.length))?.[1] === `${release}-internal`,
+  );
+  if (pinned !== undefined)
+    return {
+      found: `hostAliases gives ${pinned} a fixed address`,
+      remedy: "take that name out of server.hostAliases, and apply the values",
+    };
+  if (dnsPolicy === "ClusterFirstWithHostNet" || (dnsPolicy === "ClusterFirst" && !hostNetwork))
+    return undefined;
+  if (dnsSearches.some((domain) => domain.startsWith(`${namespace}.svc.`))) return undefined;
+  if (dnsPolicy !== "ClusterFirst")
+    return {
+      found: `dnsPolicy is ${dnsPolicy}, so the pods do not ask the cluster's DNS`,
+      remedy: "take dnsPolicy out of the patch that sets it",
+    };
+  return {
+    found: "hostNetwork is on without dnsPolicy ClusterFirstWithHostNet, so the pods ask the node's DNS",
+    remedy:
+      "set server.hostNetwork to false and apply the values; clients outside the cluster then need server.service.type NodePort or an Ingress. The chart has no value for dnsPolicy, but a post-renderer of Flux or Argo CD can set ClusterFirstWithHostNet",
+  };
+}

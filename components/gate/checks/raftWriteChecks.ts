@@ -1,0 +1,219 @@
+import { TO_FILE_STORAGE } from "../../config/wayBack";
+import { ACTIVE_LABEL } from "../../release/values/raftObjects";
+import { NEXT_POD_CHECK } from "../../run/stepInput";
+import { NEXT_POD_REMEDY } from "../../server/nextPod";
+import { valueOr } from "../read/observed";
+import { shortages } from "../read/quota";
+import type { RaftWritesView, WriteView } from "../read/readRaftWrites";
+import type { ClusterState } from "../read/clusterState";
+import { hasMoved, isDone, isDown, observedStage } from "../progress";
+import {
+  fail,
+  problems,
+  notApplicable,
+  pass,
+  seen,
+  shortList,
+  unclear,
+  type Check,
+  type Judgement,
+} from "./check";
+
+/** What the API server says, before anything is stopped, of all that the values for Raft and a rollback will ask of it. */
+export const raftWriteChecks: readonly Check[] = [
+  {
+    id: NEXT_POD_CHECK,
+    // The cutover, the restarts of verify and harden, and a rollback all need it.
+    stage: "every",
+    hazard: {
+      ids: ["F59", "I42"],
+      loss: "the server is stopped and cannot be started again, not even by a rollback",
+    },
+    severity: "block",
+    waivable: true,
+    alsoRollback: true,
+    ways: TO_FILE_STORAGE,
+    explains: ["followers-admitted"],
+    observe: "dry runs of the first server's pod, as Raft and as a rollback will have it; ResourceQuotas",
+    judge: (snapshot, { rollback, stage }) => {
+      const expected = "a new pod of the server is admitted";
+      const stops = rollback
+        ? hasMoved(snapshot)
+        : stage === "harden" || !isDone(observedStage(snapshot), "verify");
+      if (!stops || isDown(snapshot) || valueOr(snapshot.pods, []).length === 0)
+        return notApplicable("no server is to be stopped");
+      const overdrawn = overdrawnQuotas(snapshot);
+      if (overdrawn.length > 0) return fail(shortList(overdrawn), expected, "raise that quota");
+      return seen(snapshot.raftWrites, expected, ({ pods }) => admitted(pods, expected));
+    },
+    remedy: NEXT_POD_REMEDY,
+  },
+  {
+    id: "raft-objects-admitted",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54", "F59", "I36"],
+      loss: "the upgrade to Raft fails half way, and the server must not restart until that is mended",
+    },
+    severity: "block",
+    waivable: true,
+    explains: ["replica-objects-admitted"],
+    observe: "dry runs of each object that the values for one Raft node add or change",
+    judge: ({ raftWrites, helm }) => {
+      const expected = "every object that the values for Raft add or change is admitted";
+      return seen(raftWrites, expected, ({ cutover, unrendered }) => {
+        const judgement = admitted(cutover, expected);
+        // Where Helm cannot render today's values either, check helm-renders-same says so.
+        const rendersToday = valueOr(helm, undefined)?.changed !== undefined;
+        if (judgement.verdict !== "pass" || unrendered === undefined || !rendersToday) return judgement;
+        const remedy =
+          "run your usual helm upgrade with --dry-run=server --set server.ha.enabled=true --set server.ha.raft.enabled=true, and correct the value that Helm names";
+        return fail(`Helm cannot render the values for Raft: ${unrendered}`, expected, remedy);
+      });
+    },
+    remedy:
+      "exempt that object from the rule that is named, or change it by the chart's values. With one server the chart's PodDisruptionBudget always has maxUnavailable 0; to avoid it, set server.ha.disruptionBudget.enabled to false and make your own with maxUnavailable 1",
+  },
+  {
+    id: "replica-objects-admitted",
+    stage: "replicas",
+    hazard: { ids: ["F54", "F59"], loss: "the server is on Raft, and its followers cannot be added" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "dry runs of the StatefulSet and the PodDisruptionBudget for all replicas",
+    judge: ({ raftWrites }) => {
+      const expected = "the StatefulSet and its budget are admitted with all replicas";
+      return seen(raftWrites, expected, ({ replicas }) => admitted(replicas, expected));
+    },
+    remedy:
+      "exempt that object from the rule that is named, or set openbao-migration:replicas to a number that it allows",
+  },
+  {
+    id: "raft-objects-tried",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54", "F59"],
+      loss: "a rule that refuses one of these objects shows only when the values for Raft are applied",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "which of those dry runs this user has no right to",
+    judge: ({ raftWrites }) => {
+      const expected = "the rights for a dry run of every object";
+      if (!raftWrites.known) return notApplicable("no dry run was made");
+      const { cutover, replicas } = raftWrites.value;
+      const lacking = [...new Set([...cutover, ...replicas].flatMap(({ lacks }) => lacks ?? []))];
+      return problems(
+        lacking.map((right) => `may not ${right}`),
+        "all were tried",
+        expected,
+      );
+    },
+    remedy:
+      "bind the Role openbao-raft-migration-dry-runs (docs/security.md#rights-in-kubernetes), or run pulumi preview once as an administrator",
+  },
+  {
+    id: "clients-served",
+    stage: "cutover",
+    hazard: {
+      ids: ["I7", "I9"],
+      loss: "clients lose the server as soon as the values for Raft are applied, which is before its stop",
+    },
+    severity: "block",
+    waivable: true,
+    observe: `routes and Services that the values for Raft change, a dry run of the label ${ACTIVE_LABEL}, and host names of external-dns`,
+    judge: ({ raftWrites, path }, { namespace, release }) => {
+      const expected = "every way to the server leads to it until the stop";
+      return seen(raftWrites, expected, ({ routes, services }) => {
+        const host = services.find(({ name }) => name === `${release}-standby`)?.hostName;
+        if (host !== undefined) {
+          const found = `external-dns would send ${host} to Service ${release}-standby, too, which has no endpoint before stage replicas`;
+          return fail(
+            found,
+            expected,
+            "set server.service.standby.enabled to false in the chart's values, and apply them",
+          );
+        }
+        // On the other data paths the values are applied after the stop.
+        if (routes === undefined || !path.fromFileStorage)
+          return pass("no way changes before the stop", expected);
+        return judgeLabel(routes, namespace, expected);
+      });
+    },
+    remedy: `let this user set the label ${ACTIVE_LABEL} on the server's pod`,
+  },
+  {
+    id: "added-load-balancers",
+    stage: "cutover",
+    hazard: {
+      ids: ["I7"],
+      loss: "each costs money and is one more address at which OpenBao answers; one that asks for a fixed address gets none",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "the type of the Services that the values for Raft add",
+    judge: ({ raftWrites }) => {
+      const names = (valueOr(raftWrites, undefined)?.services ?? []).flatMap((one) =>
+        one.isLoadBalancer ? one.name : [],
+      );
+      return names.length === 0
+        ? pass("none", "no new load balancer")
+        : fail(
+            `the chart adds ${names.join(" and ")} with type LoadBalancer, like server.service`,
+            "no new load balancer",
+          );
+    },
+    remedy:
+      "set server.service.standby.enabled to false. To avoid both, set server.service.type to ClusterIP and let the UI's Service be the load balancer (ui.serviceType)",
+  },
+];
+
+function judgeLabel(
+  { names, label }: NonNullable<RaftWritesView["routes"]>,
+  namespace: string,
+  expected: string,
+): Judgement {
+  const moved = `${shortList(names)} will lead to the pod with the label ${ACTIVE_LABEL}`;
+  if (label.answer === "admitted") return pass(`${moved}, which the program sets`, expected);
+  if (label.lacks !== undefined) {
+    const remedy = `add "${label.lacks}" in namespace ${namespace} to this user's Role, as the Roles in docs/ have it`;
+    return fail(`${moved}, and this user may not ${label.lacks} to set it`, expected, remedy);
+  }
+  return (label.answer === "refused" ? fail : unclear)(
+    `${moved}, which is refused: ${label.words}`,
+    expected,
+  );
+}
+
+/** One rule refuses several objects in the same words, so the words are those on the first. */
+function admitted(views: readonly WriteView[], expected: string): Judgement {
+  if (views.length === 0) return notApplicable("nothing is to be written");
+  const tried = views.filter(({ lacks }) => lacks === undefined);
+  for (const [answer, judge] of [
+    ["refused", fail],
+    ["unknown", unclear],
+  ] as const) {
+    const [first, ...others] = tried.filter((one) => one.answer === answer);
+    if (first === undefined) continue;
+    const names = [...new Set(others.map(({ what }) => what))].filter((what) => what !== first.what);
+    return judge(
+      `${first.what}: ${first.words}${names.length === 0 ? "" : `; so also ${shortList(names)}`}`,
+      expected,
+    );
+  }
+  return pass(`${tried.length} dry runs`, expected);
+}
+
+/** A quota that was lowered below what is in use lets no pod in, not even in the place of another. */
+function overdrawnQuotas({ quotas, admission }: ClusterState): string[] {
+  const needs = valueOr(admission, []).find(({ use }) => use === "follower")?.needs;
+  if (needs === undefined) return [];
+  const freed = valueOr(quotas, []).map((quota) => ({
+    ...quota,
+    left: Object.fromEntries(
+      Object.entries(quota.left).map(([key, left]) => [key, left + (needs.amounts[key] ?? 0)]),
+    ),
+  }));
+  return shortages(freed, [needs]).map((words) => `quota ${words}`);
+}

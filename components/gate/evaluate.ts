@@ -1,0 +1,124 @@
+import type { ConfigResult } from "../config/readConfig";
+import { type MigrationConfig, type Stage, reaches, STAGES } from "../config/configSchema";
+import { wayBackOf, type WayBack } from "../config/wayBack";
+import type { KubeClient } from "../cluster/kubeClient";
+import { type Check, notApplicable, type Judgement, type Row } from "./checks/check";
+import { checks as allChecks } from "./checks/checks";
+import { isDown, observedStage, isDone } from "./progress";
+import type { GateReport } from "./report";
+import type { ClusterState } from "./read/clusterState";
+import { describeSeal } from "./seal";
+import { waiverFindings, waiverOf } from "./waivers";
+import { clean } from "../cluster/text";
+
+/** What the gate saw and said. */
+export interface Gate {
+  /** The parsed config; when it has faults, what could still be read of it. */
+  readonly config: MigrationConfig;
+  readonly snapshot: ClusterState;
+  /** The furthest stage that the world shows as done. */
+  readonly observed: Stage | "none";
+  readonly report: GateReport;
+  /** Absent when there is no usable kubeconfig. */
+  readonly kube?: KubeClient;
+}
+
+/** Pure: the verdict on a snapshot. */
+export function evaluate(
+  result: ConfigResult,
+  config: MigrationConfig,
+  snapshot: ClusterState,
+  checks: readonly Check[] = allChecks,
+): Gate {
+  const observed = observedStage(snapshot);
+  const rows = judgeAll(checksFor(checks, wayBackOf(config)), snapshot, config, observed);
+  const findings = result.ok ? [] : result.findings;
+  // A waiver that has expired, or is not needed any more, must not stand in the way back, nor keep a server down.
+  const urgent = config.rollback !== false || isDown(snapshot);
+  const waivers = urgent ? [] : waiverFindings(config.waivers, checks, rows, snapshot.takenAt);
+  const { takenAt, tookMs } = snapshot;
+  const report = {
+    stage: config.rollback ? ("rollback" as const) : config.stage,
+    observed,
+    takenAt,
+    tookMs,
+    rows,
+    waivers: config.waivers,
+    config: [...findings, ...waivers],
+    seal: describeSeal(snapshot, config),
+    ...(!snapshot.api.known && { blind: snapshot.api.why }),
+  };
+  return { config, snapshot, observed, report };
+}
+
+/** Pure: the checks of the way that is asked for, forward or back. */
+function checksFor(checks: readonly Check[], way: WayBack | undefined): readonly Check[] {
+  if (way === undefined) return checks.filter(({ stage }) => stage !== "rollback");
+  return checks.filter(
+    ({ stage, alsoRollback, ways }) =>
+      (stage === "rollback" || alsoRollback === true) && ways?.includes(way) !== false,
+  );
+}
+
+/** Judges every check; the order of `checks` does not matter. */
+function judgeAll(
+  checks: readonly Check[],
+  snapshot: ClusterState,
+  config: MigrationConfig,
+  observed: Stage | "none",
+): readonly Row[] {
+  return checks
+    .map((check) => judgeOne(check, snapshot, config, observed))
+    .sort((a, b) => stageOrder(a.check) - stageOrder(b.check) || (a.check.id < b.check.id ? -1 : 1));
+}
+
+function judgeOne(
+  check: Check,
+  snapshot: ClusterState,
+  config: MigrationConfig,
+  observed: Stage | "none",
+): Row {
+  const { stage } = check;
+  const staged = stage !== "every" && stage !== "rollback";
+  if (staged && isDone(observed, stage)) {
+    return { check, outcome: "DONE", judgement: { verdict: "not-applicable", found: "", expected: "" } };
+  }
+  const alone = check.followersOnly === true && config.replicas === 1;
+  const judgement = alone ? notApplicable("one node has no followers") : safely(check, snapshot, config);
+  if (judgement.verdict === "pass") return { check, outcome: "PASS", judgement };
+  if (judgement.verdict === "not-applicable") return { check, outcome: "NONE", judgement };
+  const waiver = waiverOf(check, config.waivers, snapshot.takenAt);
+  if (waiver !== undefined) return { check, outcome: "WAIVED", judgement, waiver };
+  // What only a later stage needs must not keep the server down: the way there is the rest of the cutover.
+  const reached = isDown(snapshot) && reaches(config.stage, "cutover") ? "cutover" : config.stage;
+  const beyond = staged && !reaches(reached, stage);
+  if (beyond) return { check, outcome: "LATER", judgement };
+  if (check.severity === "warn") return { check, outcome: "WARN", judgement };
+  return { check, outcome: judgement.verdict === "fail" ? "FAIL" : "UNKNOWN", judgement };
+}
+
+/** A check that throws must not hide the others, nor let anything through. */
+function safely(check: Check, snapshot: ClusterState, config: MigrationConfig): Judgement {
+  try {
+    const { verdict, found, expected, remedy, steps } = check.judge(snapshot, config);
+    return {
+      verdict,
+      found: clean(found, 600),
+      expected: clean(expected, 300),
+      ...(remedy !== undefined && { remedy: clean(remedy, 1200) }),
+      ...(steps !== undefined && { steps: steps.map((line) => clean(line, 1200)) }),
+    };
+  } catch (error) {
+    const name = error instanceof Error ? error.name : typeof error;
+    return {
+      verdict: "unknown",
+      found: `the check itself failed (${name}); this is a bug`,
+      expected: check.observe,
+    };
+  }
+}
+
+function stageOrder(check: Check): number {
+  if (check.stage === "rollback") return STAGES.length;
+  return check.stage === "every" ? -1 : STAGES.indexOf(check.stage);
+}

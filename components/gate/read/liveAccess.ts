@@ -1,0 +1,84 @@
+// The way from a stack's config to its cluster, for the gate and for the commands. Nothing here needs Pulumi's SDK.
+import { awaitCredentials } from "../../cluster/credentialPlugin";
+import { kubeClient, loadKubeConfig } from "../../cluster/kubeClient";
+import { clean } from "../../cluster/text";
+import { PROJECT, type MigrationConfig } from "../../config/configSchema";
+import { parseConfig, type ConfigResult } from "../../config/readConfig";
+import type { OpenBao } from "../../openbao/openBaoClient";
+import { openBaoInPod } from "../../openbao/openBaoStatus";
+import { locateRelease, renderedName } from "../../release/locateRelease";
+import type { ClusterAccess } from "./clusterState";
+import { observe } from "./observed";
+
+const READ_MS = 5_000;
+
+/** Runs `read` on the cluster of the kubeconfig, then closes each connection: an open one would keep the process alive. */
+export async function withLiveAccess<T>(
+  config: MigrationConfig,
+  read: (access: ClusterAccess) => Promise<T>,
+): Promise<T> {
+  let kube: ReturnType<typeof kubeClient>;
+  try {
+    kube = kubeClient(loadKubeConfig(config.context));
+  } catch (error) {
+    const openBao = (): never => {
+      throw new Error("there is no kubeconfig; this is a bug");
+    };
+    return read({ why: clean((error as Error).message, 300), openBao });
+  }
+  const servers = new Map<string, OpenBao>();
+  const openBao = (pod: string): OpenBao => {
+    const bao = servers.get(pod) ?? openBaoInPod(kube, { ...config, release: pod.replace(/-\d+$/, "") }, pod);
+    servers.set(pod, bao);
+    return bao;
+  };
+  try {
+    await awaitCredentials(kube.config);
+    return await read({ kube, openBao });
+  } finally {
+    for (const one of [kube, ...servers.values()]) one.close();
+  }
+}
+
+export const NO_CONTEXT = "no context";
+
+/** The name of the context in use. */
+export function contextOf(config: MigrationConfig, { kube }: Pick<ClusterAccess, "kube">): string {
+  return config.context ?? (kube?.config.getCurrentContext() || NO_CONTEXT);
+}
+
+/** The config with the StatefulSet's name, and with the release that installs it; where that cannot be told, the checks say so. */
+export async function located(
+  config: MigrationConfig,
+  { kube, groupTimeoutMs }: ClusterAccess,
+): Promise<MigrationConfig> {
+  if (kube === undefined) return config;
+  const seen = await observe("the HelmRelease", groupTimeoutMs ?? READ_MS, async () => {
+    const named = await renderedName(kube, config);
+    return { named, found: await locateRelease(kube, named) };
+  });
+  if (!seen.known) return config;
+  const { helmRelease: _asked, ...rest } = seen.value.named;
+  const { found } = seen.value;
+  return { ...rest, ...(found !== undefined && { helmRelease: found }) };
+}
+
+/** The config to read the cluster by. Of a broken one, that is the keys without a finding, and defaults for the others. */
+export function readableConfig(result: ConfigResult): MigrationConfig {
+  if (result.ok) return result.config;
+  const broken = new Set(result.findings.map(({ key }) => topKey(key)));
+  const kept = Object.entries(result.raw).filter(([key]) => !broken.has(key));
+  const place = kept.filter(([key]) => PLACE_KEYS.includes(key));
+  for (const entries of [kept, place, []]) {
+    const draft = parseConfig({ stage: "network", ...Object.fromEntries(entries) });
+    if (draft.ok) return draft.config;
+  }
+  throw new Error("the config's defaults do not parse; this is a bug");
+}
+
+/** The keys that say where the server is. */
+export const PLACE_KEYS: readonly string[] = ["context", "namespace", "release"];
+
+export function topKey(key: string): string {
+  return key.slice(PROJECT.length + 1).split(/[.[]/)[0] ?? "";
+}

@@ -1,0 +1,63 @@
+import { deliveryOf } from "../../release/deliveryOf";
+import { helmReleaseOf } from "../../release/helmRelease";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import type { MigrationConfig, Stage } from "../../config/configSchema";
+import { dataPath } from "../../config/dataPath";
+import { booleanAt } from "../../cluster/fields";
+import { optionalRights } from "../rights/optionalRights";
+import { ownerRights } from "../rights/ownerRights";
+import { CLUSTER, rightName, type Right } from "../../cluster/right";
+import { RESEED_RIGHTS, RIGHTS } from "../rights/rights";
+
+export interface AccessView {
+  /** Every right that was asked for, in words such as "create pods/portforward". */
+  readonly asked: readonly string[];
+  readonly denied: readonly { readonly stage: Stage; readonly right: string }[];
+}
+
+/**
+ * Asks the API server for each right (SelfSubjectAccessReview: a question, nothing is stored).
+ * @param storage namespace in which Helm keeps its record. @default OpenBao's
+ */
+export async function readAccess(
+  kube: KubeClient,
+  config: MigrationConfig,
+  owner: { readonly namespace: string; readonly name: string } | undefined,
+  storage = config.namespace,
+): Promise<AccessView> {
+  const home = helmReleaseOf(config).namespace;
+  const asked: Right[] = [
+    ...RIGHTS,
+    ...deliveryOf(config).rights.map((right) => ({ namespace: home, ...right })),
+    ...(dataPath(config).makesNewKeys ? RESEED_RIGHTS : []),
+    ...(await optionalRights(kube, config)),
+  ];
+  // Stage land reads the record, and whoever grants the right there may be another team: asked from the first stage on.
+  if (storage !== config.namespace)
+    asked.push({ stage: "network", verb: "list", group: "", resource: "secrets", namespace: storage });
+  if (owner !== undefined) asked.push(...(await ownerRights(kube, owner)));
+  const answers = await Promise.all(
+    asked.map(async (right) => ({ right, allowed: await isAllowed(kube, right, config.namespace) })),
+  );
+  return {
+    asked: asked.map(rightName),
+    denied: answers
+      .filter((answer) => !answer.allowed)
+      .map(({ right }) => ({
+        stage: right.stage,
+        right: `${rightName(right)} in ${right.namespace === CLUSTER ? "the cluster" : (right.namespace ?? config.namespace)}`,
+      })),
+  };
+}
+
+/** @param namespace of a right that names none */
+export async function isAllowed(kube: KubeClient, right: Right, namespace: string): Promise<boolean> {
+  const { stage: _stage, ...attributes } = right;
+  const answer = await kube.create<KubeObject>("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", {
+    apiVersion: "authorization.k8s.io/v1",
+    kind: "SelfSubjectAccessReview",
+    spec: { resourceAttributes: { ...attributes, namespace: right.namespace ?? namespace } },
+  } as KubeObject);
+  return booleanAt(answer, "status", "allowed") === true;
+}

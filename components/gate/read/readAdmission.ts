@@ -1,0 +1,94 @@
+import type { V1Node, V1StatefulSet } from "@kubernetes/client-node";
+import { deliveryOf } from "../../release/deliveryOf";
+import { dryRun } from "../../cluster/dryRun";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import type { MigrationConfig } from "../../config/configSchema";
+import { withUser } from "../../jobs/podSecurity";
+import { PAUSED_SPEC, remediationLeftOn } from "../../release/flux/fluxPause";
+import { podOfSet } from "../../server/nextPod";
+import { plannedVolumeJobs, plannedJobs, plannedProbes, type PlannedObject } from "../../steps/plannedPods";
+import { helmReleaseOf } from "../../release/helmRelease";
+import { notKnown, valueOr, type Observed } from "./observed";
+import { podNeeds, type Needs } from "./quota";
+import type { PodView } from "../../cluster/readWorkload";
+import type { Reader } from "./reader";
+
+/** What the API server says, in a dry run, of one object that a stage is going to make, or of the pause. */
+export interface AdmissionView {
+  readonly use: PlannedObject["use"] | "pause";
+  /** Kind and name; a generated name ends with "-". */
+  readonly what: string;
+  readonly answer: "admitted" | "refused" | "unknown";
+  /** The API server's own words; empty when it is admitted. */
+  readonly words: string;
+  /** What a pod takes of quotas; absent for a Job. */
+  readonly needs?: Needs;
+}
+
+interface Raw {
+  readonly set: Promise<Observed<KubeObject | undefined>>;
+  readonly nodes: Promise<Observed<readonly KubeObject[]>>;
+  readonly pods: Promise<Observed<readonly PodView[]>>;
+}
+
+/** How many times the usual bound: webhooks may be slow, and the questions about rights come first. */
+const ADMISSION_LOOKS = 4;
+
+/** Sends the manifests that the steps build as dry runs: they pass each admission, and nothing is stored. */
+export async function readAdmission(reader: Reader, raw: Raw): Promise<Observed<readonly AdmissionView[]>> {
+  const [set, nodes, pods] = await Promise.all([raw.set, raw.nodes, raw.pods]);
+  if (!set.known) return notKnown(`the StatefulSet is not known (${set.why})`);
+  if (!nodes.known) return notKnown(`the nodes are not known (${nodes.why})`);
+  if (set.value === undefined) return notKnown("the StatefulSet was not found");
+  const statefulSet = set.value as V1StatefulSet;
+  const nodeOf = (ordinal: number) => {
+    const node = valueOr(pods, []).find((pod) => pod.ordinal === ordinal)?.node;
+    return node === "" ? undefined : node;
+  };
+  return reader.read(
+    "the dry runs of pods and Jobs",
+    async (kube) => {
+      const own = await withUser(kube, statefulSet);
+      const planned = [
+        ...plannedProbes(own, nodes.value as readonly V1Node[], reader.config),
+        ...plannedJobs(own, reader.config, nodeOf(0)),
+        ...plannedVolumeJobs(own, reader.config, nodeOf),
+        { use: "follower" as const, manifest: podOfSet(statefulSet, 1) },
+      ];
+      const [pause, ...made] = await Promise.all([
+        pauseDryRun(kube, reader.config),
+        ...planned.map((one) => admission(kube, reader.config.namespace, one)),
+      ]);
+      return pause === undefined ? made : [...made, pause];
+    },
+    ADMISSION_LOOKS * reader.timeoutMs,
+  );
+}
+
+async function admission(
+  kube: KubeClient,
+  namespace: string,
+  planned: PlannedObject,
+): Promise<AdmissionView> {
+  const { use, manifest } = planned;
+  const { what, answer, words, stored } = await dryRun(kube, namespace, { object: manifest as KubeObject });
+  const needs = manifest.kind === "Pod" ? { needs: podNeeds(stored ?? manifest) } : {};
+  // A killed run has left an object of that name.
+  return { use, what, answer: answer === "exists" ? "admitted" : answer, words, ...needs };
+}
+
+/** What step pause writes on the HelmRelease: a webhook may refuse it, or put its own values in place of ours (F54). */
+async function pauseDryRun(kube: KubeClient, config: MigrationConfig): Promise<AdmissionView | undefined> {
+  if (!deliveryOf(config).hasHelmRelease) return undefined;
+  const object = {
+    apiVersion: "helm.toolkit.fluxcd.io/v2",
+    kind: "HelmRelease",
+    metadata: helmReleaseOf(config),
+  };
+  const tried = await dryRun(kube, config.namespace, { object, patch: { spec: PAUSED_SPEC } });
+  if (tried.status === 404) return undefined;
+  const leftOn = tried.stored && remediationLeftOn(tried.stored);
+  const answer = leftOn !== undefined ? "refused" : tried.answer === "exists" ? "admitted" : tried.answer;
+  return { use: "pause", what: tried.what, answer, words: leftOn ?? tried.words };
+}

@@ -1,0 +1,257 @@
+import { CLAIM_NAME, readClaim } from "../../openbao/initClaim";
+import { currentEntries, JOURNAL_NAME, readJournalRun } from "../../cluster/journal";
+import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { isDeadHere, LEASE_NAME } from "../../cluster/lease";
+import { readBesideConfig } from "../../openbao/config/configFiles";
+import { renderedStorage } from "../../release/external/liveRelease";
+import { findRelease } from "../../release/releaseReader";
+import { at, booleanAt, labelsAt, nameOf, textAt, textsAt } from "../../cluster/fields";
+import { known, notKnown, valueOr, viewed, type Observed } from "./observed";
+import { likelyKeySecrets, listSecretNames, serversNear } from "./findServers";
+import { quotaView } from "./quota";
+import { leaseView } from "./readLease";
+import { keyProofView, keySecretView } from "./keySecretView";
+import { tokenInFile } from "./readServers";
+import { endpointsView, podWebhooks, serviceView } from "./readNetwork";
+import { budgetView } from "../../cluster/budget";
+import { ciliumPolicyView, networkPolicyView } from "./readPolicies";
+import { storePlace, volumeUsers } from "./readDataVolume";
+import { jobView } from "./readJobs";
+import { releaseView } from "./readRelease";
+import { serverConfigView } from "./readServerConfig";
+import { claimView, storageClassView, volumeUses, volumeView } from "./readStorage";
+import { nodeView, podView, statefulSetView, type PodView } from "../../cluster/readWorkload";
+import type { Reader } from "./reader";
+
+const OUR_MANAGER = "openbao-raft-migration";
+
+/** Views what was read; views are total, and should one not be, its part is unknown. */
+function then<T, U>(part: Promise<Observed<T>>, view: (value: T) => U | Promise<U>): Promise<Observed<U>> {
+  return viewed(part, "an answer", view);
+}
+
+/** The objects of the namespace, with the raw ones that other readers build on. */
+export function readNamespaced(reader: Reader) {
+  const { namespace, release, keySecret } = reader.config;
+  const core = `/api/v1/namespaces/${namespace}`;
+  const find = (what: string, path: string) => reader.read(what, (kube) => kube.find<KubeObject>(path));
+  const list = (what: string, path: string) => reader.read(what, (kube) => kube.list<KubeObject>(path));
+
+  const unlessFound = async <T>(
+    named: Promise<Observed<object | undefined>>,
+    what: string,
+    read: (kube: KubeClient) => Promise<readonly T[]>,
+  ) => (valueOr(await named, {}) === undefined ? reader.read(what, read) : known<readonly T[]>([]));
+  const needsSecret = reader.config.tokenFile === undefined || reader.config.unseal === "secret";
+
+  const space = find(`namespace ${namespace}`, core);
+  const releaseObject = reader.read("the release", (kube) => findRelease(kube, reader.config));
+  const set = find("the StatefulSet", `/apis/apps/v1/namespaces/${namespace}/statefulsets/${release}`);
+  const secretObject = find("the key Secret", `${core}/secrets/${keySecret.name}`);
+  const configMap = find("the server's ConfigMap", `${core}/configmaps/${release}-config`);
+  const podObjects = list("the pods", `${core}/pods`);
+  const cronJobs = list("the CronJobs", `/apis/batch/v1/namespaces/${namespace}/cronjobs`);
+  const pods = then(podObjects, (items) =>
+    items.flatMap((item) => podView(item, release) ?? []).sort((a, b) => a.ordinal - b.ordinal),
+  );
+  const book = reader.read(`the journal ${JOURNAL_NAME}`, (kube) => readJournalRun(kube, namespace));
+  const spaceLabels = space.then((seen) => labelsAt(valueOr(seen, undefined), "metadata", "labels"));
+  const podLabels = serverLabels(release, set);
+
+  const journal = then(book, (run) => currentEntries(run?.entries ?? []));
+
+  const parts = {
+    api: reader.read("the API server", async (kube) => ({
+      version: textAt(await kube.get<KubeObject>("/version"), "gitVersion") ?? "unknown",
+    })),
+    serverTime: reader.read("the API server's clock", (kube) => serverTime(kube, namespace)),
+    namespace: then(space, (object) =>
+      object === undefined
+        ? undefined
+        : { uid: textAt(object, "metadata", "uid") ?? "", labels: labelsAt(object, "metadata", "labels") },
+    ),
+    renderedStorage: then(configMap, (object) => object && renderedStorage(object)),
+    release: then(releaseObject, (object) => (object === undefined ? undefined : releaseView(object))),
+    statefulSet: then(set, (object) => (object === undefined ? undefined : statefulSetView(object))),
+    serverConfig: releaseObject.then(async (seen) => {
+      const [map, beside] = await Promise.all([
+        configMap,
+        reader.read("what decides beside the server's ConfigMap", async (kube) =>
+          readBesideConfig(kube, namespace, valueOr(await set, undefined)),
+        ),
+      ]);
+      if (!seen.known) return seen;
+      if (!beside.known) return beside;
+      return viewed(map, "the server's ConfigMap", (object) =>
+        serverConfigView(seen.value, object, reader.config, beside.value),
+      );
+    }),
+    pods,
+    serversNear: unlessFound(set, "other servers", (kube) => serversNear(kube, namespace)),
+    keySecretsNear: unlessFound(
+      needsSecret ? secretObject : Promise.resolve(known({})),
+      "the Secrets",
+      async (kube) => likelyKeySecrets(await listSecretNames(kube, namespace)),
+    ),
+    keySecret: then(secretObject, (object) =>
+      keySecretView(object, reader.config, tokenInFile(reader.config)),
+    ),
+    services: then(list("the Services", `${core}/services`), (items) => items.map(serviceView)),
+    activeEndpoints: then(
+      list("the EndpointSlices", `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`),
+      (items) => endpointsView(items, `${release}-active`),
+    ),
+    budgets: podLabels.then((labels) =>
+      then(
+        list("the PodDisruptionBudgets", `/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`),
+        (items) => items.map((item) => budgetView(item, labels)),
+      ),
+    ),
+    policies: then(
+      list("the NetworkPolicies", `/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`),
+      async (items) => {
+        const [labels, spaces] = await Promise.all([podLabels, spaceLabels]);
+        return items.map((item) => networkPolicyView(item, labels, spaces));
+      },
+    ),
+    ciliumPolicies: reader.read("the CiliumNetworkPolicies", async (kube) =>
+      readCilium(kube, namespace, await podLabels),
+    ),
+    lease: then(
+      find("the Lease", `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${LEASE_NAME}`),
+      (object) => (object === undefined ? undefined : leaseView(object, isDeadHere)),
+    ),
+    journal,
+    runId: then(book, (run) => run?.id),
+    initClaim: reader.read(
+      `the claim ${CLAIM_NAME}`,
+      async (kube) => (await readClaim(kube, namespace))?.state,
+    ),
+    keyProof: secretObject.then((secret) =>
+      secret.known ? then(journal, (entries) => keyProofView(secret.value, reader.config, entries)) : secret,
+    ),
+    cronJobs: then(cronJobs, (items) =>
+      items.map((item) => ({
+        ...jobView(item, OUR_MANAGER),
+        suspended: booleanAt(item, "spec", "suspend") === true,
+        schedule: textAt(item, "spec", "schedule") ?? "",
+      })),
+    ),
+    jobs: then(list("the Jobs", `/apis/batch/v1/namespaces/${namespace}/jobs`), (items) =>
+      items.map((item) => jobView(item, OUR_MANAGER)),
+    ),
+    podWebhooks: then(
+      list("the mutating webhooks", "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"),
+      async (items) => {
+        const server = { pod: await podLabels, namespace: await spaceLabels };
+        return items.flatMap((item) => podWebhooks(item, server));
+      },
+    ),
+    // Other checks tell of what cannot be read.
+    volumeUsers: then(Promise.all([set, podObjects, cronJobs]).then(known), ([one, all, jobs]) =>
+      volumeUsers(release, {
+        set: valueOr(one, undefined),
+        pods: valueOr(all, []),
+        cronJobs: valueOr(jobs, []),
+      }),
+    ),
+    quotas: then(list("the ResourceQuotas", `${core}/resourcequotas`), (items) => items.map(quotaView)),
+  };
+  const place = then(set, async (object) => {
+    const path = valueOr(await parts.serverConfig, undefined)?.storePath;
+    return object === undefined || path === undefined ? undefined : storePlace(object, path);
+  });
+  return { parts: { ...parts, storePlace: place }, pods, set, releaseObject, secretObject, configMap };
+}
+
+async function serverLabels(
+  release: string,
+  set: Promise<Observed<KubeObject | undefined>>,
+): Promise<Readonly<Record<string, string>>> {
+  const object = valueOr(await set, undefined);
+  if (object !== undefined) return statefulSetView(object).podLabels;
+  return {
+    "app.kubernetes.io/name": "openbao",
+    "app.kubernetes.io/instance": release,
+    component: "server",
+  };
+}
+
+async function readCilium(kube: KubeClient, namespace: string, labels: Readonly<Record<string, string>>) {
+  const root = "/apis/cilium.io/v2";
+  const paths = [
+    `${root}/namespaces/${namespace}/ciliumnetworkpolicies`,
+    `${root}/ciliumclusterwidenetworkpolicies`,
+  ];
+  const [own, wide] = await Promise.all(paths.map((path) => kube.find<KubeObject>(path)));
+  if (own === undefined) return undefined;
+  return [
+    ...itemsOf(paths[0]!, own).map((one) => ciliumPolicyView(one, "CiliumNetworkPolicy", namespace, labels)),
+    ...itemsOf(paths[1]!, wide).map((one) =>
+      ciliumPolicyView(one, "CiliumClusterwideNetworkPolicy", namespace, labels),
+    ),
+  ];
+}
+
+/** A dry run stores nothing; the object that comes back carries the server's time. */
+async function serverTime(kube: KubeClient, namespace: string): Promise<string> {
+  const made = await kube.create<KubeObject>(
+    `/api/v1/namespaces/${namespace}/configmaps`,
+    {
+      apiVersion: "v1",
+      kind: "ConfigMap",
+      metadata: { name: "openbao-raft-migration-clock" },
+    },
+    { dryRun: "All" },
+  );
+  return String(textAt(made, "metadata", "creationTimestamp") ?? "");
+}
+
+export function readNodes(reader: Reader, pods: Promise<Observed<readonly PodView[]>>) {
+  const objects = reader.read("the nodes", (kube) => kube.list<KubeObject>("/api/v1/nodes"));
+  const parts = {
+    nodes: then(objects, (items) => items.map(nodeView)),
+    volumeUse: pods.then((seen) => {
+      if (!seen.known) return notKnown(`the pods are not known (${seen.why})`);
+      const nodes = [...new Set(seen.value.map((pod) => pod.node).filter((node) => node !== ""))].slice(0, 9);
+      return reader.read("the kubelets' volume figures", async (kube) => {
+        const summaries = await Promise.all(
+          nodes.map((node) => kube.get<KubeObject>(`/api/v1/nodes/${node}/proxy/stats/summary`)),
+        );
+        return summaries.flatMap((summary, i) => volumeUses(summary, nodes[i]!, reader.config.namespace));
+      });
+    }),
+  };
+  return { parts, objects };
+}
+
+export function readClaims(reader: Reader) {
+  const { namespace, release } = reader.config;
+  const all = reader.read("the PersistentVolumeClaims", (kube) =>
+    kube.list<KubeObject>(`/api/v1/namespaces/${namespace}/persistentvolumeclaims`),
+  );
+  const claims = then(all, (items) => items.flatMap((item) => claimView(item, release) ?? []));
+  return {
+    claims,
+    claimModes: then(all, (items) =>
+      Object.fromEntries(items.map((item) => [nameOf(item), textsAt(item, "spec", "accessModes")])),
+    ),
+    volumes: claims.then((seen) =>
+      seen.known
+        ? reader.read("the PersistentVolumes", async (kube) => {
+            const names = seen.value.map((claim) => claim.volume).filter((name) => name !== "");
+            const found = await Promise.all(
+              names.map((name) =>
+                kube.find<KubeObject>(`/api/v1/persistentvolumes/${encodeURIComponent(name)}`),
+              ),
+            );
+            return found.filter((volume) => at(volume, "metadata") !== undefined).map(volumeView);
+          })
+        : seen,
+    ),
+    storageClasses: reader.read("the StorageClasses", async (kube) =>
+      (await kube.list<KubeObject>("/apis/storage.k8s.io/v1/storageclasses")).map(storageClassView),
+    ),
+  };
+}

@@ -1,0 +1,134 @@
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { at, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { readPodProxy, type ProxyVariables } from "../../cluster/podProxy";
+import { statefulSetView } from "../../cluster/readWorkload";
+import { serverContainer } from "../../cluster/serverContainer";
+import { clean } from "../../cluster/text";
+import { readMounted } from "../../openbao/config/configFiles";
+import type { Reader } from "./reader";
+import { known, valueOr, type Observed } from "./observed";
+import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "./readStorage";
+
+/** What runs in a server's pod beside the server. Its text stays out, since it may hold a key. */
+export interface StartScript {
+  /** Such as "the postStart hook". */
+  readonly what: string;
+  readonly initialises: boolean;
+  /** A file by which it unseals, on a volume that each server has for itself. */
+  readonly ownKeyFile?: string;
+}
+
+/** How a new server starts. */
+export interface FollowerStart {
+  readonly scripts: readonly StartScript[];
+  readonly proxy: ProxyVariables;
+}
+
+/** `bao operator init`, a request to sys/init, or a tool that does either. */
+const INITIALISES =
+  /\boperator\s+init\b(?![^\n;|&]*-status)|\b(?:secret|recovery)_shares\b|\bunseal\b.*\s--init\b(?!=false)|\/vault-init\b/;
+/** A test of the pod's name for ordinal 0. */
+const FIRST_ONLY = /(?:hostname|pod_name)\b.*(?:-0\b|(?:=|-eq|-ne)\s*["']?0\b)|\*-0\)/i;
+const SCRIPT_FILE = /\/[\w./-]+\.(?:sh|bash|py)\b/g;
+
+/** What only a second server needs. */
+export function readFollowers(
+  reader: Reader,
+  set: Promise<Observed<KubeObject | undefined>>,
+  storageClasses: Promise<Observed<readonly StorageClassView[]>>,
+) {
+  const { namespace } = reader.config;
+  const followerStart = set.then((seen) => {
+    if (!seen.known) return seen;
+    return reader.read(
+      "the scripts and the proxy of the server's pod",
+      async (kube): Promise<FollowerStart> => {
+        const object = (seen.value ?? {}) as V1StatefulSet;
+        const [scripts, proxy] = await Promise.all([
+          readScripts(kube, namespace, object),
+          readPodProxy(kube, namespace, object),
+        ]);
+        return { scripts, proxy };
+      },
+    );
+  });
+  const freeVolumes = Promise.all([set, storageClasses]).then(
+    ([seen, classes]): Promise<Observed<readonly FreeVolume[]>> | Observed<readonly FreeVolume[]> => {
+      const { claimTemplates } = statefulSetView(valueOr(seen, undefined));
+      // Few have such volumes, and a cluster may have thousands of others.
+      if (!classes.known || !claimTemplates.some((one) => isMadeByHand(one, classes.value))) return known([]);
+      return reader.read("the free PersistentVolumes", async (kube) =>
+        (await kube.list<KubeObject>("/api/v1/persistentvolumes")).flatMap(
+          (one) => freeVolumeView(one, namespace) ?? [],
+        ),
+      );
+    },
+  );
+  return { followerStart, freeVolumes };
+}
+
+function readScripts(kube: KubeClient, namespace: string, set: V1StatefulSet): Promise<StartScript[]> {
+  const pod = set.spec?.template.spec;
+  const server = serverContainer(listAt(pod, "containers"));
+  const ownVolumes = [
+    ...listAt(set, "spec", "volumeClaimTemplates").map(nameOf),
+    ...listAt(pod, "volumes").flatMap((one) =>
+      at(one, "hostPath") === undefined ? [] : (textAt(one, "name") ?? []),
+    ),
+  ];
+  const hookOf = (container: unknown) => textsAt(container, "lifecycle", "postStart", "exec", "command");
+  const commandOf = (container: unknown) => [
+    textAt(container, "image") ?? "",
+    ...textsAt(container, "command"),
+    ...textsAt(container, "args"),
+  ];
+  const beside = (kind: string, container: unknown) =>
+    [
+      `${kind} "${clean(textAt(container, "name") ?? "")}"`,
+      container,
+      [...commandOf(container), ...hookOf(container)],
+    ] as const;
+  const all = [
+    ["the postStart hook", server, hookOf(server)] as const,
+    ["the server's command", server, commandOf(server)] as const,
+    ...listAt(pod, "containers")
+      .filter((one) => one !== server)
+      .map((one) => beside("sidecar", one)),
+    ...listAt(pod, "initContainers").map((one) => beside("init container", one)),
+  ];
+  return Promise.all(
+    all.map(async ([what, container, words]) => {
+      const paths = [...new Set(words.join(" ").match(SCRIPT_FILE) ?? [])].slice(0, 10);
+      const files = await Promise.all(
+        paths.map((path) => readMounted(kube, namespace, pod, container, path)),
+      );
+      const text = [...words, ...files.flat().map((file) => file.text ?? "")]
+        .map((one) => one.replace(/^\s*#.*$/gm, ""))
+        .join(" ");
+      return {
+        what,
+        initialises: INITIALISES.test(text) && !FIRST_ONLY.test(text),
+        ...keyFileOf(text, container, ownVolumes),
+      };
+    }),
+  );
+}
+
+function keyFileOf(
+  text: string,
+  container: unknown,
+  volumes: readonly string[],
+): Pick<StartScript, "ownKeyFile"> {
+  if (!/\b(?:operator\s+|sys\/)unseal\b/.test(text)) return {};
+  const folders = listAt(container, "volumeMounts")
+    .filter((mount) => volumes.includes(textAt(mount, "name") ?? ""))
+    .map((mount) => (textAt(mount, "mountPath") ?? "").replace(/\/*$/, "/"));
+  // What follows ">" is only written, such as the hook's log.
+  const read = text.replace(/>\s*\S+/g, "").match(/\/[\w./-]+/g) ?? [];
+  const file = read.find(
+    (path) => folders.some((folder) => `${path}/`.startsWith(folder)) && !path.endsWith(".log"),
+  );
+  return file === undefined ? {} : { ownKeyFile: clean(file) };
+}

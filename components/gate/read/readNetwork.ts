@@ -1,0 +1,71 @@
+import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
+import { selectorTakes } from "../../cluster/selector";
+
+export interface ServiceView {
+  readonly name: string;
+  readonly selector: Readonly<Record<string, string>>;
+  readonly headless: boolean;
+  readonly publishesNotReady: boolean;
+}
+
+export function serviceView(object: unknown): ServiceView {
+  return {
+    name: nameOf(object),
+    selector: labelsAt(object, "spec", "selector"),
+    headless: textAt(object, "spec", "clusterIP") === "None",
+    publishesNotReady: booleanAt(object, "spec", "publishNotReadyAddresses") === true,
+  };
+}
+
+/** Pods behind a Service, by its EndpointSlices. */
+export interface EndpointsView {
+  readonly service: string;
+  readonly pods: readonly string[];
+}
+
+export function endpointsView(slices: readonly unknown[], service: string): EndpointsView {
+  const pods = slices
+    .filter((slice) => labelsAt(slice, "metadata", "labels")["kubernetes.io/service-name"] === service)
+    .flatMap((slice) => listAt(slice, "endpoints"))
+    .map((endpoint) => textAt(endpoint, "targetRef", "name") ?? textsAt(endpoint, "addresses")[0] ?? "?");
+  return { service, pods: [...new Set(pods)].sort() };
+}
+
+/** A webhook that can change or refuse a pod. */
+export interface WebhookView {
+  readonly name: string;
+  readonly operations: readonly string[];
+  readonly failurePolicy: string;
+}
+
+/** OpenBao's own agent injector, and Vault's: it changes a pod only once, and only where that asks for an agent. */
+const INJECTOR = /^(?:vault\.hashicorp\.com|openbao\.org)$/;
+
+type Labels = Readonly<Record<string, string>>;
+
+/** The webhooks of one configuration that take in the server's pods. @param server labels of those, and of their namespace */
+export function podWebhooks(
+  object: unknown,
+  server: { readonly pod: Labels; readonly namespace: Labels },
+): WebhookView[] {
+  return listAt(object, "webhooks").flatMap((hook) => {
+    const rules = listAt(hook, "rules").filter(
+      (rule) =>
+        textsAt(rule, "resources").some((one) => ["pods", "*", "pods/*", "*/*"].includes(one)) &&
+        (at(rule, "apiGroups") === undefined ||
+          textsAt(rule, "apiGroups").some((one) => ["", "*"].includes(one))),
+    );
+    const selects =
+      selectorTakes(at(hook, "objectSelector") ?? {}, server.pod) &&
+      selectorTakes(at(hook, "namespaceSelector") ?? {}, server.namespace);
+    if (rules.length === 0 || !selects || INJECTOR.test(textAt(hook, "name") ?? "")) return [];
+    const operations = [...new Set(rules.flatMap((rule) => textsAt(rule, "operations")))].sort();
+    return [
+      {
+        name: `${nameOf(object)}/${textAt(hook, "name") ?? "?"}`,
+        operations,
+        failurePolicy: textAt(hook, "failurePolicy") ?? "Fail",
+      },
+    ];
+  });
+}

@@ -1,0 +1,188 @@
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { dryRun, type DryRun, type PlannedWrite } from "../../cluster/dryRun";
+import { labelsAt, nameOf, textAt } from "../../cluster/fields";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { collectionPath, resourceOf } from "../../cluster/paths";
+import { rightName, rights, type Right } from "../../cluster/right";
+import type { MigrationConfig } from "../../config/configSchema";
+import { record } from "../../openbao/openBaoStatus";
+import { deliveryOf } from "../../release/deliveryOf";
+import { merged } from "../../release/helm/heldRelease";
+import { subcharts } from "../../release/helm/helmChart";
+import { helmOwnerOf, plainRelease } from "../../release/helm/helmName";
+import { deployedOf, helmRecord, helmRevisions } from "../../release/helm/helmRecord";
+import { askedValues, wantsRaft, type HelmRelease } from "../../release/helmRelease";
+import { renderedStorage } from "../../release/external/liveRelease";
+import * as raft from "../../release/values/raftObjects";
+import { raftTarget } from "../../release/values/raftTarget";
+import { HelmError } from "../../release/helm/runHelm";
+import { activeLabelWrite } from "../../server/activeLabel";
+import { nextPodDryRun } from "../../server/nextPod";
+import { HELM_LOOKS, type Reader } from "./reader";
+import { known, notKnown, valueOr, type Observed } from "./observed";
+import { isAllowed } from "./readAccess";
+
+/** The API server's answer to one write that the values for Raft bring. */
+export interface WriteView extends Pick<DryRun, "what" | "answer" | "words"> {
+  /** The right that this user lacks for the dry run; then the answer says nothing about the object. */
+  readonly lacks?: string;
+}
+
+/** A Service that the chart adds. */
+export interface AddedService {
+  readonly name: string;
+  readonly isLoadBalancer: boolean;
+  /** What external-dns publishes for it. */
+  readonly hostName?: string;
+}
+
+/** Dry runs of all that has to pass once the server is stopped, or that changes while clients are served. */
+export interface RaftWritesView {
+  /** openbao-0, as Raft and as a rollback will have it. */
+  readonly pods: readonly WriteView[];
+  /** What the values for one node add and change; none once they are applied. */
+  readonly cutover: readonly WriteView[];
+  /** What changes with the followers; none once they are asked for. */
+  readonly replicas: readonly WriteView[];
+  /** Why Helm could not render the values, so that the writes are derived. */
+  readonly unrendered?: string;
+  /** Objects that lead to the pod that is labelled active from then on, and the dry run of that label. */
+  readonly routes?: { readonly names: readonly string[]; readonly label: WriteView };
+  readonly services: readonly AddedService[];
+}
+
+type Raw = Readonly<Record<"set" | "releaseObject" | "configMap", Promise<Observed<KubeObject | undefined>>>>;
+type Planned = Pick<RaftWritesView, "unrendered"> & { readonly writes: readonly PlannedWrite[] };
+
+export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed<RaftWritesView>> {
+  const seen = await raw.set;
+  if (!seen.known) return notKnown(`the StatefulSet is not known (${seen.why})`);
+  // Check stateful-set-exists says so.
+  if (seen.value === undefined) return known({ pods: [], cutover: [], replicas: [], services: [] });
+  const set = seen.value as V1StatefulSet & KubeObject;
+  const release: HelmRelease = valueOr(await raw.releaseObject, undefined) ?? {};
+  const storage = renderedStorage(valueOr(await raw.configMap, undefined) ?? {});
+  const onFile = storage === undefined ? !wantsRaft(release) : storage === "file";
+  const boundMs = HELM_LOOKS * reader.timeoutMs;
+  const { config } = reader;
+  const read = async (kube: KubeClient): Promise<RaftWritesView> => {
+    const { writes, ...more } = onFile ? await planned(kube, config, set, release, boundMs) : { writes: [] };
+    const tried = (list: readonly PlannedWrite[]) =>
+      Promise.all(list.map((one) => tryWrite(kube, config, one)));
+    const routes = writes.filter((one) => raft.leadsToActive(one, config.release));
+    const [pods, cutover, replicas, [label]] = await Promise.all([
+      Promise.all(podSets(set, writes, config).map((one) => nextPodDryRun(kube, config.namespace, one))),
+      tried(writes),
+      laterWrites(kube, config, { set, values: askedValues(release) }, writes).then(tried),
+      tried(routes.length === 0 ? [] : [activeLabelWrite(config.release)]),
+    ]);
+    return {
+      pods: pods.map(viewOf),
+      cutover,
+      replicas,
+      ...more,
+      ...(label && {
+        routes: { names: routes.map(({ object }) => `${object.kind} ${nameOf(object)}`), label },
+      }),
+      services: writes.filter(({ object, patch }) => object.kind === "Service" && !patch).map(addedService),
+    };
+  };
+  return reader.read("the dry runs of the values for Raft", read, boundMs);
+}
+
+async function planned(
+  kube: KubeClient,
+  config: MigrationConfig,
+  set: V1StatefulSet & KubeObject,
+  release: HelmRelease,
+  timeoutMs: number,
+): Promise<Planned> {
+  // Check server-config says why there is none.
+  const raftConfig = await raftTarget(kube, config, release, 0).catch(() => "");
+  const source = { namespace: config.namespace, set, values: askedValues(release), raftConfig };
+  const revision = deliveryOf(config).runsHelm && deployedOf(await helmRevisions(kube, plainRelease(config)));
+  const recorded = revision && raftConfig !== "" ? helmRecord(revision) : undefined;
+  if (recorded === undefined || subcharts(recorded.chart).length > 0)
+    return { writes: await raft.derivedWrites(kube, source) };
+  try {
+    return { writes: await raft.renderedWrites(config, recorded, raftConfig, timeoutMs) };
+  } catch (error) {
+    if (!(error instanceof HelmError)) throw error;
+    return { writes: await raft.derivedWrites(kube, source), unrendered: error.summary };
+  }
+}
+
+/** The StatefulSet as it is, and as the values for Raft or a rollback will make it. */
+function podSets(
+  set: V1StatefulSet,
+  writes: readonly PlannedWrite[],
+  { rollback }: MigrationConfig,
+): V1StatefulSet[] {
+  const forward = writes.find(({ object }) => object.kind === "StatefulSet")?.patch;
+  const patches = rollback ? [raft.nodeIdPatch(set, false)] : [{}, ...(forward ? [forward] : [])];
+  return patches.map((patch) => merged(record(set), record(patch)));
+}
+
+async function laterWrites(
+  kube: KubeClient,
+  { namespace, release, replicas }: MigrationConfig,
+  source: Pick<raft.RaftSource, "set" | "values">,
+  first: readonly PlannedWrite[],
+): Promise<PlannedWrite[]> {
+  if (replicas === 1 || source.set.spec?.replicas === replicas) return [];
+  const object = { apiVersion: "policy/v1", kind: "PodDisruptionBudget", metadata: { name: release } };
+  const added = first.find((one) => one.object.kind === object.kind && one.patch === undefined);
+  if (added !== undefined || first.length > 0) return raft.replicaWrites(source, added, replicas);
+  const budgets = await kube.list(collectionPath(object, namespace));
+  const live = budgets.some((one) => nameOf(one) === release) ? { object, patch: {} } : undefined;
+  return raft.replicaWrites(source, live, replicas);
+}
+
+async function tryWrite(kube: KubeClient, config: MigrationConfig, write: PlannedWrite): Promise<WriteView> {
+  const answer = await dryRun(kube, config.namespace, write);
+  if (answer.answer === "exists") return takenName(kube, config, write, answer);
+  // An object that is gone is made again; and the Role of a new RoleBinding is not there, since a dry run stores nothing.
+  if (answer.status === 404) return { what: answer.what, answer: "admitted", words: "" };
+  if (answer.status !== 403) return viewOf(answer);
+  for (const right of rightsFor(write)) {
+    if (!(await isAllowed(kube, right, config.namespace)))
+      return { ...viewOf(answer), lacks: rightName(right) };
+  }
+  return viewOf(answer);
+}
+
+/** Helm itself takes over no object that it has not made; Flux and Argo CD do. */
+async function takenName(
+  kube: KubeClient,
+  config: MigrationConfig,
+  { object }: PlannedWrite,
+  answer: DryRun,
+): Promise<WriteView> {
+  if (!deliveryOf(config).runsHelm) return viewOf(answer);
+  const live = await kube.find(`${collectionPath(object, config.namespace)}/${nameOf(object)}`);
+  if (live === undefined || helmOwnerOf(live) === plainRelease(config).name) return viewOf(answer);
+  return {
+    what: answer.what,
+    answer: "refused",
+    words: "it exists, and Helm takes over no object that is not of its release",
+  };
+}
+
+/** Nobody may make a Role that grants more than they hold themselves. */
+function rightsFor({ object: { apiVersion = "", kind = "" }, patch }: PlannedWrite): Right[] {
+  const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
+  const own = rights("cutover", patch === undefined ? "create" : "patch", resourceOf(kind), group);
+  return kind.startsWith("Role") ? [...own, ...rights("cutover", "update patch", "pods")] : own;
+}
+
+function viewOf({ what, answer, words }: DryRun): WriteView {
+  return { what, answer, words };
+}
+
+function addedService({ object }: PlannedWrite): AddedService {
+  const annotations = Object.entries(labelsAt(object, "metadata", "annotations"));
+  const [, hostName] = annotations.find(([key]) => /^external-dns\b.*[/-]hostname$/.test(key)) ?? [];
+  const isLoadBalancer = textAt(object, "spec", "type") === "LoadBalancer";
+  return { name: nameOf(object), isLoadBalancer, ...(hostName !== undefined && { hostName }) };
+}

@@ -1,0 +1,103 @@
+import * as pulumi from "@pulumi/pulumi";
+import { z } from "zod";
+import type { MigrationConfig } from "../../config/configSchema";
+import { parseEvidence, type Evidence } from "../../run/evidence/evidence";
+import { evidenceFile, readEvidenceFile } from "../../run/evidence/evidenceFile";
+import { clean } from "../../cluster/text";
+
+/** The evidence of a rehearsal, from another stack or from a file, or why there is nothing to go by. */
+export type RehearsalView =
+  | { readonly stack: string; readonly evidence: Evidence }
+  | { readonly file: string; readonly evidence: Evidence }
+  | { readonly stack?: string; readonly fault: string };
+
+/**
+ * Reads the file that `rehearse --like` has left for this stack, and the evidence of `stack`. Of two, the newer counts.
+ * @param folder of the Pulumi project
+ * @returns undefined when the config says that this stack is the rehearsal; no name of a stack says so
+ */
+export async function readRehearsal(
+  { stack, throwAway }: Pick<MigrationConfig["rehearsal"], "stack" | "throwAway">,
+  folder = process.cwd(),
+): Promise<RehearsalView | undefined> {
+  if (throwAway) return undefined;
+  const file = evidenceFile(pulumi.getStack());
+  const kept = readEvidenceFile(folder, pulumi.getStack()) ?? { fault: `there is no ${file}` };
+  const inFile = "fault" in kept ? kept : { file, ...kept };
+  if (stack === undefined) return inFile;
+  const exported = await readStack(stack);
+  if ("evidence" in inFile) return lastPassed(exported) > lastPassed(inFile) ? exported : inFile;
+  return "fault" in exported
+    ? { stack, fault: `${inFile.fault}. Stack ${stack}: ${exported.fault}` }
+    : exported;
+}
+
+function lastPassed(view: RehearsalView): number {
+  const stages = "evidence" in view ? Object.values(view.evidence.stages) : [];
+  return Math.max(0, ...stages.map(({ passedAt }) => Date.parse(passedAt)));
+}
+
+/**
+ * Reads the stack output "evidence" by the function behind pulumi.StackReference. The class itself would end the program at
+ * a stack that is not there, before the other findings are shown (ADR 5).
+ */
+async function readStack(stack: string): Promise<RehearsalView> {
+  if (isThisStack(stack)) return { stack, fault: `stack "${stack}" is this stack itself` };
+  try {
+    const parsed = parseEvidence((await outputsOf(stack))?.["evidence"]);
+    return "evidence" in parsed ? { stack, evidence: parsed.evidence } : { stack, fault: parsed.fault };
+  } catch (error) {
+    const said =
+      error instanceof Error ? error.message.replace(/^invocation of \S+ returned an error: /, "") : "";
+    const why = clean(said || "no answer", 200);
+    return {
+      stack,
+      fault: `its outputs cannot be read: ${why}${why.includes("unknown stack") ? ". No rehearsal has run in this backend yet" : ""}${oldLayoutHint(stack)}`,
+    };
+  }
+}
+
+const stackTarget = z.object({ context: z.string(), namespace: z.string(), namespaceUid: z.string() });
+
+/** The stack output "target": the one namespace of one cluster that a stack's state is about. */
+export type StackTarget = z.infer<typeof stackTarget>;
+
+/** Reads it from this stack's last update; undefined where there is none, or a program of the user's own exports none. */
+export async function readStackTarget(): Promise<StackTarget | undefined> {
+  const outputs = await outputsOf(`${pulumi.getOrganization()}/${pulumi.getProject()}/${pulumi.getStack()}`);
+  return stackTarget.safeParse(outputs?.["target"]).data;
+}
+
+type Outputs = Readonly<Record<string, unknown>> | undefined;
+
+/**
+ * The stack's outputs. A self-managed backend from before Pulumi 3.61 knows stacks by their name alone, so the same stack is
+ * asked for by that if the long name leads nowhere.
+ */
+async function outputsOf(stack: string): Promise<Outputs> {
+  const read = async (name: string) => {
+    const answer: unknown = await pulumi.runtime.invoke("pulumi:pulumi:readStackOutputs", { name });
+    return (answer as { outputs?: Outputs } | undefined)?.outputs;
+  };
+  try {
+    return await read(stack);
+  } catch (error) {
+    const [organization, project, name] = stack.split("/");
+    // Self-managed backends have this one organization; in Pulumi Cloud the name alone could be another stack.
+    if (organization !== "organization" || project !== pulumi.getProject() || name === undefined) throw error;
+    return read(name).catch(() => Promise.reject(error as Error));
+  }
+}
+
+function oldLayoutHint(stack: string): string {
+  if (!stack.includes("/")) return "";
+  const name = stack.split("/").at(-1);
+  return `. If the backend is self-managed and older than Pulumi 3.61, the stack's name is "${name}" alone: set that, or run pulumi state upgrade`;
+}
+
+/** True for NAME, or ORG/PROJECT/NAME, of the running stack. */
+function isThisStack(stack: string): boolean {
+  const parts = stack.split("/");
+  const project = parts.length > 1 ? parts.at(-2) : pulumi.getProject();
+  return parts.at(-1) === pulumi.getStack() && project === pulumi.getProject();
+}

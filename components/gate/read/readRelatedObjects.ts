@@ -1,0 +1,301 @@
+import type { MigrationConfig } from "../../config/configSchema";
+import { deliveryOf } from "../../release/deliveryOf";
+import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { nameOf, textAt, at, listAt } from "../../cluster/fields";
+import { shareNames } from "../../openbao/keys/keySecret";
+import { readPgpKeys } from "../../openbao/keys/pgpKeys";
+import { ServerConfigError } from "../../openbao/config/hclTokens";
+import { readSeal } from "../../steps/harden/wantedSeal";
+import { LandRefusal } from "../../run/landRefusal";
+import { fluxNeeds } from "../../release/flux/fluxNeeds";
+import { askedValues, helmReleaseOf, type HelmRelease, type ReleaseName } from "../../release/helmRelease";
+import { livePolicies } from "../../checkout/livePolicies";
+import { known, notKnown, observe, valueOr, type Observed } from "./observed";
+import { readAccess } from "./readAccess";
+import { readArgo } from "./readArgo";
+import { readAutoscalers } from "./readAutoscalers";
+import { readCheckout, type CheckoutView, type LiveServer } from "./readCheckout";
+import { readHelm } from "./readHelm";
+import { readDelivery } from "../../release/seenDelivery";
+import { readFluxAccount } from "./readFluxAccount";
+import { readGitKey } from "./readGitKey";
+import { readKeyCopies } from "./readKeyCopies";
+import { ownerOf, writerView, type OwnerView, type WriterView } from "./readRelease";
+import { readRoutes, type ClientView } from "./readRoutes";
+import { readVelero } from "./readVelero";
+import { HELM_LOOKS, type Reader } from "./reader";
+import { clean } from "../../cluster/text";
+import { appliedByHelm } from "../../release/helm/appliedByHelm";
+import { objectsOf } from "../../release/helm/manifestDrift";
+import { manifestParts } from "../../release/helm/manifestParts";
+import { kustomizationPath } from "../../release/pause/pauseRecord";
+
+const MAX_OWNERS = 6;
+/**
+ * How many times the usual bound the rights have: with delivery helm there are some 65 questions, which took longer than usual on a busy
+ * machine.
+ */
+const RIGHTS_LOOKS = 4;
+const EXTERNAL_SECRETS = "/apis/external-secrets.io";
+
+/** Objects of the namespace that others read, too. */
+type Raw = "releaseObject" | "secretObject" | "configMap";
+
+/** What writes into the cluster beside us, what this user may do, and the checkout. */
+export function readRelatedObjects(
+  reader: Reader,
+  {
+    releaseObject,
+    secretObject,
+    configMap,
+  }: Readonly<Record<Raw, Promise<Observed<KubeObject | undefined>>>>,
+) {
+  const helmMs = HELM_LOOKS * reader.timeoutMs;
+  const owner = releaseObject.then((seen) => ownerOf(valueOr(seen, undefined)));
+  const storage = releaseObject.then((seen) =>
+    textAt(valueOr(seen, undefined), "status", "storageNamespace"),
+  );
+  return {
+    owners: releaseObject.then((seen) =>
+      seen.known
+        ? reader.read("the Kustomizations above the HelmRelease", async (kube) => ownersOf(kube, await owner))
+        : notKnown(`the HelmRelease is not known (${seen.why})`),
+    ),
+    dependents: reader.read("the Kustomizations that wait for it", async (kube) =>
+      readDependents(kube, await owner),
+    ),
+    fluxNeeds: ofFlux(reader, releaseObject, "what Flux waits for", (kube, release) =>
+      fluxNeeds(kube, release, helmReleaseOf(reader.config).namespace),
+    ),
+    fluxAccount: ofFlux(reader, releaseObject, "the rights of Flux's account", async (kube, release) =>
+      readFluxAccount(kube, release, reader.config, await owner),
+    ),
+    otherParts: readParts(reader, releaseObject),
+    delivery: reader.read("who applies the chart", (kube) => readDelivery(kube, reader.config)),
+    helm: reader.read("what Helm would do", (kube) => readHelm(kube, reader.config, helmMs), helmMs),
+    access: reader.read(
+      "the rights of this user",
+      async (kube) => readAccess(kube, reader.config, await owner, await storage),
+      RIGHTS_LOOKS * reader.timeoutMs,
+    ),
+    externalWriters: reader.read("the ExternalSecrets and PushSecrets", (kube) =>
+      readExternal(kube, reader.config.namespace),
+    ),
+    autoscalers: reader.read("the autoscalers", (kube) => readAutoscalers(kube, reader.config)),
+    argo: reader.read("the Argo CD Applications", (kube) => readArgo(kube, reader.config)),
+    prometheusRules: reader.read("the PrometheusRules", (kube) => servesRules(kube, reader.config.namespace)),
+    clients: reader.read("the SecretStores, routes and CronJobs", async (kube) =>
+      (await Promise.all([readStores(kube), readRoutes(kube, reader.config)])).flat(),
+    ),
+    checkout: Promise.all([releaseObject, configMap]).then(([seen, map]) =>
+      readGit(reader, {
+        values: askedValues((valueOr(seen, undefined) ?? {}) as HelmRelease),
+        referred: (valueOr(seen, undefined) as HelmRelease | undefined)?.merged?.referred,
+        config: textAt(valueOr(map, undefined), "data", "extraconfig-from-values.hcl"),
+      }),
+    ),
+    gitKey: readKeyInGit(reader, secretObject),
+    pgpProblems: Promise.resolve(known(readPgpKeys(reader.config.harden?.shares?.pgpKeys ?? []).faults)),
+    wantedSeal: observe("the files of harden.seal", reader.timeoutMs, () =>
+      Promise.resolve(wantedSealView(reader.config)),
+    ),
+    keyCopies: secretObject.then((secret) => (secret.known ? readCopies(reader, secret.value) : secret)),
+    velero: reader.read("Velero's Backups", (kube) => readVelero(kube, reader.config.namespace)),
+  };
+}
+
+/** Undefined without a HelmRelease of Flux. */
+async function ofFlux<T>(
+  reader: Reader,
+  release: Promise<Observed<KubeObject | undefined>>,
+  what: string,
+  read: (kube: KubeClient, release: KubeObject) => Promise<T>,
+): Promise<Observed<T | undefined>> {
+  const seen = await release;
+  if (!seen.known) return seen;
+  const { value } = seen;
+  if (value === undefined || !deliveryOf(reader.config).hasHelmRelease) return known(undefined);
+  return reader.read(what, (kube) => read(kube, value));
+}
+
+async function readParts(reader: Reader, release: Promise<Observed<KubeObject | undefined>>) {
+  const { dependency } = helmReleaseOf(reader.config);
+  if (dependency === undefined) return known(undefined);
+  return ofFlux(reader, release, "the other parts of the chart", (kube, found) =>
+    readOtherParts(kube, reader.config, dependency, found),
+  );
+}
+
+async function readGit(reader: Reader, live: LiveServer): Promise<Observed<CheckoutView | undefined>> {
+  const { git } = reader.config;
+  if (git === undefined) return known(undefined);
+  const about = reader.config;
+  if (git.networkPolicy === undefined)
+    return observe("the Git checkout", reader.timeoutMs, () =>
+      readCheckout(git, about, [], live, reader.timeoutMs),
+    );
+  return reader.read("the Git checkout and the policies openbao-raft", async (kube) => {
+    const seen = await livePolicies(kube, about).catch((error: unknown) => {
+      if (error instanceof LandRefusal) return error;
+      throw error;
+    });
+    const refused = seen instanceof LandRefusal ? seen.message : undefined;
+    const policies = seen instanceof LandRefusal ? [] : seen;
+    const view = await readCheckout(git, about, policies, live, reader.timeoutMs);
+    return { ...view, ...(refused !== undefined && { refused }) };
+  });
+}
+
+/** What the files of config key harden.seal say. */
+export interface WantedSealView {
+  /** What is wrong with them. */
+  readonly fault?: string;
+  readonly isPlugin?: boolean;
+}
+
+function wantedSealView(config: MigrationConfig): WantedSealView {
+  try {
+    return { isPlugin: readSeal(config)?.seal?.plugin !== undefined };
+  } catch (error) {
+    if (error instanceof ServerConfigError) return { fault: error.message };
+    throw error;
+  }
+}
+
+async function readCopies(reader: Reader, live: KubeObject | undefined) {
+  const { git, keySecret } = reader.config;
+  if (git === undefined) return known(undefined);
+  const { checkout } = git;
+  return observe("the Secrets in the Git checkout", reader.timeoutMs, () =>
+    readKeyCopies({
+      checkout,
+      secretName: keySecret.name,
+      unsealKeys: shareNames(keySecret),
+      live,
+      timeoutMs: reader.timeoutMs,
+      ...(git.keySecret !== undefined && { judgedApart: git.keySecret }),
+    }),
+  );
+}
+
+/** The same for the keys in Git: sops starts up to three times. */
+const SOPS_LOOKS = 4;
+
+async function readKeyInGit(reader: Reader, secret: Promise<Observed<KubeObject | undefined>>) {
+  if (reader.config.git?.keySecret === undefined) return known(undefined);
+  const live = await secret;
+  if (!live.known) return live;
+  return observe("the encrypted key in the Git checkout", SOPS_LOOKS * reader.timeoutMs, () =>
+    readGitKey(reader.config, live.value),
+  );
+}
+
+/** The chain of Kustomizations: each may itself be applied by another one. */
+async function ownersOf(kube: KubeClient, first: OwnerView | undefined): Promise<readonly WriterView[]> {
+  const found: WriterView[] = [];
+  let next = first;
+  while (next !== undefined && found.length < MAX_OWNERS) {
+    const { namespace, name } = next;
+    if (found.some((one) => one.namespace === namespace && one.name === name)) break;
+    const path = `/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/${encodeURIComponent(namespace)}/kustomizations/${encodeURIComponent(name)}`;
+    const object = await kube.find<KubeObject>(path);
+    if (object === undefined) {
+      found.push({ kind: "Kustomization", namespace, name, suspended: false, detail: "not found" });
+      break;
+    }
+    found.push({ ...writerView("Kustomization", object), namespace, name });
+    next = ownerOf(object);
+  }
+  return found;
+}
+
+async function servesRules(kube: KubeClient, namespace: string): Promise<boolean> {
+  const path = `/apis/monitoring.coreos.com/v1/namespaces/${namespace}/prometheusrules`;
+  return (await kube.find<KubeObject>(path, { limit: "1" })) !== undefined;
+}
+
+async function readExternal(kube: KubeClient, namespace: string): Promise<WriterView[]> {
+  const [pulled, pushed] = await Promise.all([
+    anyVersion(kube, (version) => `${EXTERNAL_SECRETS}/${version}/namespaces/${namespace}/externalsecrets`),
+    anyVersion(kube, (version) => `${EXTERNAL_SECRETS}/${version}/pushsecrets`),
+  ]);
+  return [
+    ...pulled.map((one) => writerView("ExternalSecret", one)),
+    ...pushed.map((one) => writerView("PushSecret", one)),
+  ];
+}
+
+async function readStores(kube: KubeClient): Promise<ClientView[]> {
+  const lists = await Promise.all(
+    ["clustersecretstores", "secretstores"].map((kind) =>
+      anyVersion(kube, (version) => `${EXTERNAL_SECRETS}/${version}/${kind}`),
+    ),
+  );
+  return lists.flat().flatMap((store) => {
+    const server = textAt(store, "spec", "provider", "vault", "server");
+    const space = textAt(store, "metadata", "namespace");
+    return server === undefined
+      ? []
+      : [
+          {
+            name: `${textAt(store, "kind") ?? "SecretStore"} ${space ? `${space}/` : ""}${nameOf(store)}`,
+            server,
+          },
+        ];
+  });
+}
+
+/** The first version that is served; nothing when the operator is not installed. */
+async function anyVersion(kube: KubeClient, path: (version: string) => string): Promise<readonly unknown[]> {
+  for (const version of ["v1", "v1beta1", "v1alpha1"]) {
+    const answer = await kube.find<KubeObject>(path(version));
+    if (answer !== undefined) return itemsOf(path(version), answer).slice(0, 1000);
+  }
+  return [];
+}
+
+/** What a chart around OpenBao's installs besides, as Kind/name. */
+async function readOtherParts(
+  kube: KubeClient,
+  name: ReleaseName,
+  dependency: string,
+  release: HelmRelease,
+): Promise<readonly string[]> {
+  const applied = await appliedByHelm(kube, name, release);
+  if (applied === undefined) return [];
+  const { others } = manifestParts(applied.recorded.manifest, dependency);
+  return objectsOf(others).map(({ kind, metadata }) => clean(`${kind}/${metadata?.name}`));
+}
+
+/**
+ * Kustomizations of the same namespace that apply no new commit while their owner is suspended: Flux lets a dependent wait
+ * until what it depends on has applied the newest revision of their common source.
+ */
+async function readDependents(kube: KubeClient, owner: OwnerView | undefined): Promise<readonly string[]> {
+  if (owner === undefined) return [];
+  const collection = kustomizationPath(owner.namespace, "x").replace(/\/x$/, "");
+  const answer = await kube.find<KubeObject>(collection);
+  const all = itemsOf<KubeObject>(collection, answer);
+  const first = all.find((one) => nameOf(one) === owner.name);
+  const waiting = new Set([owner.name]);
+  const waits = (one: KubeObject): boolean =>
+    listAt(one, "spec", "dependsOn").some((on) => {
+      const name = textAt(on, "name") ?? "";
+      if ((textAt(on, "namespace") ?? owner.namespace) !== owner.namespace || !waiting.has(name))
+        return false;
+      // Of those that wait themselves, none is ready.
+      return name !== owner.name || sourceIn(one) === sourceIn(first);
+    });
+  for (let size = 0; size < waiting.size;) {
+    size = waiting.size;
+    for (const one of all.filter(waits)) waiting.add(nameOf(one));
+  }
+  waiting.delete(owner.name);
+  return [...waiting].map((name) => clean(name)).sort();
+}
+
+function sourceIn(kustomization: unknown): string {
+  const ref = at(kustomization, "spec", "sourceRef");
+  return JSON.stringify(["kind", "namespace", "name"].map((key) => textAt(ref, key) ?? ""));
+}

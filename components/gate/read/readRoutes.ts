@@ -1,0 +1,66 @@
+import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
+import { statefulSetsPath } from "../../cluster/paths";
+
+/** Something that reaches OpenBao, and the address that it names. */
+export interface ClientView {
+  readonly name: string;
+  readonly server: string;
+}
+
+const INSTANCE = "app.kubernetes.io/instance";
+
+const KINDS = [
+  { kind: "Ingress", path: (space: string) => `/apis/networking.k8s.io/v1/namespaces/${space}/ingresses` },
+  {
+    kind: "HTTPRoute",
+    path: (space: string) => `/apis/gateway.networking.k8s.io/v1/namespaces/${space}/httproutes`,
+  },
+  { kind: "CronJob", path: (space: string) => `/apis/batch/v1/namespaces/${space}/cronjobs` },
+] as const;
+
+/** Routes and CronJobs of the namespace with the Services that they name; the chart's own change with its values. */
+export async function readRoutes(
+  kube: KubeClient,
+  about: { readonly namespace: string; readonly release: string },
+): Promise<ClientView[]> {
+  const set = await kube.find<KubeObject>(`${statefulSetsPath(about.namespace)}/${about.release}`);
+  const lists = await Promise.all(
+    KINDS.map(async ({ kind, path }) => {
+      const answer = await kube.find<KubeObject>(path(about.namespace));
+      const items = itemsOf(path(about.namespace), answer).slice(0, 1000);
+      return items
+        .filter((one) => !ofSameRelease(one, set))
+        .flatMap((one) => servicesOf(one).map((server) => ({ name: `${kind} ${nameOf(one)}`, server })));
+    }),
+  );
+  return lists.flat();
+}
+
+/** The chart labels all that it makes with Helm's name of the release, which need not be the StatefulSet's name. */
+function ofSameRelease(object: unknown, set: unknown): boolean {
+  const labels = labelsAt(object, "metadata", "labels");
+  // Argo CD may write its Application's name over the label of each object, but not over that of the pods.
+  const instances = [at(set, "spec", "template"), set].flatMap(
+    (one) => labelsAt(one, "metadata", "labels")[INSTANCE] ?? [],
+  );
+  return labels["app.kubernetes.io/managed-by"] === "Helm" && instances.includes(labels[INSTANCE] ?? "");
+}
+
+/** Of a variable only scheme and host are kept: an address can hold a password. */
+function servicesOf(object: unknown): string[] {
+  const rules = listAt(object, "spec", "rules");
+  const paths = rules.flatMap((rule) => listAt(rule, "http", "paths"));
+  const backends = [at(object, "spec", "defaultBackend"), ...paths.map((one) => at(one, "backend"))];
+  const names = [
+    ...backends.map((one) => textAt(one, "service", "name")),
+    ...rules.flatMap((rule) => listAt(rule, "backendRefs")).map((one) => textAt(one, "name")),
+  ];
+  const pod = at(object, "spec", "jobTemplate", "spec", "template", "spec");
+  const values = [...listAt(pod, "initContainers"), ...listAt(pod, "containers")]
+    .flatMap((one) => listAt(one, "env"))
+    .map((one) => /^https?:\/\/[a-z0-9.-]{1,253}(?=$|[:/])/.exec(textAt(one, "value") ?? "")?.[0]);
+  const servers = [...names.map((name) => name && `http://${name}`), ...values];
+  return [...new Set(servers.filter((one): one is string => one !== undefined && one !== ""))];
+}

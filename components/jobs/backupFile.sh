@@ -1,0 +1,17 @@
+#!/bin/sh
+# Gives the copy that fileCopy.sh has made, as a .tar.gz, to one caller on the pod's loopback: only a port-forward gets there.
+# Before: /openbao/data/.openbao-raft-migration/backup is that copy; the volume is mounted read-only.
+# After:  nothing has changed. Whether all has arrived, the caller tells by the manifest.
+# Prints no entry's name.
+set -eu
+. /job/prelude.sh
+
+require_tools 29 grep gzip nc tar
+[ -f "$KEEP/backup.manifest" ] && [ -f "$KEEP/backup/core/_keyring" ] || finish 22 '{"problem":"no-copy"}'
+
+# Busybox is built with one of two programs of this name; Alpine's takes its own address by an option.
+if nc --help 2>&1 | grep -q -e '-s ADDR'; then set -- -s 127.0.0.1; else set -- 127.0.0.1; fi
+echo @listening
+tar -czf - -C "$KEEP" backup.manifest backup 2> /dev/null | nc -l -w 120 -p "$PORT" "$@" > /dev/null ||
+  finish 41 '{"problem":"not-fetched"}'
+finish 0 '{}'

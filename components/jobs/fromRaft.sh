@@ -1,0 +1,53 @@
+# What the trial of the way back and the way back itself share: Raft's entries as file storage, in the work folder.
+FILES=$WORK/files
+# The mount tables as file storage needs them, which the trial has made, and the list of Raft's own that they stand in for.
+TABLES=$KEEP/file-tables
+
+# migrate says "Success!" also where it has lost or renamed an entry, so each name that it has logged is looked for.
+from_raft() { # folder with a vault.db that may be changed; sets $copied
+  mkdir -p "$FILES"
+  printf 'storage_source "raft" {\n  path = "%s"\n  node_id = "copy"\n}\nstorage_destination "file" {\n  path = "%s"\n}\n' \
+    "$1" "$FILES" > "$WORK/files.hcl"
+  migrate "$WORK/files.hcl" "$WORK/files.log" || {
+    ! grep -v 'copied key' "$WORK/files.log" | grep -Eq 'name too long|parent references|(not|is) a directory|file exists' ||
+      finish 21 '{"problem":"unfit-name"}'
+    finish 23 "{\"problem\":\"migrate-failed\",\"why\":\"$(why "$WORK/files.log")\"}"
+  }
+  (cd "$FILES" && find . -type f -name '_*') > "$WORK/files.list" 2> /dev/null || finish 23 '{"problem":"migrate-failed"}'
+  copied=$(grep -c 'copied key' "$WORK/files.log" || true)
+  # The log has a name with odd characters in quotes. One in which it has escaped some is only counted.
+  missing=$(awk '
+    FILENAME == ARGV[1] { at = match($0, "/_[^/]*$"); there[substr($0, 3, at - 2) substr($0, at + 2)]; next }
+    (at = index($0, "copied key: path=")) {
+      name = substr($0, at + 17)
+      if (name ~ /^".*"$/) name = substr(name, 2, length(name) - 2)
+      if (index(name, "\\") ? name ~ /\/\.?\// : !(name in there)) n++
+    }
+    END { print n + 0 }' "$WORK/files.list" "$WORK/files.log")
+  files=$(wc -l < "$WORK/files.list")
+  [ "$missing" -eq 0 ] && [ "$files" -eq "$copied" ] ||
+    finish 21 "{\"problem\":\"unfit-name\",\"copied\":$copied,\"files\":$files,\"missing\":$missing}"
+}
+
+# On Raft a table is a folder with an entry for each mount.
+raft_tables() { # one line an entry of a table, its SHA-256 and path, sorted
+  (cd "$FILES" && for folder in core namespaces/*/core; do
+    for name in mounts auth local-mounts local-auth; do
+      [ ! -d "$folder/$name" ] || find "$folder/$name" -type f -exec sha256sum '{}' +
+    done
+  done) | sort
+}
+
+# Raft's tables must go: at the next move to Raft they would bring back a mount that was removed meanwhile.
+as_file_storage() { # folder with the tables
+  for folder in "$FILES"/core "$FILES"/namespaces/*/core; do
+    for name in mounts auth local-mounts local-auth; do rm -rf "${folder:?}/$name" "$folder/_$name"; done
+  done
+  rm -rf "$FILES/core/leader" "$FILES/core/raft" "$FILES/autopilot"
+  cp -R "$1/." "$FILES/"
+}
+
+room_for_files() { # with a margin for the marks
+  need=$(($(du -sk "$FILES" | cut -f1) + 4096))
+  [ "$(free "$DATA")" -ge "$need" ] || finish 24 "{\"problem\":\"no-space\",\"freeKiB\":$(free "$DATA"),\"neededKiB\":$need}"
+}

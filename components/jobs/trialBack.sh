@@ -1,0 +1,57 @@
+#!/bin/sh
+# Tries the way back on a copy of the Raft store, and makes the mount tables that file storage needs.
+# Before: /openbao/data has the Raft store. With COPY_OF=snapshot it may be in use: the caller sends a snapshot of it to the
+#         empty server of start 0, which has keys of its own and so cannot open it. Otherwise no server runs on it.
+# After:  it is untouched. .openbao-raft-migration/file-tables holds the tables, still encrypted.
+# Start 1 is on Raft, where the caller joins the tables. Starts 2 and 3 are on file storage. All three are shut in as in trial.sh.
+# The log has no entry's name.
+set -eu
+. /job/prelude.sh
+
+require_tools 29 awk basename cat cmp cp cut df du find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort sync tail tr wc
+. /job/migrate.sh
+. /job/serve.sh
+. /job/fromRaft.sh
+
+# --- a copy of this moment, as files ---
+mkdir -p "$WORK/source" "$WORK/raft" "$WORK/back" "$WORK/tables"
+if [ "$COPY_OF" = snapshot ]; then
+  # With the real seal it could open the store, and act on its leases.
+  (unset BAO_SEAL_TYPE VAULT_SEAL_TYPE && serve 0)
+else
+  cp "$DATA/vault.db" "$WORK/source/" 2> "$WORK/source.log" ||
+    finish 30 "{\"problem\":\"copy-failed\",\"why\":\"$(why "$WORK/source.log")\"}"
+fi
+from_raft "$WORK/source"
+rm -rf "$WORK/source"
+[ -f "$FILES/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
+room_for_files
+raft_tables > "$WORK/replaced"
+
+# --- the tables, by a server that has the keys ---
+# What it knows of the real cluster's members would have the copy wait for them, or call them.
+rm -rf "$FILES/core/leader" "$FILES/autopilot"
+quiet_view "$FILES"
+migrate /job/forth.hcl "$WORK/forth.log" || finish 30 "{\"problem\":\"migrate-failed\",\"why\":\"$(why "$WORK/forth.log")\"}"
+serve 1
+tell
+migrate /job/back.hcl "$WORK/back.log" || finish 31 "{\"problem\":\"tables-not-read\",\"why\":\"$(why "$WORK/back.log")\"}"
+tables "$WORK/back" | cut -c67- | while IFS= read -r table; do
+  mkdir -p "$WORK/tables/${table%/*}" && cp "$WORK/back/$table" "$WORK/tables/$table"
+done
+rm -rf "$WORK/raft" "$WORK/back" "$VIEW"
+
+# --- open it twice as file storage ---
+as_file_storage "$WORK/tables"
+quiet_view "$FILES"
+cp -RL "$VIEW" "$WORK/file" 2> "$WORK/file.log" || finish 30 "{\"problem\":\"copy-failed\",\"why\":\"$(why "$WORK/file.log")\"}"
+serve 2
+tell
+serve 3
+tell
+
+# --- keep the tables; the list goes last, since it says that they are whole ---
+rm -rf "$TABLES"
+{ mkdir -p "$TABLES" && cp -R "$WORK/tables" "$TABLES/files" && sync && cp "$WORK/replaced" "$TABLES/replaced"; } 2> /dev/null ||
+  finish 24 '{"problem":"no-space"}'
+finish 0 "{\"entries\":$copied,\"tables\":$(find "$TABLES/files" -type f | wc -l)}"

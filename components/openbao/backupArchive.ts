@@ -1,0 +1,49 @@
+import { createHash } from "node:crypto";
+import { tarEntries } from "../cluster/tarFile";
+
+/** As jobs/backupFile.sh packs them. The manifest has a line for each entry: its SHA-256, two spaces, its path. */
+const MANIFEST = "backup.manifest";
+const FOLDER = "backup/";
+
+/** A set of lines in constant memory: their number, and the sum of their digests, whatever their order. */
+class LineSum {
+  count = 0;
+  sum = 0n;
+
+  add(line: string): void {
+    this.count++;
+    this.sum += BigInt(`0x${createHash("sha256").update(line, "latin1").digest("hex")}`);
+  }
+}
+
+/**
+ * Reads a backup file to its end, and compares each entry with the manifest. Memory does not grow with the file.
+ * @param manifest SHA-256 of the manifest, as the Job that made the copy has told it
+ * @returns what is wrong, without any entry's name; undefined if nothing is
+ */
+export async function archiveProblem(file: string, manifest: string): Promise<string | undefined> {
+  const [listed, found] = [new LineSum(), new LineSum()];
+  let ownManifest: string | undefined;
+  try {
+    for await (const entry of tarEntries(file)) {
+      const { name, type } = entry.header;
+      const hash = createHash("sha256");
+      let rest = "";
+      for await (const piece of entry) {
+        hash.update(piece);
+        if (name !== MANIFEST) continue;
+        const lines = (rest + piece.toString("latin1")).split("\n");
+        rest = lines.pop() ?? "";
+        for (const line of lines) listed.add(line);
+      }
+      const digest = hash.digest("hex");
+      if (name === MANIFEST) ownManifest = digest;
+      else if (type === "file") found.add(`${digest}  ${name.slice(FOLDER.length)}`);
+    }
+  } catch (error) {
+    return `it is cut off or damaged (${(error as Error).message})`;
+  }
+  if (ownManifest !== manifest) return "its list of entries is not the one that step file-copy has checked";
+  if (found.count !== listed.count) return `it has ${found.count} entries, expected ${listed.count}`;
+  return found.sum === listed.sum ? undefined : "an entry differs from what step file-copy has checked";
+}

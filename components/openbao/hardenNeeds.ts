@@ -1,0 +1,100 @@
+// What stage harden and the snapshot need of OpenBao itself. The gate and the steps ask the same questions, and say the same words.
+import { textsAt } from "../cluster/fields";
+import { clean } from "../cluster/text";
+import { listNamespaces } from "./namespaces";
+import type { OpenBao } from "./openBaoClient";
+import { record, unexpected } from "./openBaoStatus";
+
+/** A rule of a policy, and the path on which it shows. */
+export interface Need {
+  readonly path: string;
+  readonly capabilities: readonly string[];
+  readonly rule: string;
+}
+
+export const ROTATE: Need = { path: "sys/rotate", rule: "sys/rotate", capabilities: ["update", "sudo"] };
+
+export const SNAPSHOT: Need = {
+  path: "sys/storage/raft/snapshot",
+  rule: "sys/storage/raft/snapshot",
+  capabilities: ["read"],
+};
+
+export const GENERATE_ROOT: Need = {
+  path: "sys/generate-root-token/attempt",
+  rule: "sys/generate-root-token/*",
+  capabilities: ["read", "update", "delete"],
+};
+
+/** From 2.6 on, key shares alone make no root token: `bao operator generate-root` needs a token, too. */
+export function generateRootNeedsToken(version: string): boolean {
+  const [major = 0, minor = 0] = version.replace(/^v/, "").split(".").map(Number);
+  return major > 2 || (major === 2 && minor >= 6);
+}
+
+/** @param held the token's capabilities on the need's path */
+export function isMet({ capabilities }: Need, held: readonly string[]): boolean {
+  return held.includes("root") || capabilities.every((one) => held.includes(one));
+}
+
+export function howToAllow({ rule, capabilities }: Need): string {
+  const list = capabilities.map((one) => `"${one}"`).join(", ");
+  return `add path "${rule}" { capabilities = [${list}] } to the token's policy; docs/openbao-policy.hcl has it: bao policy write raft-migration docs/openbao-policy.hcl`;
+}
+
+export async function mayDo(bao: OpenBao, token: string, need: Need): Promise<boolean> {
+  const reply = await bao.request("POST", "/v1/sys/capabilities-self", {
+    token,
+    body: { paths: [need.path] },
+  });
+  if (reply.status === 403) return false;
+  if (reply.status !== 200) throw unexpected(bao, "the token's capabilities", reply);
+  return isMet(need, textsAt(reply.body, "data", need.path));
+}
+
+export const LEASES_REMEDY =
+  "OpenBao does not tell which token a lease belongs to. Give whatever reads credentials with the root token a token of its own, and let it read new ones. " +
+  "If nothing that is in use came from the root token, type pulumi config set --path openbao-migration:harden.rootLeases revoke. Leases of other tokens stay";
+
+/** Folders that are listed of one mount. */
+const MAX_FOLDERS = 50;
+
+/**
+ * The secrets engines that have leases, in all namespaces: `database/ (3)`. A token's leases end with it, and so do the
+ * database users and certificates behind them.
+ */
+export async function leasingMounts(bao: OpenBao, token: string): Promise<string[]> {
+  const found: string[] = [];
+  for (const { path: namespace } of await listNamespaces(bao, token)) {
+    const mounts = await bao.request("GET", "/v1/sys/mounts", { token, namespace });
+    if (mounts.status !== 200) throw unexpected(bao, "the list of mounts", mounts);
+    for (const mount of Object.keys(record(record(mounts.body)["data"]))) {
+      const count = await leasesOf(bao, { token, namespace }, mount);
+      if (count !== "0") found.push(clean(`${namespace}${mount} (${count})`));
+    }
+  }
+  return found;
+}
+
+/** Their number, in words. */
+async function leasesOf(
+  bao: OpenBao,
+  call: { token: string; namespace: string },
+  mount: string,
+): Promise<string> {
+  const folders = [mount];
+  let count = 0;
+  for (const [listed, folder] of folders.entries()) {
+    if (listed === MAX_FOLDERS) return count === 0 ? "many" : `${count} or more`;
+    const path = folder.split("/").map(encodeURIComponent).join("/");
+    const reply = await bao.request("LIST", `/v1/sys/leases/lookup/${path}`, call);
+    if (reply.status === 404) continue;
+    if (reply.status !== 200) throw unexpected(bao, "the list of leases", reply);
+    const keys = record(record(reply.body)["data"])["keys"];
+    for (const key of Array.isArray(keys) ? keys.map(String) : []) {
+      if (key.endsWith("/")) folders.push(folder + key);
+      else count++;
+    }
+  }
+  return String(count);
+}

@@ -1,0 +1,86 @@
+import { readFileSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+import { clean } from "../../cluster/text";
+import { pgpFile } from "./pgpPackets";
+
+/** The key of one person who gets a key share. */
+export interface PgpKey {
+  readonly fingerprint: string;
+  readonly person: string;
+  /** The binary public key in base64, as OpenBao takes it. */
+  readonly base64: string;
+}
+
+/** A PGP key of the config that no key share can be encrypted for. */
+export interface PgpProblem {
+  /** Its place in the list, from 0. */
+  readonly at: number;
+  readonly found: string;
+  readonly expected: string;
+}
+
+const MAX_BYTES = 1024 * 1024;
+/** Long enough to be no file's name by chance. */
+const BASE64 = /^[A-Za-z0-9+/]{200,}={0,2}$/;
+const ARMOR =
+  /-----BEGIN PGP (PUBLIC|PRIVATE) KEY BLOCK-----\r?\n(?:\S.*\r?\n)*\s*\r?\n([A-Za-z0-9+/=\s]+?)(?:\r?\n=\S{4})?\s*-----END/;
+const PUBLIC = "a PGP public key: gpg --export ADDRESS > FILE";
+
+/**
+ * Reads the keys that the config names, and finds what OpenBao would refuse only after it got the old key. Nothing of a
+ * private key is kept or shown.
+ * @param named files, relative to the user's project or absolute; or base64 of the key
+ */
+export function readPgpKeys(
+  named: readonly string[],
+  now = new Date(),
+): { readonly keys: readonly PgpKey[]; readonly faults: readonly PgpProblem[] } {
+  const keys: PgpKey[] = [];
+  const faults: PgpProblem[] = [];
+  named.forEach((source, at) => {
+    const read = BASE64.test(source) ? Buffer.from(source, "base64") : bytesOf(source);
+    const seen = typeof read === "string" ? { found: read, expected: PUBLIC } : judged(read, now);
+    if ("found" in seen) return void faults.push({ at, ...seen });
+    const before = keys.find(({ fingerprint }) => fingerprint === seen.fingerprint);
+    if (before === undefined) return void keys.push(seen);
+    const found = `the key of ${before.person}, who is in the list already`;
+    faults.push({ at, found, expected: "another person: each gets one key share" });
+  });
+  return { keys, faults };
+}
+
+/** @returns the key in binary form, or why there is none */
+function bytesOf(name: string): Buffer | string {
+  const path = resolve(name);
+  try {
+    const { size } = statSync(path);
+    if (size > MAX_BYTES) return `a file of ${size} bytes`;
+    const bytes = readFileSync(path);
+    const armored = ARMOR.exec(bytes.toString("latin1"));
+    return armored === null ? bytes : Buffer.from(armored[2]!, "base64");
+  } catch (error) {
+    const code = (error as NodeJS.ErrnoException).code;
+    return code === "ENOENT" ? `no file "${path}"` : `"${path}", which cannot be read (${code ?? "unknown"})`;
+  }
+}
+
+function judged(bytes: Buffer, now: Date): PgpKey | Omit<PgpProblem, "at"> {
+  const file = pgpFile(bytes);
+  if (file === undefined) return { found: "no PGP key of version 4", expected: PUBLIC };
+  if (file.isPrivate)
+    return { found: "a private key", expected: `${PUBLIC}. A private key stays with its owner` };
+  const [key, another] = file.keys;
+  if (key === undefined || another !== undefined)
+    return { found: `${file.keys.length} keys in one file`, expected: "one file for each person" };
+  const person = clean(key.person, 100);
+  const ended = [key.expires, key.encryptsUntil].find((end) => end !== undefined && end <= now);
+  const fault = key.isRevoked
+    ? "was revoked"
+    : ended !== undefined
+      ? `expired on ${ended.toISOString().slice(0, 10)}`
+      : key.encryptsUntil === undefined
+        ? "can sign, but not encrypt"
+        : undefined;
+  if (fault === undefined) return { fingerprint: key.fingerprint, person, base64: bytes.toString("base64") };
+  return { found: `the key of ${person}, which ${fault}`, expected: "a key that can encrypt now" };
+}

@@ -1,0 +1,110 @@
+import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
+import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { clean } from "../../cluster/text";
+import type { ReleaseName } from "../helmRelease";
+
+const ARGO = "/apis/argoproj.io/v1alpha1";
+export const APPLICATIONS = `${ARGO}/applications`;
+const TRACKING = "argocd.argoproj.io/tracking-id";
+const SYNC_POLICY = /^[./]spec[./]syncPolicy(?:[./]automated)?$/;
+
+/** What would put an Application's sync policy back, and how it is told to leave that alone. */
+export interface SyncOwner {
+  /** `ApplicationSet argocd/apps`. */
+  readonly name: string;
+  /** It leaves a change of the sync policy alone already. */
+  readonly leavesIt: boolean;
+  readonly remedy: string;
+}
+
+/** The Applications of this cluster that have the server's StatefulSet among their objects. */
+export async function applicationsOf(kube: KubeClient, name: Server): Promise<KubeObject[]> {
+  return (await allApplications(kube)).filter((one) => applies(one, name));
+}
+
+async function allApplications(kube: KubeClient): Promise<KubeObject[]> {
+  return itemsOf(APPLICATIONS, await kube.find(APPLICATIONS));
+}
+
+type Server = Pick<ReleaseName, "namespace" | "release">;
+
+export function applies(application: unknown, { namespace, release }: Server): boolean {
+  return has(application, "StatefulSet", { namespace, name: release });
+}
+
+/** Whether the Application has that object among its own. */
+function has(application: unknown, kind: string, { namespace, name }: KubeObject["metadata"] = {}): boolean {
+  return listAt(application, "status", "resources").some(
+    (object) =>
+      textAt(object, "kind") === kind &&
+      textAt(object, "name") === name &&
+      textAt(object, "namespace") === namespace,
+  );
+}
+
+export function applicationPath(application: KubeObject): string {
+  const { namespace, name } = application.metadata ?? {};
+  return `${ARGO}/namespaces/${namespace}/applications/${name}`;
+}
+
+export function applicationWords(application: KubeObject): string {
+  return clean(
+    `Argo CD's Application ${textAt(application, "metadata", "namespace")}/${nameOf(application)}`,
+  );
+}
+
+/** Argo CD marks what it applies, also from another cluster. */
+export function isTracked(object: KubeObject): boolean {
+  return labelsAt(object, "metadata", "annotations")[TRACKING] !== undefined;
+}
+
+/** `null` in YAML is absent; Argo CD 3.1 and later can also say enabled: false. */
+export function syncsByItself(application: unknown): boolean {
+  const automated = at(application, "spec", "syncPolicy", "automated");
+  return automated !== undefined && automated !== null && booleanAt(automated, "enabled") !== false;
+}
+
+/** The ApplicationSet or the Application that makes this one; undefined where a person does. */
+export async function syncOwner(kube: KubeClient, application: KubeObject): Promise<SyncOwner | undefined> {
+  const namespace = textAt(application, "metadata", "namespace") ?? "";
+  const made = listAt(application, "metadata", "ownerReferences").find(
+    (one) => textAt(one, "kind") === "ApplicationSet",
+  );
+  if (made !== undefined) return ownerSet(kube, namespace, textAt(made, "name") ?? "");
+  // Not by a label or an annotation: Argo CD's config says which of them it writes.
+  const parent = (await allApplications(kube)).find((one) => has(one, "Application", application.metadata));
+  return parent === undefined ? undefined : ownerApplication(parent);
+}
+
+async function ownerSet(kube: KubeClient, namespace: string, name: string): Promise<SyncOwner> {
+  const set = await kube.find<KubeObject>(`${ARGO}/namespaces/${namespace}/applicationsets/${name}`);
+  const ignored = listAt(set, "spec", "ignoreApplicationDifferences").flatMap((one) => [
+    ...textsAt(one, "jsonPointers"),
+    ...textsAt(one, "jqPathExpressions"),
+  ]);
+  const updates = !["create-only", "create-delete"].includes(
+    textAt(set, "spec", "syncPolicy", "applicationsSync") ?? "",
+  );
+  return {
+    name: clean(`ApplicationSet ${namespace}/${name}`),
+    leavesIt: ignored.some((path) => SYNC_POLICY.test(path)) || !updates,
+    remedy:
+      'add to its spec, where it comes from: ignoreApplicationDifferences: [{jsonPointers: ["/spec/syncPolicy"]}]',
+  };
+}
+
+function ownerApplication(parent: KubeObject): SyncOwner {
+  const options = textsAt(parent, "spec", "syncPolicy", "syncOptions");
+  const ignored = listAt(parent, "spec", "ignoreDifferences")
+    .filter((one) => textAt(one, "kind") === "Application")
+    .flatMap((one) => [...textsAt(one, "jsonPointers"), ...textsAt(one, "jqPathExpressions")]);
+  const ignores =
+    options.includes("RespectIgnoreDifferences=true") && ignored.some((path) => SYNC_POLICY.test(path));
+  return {
+    name: applicationWords(parent),
+    leavesIt: !syncsByItself(parent) || ignores,
+    remedy:
+      'add to its spec, where it comes from: ignoreDifferences: [{group: argoproj.io, kind: Application, jsonPointers: ["/spec/syncPolicy/automated"]}], and RespectIgnoreDifferences=true to syncPolicy.syncOptions',
+  };
+}

@@ -1,0 +1,133 @@
+import { at, listAt, textAt } from "../../cluster/fields";
+import { KubeError } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { Refused, type StepContext } from "../../run/step";
+import { until } from "../../run/until";
+import {
+  applicationPath,
+  applicationsOf,
+  applicationWords,
+  syncOwner,
+  syncsByItself,
+} from "./argoApplications";
+import { heldPath } from "../helm/heldRelease";
+
+/** On the Secret of the pause: what `spec.syncPolicy.automated` was, by the Application's API path. */
+const SYNC_ANNOTATION = "openbao-raft-migration/argo-sync";
+/** How long an ApplicationSet or a parent Application gets to put it back, while the server still serves. */
+const WATCHED_SECONDS = 10;
+
+type SyncRecord = Readonly<Record<string, unknown>>;
+
+/**
+ * Switches the automatic sync off of each Application that applies the server, and watches that it stays off: self-heal would
+ * start the server while it is stopped on purpose.
+ * @throws Refused that names who puts it back (F53)
+ */
+export async function pauseSync(ctx: StepContext): Promise<void> {
+  const applications = await applicationsOf(ctx.kube, ctx.input);
+  const known = await recorded(ctx);
+  const busy = applications.filter(syncsByItself);
+  const found = busy.map(
+    (one) => [applicationPath(one), at(one, "spec", "syncPolicy", "automated")] as const,
+  );
+  if (busy.length > 0) {
+    await ctx.fence.assertHeld();
+    // Recorded before the first change, because this is what will be put back. What a run that died has recorded
+    // counts.
+    await record(ctx, { ...Object.fromEntries(found), ...known });
+    for (const one of busy) {
+      ctx.log(`switching the automatic sync of ${applicationWords(one)} off until the server runs on Raft`);
+      await ctx.kube.mergePatch(applicationPath(one), { spec: { syncPolicy: { automated: null } } });
+    }
+  }
+  for (const one of applications) await afterOperation(ctx, one);
+  for (const one of busy) await refusePutBack(ctx, one);
+}
+
+/** Gives each Application its automatic sync back as it was found, unless somebody has set another since. */
+export async function resumeSync(ctx: StepContext): Promise<void> {
+  const known = await recorded(ctx);
+  for (const [path, automated] of Object.entries(known)) {
+    const application = await ctx.kube.find<KubeObject>(path);
+    if (application === undefined || syncsByItself(application)) continue;
+    await ctx.fence.assertHeld();
+    ctx.log(`switching the automatic sync of ${applicationWords(application)} on again`);
+    await ctx.kube.mergePatch(path, { spec: { syncPolicy: { automated } } });
+  }
+  if (Object.keys(known).length > 0) await record(ctx, undefined);
+}
+
+/** Who syncs by itself though this program has paused it, in words. */
+export async function resumedSync(ctx: StepContext): Promise<string | undefined> {
+  const known = await recorded(ctx);
+  if (Object.keys(known).length === 0) return undefined;
+  const busy = (await applicationsOf(ctx.kube, ctx.input)).filter(syncsByItself);
+  return busy.length === 0 ? undefined : busy.map(applicationWords).join(", ");
+}
+
+/** Waits until Argo CD finds the server's own objects as Git has them; others of the Application may differ for good. */
+export async function untilSynced(ctx: StepContext): Promise<void> {
+  const { release, podTimeoutSeconds } = ctx.input;
+  const names = [`StatefulSet ${release}`, `ConfigMap ${release}-config`, `PodDisruptionBudget ${release}`];
+  for (const application of await applicationsOf(ctx.kube, ctx.input)) {
+    const path = applicationPath(application);
+    await ctx.kube.mergePatch(path, {
+      metadata: { annotations: { "argocd.argoproj.io/refresh": "normal" } },
+    });
+    const what = `${applicationWords(application)} to find the server as Git has it (argocd app diff shows what differs; put the values there that stage cutover showed)`;
+    await until(what, podTimeoutSeconds, async () => {
+      const seen = await ctx.kube.get<KubeObject>(path);
+      const isAsked = seen.metadata?.annotations?.["argocd.argoproj.io/refresh"] !== undefined;
+      const others = listAt(seen, "status", "resources")
+        .filter((one) => textAt(one, "status") === "OutOfSync")
+        .map((one) => `${textAt(one, "kind")} ${textAt(one, "name")}`)
+        .filter((name) => names.includes(name));
+      if (!isAsked && others.length === 0) return { value: true };
+      return { seen: isAsked ? "not looked yet" : `${others.join(", ")} OutOfSync` };
+    });
+  }
+}
+
+/** A sync that began before goes on, and would end in the middle of the move. */
+async function afterOperation(ctx: StepContext, application: KubeObject): Promise<void> {
+  await until(`${applicationWords(application)} to end its sync`, ctx.input.podTimeoutSeconds, async () => {
+    const seen = await ctx.kube.get<KubeObject>(applicationPath(application));
+    const phase = textAt(seen, "status", "operationState", "phase");
+    const isBusy = at(seen, "operation") !== undefined || phase === "Running" || phase === "Terminating";
+    return isBusy ? { seen: phase ?? "asked for" } : { value: true };
+  });
+}
+
+async function refusePutBack(ctx: StepContext, application: KubeObject): Promise<void> {
+  const owner = await syncOwner(ctx.kube, application);
+  if (owner === undefined) return;
+  const path = applicationPath(application);
+  const name = applicationWords(application);
+  try {
+    await until(`${owner.name} to act`, Math.min(WATCHED_SECONDS, ctx.input.podTimeoutSeconds), async () =>
+      syncsByItself(await ctx.kube.get<KubeObject>(path)) ? { value: true } : { seen: "paused" },
+    );
+  } catch (error) {
+    if (error instanceof KubeError && error.reason === "Timeout") return;
+    throw error;
+  }
+  throw new Refused(
+    `${owner.name} switches the automatic sync of ${name} on again, and Argo CD would start the server while its data is moved. ` +
+      `The server keeps running. So that it leaves that alone, ${owner.remedy}. Then run pulumi up again`,
+    "F53",
+  );
+}
+
+async function recorded({ kube, input }: StepContext): Promise<SyncRecord> {
+  const held = await kube.find<KubeObject>(heldPath(input.namespace));
+  const text = held?.metadata?.annotations?.[SYNC_ANNOTATION];
+  return text === undefined ? {} : (JSON.parse(text) as SyncRecord);
+}
+
+async function record({ kube, input }: StepContext, sync: SyncRecord | undefined): Promise<void> {
+  const value = sync === undefined ? null : JSON.stringify(sync);
+  await kube.mergePatch(heldPath(input.namespace), {
+    metadata: { annotations: { [SYNC_ANNOTATION]: value } },
+  });
+}

@@ -1,0 +1,57 @@
+import { until } from "../../run/until";
+import { resumedSync, resumeSync, untilSynced } from "./argoSync";
+import type { Delivery } from "../delivery";
+import { externalFacts } from "./externalFacts";
+import { heldPath, layerPath } from "../helm/heldRelease";
+import { PAUSED_ANNOTATION } from "../helmRelease";
+import { disown, hold } from "../pause/pauseSecret";
+import { valuesRecord } from "../values/originalValues";
+import { readRelease } from "../releaseReader";
+import { removeIfThere } from "../../cluster/kubeClient";
+
+/**
+ * Another tool applies the chart, and goes on doing so: people give it the values, while the server still serves. The pause
+ * is a Secret of this program; Argo CD's automatic sync is paused only while the server is stopped.
+ */
+export const externalDelivery: Delivery = {
+  ...externalFacts,
+  isHeld: () => true,
+
+  async obstacle(ctx) {
+    const busy = await resumedSync(ctx);
+    return (
+      busy &&
+      `somebody switched the automatic sync of ${busy} on again, which would start the server while its data is moved. Switch it off, then run pulumi up again`
+    );
+  },
+
+  prove: () => Promise.resolve(),
+
+  pause: (ctx, release) => hold(ctx, { [PAUSED_ANNOTATION]: ctx.fence.holder, ...valuesRecord(release) }),
+
+  async resume(ctx) {
+    await resumeSync(ctx);
+    await disown(ctx);
+    await removeIfThere(ctx.kube, heldPath(ctx.input.namespace));
+  },
+
+  waitIdle: (ctx) => readRelease(ctx.kube, ctx.input),
+  waitSettled: untilSynced,
+
+  // What is asked for is with the other tool.
+  patchValues: () => Promise.resolve(),
+
+  async restoreValues(ctx) {
+    await ctx.fence.assertHeld();
+    await removeIfThere(ctx.kube, layerPath(ctx.input.namespace, "raft"));
+  },
+
+  // Reached only where somebody has taken back what was applied before the stop.
+  async apply(ctx, missing) {
+    const what = "your tool to apply the chart again: somebody has taken back the values that were asked for";
+    await until(what, ctx.input.podTimeoutSeconds, async () => {
+      const lack = await missing();
+      return lack === undefined ? { value: true } : { seen: lack };
+    });
+  },
+};

@@ -1,0 +1,89 @@
+import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
+import { managersOf, ownersOf } from "../../cluster/fieldOwners";
+import { itemsOf, KubeError, type KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { clean } from "../../cluster/text";
+import { applicationsOf, applicationWords, isTracked } from "./argoApplications";
+import { helmOwnerOf } from "../helm/helmName";
+import type { ReleaseName } from "../helmRelease";
+
+const HELM_CHARTS = "/apis/helm.cattle.io/v1/helmcharts";
+
+/** Tools that run Helm's library, or apply what it renders, by the names under which the API server notes their writes. */
+const MANAGERS: readonly (readonly [RegExp, string])[] = [
+  [/terraform|tofu/i, "Terraform"],
+  [/^pulumi/i, "Pulumi"],
+  [/^fleet/i, "Fleet"],
+  [/crossplane/i, "Crossplane"],
+  [/^argocd/i, "Argo CD"],
+  [/^(?:helm|kustomize)-controller/, "Flux"],
+];
+/** Tools by a label or an annotation that they put on each object. */
+const MARKS: readonly (readonly [RegExp, string])[] = [
+  [/^fleet\.cattle\.io\/|^objectset\.rio\.cattle\.io\/id$/, "Fleet"],
+  [/^kustomize\.toolkit\.fluxcd\.io\/name$/, "a Kustomization of Flux"],
+  [/^kapp\.k14s\.io\/app$/, "Carvel's kapp"],
+  [/^app\.oam\.dev\/name$/, "KubeVela"],
+];
+/** They write Helm's record, and own no release: Helm's command, a person, a restored backup, and this program. */
+const NO_OWNER = /^(?:helm\d*(?:\.exe)?$|kubectl|velero|openbao-raft-migration)/i;
+
+/**
+ * The tool other than Flux's HelmRelease and Helm's command that applies the StatefulSet, in words; undefined where nothing
+ * tells. Helmfile, Ansible and scripts run that command, and leave no mark of their own.
+ * @param revision the Secret of Helm's newest revision
+ */
+export async function seenTool(
+  kube: KubeClient,
+  name: ReleaseName,
+  set: KubeObject | undefined,
+  revision?: KubeObject,
+): Promise<string | undefined> {
+  if (set === undefined) return undefined;
+  const [application] = await mayFail(() => applicationsOf(kube, name));
+  if (application !== undefined) return applicationWords(application);
+  if (isTracked(set)) return "Argo CD in another cluster";
+  const chart = (await mayFail(() => helmCharts(kube))).find((one) => installs(one, set));
+  if (chart !== undefined)
+    return clean(`HelmChart ${textAt(chart, "metadata", "namespace")}/${nameOf(chart)} of k3s or RKE2`);
+  return markedBy(set, revision);
+}
+
+function markedBy(set: KubeObject, revision: KubeObject | undefined): string | undefined {
+  const managers = managersOf(set).map(({ manager = "" }) => manager);
+  const recorders = ownersOf(revision, ["data", "release"]).map(({ manager }) => manager);
+  const marks = ["labels", "annotations"].flatMap((kind) => Object.keys(labelsAt(set, "metadata", kind)));
+  const known = toolOf(MARKS, marks) ?? toolOf(MANAGERS, [...managers, ...recorders]);
+  if (known !== undefined) return known;
+  const [owner] = listAt(set, "metadata", "ownerReferences");
+  if (owner !== undefined) return clean(`the operator of ${textAt(owner, "kind")} ${textAt(owner, "name")}`);
+  const stranger = recorders.find((one) => !NO_OWNER.test(one));
+  if (stranger !== undefined) return clean(`the program "${stranger}"`);
+  const byKubectl = helmOwnerOf(set) === undefined && managers.some((one) => one.startsWith("kubectl"));
+  return byKubectl ? "kubectl apply" : undefined;
+}
+
+function toolOf(tools: typeof MANAGERS, names: readonly string[]): string | undefined {
+  return tools.find(([pattern]) => names.some((name) => pattern.test(name)))?.[1];
+}
+
+async function helmCharts(kube: KubeClient): Promise<KubeObject[]> {
+  return itemsOf(HELM_CHARTS, await kube.find(HELM_CHARTS));
+}
+
+/** Its controller runs Helm, with the HelmChart's name for the release. */
+function installs(chart: KubeObject, set: KubeObject): boolean {
+  const namespace = labelsAt(set, "metadata", "annotations")["meta.helm.sh/release-namespace"];
+  const target = at(chart, "spec", "targetNamespace") ?? at(chart, "metadata", "namespace");
+  return helmOwnerOf(set) === nameOf(chart) && namespace === target;
+}
+
+/** An empty list where this user may not look. */
+async function mayFail<T>(look: () => Promise<readonly T[]>): Promise<readonly T[]> {
+  try {
+    return await look();
+  } catch (error) {
+    if (error instanceof KubeError && error.status === 403) return [];
+    throw error;
+  }
+}

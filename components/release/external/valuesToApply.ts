@@ -1,0 +1,53 @@
+import { stringify } from "yaml";
+import type { EveryStep } from "../../cluster/stepFacts";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { statefulSetsPath } from "../../cluster/paths";
+import { haRaftConfig, holdsCredential } from "../../openbao/config/targetValues";
+import type { StepContext } from "../../run/step";
+import { LAYER_KEY, layerOf, layerPath, LAYERS } from "../helm/heldRelease";
+import { seenTool } from "./seenTool";
+
+/** Where a tool takes values from, by its name in `seenTool`. */
+const PLACES: readonly (readonly [tool: RegExp, place: string])[] = [
+  [/^Argo CD/, "in the values of that Application, in Git (without automatic sync, sync it yourself)"],
+  [/^HelmChart/, "in spec.valuesContent of that HelmChart"],
+  [/^Terraform/, "in the values of your helm_release, then apply it"],
+];
+const ANYWHERE = "in your values, then apply the chart as you always do";
+
+/** The values for Raft, as Pulumi has made them and the preview has shown them. */
+export async function raftValuesToApply(
+  kube: KubeClient,
+  namespace: string,
+): Promise<Record<string, unknown>> {
+  return layerOf(await kube.get<KubeObject>(layerPath(namespace, "raft")));
+}
+
+/**
+ * Shows people the change of their values.
+ * @param change "set": they are to be there; "undo": as they were before the move
+ */
+export async function showValues(
+  ctx: StepContext,
+  state: string,
+  change: "set" | "undo",
+  values: object,
+): Promise<void> {
+  const { namespace, release } = ctx.input;
+  const set = await ctx.kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
+  const tool = (await seenTool(ctx.kube, ctx.input, set)) ?? "your own tool";
+  const place = PLACES.find(([name]) => name.test(tool))?.[1] ?? ANYWHERE;
+  const verb = change === "set" ? "Set these" : "Take these out again, so that all is as before the move,";
+  ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:\n\n${textOf(ctx, values)}`);
+  // Who reads the journal sees since when a step waits for people.
+  const observed: EveryStep = { asked: change };
+  await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
+}
+
+function textOf({ input }: StepContext, values: object): string {
+  const config = haRaftConfig(values);
+  if (config === undefined || !holdsCredential(config)) return stringify(values);
+  const key = LAYER_KEY.replace(".", "\\.");
+  return `(not shown, since they hold a credential; this prints them)\nkubectl -n ${input.namespace} get configmap ${LAYERS.raft} -o jsonpath='{.data.${key}}'`;
+}

@@ -1,0 +1,86 @@
+import { rights } from "../../cluster/right";
+import { appliedBy, type DeliveryFacts } from "../deliveryFacts";
+import type { KubeClient } from "../../cluster/kubeClient";
+import { helmReleaseOf, type HelmRelease, type ReleaseName } from "../helmRelease";
+import { ownChart, ownValues } from "./ownChart";
+import { withValuesFrom } from "./valuesFrom";
+
+const GROUP = "helm.toolkit.fluxcd.io";
+
+export function releasesPath(namespace: string): string {
+  return `/apis/${GROUP}/v2/namespaces/${namespace}/helmreleases`;
+}
+
+/** Collection and name of the HelmRelease, as `waitFor` takes them. */
+export function releasePlace(of: ReleaseName): [collection: string, name: string] {
+  const { namespace, name } = helmReleaseOf(of);
+  return [releasesPath(namespace), name];
+}
+
+/** With the values that Flux merges, and as if it installed OpenBao's chart itself. */
+async function seen(kube: KubeClient, name: ReleaseName, found: HelmRelease): Promise<HelmRelease> {
+  return ownChart(name, await withValuesFrom(kube, found, helmReleaseOf(name).namespace));
+}
+
+export const fluxFacts: DeliveryFacts = {
+  who: "Flux",
+  kind: "HelmRelease",
+  rehearsedAs: "",
+  hasHelmRelease: true,
+  runsHelm: false,
+  asksPeople: false,
+  patched: (of) => {
+    const { namespace, name } = helmReleaseOf(of);
+    const spec = <T>(values: T) => ({ values: ownValues(of, values) });
+    return { apiVersion: `${GROUP}/v2`, kind: "HelmRelease", metadata: { name, namespace }, spec };
+  },
+  rights: [
+    ...rights("network", "get", "helmreleases", GROUP),
+    ...rights("cutover", "list watch patch", "helmreleases", GROUP),
+  ],
+  // What the release waits for, and what Flux's account may do.
+  reads: [
+    ...rights("network", "get", "helmcharts", "source.toolkit.fluxcd.io"),
+    ...rights("network", "create", "localsubjectaccessreviews", "authorization.k8s.io"),
+  ],
+  pullRequest: {
+    why: [
+      "The cluster already runs like this: openbao-raft-migration moved OpenBao to Raft while Flux was paused. This change",
+      "makes Git say the same, so that Flux changes nothing when it runs again.",
+    ],
+    merge: (branch) => [
+      `Merge branch \`${branch}\`, then run \`pulumi up\` again. It waits until Flux has the merge, and resumes Flux. Until`,
+      "then Git still asks for the old file storage, so Flux stays paused.",
+    ],
+  },
+
+  path: (name) => releasePlace(name).join("/"),
+  async find(kube, name) {
+    const found = await kube.find<HelmRelease>(fluxFacts.path(name));
+    return found && seen(kube, name, found);
+  },
+  read: async (kube, name) => seen(kube, name, await kube.get<HelmRelease>(fluxFacts.path(name))),
+  // Flux settles its own: the live objects alone count.
+  isApplied: () => true,
+
+  fits({ flux, helm, tool }, of) {
+    const { namespace, name } = helmReleaseOf(of);
+    const ours = `${namespace}/${name}`;
+    if (flux !== undefined && flux !== ours)
+      return { fits: false, found: `HelmRelease ${flux} installs the server, and not ${ours}` };
+    if (flux !== undefined) return { fits: true, found: `HelmRelease ${flux}` };
+    if (tool !== undefined) return appliedBy(tool);
+    return helm === undefined
+      ? { fits: undefined, found: "there is neither a HelmRelease nor a Helm release of this name" }
+      : {
+          fits: false,
+          found: `there is no HelmRelease, but a Helm release (${helm}): set openbao-migration:delivery to helm`,
+          remedy: "pulumi config set openbao-migration:delivery helm",
+        };
+  },
+
+  reapply: (of) => {
+    const { namespace, name } = helmReleaseOf(of);
+    return `flux reconcile helmrelease ${name} -n ${namespace} --force`;
+  },
+};

@@ -1,0 +1,63 @@
+import { KubeError } from "../../cluster/kubeClient";
+import { Refused, type StepContext } from "../../run/step";
+import { fluxNeeds, missingNeeds } from "./fluxNeeds";
+import { requestNow } from "./fluxPause";
+import { condition, helmReleaseOf, type HelmRelease } from "../helmRelease";
+import { releasePlace } from "./fluxFacts";
+import { releasePath } from "../releaseReader";
+
+/** Flux has come as far as Helm, whose own failures are another matter (check release-settled). */
+const BY_HELM = /^(Install|Upgrade|Test|Rollback|Uninstall)/;
+/** Their messages name objects; others may quote a value. */
+const NAMES_OBJECTS = /^(DependencyNotReady|SourceNotReady|ArtifactFailed|AccessDenied)$/;
+
+/** What Flux waits for before it can upgrade the HelmRelease, in words; undefined when nothing that is seen is missing. */
+export async function fluxObstacle({ kube, input }: StepContext): Promise<string | undefined> {
+  const release = await kube.get<HelmRelease>(releasePath(input));
+  const { namespace } = helmReleaseOf(input);
+  const missing = missingNeeds(await fluxNeeds(kube, release, namespace));
+  return missing && `Flux would not upgrade the HelmRelease now: ${missing}. ${howToFix(namespace)}`;
+}
+
+/**
+ * Has Flux reconcile the HelmRelease once, which proves what it depends on, its chart and its values. One that its user has
+ * suspended cannot be asked.
+ * @throws Refused when Flux does not come as far as Helm (F54)
+ */
+export async function reconcileOnce(ctx: StepContext): Promise<void> {
+  const { kube, input } = ctx;
+  if ((await kube.get<HelmRelease>(releasePath(input))).spec?.suspend === true) return;
+  const asked = requestNow();
+  await ctx.fence.assertHeld();
+  await kube.mergePatch(releasePath(input), { metadata: { annotations: asked } });
+  ctx.log("waiting for Flux to reconcile the HelmRelease once, while the server runs");
+  let seen: HelmRelease | undefined;
+  const isProved = (release: HelmRelease | undefined): boolean => {
+    seen = release;
+    const isHandled = Object.values(asked).includes(release?.status?.lastHandledReconcileAt ?? "");
+    const { status, reason = "" } = condition(release, "Ready") ?? {};
+    return isHandled && (status === "True" || (status === "False" && BY_HELM.test(reason)));
+  };
+  const wait = { what: "Flux to reconcile the HelmRelease", timeoutSeconds: input.podTimeoutSeconds };
+  try {
+    await kube.waitFor<HelmRelease>(...releasePlace(input), isProved, wait);
+  } catch (error) {
+    if (!(error instanceof KubeError && error.reason === "Timeout")) throw error;
+    const fix = howToFix(helmReleaseOf(input).namespace);
+    throw new Refused(`${stuckWords(seen, wait.timeoutSeconds)}. ${fix}`, "F54");
+  }
+}
+
+function stuckWords(release: HelmRelease | undefined, seconds: number): string {
+  const { status, reason = "", message = "" } = condition(release, "Ready") ?? {};
+  if (status !== "False") return `Flux did not reconcile the HelmRelease within ${seconds} s`;
+  const words = NAMES_OBJECTS.test(reason) ? `${reason}, ${message.slice(0, 300)}` : reason;
+  return `Flux cannot upgrade the HelmRelease: ${words}`;
+}
+
+function howToFix(namespace: string): string {
+  return (
+    "The server still runs; if it were stopped now, it would stay down until this is mended. " +
+    `Look at flux get helmreleases -n ${namespace}, flux get sources all -A and flux check, mend it, then run pulumi up again`
+  );
+}

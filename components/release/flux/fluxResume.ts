@@ -1,0 +1,142 @@
+import type { EveryStep } from "../../cluster/stepFacts";
+import { differenceLine, valueDifferences } from "../values/valueDifferences";
+import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { OWNERS_ANNOTATION, ownersNow } from "./fieldConflicts";
+import { appliedSince, readyWords, runSeconds, type Kustomization } from "./fluxObjects";
+import { restorePatch, VALUES_ANNOTATION, valuesAsRecord } from "../values/originalValues";
+import {
+  isMarked,
+  ownerPath,
+  ownerPause,
+  RECONCILE,
+  unmarked,
+  type BeforePause,
+  type PauseRecord,
+} from "../pause/pauseRecord";
+import { Refused, type StepContext } from "../../run/step";
+import { until } from "../../run/until";
+import { APPLYING_ANNOTATION, helmReleaseOf, UPGRADE_ANNOTATION, type HelmRelease } from "../helmRelease";
+import { ownChart, ownValues } from "./ownChart";
+import { isAsPaused, ownUpgrade, PAUSED_SPEC, requestNow, restored } from "./fluxPause";
+import { readRelease, releasePath } from "../releaseReader";
+
+/**
+ * Gives the HelmRelease and the Kustomization that applies it back. The Kustomization goes first, while the HelmRelease
+ * is still suspended: what Git makes of its values shows before Flux's helm-controller can act on them.
+ * @throws Refused when `spec.upgrade` is neither as found nor as the pause left it: it is not overwritten (F53); and
+ * when Git takes back a value of this program: all is paused again, with the values as they were (F69).
+ */
+export async function resumeFromGit(
+  ctx: StepContext,
+  release: HelmRelease,
+  before: PauseRecord,
+): Promise<void> {
+  const path = releasePath(ctx.input);
+  const owner = ownerPath(release);
+  const opened = await openRelease(ctx, release, before[path]);
+  if (owner !== undefined) await resumeOwner(ctx, owner, before[owner], opened);
+  await ctx.fence.assertHeld();
+  const patch = unmarked(before[path]);
+  const records = { [VALUES_ANNOTATION]: null, [OWNERS_ANNOTATION]: null };
+  const annotations = { ...patch.metadata.annotations, ...records, ...requestNow() };
+  await ctx.kube.mergePatch(path, { ...patch, metadata: { annotations } });
+}
+
+/** All but its suspension: kustomize-controller may write it again, helm-controller may not act on it yet. */
+async function openRelease(
+  ctx: StepContext,
+  release: HelmRelease,
+  before: BeforePause | undefined,
+): Promise<HelmRelease> {
+  const original = release.metadata?.annotations?.[UPGRADE_ANNOTATION];
+  if (original !== undefined && !isAsPaused(release)) {
+    const { namespace, name } = helmReleaseOf(ctx.input);
+    const now = JSON.stringify(release.spec?.upgrade ?? null).slice(0, 200);
+    throw new Refused(
+      `somebody changed spec.upgrade of the HelmRelease while it was paused: it is ${now}, and this program would put back ` +
+        `${original.slice(0, 200)}. Nothing was resumed. Set it as you want it, then type kubectl annotate helmrelease ${name} ` +
+        `-n ${namespace} ${UPGRADE_ANNOTATION}- and run pulumi up again`,
+      "F53",
+    );
+  }
+  await ctx.fence.assertHeld();
+  const opened = await ctx.kube.mergePatch<HelmRelease>(releasePath(ctx.input), {
+    metadata: {
+      annotations: {
+        [UPGRADE_ANNOTATION]: null,
+        [APPLYING_ANNOTATION]: null,
+        [RECONCILE]: before?.reconcile ?? null,
+      },
+    },
+    ...(original !== undefined && {
+      spec: { upgrade: restored(JSON.parse(original) as Record<string, unknown> | null) },
+    }),
+  });
+  return ownChart(ctx.input, opened);
+}
+
+/** @throws Refused when what it applies differs in a value that this program owns (F69); Timeout when it does not apply. */
+async function resumeOwner(
+  ctx: StepContext,
+  path: string,
+  before: BeforePause | undefined,
+  release: HelmRelease,
+): Promise<void> {
+  let owner = await ctx.kube.get<Kustomization>(path);
+  if (isMarked(owner)) {
+    await ctx.fence.assertHeld();
+    // Marked still, and its parent still leaves it alone: both end with the resuming, after the HelmRelease.
+    owner = await ctx.kube.mergePatch<Kustomization>(path, { spec: { suspend: before?.suspend ?? null } });
+  }
+  if (owner.spec?.suspend === true) return;
+  await until(
+    `Kustomization ${owner.metadata?.name} to apply Git`,
+    // A run that began before the pause ends by its own timeout: suspending does not stop its health check.
+    ctx.input.podTimeoutSeconds + runSeconds(owner),
+    async () => {
+      owner = await ctx.kube.get<Kustomization>(path);
+      return appliedSince(owner) ? { value: true } : { seen: readyWords(owner) };
+    },
+  );
+  const now = await readRelease(ctx.kube, ctx.input);
+  const differences = valueDifferences(now.spec?.values ?? {}, release.spec?.values ?? {}, OWNED_VALUES);
+  if (differences.length === 0) {
+    const same = now.metadata?.generation === release.metadata?.generation;
+    ctx.log(
+      `Kustomization ${owner.metadata?.name} has applied Git; ${same ? "the HelmRelease is unchanged" : "the HelmRelease changed, but none of the moved values"}`,
+    );
+    return;
+  }
+  await pauseAgain(ctx, path, now, release);
+  throw new Refused(
+    `Git would undo the move: ${differences.slice(0, 10).map(differenceLine).join("; ")}. The server was not touched: the ` +
+      `Kustomization and the HelmRelease are suspended again, with their values as before. Correct these values in Git ` +
+      `(a patch of an overlay may set them, too), then run pulumi up again`,
+    "F69",
+  );
+}
+
+async function pauseAgain(
+  ctx: StepContext,
+  owner: string,
+  now: HelmRelease,
+  release: HelmRelease,
+): Promise<void> {
+  await ctx.fence.assertHeld();
+  await ctx.kube.mergePatch(owner, ownerPause(ctx.fence.holder));
+  const values = restorePatch(now.spec?.values ?? {}, valuesAsRecord(release));
+  await ctx.kube.mergePatch(releasePath(ctx.input), {
+    metadata: {
+      annotations: {
+        [RECONCILE]: "disabled",
+        [UPGRADE_ANNOTATION]: JSON.stringify(ownUpgrade(now)),
+        // What the Kustomization wrote while it was let to is no conflict of later steps.
+        ...ownersNow(now),
+      },
+    },
+    spec: { ...PAUSED_SPEC, ...(values !== undefined && { values: ownValues(ctx.input, values) }) },
+  });
+  // Flux's helm-controller has applied nothing: the move has not landed, and can still be taken back.
+  const observed: EveryStep = { pausedAgain: true };
+  await ctx.journal.append({ step: ctx.input.step, beat: "refused", observed });
+}

@@ -1,0 +1,111 @@
+import type { KubeObject } from "../../cluster/kubeObject";
+import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
+import type { StepContext } from "../../run/step";
+import { until } from "../../run/until";
+import { condition, type HelmRelease, PAUSED_ANNOTATION } from "../helmRelease";
+import type { Delivery } from "../delivery";
+import {
+  heldPath,
+  layerPath,
+  mergedChanges,
+  overlayOf,
+  overlayPatch,
+  REVISION_ANNOTATION,
+} from "./heldRelease";
+import { plainRelease } from "./helmName";
+import { deployedOf, helmRecord, helmRevisions, isPending } from "./helmRecord";
+import { disown, hold } from "../pause/pauseSecret";
+import { endPending, lostSubcharts, upgradeRelease } from "./helmUpgrade";
+import { helmFacts } from "./helmFacts";
+import { readRelease } from "../releaseReader";
+import { removeIfThere } from "../../cluster/kubeClient";
+
+/**
+ * Helm itself delivers: nothing reconciles, so nothing can be suspended. The pause is a Secret of this program with the
+ * newest revision in it, and an upgrade by somebody else is seen by its revision (hazard F53).
+ */
+export const helmDelivery: Delivery = {
+  ...helmFacts,
+  isHeld: () => true,
+
+  async obstacle(ctx) {
+    const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));
+    return deployed && lostSubcharts(helmRecord(deployed).chart);
+  },
+
+  // An upgrade would be a new revision; the gate has tried one that writes nothing.
+  prove: () => Promise.resolve(),
+
+  async pause(ctx, release) {
+    const annotations = {
+      [PAUSED_ANNOTATION]: ctx.fence.holder,
+      ...valuesRecord(release),
+      // A second run must not take in revisions that the first one has not seen.
+      ...(release.metadata?.annotations?.[REVISION_ANNOTATION] === undefined && {
+        [REVISION_ANNOTATION]: String(release.metadata?.generation),
+      }),
+    };
+    await hold(ctx, annotations);
+  },
+
+  async resume(ctx) {
+    await disown(ctx);
+    await removeIfThere(ctx.kube, heldPath(ctx.input.namespace));
+  },
+
+  async waitIdle(ctx) {
+    // Nobody else ends the one of a run that was killed.
+    if ((await helmRevisions(ctx.kube, plainRelease(ctx.input))).some((one) => isPending(one) && one.ours))
+      await endPending(ctx);
+    return until<HelmRelease>(
+      "Helm to finish its work on the release",
+      ctx.input.podTimeoutSeconds,
+      async () => {
+        const release = await readRelease(ctx.kube, ctx.input);
+        const { status, reason } = condition(release, "Reconciling") ?? {};
+        return status === "True" ? { seen: `status ${reason}` } : { value: release };
+      },
+    );
+  },
+
+  async waitSettled(ctx) {
+    await until(
+      `the Helm release to be deployed (helm history ${plainRelease(ctx.input).name} -n ${ctx.input.namespace} says more)`,
+      ctx.input.podTimeoutSeconds,
+      async () => {
+        const { status, reason } = condition(await readRelease(ctx.kube, ctx.input), "Ready") ?? {};
+        return status === "True" ? { value: true } : { seen: `status ${reason}` };
+      },
+    );
+  },
+
+  async patchValues(ctx, values) {
+    const held = await ctx.kube.get<KubeObject>(heldPath(ctx.input.namespace));
+    await writeOverlay(ctx, mergedChanges(overlayOf(held), values));
+  },
+
+  async restoreValues(ctx, release) {
+    const original = originalValues(release);
+    if (original === undefined) return;
+    const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));
+    const config = deployed === undefined ? {} : helmRecord(deployed).config;
+    await ctx.fence.assertHeld();
+    for (const layer of ["replicas", "raft"] as const) {
+      await removeIfThere(ctx.kube, layerPath(ctx.input.namespace, layer));
+    }
+    await writeOverlay(ctx, restorePatch(config, original) ?? {});
+  },
+
+  async apply(ctx, missing) {
+    ctx.log("waiting for Helm to upgrade the release");
+    await upgradeRelease(ctx);
+    await until("Helm's changes to show in the cluster", ctx.input.podTimeoutSeconds, async () => {
+      const lack = await missing();
+      return lack === undefined ? { value: true } : { seen: lack };
+    });
+  },
+};
+
+async function writeOverlay(ctx: StepContext, overlay: Record<string, unknown>): Promise<void> {
+  await ctx.kube.mergePatch(heldPath(ctx.input.namespace), overlayPatch(overlay));
+}

@@ -1,0 +1,70 @@
+import { KubeError } from "../../cluster/kubeClient";
+import { appliedBy, type DeliveryFacts } from "../deliveryFacts";
+import { heldPath, heldRelease, REVISION_ANNOTATION } from "./heldRelease";
+import { plainRelease } from "./helmName";
+import { helmRevisions } from "./helmRecord";
+import { condition } from "../helmRelease";
+import { HELM_RIGHTS, TOOL_READS } from "./helmRights";
+
+export const helmFacts: DeliveryFacts = {
+  who: "Helm itself",
+  kind: "Helm release",
+  rehearsedAs: ", delivered by helm",
+  hasHelmRelease: false,
+  runsHelm: true,
+  asksPeople: false,
+  rights: HELM_RIGHTS,
+  reads: TOOL_READS,
+  pullRequest: {
+    why: [
+      "The cluster already runs like this: openbao-raft-migration moved OpenBao to Raft. This change makes Git say the same,",
+      "so that the next `helm upgrade` with these values changes nothing.",
+    ],
+    merge: (branch) => [
+      `Merge branch \`${branch}\` before anybody runs \`helm upgrade\` with values from Git. Until then Git still asks for the`,
+      "old file storage.",
+    ],
+  },
+
+  path: ({ namespace }) => heldPath(namespace),
+  find: heldRelease,
+  async read(kube, name) {
+    const found = await heldRelease(kube, name);
+    if (found !== undefined) return found;
+    throw new KubeError(
+      `there is no Helm release "${plainRelease(name).name}" in namespace "${name.namespace}"`,
+      404,
+      "NotFound",
+    );
+  },
+
+  // Helm has nothing to suspend, so another upgrade can only be seen afterwards.
+  async foreignRevisions(kube, name, release) {
+    const since = Number(release.metadata?.annotations?.[REVISION_ANNOTATION] ?? Number.NaN);
+    if (Number.isNaN(since)) return undefined;
+    const others = (await helmRevisions(kube, plainRelease(name), true)).filter(
+      ({ revision, ours }) => revision > since && !ours,
+    );
+    if (others.length === 0) return undefined;
+    return others.map(({ revision, status }) => `${revision} (${status})`).join(", ");
+  },
+
+  // A killed run of this program leaves the release half upgraded.
+  isApplied: (release) => condition(release, "Ready")?.status === "True",
+
+  fits({ flux, helm, tool }, _name, hasBegun) {
+    if (flux !== undefined)
+      return {
+        fits: false,
+        found: `HelmRelease ${flux} installs the server: set openbao-migration:delivery to flux`,
+      };
+    // Most such tools leave a record of Helm's, too. They would put the old values back after the move.
+    if (tool !== undefined && (helm === undefined || !hasBegun)) return appliedBy(tool);
+    return helm === undefined
+      ? { fits: undefined, found: "Helm has no release of this name" }
+      : { fits: true, found: helm };
+  },
+
+  reapply: (of) =>
+    `helm upgrade ${plainRelease(of).name} -n ${of.namespace} with all files and --set that you deploy with, the landed file among them, and the same chart`,
+};

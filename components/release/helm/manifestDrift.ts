@@ -1,0 +1,103 @@
+import { parseAllDocuments } from "yaml";
+import { isOurs, managersOf, ownerIn, ownersOf, ownerWords } from "../../cluster/fieldOwners";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { collectionPath } from "../../cluster/paths";
+import { GO_YAML } from "../values/goYaml";
+import { fieldDrift, type FieldDifference } from "./fieldDrift";
+
+/** Where the cluster is not what Helm applied. */
+export interface ObjectDrift {
+  /** `StatefulSet openbao`. */
+  readonly object: string;
+  readonly field: string;
+  readonly how: FieldDifference["how"];
+  /** Who else wrote there, by the API server's record. */
+  readonly by?: string;
+}
+
+export interface ManifestLook {
+  readonly drift: readonly ObjectDrift[];
+  /** Objects that were compared. */
+  readonly compared: readonly string[];
+  /** Objects of kinds that no step has a right to read. */
+  readonly left: readonly string[];
+}
+
+/** The kinds that keep, expose, guard and configure the server, with their apiVersion. */
+const COMPARED: readonly string[] = [
+  "v1 ConfigMap",
+  "v1 Service",
+  "apps/v1 StatefulSet",
+  "policy/v1 PodDisruptionBudget",
+  "networking.k8s.io/v1 NetworkPolicy",
+  "cilium.io/v2 CiliumNetworkPolicy",
+];
+/** Managers that write what the manifest says, or only the status. */
+const APPLIERS = /^(helm|helm-controller|kube-controller-manager)$/;
+
+/**
+ * Compares each object of a Helm manifest with the live one, in every field that the manifest names.
+ * @throws Error that quotes nothing of the manifest, when it is not understood; KubeError.
+ */
+export async function manifestDrift(
+  kube: KubeClient,
+  namespace: string,
+  manifest: string,
+): Promise<ManifestLook> {
+  const drift: ObjectDrift[] = [];
+  const [compared, left]: [string[], string[]] = [[], []];
+  for (const wanted of objectsOf(manifest)) {
+    const object = `${wanted.kind} ${wanted.metadata?.name}`;
+    const path = pathOf(wanted, namespace);
+    if (path === undefined) {
+      left.push(object);
+      continue;
+    }
+    compared.push(object);
+    const live = await kube.find<KubeObject>(path);
+    if (live === undefined) drift.push({ object, field: "(all)", how: "gone" });
+    else drift.push(...driftOf(object, wanted, live));
+  }
+  return { drift, compared, left };
+}
+
+function driftOf(object: string, wanted: KubeObject, live: KubeObject): ObjectDrift[] {
+  const { metadata, status: _status, kind: _kind, apiVersion: _version, ...rest } = wanted as NamedObject;
+  const { labels, annotations } = metadata ?? {};
+  return fieldDrift({ metadata: { labels, annotations }, ...rest }, live).map(({ field, within, how }) => {
+    const by = otherWriter(live, within);
+    return { object, field, how, ...(by !== undefined && { by }) };
+  });
+}
+
+type NamedObject = KubeObject & { readonly status?: unknown };
+
+/** Of the field itself; where nobody else owns it, as after a removal, the newest other writer is named as such. */
+function otherWriter(live: KubeObject, within: readonly string[]): string | undefined {
+  const isOther = ({ manager }: { manager: string }) => !isOurs({ manager }) && !APPLIERS.test(manager);
+  const owners = ownersOf(live, within).filter(isOther);
+  if (owners.length > 0) return owners.map(ownerWords).join(", ");
+  const others = managersOf(live).map(ownerIn).filter(isOther);
+  const newest = others.sort((a, b) => (a.time < b.time ? 1 : -1))[0];
+  return newest && `last other writer ${ownerWords(newest)}`;
+}
+
+/** API path, or undefined for what is not compared. */
+function pathOf(object: KubeObject, namespace: string): string | undefined {
+  const { name, namespace: own = namespace } = object.metadata ?? {};
+  const isCompared = COMPARED.includes(`${object.apiVersion} ${object.kind}`) && own === namespace;
+  return isCompared && name !== undefined ? `${collectionPath(object, namespace)}/${name}` : undefined;
+}
+
+/** @throws Error that quotes nothing of the manifest, when it is not understood. */
+export function objectsOf(manifest: string): KubeObject[] {
+  const documents = parseAllDocuments(manifest, GO_YAML);
+  if (!Array.isArray(documents)) return [];
+  if (documents.some(({ errors }) => errors.length > 0)) {
+    throw new Error("the manifest in Helm's record cannot be read as YAML");
+  }
+  return documents
+    .map((document) => document.toJS() as KubeObject | null)
+    .filter((object): object is KubeObject => typeof object?.kind === "string");
+}

@@ -1,0 +1,87 @@
+// Helm keeps what a failed upgrade has added, and the next upgrade compares with the last one that passed. So after a
+// rollback the chart's budget for one server would block every drain, and the UI's Service would still look for a leader.
+import { nameOf } from "../../cluster/fields";
+import { KubeError } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { collectionPath } from "../../cluster/paths";
+import { shellWord } from "../../cluster/text";
+import { record } from "../../openbao/openBaoStatus";
+import type { StepContext } from "../../run/step";
+import { helmOwnerOf, recordedRelease, type HelmName } from "./helmName";
+import { helmRecord, helmRevisions } from "./helmRecord";
+import { wantsRaft, type HelmRelease } from "../helmRelease";
+import { objectsOf } from "./manifestDrift";
+import { exactPatch } from "../values/originalValues";
+import { ownChart } from "../flux/ownChart";
+
+/** Kinds that hold data, or whose change restarts the server, stay as they are. */
+const KEPT = ["PersistentVolumeClaim", "Secret", "StatefulSet"];
+
+/** Removes the objects and fields that failed upgrades to Raft have left, and prints the commands for what this user may not. */
+export async function removeStrayObjects(ctx: StepContext, release: HelmRelease): Promise<void> {
+  const place = recordedRelease(ctx.input, release);
+  const revisions = await helmRevisions(ctx.kube, place).catch((error: unknown) => orForbidden(error, []));
+  const deployed = revisions.at(-1);
+  if (deployed?.status !== "deployed") return;
+  const wanted = byId(objectsOf(helmRecord(deployed).manifest));
+  const ofFailed = revisions
+    .filter(({ status }) => status === "failed")
+    .map(helmRecord)
+    .filter(({ config }) => wantsRaft(ownChart(ctx.input, { spec: { values: { ...config } } })))
+    .flatMap(({ manifest }) => objectsOf(manifest));
+  const commands: string[] = [];
+  for (const [id, object] of byId(ofFailed)) {
+    const own = wanted.get(id);
+    const patch = own && removals(exactPatch(record(object), record(own)) ?? {});
+    if (KEPT.includes(object.kind ?? "") || (own !== undefined && patch === undefined)) continue;
+    try {
+      await takeBack(ctx, place.name, object, patch);
+    } catch (error) {
+      const words =
+        patch === undefined
+          ? ["delete", "--ignore-not-found", id]
+          : ["patch", id, "--type=merge", "-p", JSON.stringify(patch)];
+      commands.push(
+        orForbidden(error, `kubectl -n ${ctx.input.namespace} ${words.map(shellWord).join(" ")}`),
+      );
+    }
+  }
+  if (commands.length > 0)
+    ctx.log(
+      `this user may not remove all that the failed upgrade to Raft has left. Type:\n${commands.join("\n")}`,
+    );
+}
+
+/** @param patch undefined removes the object */
+async function takeBack(
+  ctx: StepContext,
+  owner: HelmName,
+  object: KubeObject,
+  patch: object | undefined,
+): Promise<void> {
+  const path = `${collectionPath(object, ctx.input.namespace)}/${nameOf(object)}`;
+  const live = await ctx.kube.find<KubeObject>(path);
+  if (live === undefined || helmOwnerOf(live) !== owner) return;
+  await ctx.fence.assertHeld();
+  if (patch !== undefined) return void (await ctx.kube.mergePatch(path, patch));
+  await ctx.kube.remove(path, { preconditions: { uid: live.metadata?.uid } });
+  ctx.log(`removed ${object.kind} ${nameOf(object)}, which the failed upgrade to Raft had left`);
+}
+
+function byId(objects: readonly KubeObject[]): Map<string, KubeObject> {
+  return new Map(objects.map((object) => [`${object.kind?.toLowerCase()}/${nameOf(object)}`, object]));
+}
+
+/** Of a merge patch, what removes a field: Helm has put the other fields back by itself. */
+function removals(patch: object): object | undefined {
+  const kept = Object.entries(patch).flatMap(([key, value]) => {
+    const part = value === null ? null : removals(record(value));
+    return part === undefined ? [] : [[key, part] as const];
+  });
+  return kept.length === 0 ? undefined : Object.fromEntries(kept);
+}
+
+function orForbidden<T>(error: unknown, value: T): T {
+  if (error instanceof KubeError && error.status === 403) return value;
+  throw error;
+}

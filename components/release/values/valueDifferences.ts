@@ -1,0 +1,52 @@
+import { isDeepStrictEqual } from "node:util";
+import { UNKNOWN } from "../flux/fluxSubstitute";
+import { isMap } from "../../cluster/fields";
+
+/** One place at which two sets of values differ. It holds no value: values can be secrets. */
+export interface ValueDifference {
+  readonly path: readonly string[];
+  readonly kind: "missing" | "extra" | "different";
+}
+
+/**
+ * Deep comparison of rendered with live values: "missing" is live only, "extra" is rendered only.
+ * @param only prefixes to which the comparison is limited (OWNED_VALUES). @default everything
+ */
+export function valueDifferences(
+  rendered: unknown,
+  live: unknown,
+  only?: readonly (readonly string[])[],
+): ValueDifference[] {
+  const all = differences(rendered, live, []);
+  if (only === undefined) return all;
+  const within = (prefix: readonly string[], path: readonly string[]): boolean =>
+    prefix.slice(0, path.length).every((key, at) => key === path[at]);
+  return all.filter(({ path }) => only.some((prefix) => within(prefix, path)));
+}
+
+/** One line for a report: `server.ha.replicas (different)`. */
+export function differenceLine({ path, kind }: ValueDifference): string {
+  return `${path.join(".") || "(all)"} (${kind})`;
+}
+
+function differences(rendered: unknown, live: unknown, path: readonly string[]): ValueDifference[] {
+  if (rendered === undefined && live === undefined) return [];
+  if (explained(rendered, live)) return [];
+  if (live === undefined) return [{ path, kind: "extra" }];
+  if (rendered === undefined) return [{ path, kind: "missing" }];
+  if (!isMap(rendered) || !isMap(live)) {
+    return isDeepStrictEqual(rendered, live) ? [] : [{ path, kind: "different" }];
+  }
+  const keys = [...new Set([...Object.keys(rendered), ...Object.keys(live)])];
+  const own = (node: Record<string, unknown>, key: string): unknown =>
+    Object.hasOwn(node, key) ? node[key] : undefined;
+  return keys.flatMap((key) => differences(own(rendered, key), own(live, key), [...path, key]));
+}
+
+/** Whether variables that are not known here can make the live value of the rendered one: Flux puts no line breaks in. */
+function explained(rendered: unknown, live: unknown): boolean {
+  if (typeof rendered !== "string" || !rendered.includes(UNKNOWN)) return false;
+  if (typeof live === "object" && live !== null) return false;
+  const known = rendered.split(UNKNOWN).map((text) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
+  return new RegExp(`^${known.join(".*")}$`).test(String(live ?? ""));
+}

@@ -1,0 +1,150 @@
+// Makes one file of many sources, once for each state of them: to load a program of hundreds of modules from its sources
+// takes a second and more, for each preview, and for each step inside the outage.
+const { createHash } = require("node:crypto");
+const {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} = require("node:fs");
+const { createRequire, wrap } = require("node:module");
+const { homedir } = require("node:os");
+const { basename, dirname, join, parse } = require("node:path");
+const { Script } = require("node:vm");
+
+const root = join(__dirname, "../..");
+const isPackage = basename(dirname(root)) === "node_modules";
+/** Names all installed packages: the project's own, or npm's for the folder that the package is in. */
+const locks = isPackage ? ["../.package-lock.json"] : ["package-lock.json"];
+const sha256 = (content) => createHash("sha256").update(content).digest("hex");
+const DIGEST_LENGTH = 64;
+
+/** Where the file may lie: with the other packages, or, where nothing can be written there, in the user's own cache. */
+function folders() {
+  const modules = isPackage ? dirname(root) : join(root, "node_modules");
+  const ofUser = process.env.XDG_CACHE_HOME || join(homedir(), ".cache");
+  return [
+    join(modules, ".cache/openbao-raft-migration"),
+    join(ofUser, "openbao-raft-migration/programs", sha256(root).slice(0, 16)),
+  ];
+}
+
+/** The paths of all sources below a folder of the project. Node takes eight times as long to list them without their types. */
+function sourcesIn(folder) {
+  return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
+    .filter(({ name }) => /\.(ts|mjs|cjs)$/.test(name))
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .sort();
+}
+
+/** The file's name holds the digest of all that it is made of: one of other sources is never run. */
+function nameOf({ name, ...made }) {
+  const hash = createHash("sha256").update(`${root}\0${JSON.stringify(made)}\0`);
+  const present = locks.filter((lock) => existsSync(join(root, lock)));
+  const top = [...present, "package.json", "index.ts", "config.ts"].map((source) => join(root, source));
+  for (const source of [...top, ...sourcesIn("components")]) {
+    hash.update(`${source}\0`).update(readFileSync(source)).update("\0");
+  }
+  return `${name}-${hash.digest("hex")}.cjs`;
+}
+
+function textOf({ contents, resolveDir, external }) {
+  const from = JSON.stringify(join(root, "package.json"));
+  const { outputFiles } = require("esbuild").buildSync({
+    stdin: { contents, resolveDir: join(root, resolveDir) },
+    bundle: true,
+    platform: "node",
+    target: "node20",
+    external,
+    // The Kubernetes library brings a URL parser for old versions of Node, with a table of 260 kB.
+    alias: { "whatwg-url": "node:url" },
+    // node_modules may be a link to elsewhere: the project is where its sources are.
+    define: { __dirname: JSON.stringify(join(root, "components")) },
+    // Wherever the file lies, it finds the packages that the sources would.
+    banner: { js: `"use strict";\nrequire = require("node:module").createRequire(${from});` },
+    format: "cjs",
+    // Of the Kubernetes library all models come along: Node reads half as many bytes at each start.
+    minifyWhitespace: true,
+    minifySyntax: true,
+    write: false,
+    logLevel: "silent",
+  });
+  return outputFiles[0].text;
+}
+
+/** Writes the file, and removes those of other sources. */
+function put(folder, file, content) {
+  const partial = join(folder, `${process.pid}.${file}`);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  writeFileSync(partial, content);
+  renameSync(partial, join(folder, file));
+  const [kind] = file.split("-");
+  for (const other of readdirSync(folder))
+    if (other.startsWith(`${kind}-`) && !other.startsWith(parse(file).name))
+      rmSync(join(folder, other), { force: true });
+  return join(folder, file);
+}
+
+/**
+ * The file `name`, made of the module `contents` that stands in `resolveDir`, a folder of the project.
+ * @param external packages that stay what they are, since others share their state
+ * @throws Error when it cannot be made; the sources can then be run as they are
+ */
+function bundle({ name, contents, resolveDir, external = [] }) {
+  const made = { contents, resolveDir, external };
+  const file = nameOf({ name, ...made });
+  const [first, second] = folders();
+  const kept = [first, second].map((folder) => join(folder, file)).find((path) => existsSync(path));
+  if (kept !== undefined) return kept;
+  const text = textOf(made);
+  try {
+    return put(first, file, text);
+  } catch {
+    return put(second, file, text);
+  }
+}
+
+/** The compiled code that a file holds behind its digest, if it is whole: Node crashes on damaged code. */
+function codeIn(file) {
+  const content = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
+  const code = content.subarray(DIGEST_LENGTH);
+  return content.toString("latin1", 0, DIGEST_LENGTH) === sha256(code) ? code : undefined;
+}
+
+/** Like require for a file of `oneFile`, but V8 compiles it only the first time, and the result is kept beside it. */
+function run(file) {
+  const kept = file.replace(/cjs$/, "v8");
+  const cachedData = codeIn(kept);
+  const script = new Script(wrap(readFileSync(file, "utf8")), { filename: file, cachedData });
+  const module = { exports: {} };
+  script.runInThisContext()(module.exports, createRequire(file), module, file, dirname(file));
+  // Another version of Node rejects it.
+  if (cachedData === undefined || script.cachedDataRejected) {
+    try {
+      const code = script.createCachedData();
+      put(dirname(file), basename(kept), Buffer.concat([Buffer.from(sha256(code)), code]));
+    } catch {
+      // The folder is read-only, or the disk is full: the next start is slower.
+    }
+  }
+  return module.exports;
+}
+
+/** What the module `path` of the project gives, from one file; from the sources where that cannot be made. */
+function loadBundle(name, path) {
+  const contents = `module.exports = require(${JSON.stringify(path)});`;
+  let file;
+  try {
+    file = bundle({ name, contents, resolveDir: ".", external: ["@pulumi/*"] });
+  } catch (error) {
+    process.stderr.write(`the program runs from its sources, which is slower: ${error.message}\n`);
+    require("tsx/cjs");
+    return require(join(root, `${path}.ts`));
+  }
+  return run(file);
+}
+
+module.exports = { loadBundle, bundle, run, sourcesIn };

@@ -1,0 +1,85 @@
+import { isEntryOf } from "../cluster/journal";
+import { drillJob } from "../jobs/stepJobs";
+import { drillConfigs } from "../openbao/config/loopbackConfig";
+import { unsealMethodOf } from "../openbao/keys/unsealMethod";
+import type { OpenBao } from "../openbao/openBaoClient";
+import { UnexpectedReply } from "../openbao/openBaoStatus";
+import { shutInSnapshot } from "../openbao/snapshot/shutInSnapshot";
+import { forceSnapshot } from "../openbao/snapshot/snapshotTransfer";
+import { Refused, type StepContext } from "../run/step";
+import { openCopy } from "./copyServer";
+import { answeredStatus } from "./serverState";
+import { openEmptyServer, planCopyPod, serveCopy, type Copy, type RunningCopy } from "./shutInCopy";
+
+/** Seconds after a refused restore until the store counts as not restored. */
+const DOUBT_SECONDS = 30;
+
+export interface DrillOptions<T> {
+  readonly file: string;
+  /** A server that runs: the drill's pod goes beside it. */
+  readonly beside: string;
+  /** Storage paths of the mounts whose data the copy may have. */
+  readonly quiet: readonly string[];
+  readonly read: (bao: OpenBao) => Promise<T>;
+}
+
+/**
+ * Lets a shut-in server restore a snapshot, opens it with the user's seal, and reads it.
+ * @throws Refused when it does not open; the real servers are not touched
+ */
+export async function runDrill<T>(
+  step: StepContext,
+  { file, beside, quiet, read }: DrillOptions<T>,
+): Promise<T> {
+  // After step harden-shares people have the key, whatever the config says of the time before.
+  const hasShares = (await step.journal.entries()).some(isEntryOf("harden-shares", "done"));
+  const ctx: StepContext = hasShares ? { ...step, input: { ...step.input, unseal: "people" } } : step;
+  const method = unsealMethodOf(ctx.input.unseal, await answeredStatus(ctx, beside));
+  const { source, trial, ...pod } = await planCopyPod(ctx, method);
+  const [restoring, opening] = drillConfigs(source, pod.port);
+  const job = drillJob(ctx.input, {
+    unsealMethod: method,
+    trial,
+    ordinal: Number(beside.split("-").at(-1)),
+    secretFiles: { "start-1.hcl": restoring, "start-2.hcl": opening },
+    env: { TRIAL_ADDRESS: `127.0.0.1:${pod.port}` },
+  });
+  const copy: Copy = { name: "drill", job, ...pod, isDropped: true };
+  const { found } = await serveCopy(ctx, copy, async (running) => {
+    await restore(ctx, running, file, quiet);
+    await openCopy(ctx, running.pod, () => ctx.keys(), pod.port).catch((error: unknown) => {
+      if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
+      throw new Refused(
+        `the key in Secret "${ctx.input.keySecret.name}" does not open the snapshot, so it will not open a server after a restart either. Put the right key there, then run again`,
+        "F29",
+      );
+    });
+    return read(running.bao);
+  });
+  return found;
+}
+
+async function restore(
+  ctx: StepContext,
+  running: RunningCopy,
+  file: string,
+  quiet: readonly string[],
+): Promise<void> {
+  const { bao, told } = running;
+  const { copyTimeoutSeconds } = ctx.input;
+  const token = await openEmptyServer(ctx, running, 1);
+  const status = await forceSnapshot(
+    bao,
+    token,
+    await shutInSnapshot(file, quiet),
+    copyTimeoutSeconds * 1000,
+  );
+  // 2.6.1 reports an error though it has restored (hazard I21).
+  await told("@start 2", status < 300 ? copyTimeoutSeconds : DOUBT_SECONDS).catch((cause: unknown) => {
+    if (status < 300) throw cause;
+    throw new Refused(
+      `the server of the drill answered HTTP ${status} to the snapshot, and has not restored it. Make sure that its node has room for twice the snapshot, then run again`,
+      "F28",
+    );
+  });
+}

@@ -1,0 +1,75 @@
+// A pod that runs says nothing about the next one: a policy may have come since it started. So the API server is asked
+// before a server is stopped.
+import type { V1Pod, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
+import { dryRun, type DryRun } from "../cluster/dryRun";
+import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeObject } from "../cluster/kubeObject";
+import { Refused, type StepContext } from "../run/step";
+
+export const NEXT_POD_REMEDY =
+  "change the chart's values so that the pod meets the rule that is named, and apply them; or exempt the server from that rule. Do not delete the running pod before the preview passes";
+
+/** Pure: the pod that the StatefulSet's controller makes for `ordinal`. */
+export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObject {
+  const { template, serviceName, volumeClaimTemplates = [] } = set.spec ?? {};
+  const { name: owner = "", uid } = set.metadata ?? {};
+  const name = `${owner}-${ordinal}`;
+  const claims = volumeClaimTemplates.map((one) => one.metadata?.name ?? "");
+  const volumes: V1Volume[] = [
+    ...claims.map((claim) => ({ name: claim, persistentVolumeClaim: { claimName: `${claim}-${name}` } })),
+    ...(template?.spec?.volumes ?? []).filter((volume) => !claims.includes(volume.name)),
+  ];
+  const { labels, annotations } = template?.metadata ?? {};
+  const identity = {
+    "statefulset.kubernetes.io/pod-name": name,
+    "apps.kubernetes.io/pod-index": `${ordinal}`,
+  };
+  return {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: {
+      name,
+      labels: { ...labels, ...identity },
+      ...(annotations && { annotations }),
+      ...(uid !== undefined && {
+        ownerReferences: [{ apiVersion: "apps/v1", kind: "StatefulSet", name: owner, uid, controller: true }],
+      }),
+    },
+    spec: {
+      ...template?.spec,
+      containers: template?.spec?.containers ?? [],
+      hostname: name,
+      ...(serviceName !== undefined && { subdomain: serviceName }),
+      volumes,
+    },
+  };
+}
+
+/**
+ * Asks whether openbao-0 could be made again. A quota counts the running pod and the new one together, though they never
+ * exist at once. The API server asks quotas last, so with that refusal every other rule has passed; only its text tells it.
+ */
+export async function nextPodDryRun(
+  kube: KubeClient,
+  namespace: string,
+  set: V1StatefulSet,
+): Promise<DryRun> {
+  const answer = await dryRun(kube, namespace, { object: podOfSet(set, 0) });
+  return /: exceeded quota: /.test(answer.words)
+    ? { what: answer.what, answer: "admitted", words: "" }
+    : answer;
+}
+
+/**
+ * The gate has asked the same, but minutes or days ago, and of a template that it could only foresee.
+ * @throws Refused when the API server refuses the pod, and no waiver says that the dry run errs (F59)
+ */
+export async function refuseUnlessRestartable(ctx: StepContext, set: V1StatefulSet): Promise<void> {
+  if (ctx.input.nextPodWaived === true) return;
+  const { answer, what, words } = await nextPodDryRun(ctx.kube, ctx.input.namespace, set);
+  if (answer !== "refused") return;
+  throw new Refused(
+    `the server was not stopped, because it could not be started again. The API server refuses ${what}: ${words}. To fix it, ${NEXT_POD_REMEDY}`,
+    "F59",
+  );
+}

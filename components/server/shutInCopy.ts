@@ -1,0 +1,248 @@
+// A copy of the store that a Job serves on loopback, in a pod that is made from the server's: for the trial, and for the drill
+// of a snapshot.
+import type { V1Service, V1StatefulSet } from "@kubernetes/client-node";
+import { setTimeout as delay } from "node:timers/promises";
+import { textAt, textsAt } from "../cluster/fields";
+import type { KubeObject } from "../cluster/kubeObject";
+import { statefulSetsPath } from "../cluster/paths";
+import { MISSING_TOOL, ranOutOfMemory, refuseOnCode, type JobResult } from "../jobs/jobResult";
+import { removeOwnJob, runJob, type NodeJob } from "../jobs/nodeJob";
+import { TRIAL } from "../jobs/stepJobs";
+import { helpersOf, neededContainers } from "../jobs/trialContainers";
+import { portOfCopy, renamed, type TrialPod } from "../jobs/trialPod";
+import type { ServerConfig } from "../openbao/config/configBlocks";
+import { trialSettings } from "../openbao/config/loopbackConfig";
+import type { UnsealMethod } from "../openbao/keys/unsealMethod";
+import type { OpenBao } from "../openbao/openBaoClient";
+import { health, sealStatusIfUp, unexpected, unseal } from "../openbao/openBaoStatus";
+import { Refused, type StepContext } from "../run/step";
+import { until } from "../run/until";
+import { copyPod, podOfJob } from "./copyServer";
+import { AGAIN_ON_DISK } from "./outOfMemory";
+import { serverConfig } from "./renderedConfig";
+
+/** Exit code of the Job where the server ended by itself. */
+const SERVER_ENDED = 28;
+/** Exit code of the Job where its server could not unseal itself. */
+const SEAL_OUT_OF_REACH = 27;
+/** So long the Job may take to tell why its server went away. */
+const LAST_LINE_MS = 15_000;
+
+const UNTOUCHED = "The real server was not touched, and nothing was moved";
+
+/** The pod for a copy of this server's store. */
+export interface CopyPod {
+  /** The real server's config. */
+  readonly source: ServerConfig;
+  readonly trial: TrialPod;
+  readonly unsealMethod: UnsealMethod;
+  readonly port: number;
+  /** Names of the server's sidecars and init containers: those that the pod has, and those that it lacks. */
+  readonly containers: Record<"run" | "leftOut", readonly string[]>;
+}
+
+/** How a copy is served here. */
+export interface Copy extends Pick<CopyPod, "unsealMethod" | "port" | "containers"> {
+  /** What messages call it. */
+  readonly name: "trial" | "trial of the way back" | "drill";
+  readonly job: NodeJob;
+  /** The Job has nothing to do after the last start, and is removed while its server is open. @default false */
+  readonly isDropped?: boolean;
+}
+
+/** The running pod of a copy. */
+export interface RunningCopy {
+  readonly pod: string;
+  readonly bao: OpenBao;
+  /** Waits for a line of the Job's log: it says when a server is up, and when it has noticed that one is open. */
+  readonly told: (line: string, seconds: number) => Promise<unknown>;
+}
+
+export async function planCopyPod(ctx: StepContext, unsealMethod: UnsealMethod): Promise<CopyPod> {
+  const { kube, input } = ctx;
+  const [source, set, services] = await Promise.all([
+    serverConfig(ctx),
+    kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(input.namespace)}/${input.release}`),
+    kube.list<V1Service & KubeObject>(`/api/v1/namespaces/${input.namespace}/services`),
+  ]);
+  const trial: TrialPod = {
+    autoUnseal: unsealMethod === "itself",
+    config: trialSettings(source),
+    containers: input.trial?.containers,
+    services: services.map(({ spec }) => spec?.selector ?? {}),
+  };
+  return { source, trial, unsealMethod, port: portOfCopy(set, trial), containers: containersOf(set, trial) };
+}
+
+/**
+ * Initialises and unseals the empty server that is to take a snapshot. Its keys stay in this process, and open nothing once
+ * the snapshot has replaced its store. @returns its root token
+ */
+export async function openEmptyServer(
+  { input: { podTimeoutSeconds } }: StepContext,
+  { pod, bao, told }: RunningCopy,
+  start: number,
+): Promise<string> {
+  const soon = (what: string, isSo: () => Promise<boolean>) =>
+    until(`the empty server in ${pod} to ${what}`, podTimeoutSeconds, async () =>
+      (await isSo()) ? { value: true } : { seen: "not yet" },
+    );
+  await told(`@start ${start}`, podTimeoutSeconds);
+  await soon("answer", async () => (await sealStatusIfUp(bao)) !== undefined);
+  const body = { secret_shares: 1, secret_threshold: 1 };
+  const made = await bao.request("PUT", "/v1/sys/init", { body, timeoutMs: podTimeoutSeconds * 1000 });
+  const [token, [key]] = [textAt(made.body, "root_token"), textsAt(made.body, "keys_base64")];
+  if (token === undefined || key === undefined) throw unexpected(bao, "the init of the empty server", made);
+  await unseal(bao, key);
+  await soon("be active", async () => (await health(bao)) === 200);
+  await told(`@open ${start}`, podTimeoutSeconds);
+  return token;
+}
+
+function containersOf({ spec }: V1StatefulSet, trial: TrialPod): Copy["containers"] {
+  const names = (found: ReturnType<typeof helpersOf>) =>
+    [...found.inits, ...found.sidecars].map(({ name }) => name);
+  const all = names(helpersOf(spec?.template.spec));
+  const run = names(neededContainers(spec?.template.spec, trial));
+  return { run, leftOut: all.filter((name) => !run.includes(name)) };
+}
+
+/**
+ * Runs the Job while `starts` works on its server. It runs again on the node's disk if its memory was too small, and without
+ * an init container that does not get to its end there.
+ */
+export async function serveCopy<T>(
+  ctx: StepContext,
+  copy: Copy,
+  starts: (running: RunningCopy) => Promise<T>,
+): Promise<{ readonly facts: JobResult["facts"]; readonly found: T }> {
+  const { job, containers } = copy;
+  if (containers.run.length + containers.leftOut.length > 0) ctx.log(containerWords(copy));
+  // The pod of a run that was killed would be taken for the new one.
+  await removeOwnJob(ctx, job.name);
+  const seen = new Set<string>();
+  const ended = runJob(ctx, job, (line) => void seen.add(line));
+  const over = new AbortController();
+  const opened = running(ctx, copy, seen, over.signal).then(starts);
+  let next: Copy;
+  try {
+    const done = opened.then(
+      (): JobResult | Promise<JobResult> => (copy.isDropped === true ? { exitCode: 0, facts: {} } : ended),
+      (error: unknown) => lastWords(error, ended),
+    );
+    const end = await Promise.race([ended, done]).catch((error: unknown) =>
+      withoutStuckInit(ctx, copy, error),
+    );
+    for (const line of seen)
+      if (line.startsWith("@said ")) ctx.log(`the server of the ${copy.name}: ${line.slice(6)}`);
+    if ("job" in end) {
+      next = end;
+    } else if (job.memory === true && ranOutOfMemory(end)) {
+      ctx.log(AGAIN_ON_DISK);
+      next = { ...copy, job: { ...job, memory: false } };
+    } else {
+      refuseFailed(end, copy);
+      return { facts: { ...end.facts, onDisk: job.memory === true ? undefined : true }, found: await opened };
+    }
+  } finally {
+    over.abort();
+    for (const one of [opened, ended]) one.catch(() => undefined);
+    await removeOwnJob(ctx, job.name);
+  }
+  return serveCopy(ctx, next, starts);
+}
+
+function containerWords({ name, containers: { run, leftOut } }: Copy): string {
+  return `Of the server's sidecars and init containers, the ${name} runs ${run.join(", ") || "none"}, and leaves out ${leftOut.join(", ") || "none"}`;
+}
+
+/** The copy without the init container that has kept its server from starting. @throws `error` where none has */
+async function withoutStuckInit(
+  ctx: StepContext,
+  { job, containers, ...copy }: Copy,
+  error: unknown,
+): Promise<Copy> {
+  // As when somebody has ended the pause.
+  if (error instanceof Refused) throw error;
+  const pod = await podOfJob(ctx, job.name).catch(() => undefined);
+  const isNative = (name: string) => helpersOf(pod?.spec).sidecars.some((one) => one.name === name);
+  const stuck = pod?.status?.initContainerStatuses?.find(
+    ({ name, state }) =>
+      !isNative(name) && (state?.running !== undefined || (state?.terminated?.exitCode ?? 0) !== 0),
+  );
+  const name = containers.run.find((one) => one === stuck?.name || renamed(one) === stuck?.name);
+  if (name === undefined || job.trial === undefined) throw error;
+  const code = stuck?.state?.terminated?.exitCode;
+  ctx.log(
+    `the server's init container "${name}" ${code === undefined ? "did not end" : `ended with exit code ${code}`} in the pod of the ${copy.name}, where it may not write to the server's volumes. The ${copy.name} runs again without it`,
+  );
+  const run = containers.run.filter((one) => one !== name);
+  return {
+    ...copy,
+    job: { ...job, trial: { ...job.trial, containers: run } },
+    containers: { run, leftOut: [...containers.leftOut, name] },
+  };
+}
+
+/** A server that has gone away shows as a connection that is cut; its Job knows why. */
+async function lastWords(error: unknown, ended: Promise<JobResult>): Promise<JobResult> {
+  const told = await Promise.race([ended, delay(LAST_LINE_MS, undefined)]);
+  if (told === undefined || told.exitCode === 0) throw error;
+  return told;
+}
+
+/**
+ * @param seen the lines of the Job's log so far
+ * @param over ends the waits for those lines
+ */
+async function running(
+  ctx: StepContext,
+  { name, job, port }: Copy,
+  seen: ReadonlySet<string>,
+  over: AbortSignal,
+): Promise<RunningCopy> {
+  const pod = await copyPod(ctx, job.name);
+  const told = (line: string, seconds: number) =>
+    until(`the ${name}'s Job to say "${line}"`, seconds, () => {
+      over.throwIfAborted();
+      return Promise.resolve(seen.has(line) ? { value: true } : { seen: [...seen].at(-1) ?? "nothing" });
+    });
+  return { pod, bao: ctx.bao(pod, port), told };
+}
+
+function refuseFailed(result: JobResult, copy: Copy): void {
+  const { start, said } = result.facts;
+  if (
+    result.exitCode === SEAL_OUT_OF_REACH ||
+    (copy.unsealMethod === "itself" && /\bseal\b/i.test(String(said)))
+  ) {
+    const { run, leftOut } = copy.containers;
+    const helpers = `${containerWords(copy)}. If the seal needs one of these, name all that are to run: pulumi config set openbao-migration:trial '${JSON.stringify({ containers: [...run, "NAME"] })}'. Otherwise: `;
+    throw new Refused(
+      `the server of the ${copy.name} could not unseal itself. Its message: ${String(said)}. ${UNTOUCHED}. ` +
+        "First make sure that the seal's key is there: the real server needs it at its next start, too. " +
+        `If it is, the copy does not reach it. ${leftOut.length === 0 ? "" : helpers}` +
+        `A NetworkPolicy or a cloud identity probably lets in the server's pods alone, by a label that their Services select: let in the pod with the label app=${TRIAL}, too. Then run again`,
+      "I11",
+    );
+  }
+  if (result.exitCode === SERVER_ENDED && said !== undefined) {
+    throw new Refused(
+      `OpenBao cannot open this store${copy.name === "trial of the way back" ? "" : " on Raft"}: in the ${copy.name} on a copy, the server ended at start ${String(start)}. Its message: ${String(said)}. ` +
+        `${UNTOUCHED}. Fix what the message names, then run again`,
+      "I11",
+    );
+  }
+  refuseOnCode(result, {
+    21: [
+      "Raft has an entry that file storage cannot hold, which was written a moment ago. The next run names it",
+      "F67",
+    ],
+    22: ["no core/_keyring was found: the volume does not hold the file storage at its root", "I17"],
+    24: [
+      `the volume has no room for ${copy.name === "trial" ? "the mount tables" : "the new file storage"}. Enlarge it, then run again`,
+      "F33",
+    ],
+    29: MISSING_TOOL,
+  });
+}

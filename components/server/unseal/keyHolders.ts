@@ -1,0 +1,136 @@
+// Key shares that people hold pass through no part of this program: it names the command, and watches the server.
+import type { V1Pod } from "@kubernetes/client-node";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { podsPath } from "../../cluster/paths";
+import { serverContainer } from "../../cluster/serverContainer";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus";
+import type { StepContext } from "../../run/step";
+import { untilServer } from "../crashLog";
+import { opensByItself } from "./doubleUnseal";
+
+/** Between two looks: people type slowly. */
+const LOOK_MS = 1000;
+/** A follower that has taken its last key share says for a moment that it has none. */
+const WRONG_MS = 5000;
+/** A server that opens a large store is silent for a while. */
+const SILENT_MS = 60_000;
+
+/** Where people find the server that a Job runs. */
+export interface ServerInJob {
+  readonly container: string;
+  /** As its own pod reaches it. */
+  readonly address: string;
+}
+
+/**
+ * Waits until people have unsealed the server in `pod`, and says who is to type what. A postStart hook goes first.
+ * @param copy where the server is a Job's. @default the pod is one of the StatefulSet
+ * @throws KubeError with reason Timeout; the store is sound then.
+ */
+export async function untilKeyHoldersUnseal(
+  ctx: StepContext,
+  pod: string,
+  copy?: ServerInJob,
+): Promise<void> {
+  const own = copy === undefined ? await containerOf(ctx, pod) : undefined;
+  if (own?.lifecycle?.postStart !== undefined && (await opensByItself(ctx, pod))) return;
+  const seconds = ctx.input.unsealTimeoutSeconds;
+  const command = typedCommand(ctx, pod, "bao operator unseal", copy ?? { container: own?.name });
+  const end = Date.now() + seconds * 1000;
+  const purpose = copy === undefined ? "" : "It has a copy of the store, for a test. ";
+  const teller = new Teller(ctx, pod, () => `${purpose}${whatToType(ctx, command, end)}`);
+  const what = `people to unseal ${pod} (the store is sound: run \`pulumi up\` again when enough of them are there, and it goes on from here)`;
+  const look = async () => {
+    const status = await sealStatusIfUp(ctx.bao(pod));
+    if (status?.sealed === false) return { value: true };
+    return { seen: teller.saw(status) };
+  };
+  await untilServer(ctx, pod, what, seconds, look, LOOK_MS);
+  ctx.log(`${pod} is unsealed`);
+}
+
+/** What people are told while a run waits for them. @param end of the wait, in milliseconds since 1970 */
+export function whatToType({ kube }: StepContext, command: string, end: number): string {
+  const where = kube.config.getCurrentCluster()?.server;
+  const cluster = where === undefined ? "this cluster" : `this cluster (${new URL(where).host})`;
+  const left = Math.max(1, Math.round((end - Date.now()) / 60_000));
+  // The command comes last, so that it can be copied to the line's end.
+  return `This run waits for another ${left} min. Everybody who has a key share types this command, on any machine, with ${cluster} as the current context: ${command}`;
+}
+
+/**
+ * What a person types on a machine of theirs to run `words` beside a server.
+ * @param server its container; its address, where it is not the pod's own server; and whether `words` need a token
+ */
+export function typedCommand(
+  { input: { namespace, tls } }: StepContext,
+  pod: string,
+  words: string,
+  { container = "openbao", address, asksToken = false }: Partial<ServerInJob> & { asksToken?: boolean },
+): string {
+  // On loopback, for which few certificates are made.
+  const trust = tls === undefined ? "" : " -tls-skip-verify";
+  const option = address === undefined ? trust : ` -address=${address}`;
+  return `kubectl -n ${namespace} exec -it ${pod} -c ${container} -- ${asksToken ? askingToken(words + option) : words + option}`;
+}
+
+/**
+ * Asks for the token as `bao` asks for a key share, so that it stands in no command. Each image's `sh` can do this, and each
+ * shell that people type it into leaves the quoted words as they are. The terminal ends with the command, and needs no echo.
+ */
+function askingToken(command: string): string {
+  return `sh -c "stty -echo; echo 'Token (will be hidden):'; read BAO_TOKEN; export BAO_TOKEN; ${command}"`;
+}
+
+/** Tells people about the server's progress: each change once. */
+class Teller {
+  private told: number | undefined;
+  private emptySince = 0;
+  private silentSince = 0;
+
+  constructor(
+    private readonly ctx: StepContext,
+    private readonly pod: string,
+    private readonly howTo: () => string,
+  ) {}
+
+  /** @returns what was seen, in words */
+  saw(status: { readonly progress: number; readonly threshold: number } | undefined): string {
+    const now = performance.now();
+    if (status === undefined) return this.silence(now);
+    this.silentSince = 0;
+    const { progress, threshold } = status;
+    const seen = `${progress} of ${threshold} key shares are in`;
+    if (progress !== 0) this.emptySince = 0;
+    if (progress === this.told) return seen;
+    const isReset = this.told !== undefined && progress < this.told;
+    if (isReset && progress === 0) {
+      this.emptySince ||= now;
+      if (now - this.emptySince < WRONG_MS) return seen;
+    }
+    const wrong = isReset
+      ? "The key shares given before do not count any more: at least one of them was wrong, or the server has restarted. Nothing is lost, but all of them are needed again. "
+      : "";
+    this.told = progress;
+    this.ctx.log(`${this.pod} is sealed and waits for people: ${seen}. ${wrong}${this.howTo()}`);
+    return seen;
+  }
+
+  private silence(now: number): string {
+    this.silentSince ||= now;
+    if (now - this.silentSince > SILENT_MS) {
+      this.silentSince = Infinity;
+      const { namespace } = this.ctx.input;
+      this.ctx.log(
+        `${this.pod} has given no answer for a minute. A node that got a wrong key share while it joined answers only after a restart: kubectl -n ${namespace} delete pod ${this.pod}, then begin again with the first key share`,
+      );
+    }
+    return "no answer";
+  }
+}
+
+/** The server's container in a pod of the StatefulSet. */
+export async function containerOf({ kube, input }: StepContext, pod: string) {
+  const object = await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${pod}`);
+  return serverContainer(object?.spec?.containers);
+}

@@ -1,0 +1,119 @@
+// Before: step file-copy has left a checked copy on the volume of openbao-0.
+// After: that copy, still encrypted, is in a file on this machine, and each entry of the file was compared with its manifest.
+import { createWriteStream } from "node:fs";
+import { rm, stat } from "node:fs/promises";
+import { pipeline } from "node:stream/promises";
+import { openPodSocket } from "../../cluster/podSocket";
+import { MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
+import { removeOwnJob, runJob } from "../../jobs/nodeJob";
+import { backupFileJob } from "../../jobs/stepJobs";
+import { archiveProblem } from "../../openbao/backupArchive";
+import { digestOf } from "../../openbao/snapshot/snapshotTransfer";
+import {
+  provedByAct,
+  Refused,
+  type Facts,
+  type Observation,
+  type Step,
+  type StepContext,
+} from "../../run/step";
+import { until } from "../../run/until";
+import { podOfJob } from "../../server/copyServer";
+import { readServerState } from "../../server/serverState";
+import { keepFile, observeKept } from "../keptFile";
+
+const PORT = 18_210;
+
+export const backupFile: Step<"backup-file", Facts<"backup-file">> = {
+  id: "backup-file",
+
+  async observe(ctx): Promise<Observation<"backup-file">> {
+    const seen = await observeKept(ctx, "backup-file");
+    if (seen.state !== "todo" || !(await readServerState(ctx)).moved) return seen;
+    ctx.log(
+      "no file is written, because the data is on Raft already. backup.snapshotFile gets a backup of that",
+    );
+    return { state: "done", observed: { note: "the data is on Raft already" } };
+  },
+
+  async act(ctx): Promise<Facts<"backup-file">> {
+    const copy = await ctx.journal.done("file-copy");
+    const { entries, manifest } = copy?.observed ?? {};
+    if (manifest === undefined) throw new Refused("the journal has no copy of step file-copy", "I18");
+    const facts = await keepFile(ctx, async (draft) => {
+      try {
+        await fetchCopy(ctx, draft);
+        const problem = await archiveProblem(draft, manifest);
+        if (problem === undefined) return { sha256: await digestOf(draft), bytes: (await stat(draft)).size };
+        throw new Refused(
+          `the backup that came to this machine was not kept: ${problem}. The server was not touched. Run again. If it happens twice, look at the disk of ${ctx.input.release}-0`,
+          "I18",
+        );
+      } catch (error) {
+        await rm(draft, { force: true });
+        throw error;
+      }
+    });
+    ctx.log(
+      `"${facts.file}" has the ${entries} entries of ${copy?.time}, encrypted. docs/backups.md says how to get a server back from it`,
+    );
+    return { ...facts, entries, manifest };
+  },
+
+  verify: provedByAct,
+};
+
+async function fetchCopy(ctx: StepContext, draft: string): Promise<void> {
+  const job = backupFileJob(ctx.input, PORT);
+  let listens = false;
+  const ended = runJob(ctx, job, (line) => void (listens ||= line === "@listening")).then((result) =>
+    refuseOnCode(result, {
+      22: [
+        "the copy that step file-copy has made is gone from the volume. Take backup.file out of the config, and take a VolumeSnapshot instead",
+        "I18",
+      ],
+      29: MISSING_TOOL,
+    }),
+  );
+  const over = new AbortController();
+  const signal = AbortSignal.any([over.signal, AbortSignal.timeout(job.timeoutSeconds * 1000)]);
+  const fetched = until(`Job ${job.name} to give the copy`, ctx.input.podTimeoutSeconds, async () => {
+    signal.throwIfAborted();
+    const pod = listens ? (await podOfJob(ctx, job.name))?.metadata?.name : undefined;
+    return pod === undefined ? { seen: "its script has not started" } : download(ctx, pod, draft, signal);
+  });
+  try {
+    await Promise.race([fetched, ended.then(() => fetched)]);
+  } finally {
+    over.abort();
+    await fetched.catch(() => undefined);
+    await removeOwnJob(ctx, job.name);
+  }
+}
+
+/** One try: the Job says that it listens a moment before it does. */
+async function download(
+  { kube, input }: StepContext,
+  pod: string,
+  draft: string,
+  signal: AbortSignal,
+): Promise<{ value: true } | { seen: string }> {
+  await rm(draft, { force: true });
+  const socket = await openPodSocket(kube.config, input.namespace, pod, PORT);
+  const sink = createWriteStream(draft, { flags: "wx", mode: 0o600, flush: true });
+  try {
+    await pipeline(socket, sink, { signal });
+    return sink.bytesWritten > 0 ? { value: true } : { seen: "no answer" };
+  } catch (error) {
+    const { message } = error as Error;
+    if (sink.bytesWritten === 0 && message.startsWith("port-forward")) return { seen: message };
+    throw new Error(
+      `the backup broke off after ${sink.bytesWritten} bytes (${message}). The server was not touched. Run again`,
+      { cause: error },
+    );
+  } finally {
+    socket.destroy();
+  }
+}
+
+export default backupFile;

@@ -1,0 +1,36 @@
+// Before: openbao-0 runs on Raft.
+// After: no server can start on the old file storage, whatever values are applied later; only a rollback lifts the fence.
+// Steps carry and set-aside have set it before the first start on Raft. This step proves that, and sets the fence where an
+// earlier version of the program made the move.
+import { rollbackState } from "../../run/rollbackState";
+import type { Step, Observation } from "../../run/step";
+import { setGuard } from "../../server/volumeGuard";
+import { readServerState } from "../../server/serverState";
+
+export const fenceFileStorage: Step<"fence-file-storage"> = {
+  id: "fence-file-storage",
+
+  async observe(ctx): Promise<Observation<"fence-file-storage">> {
+    const done = await ctx.journal.done("fence-file-storage");
+    if (done !== undefined) return { state: "done", observed: done.observed };
+    const { setAsideFrom } = rollbackState(await ctx.journal.entries());
+    if (!ctx.input.path.fromFileStorage && setAsideFrom === "raft")
+      return { state: "done", observed: { note: "the source had no file storage" } };
+    const { moved, pod0 } = await readServerState(ctx);
+    if (moved) return { state: "todo", observed: { node: pod0?.spec?.nodeName } };
+    return {
+      state: "refuse",
+      hazard: "F68",
+      why: `${ctx.input.release}-0 does not run on Raft, so its file storage may be the store that counts. Nothing was fenced. Look at the pod, then run pulumi up again`,
+    };
+  },
+
+  async act(ctx) {
+    const { pod0 } = await readServerState(ctx);
+    await setGuard(ctx, "file", pod0?.spec?.nodeName);
+  },
+
+  verify: () => Promise.resolve({ fenced: true }),
+};
+
+export default fenceFileStorage;

@@ -1,0 +1,122 @@
+import { lastDone } from "../../cluster/journal";
+import { DEFAULT_MAX_ENTRY_BYTES, largestFile, limitTooLow, maxEntryBytes } from "../../run/entrySize";
+import {
+  CLOSED_FOLDER,
+  DAMAGED,
+  MISSING_TOOL,
+  ranOutOfMemory,
+  refuseOnCode,
+  type JobResult,
+} from "../../jobs/jobResult";
+import { runJob } from "../../jobs/nodeJob";
+import { tryStopped } from "../backup/trial";
+import { Refused, type StepContext } from "../../run/step";
+import { nodeAtStop } from "../../server/serverPods";
+import { migrateConfigs } from "../../jobs/migrateConfigs";
+import { carryJob, fitsMemory } from "../../jobs/stepJobs";
+import { AGAIN_ON_DISK } from "../../server/outOfMemory";
+import { readServerState } from "../../server/serverState";
+
+/** Exit code of the Job where the mount tables are not those that the trial has put right. */
+const OTHER_TABLES = 27;
+/** Exit code of the Job where the file storage is as it was carried over, and a server has run on the Raft store. */
+export const LIVE_COPY = 26;
+
+const CARRY_REFUSALS: Readonly<Record<number, [text: string, hazard: string]>> = {
+  20: [
+    "the volume has a Raft store that this program did not make. Look at its content before you do anything else",
+    "F19",
+  ],
+  21: [`go back with rollback: true, so that the server runs again: ${DAMAGED}`, "F20"],
+  22: ["no core/_keyring was found at the root of the volume", "I18"],
+  23: [
+    "the file storage has a migration lock, because an earlier `bao operator migrate` was killed. Clear it with `bao operator migrate -reset`",
+    "F17",
+  ],
+  24: [
+    "the Raft store does not fit on the volume. The incomplete copy was removed, and the file storage is as it was. Enlarge the volume or remove files that are not OpenBao's, then run again. Or go back with rollback: true",
+    "F33",
+  ],
+  25: [
+    "clients have written to both stores, the file storage and Raft, so each may have data that the other lacks. Compare both before you do anything else",
+    "F68",
+  ],
+  [LIVE_COPY]: [
+    "a server has already used the new Raft store, so the data is not moved a second time. Scale the StatefulSet to 1, so that clients are served, then run again",
+    "F68",
+  ],
+  [OTHER_TABLES]: [
+    "somebody has changed the mounts since the trial a moment ago. Make sure that nothing writes to the volume, then run again. Or go back with rollback: true",
+    "F22",
+  ],
+  28: [`${CLOSED_FOLDER[0]}. Or go back with rollback: true`, CLOSED_FOLDER[1]],
+  29: MISSING_TOOL,
+  32: [
+    "the copy on Raft differs from the file storage, so it was not used. The file storage is as it was. Make sure that nothing else writes to the volume and that its disk is healthy, then run again to copy it once more. Or go back with rollback: true",
+    "F18",
+  ],
+  36: [
+    "somebody wrote to the file storage while it was copied to Raft, so the copy was removed. Stop whatever writes to the volume, then run again to copy it once more. Or go back with rollback: true",
+    "F22",
+  ],
+};
+
+/**
+ * Runs the Job: a copy that is there and whole is taken as it is, one of an older file storage is made anew. Its facts have
+ * the StatefulSet's generation of before, by which a later step sees whether the server was started since.
+ */
+export async function runMigrateJob(ctx: StepContext): Promise<JobResult> {
+  const { generation } = (await readServerState(ctx)).statefulSet.metadata ?? {};
+  const [entries, copied, node] = await Promise.all([
+    ctx.journal.entries(),
+    ctx.journal.done("file-copy"),
+    nodeAtStop(ctx),
+  ]);
+  const needed = maxEntryBytes(largestFile(entries));
+  const planned = ctx.input.maxEntryBytes ?? DEFAULT_MAX_ENTRY_BYTES;
+  if (needed > planned) {
+    throw new Refused(limitTooLow(needed, planned), "I13");
+  }
+  const run = async (memory: boolean) =>
+    runJob(
+      ctx,
+      carryJob(ctx.input, {
+        files: migrateConfigs(ctx.input.release, planned),
+        env: await tablesEnv(ctx),
+        memory,
+        node,
+      }),
+    );
+  const tried = lastDone(entries, "trial-cutover");
+  const memory = fitsMemory(copied?.observed) && tried?.observed.onDisk !== true;
+  let result = await run(memory);
+  if (memory && ranOutOfMemory(result)) {
+    ctx.log(AGAIN_ON_DISK);
+    result = await run(false);
+  }
+  if (result.exitCode === OTHER_TABLES) {
+    ctx.log("a mount was changed since the trial, so the trial is repeated while the server is stopped");
+    await ctx.journal.append({ step: "trial-cutover", beat: "done", observed: await tryStopped(ctx) });
+    result = await run(memory);
+  }
+  return generation === undefined ? result : { ...result, facts: { ...result.facts, generation } };
+}
+
+/** Where the trial had to put the mount tables right, its tables are carried over in place of the store's own. */
+async function tablesEnv(ctx: StepContext): Promise<Record<string, string>> {
+  const tried = await ctx.journal.done("trial-cutover");
+  return Number(tried?.observed.repaired ?? 0) > 0 ? { TABLES: "repaired" } : {};
+}
+
+/** @throws Refused where the Job refused, or has proved nothing; Error when it failed */
+export function refuseWhereNotCarried(result: JobResult): void {
+  if (result.facts["why"] === "too large") {
+    throw new Refused(
+      "an entry that was written just before the stop is too large for Raft (max_entry_size). The file storage is as it was. Go back with rollback: true, then begin again with stage backup, which sets the right size",
+      "I13",
+    );
+  }
+  refuseOnCode(result, CARRY_REFUSALS);
+  if (Number(result.facts["entries"]) > 0) return;
+  throw new Refused("no entry was found on Raft, so nothing was compared. Look at the volume", "I18");
+}

@@ -1,0 +1,99 @@
+// Before: the move has landed.
+// After: the program's finished Jobs are gone, and the user has read what stays, what could still lose the store, and whether
+// the servers can take OpenBao 2.7. What it cannot read, it says: it does not fail a move that is done.
+import type { V1Job } from "@kubernetes/client-node";
+import { textAt } from "../../cluster/fields";
+import { JOURNAL_NAME, lastDone, type JournalEntry } from "../../cluster/journal";
+import { KubeError, removeIfThere } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { retainCommand } from "../../cluster/claimUse";
+import { shellWord } from "../../cluster/text";
+import { hasEnded, isOwnJob } from "../../jobs/nodeJob";
+import { provedSnapshotOf } from "../../run/provedSnapshot";
+import { provedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
+import { nextVersionLines, readObstacles } from "./nextVersion";
+
+export const ending: Step<"ending", Facts<"ending">> = {
+  id: "ending",
+
+  async observe(ctx): Promise<Observation<"ending">> {
+    const done = await ctx.journal.done("ending");
+    if (done !== undefined) return { state: "done", observed: done.observed };
+    if ((await ctx.journal.done("resume")) !== undefined) return { state: "todo", observed: {} };
+    return { state: "refuse", hazard: "I39", why: "step resume is not done, so the move has not landed" };
+  },
+
+  async act(ctx): Promise<Facts<"ending">> {
+    const removedJobs = await removeFinishedJobs(ctx);
+    const entries = await ctx.journal.entries();
+    const obstacles = await readObstacles(ctx);
+    const lines = [
+      `The move has landed, and its ${removedJobs} finished Job(s) are removed. These stay:`,
+      ...staying(ctx, entries).map((one) => `- ${one}`),
+      ...(await volumeWarnings(ctx)),
+      ...(provedSnapshotOf(entries) === undefined
+        ? ["Warning: no snapshot of the new store was proved. docs/backups.md says how to take one"]
+        : []),
+      ...nextVersionLines(obstacles),
+    ];
+    for (const line of lines) ctx.log(line);
+    return { removedJobs, obstacles: "why" in obstacles ? undefined : obstacles, lines };
+  },
+
+  verify: provedByAct,
+};
+
+/** With their pods, each of which keeps its claim from being deleted. @returns how many */
+async function removeFinishedJobs({ kube, input, fence }: StepContext): Promise<number> {
+  const jobs = `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
+  const finished = (await kube.list<V1Job & KubeObject>(jobs)).filter(
+    (job) => isOwnJob(job) && hasEnded(job),
+  );
+  for (const { metadata } of finished) {
+    await fence.assertHeld();
+    await removeIfThere(kube, `${jobs}/${metadata?.name}`, { propagationPolicy: "Background" });
+  }
+  return finished.length;
+}
+
+function staying({ input: { release, path } }: StepContext, entries: readonly JournalEntry[]): string[] {
+  const keyCopies = new Set(entries.flatMap(({ observed }) => textAt(observed, "keyCopy") ?? []));
+  const onVolume = path.fromFileStorage
+    ? `the old file storage and its copy on claim data-${release}-0, until you set the config key cleanup.fileData`
+    : `the old store on claim data-${release}-0, in .openbao-raft-migration, until you remove it`;
+  const isGone = path.keepsStore || lastDone(entries, "cleanup-file-data") !== undefined;
+  return [
+    ...(isGone ? [] : [onVolume]),
+    ...[...keyCopies].map(
+      (name) => `Secret ${name}, a copy of your keys, in case the key Secret is overwritten`,
+    ),
+    `ConfigMap ${JOURNAL_NAME}, and the Lease and Secrets named openbao-raft-migration...: the report and later stages need them`,
+    "network policies named openbao-raft, if you have any: Raft needs them",
+  ];
+}
+
+async function volumeWarnings({ kube, input }: StepContext): Promise<string[]> {
+  const warningOf = async (claim: string): Promise<string[]> => {
+    const object = await kube.find(`/api/v1/namespaces/${input.namespace}/persistentvolumeclaims/${claim}`);
+    const name = textAt(object, "spec", "volumeName");
+    const volume = name && (await kube.find(`/api/v1/persistentvolumes/${encodeURIComponent(name)}`));
+    return name && textAt(volume, "spec", "persistentVolumeReclaimPolicy") === "Delete"
+      ? [
+          `Warning: the volume of claim ${claim} has reclaim policy Delete, so it goes with its claim or namespace. To keep it: ${retainCommand(shellWord(name))}`,
+        ]
+      : [];
+  };
+  const claims = Array.from({ length: input.replicas }, (_, ordinal) =>
+    ["data", "audit"].map((template) => `${template}-${input.release}-${ordinal}`),
+  ).flat();
+  try {
+    return (await Promise.all(claims.map(warningOf))).flat();
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+    return [
+      `The volumes' reclaim policy could not be read (${error.message}). It should be Retain: kubectl get pv`,
+    ];
+  }
+}
+
+export default ending;

@@ -1,0 +1,123 @@
+// After a follower has failed, the cluster is put back to its voters. A run that dies here leaves a node without a vote, and
+// the next run starts that node again.
+import type { V1PersistentVolumeClaim } from "@kubernetes/client-node";
+import { KubeError } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { CLOSED_FOLDER, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
+import { runJob } from "../../jobs/nodeJob";
+import { OpenBaoUnreachable } from "../../openbao/openBaoClient";
+import { peerOf, UnexpectedReply } from "../../openbao/openBaoStatus";
+import { memberHealth, removePeer } from "../../openbao/raftVotes";
+import { deliveryOf } from "../../release/deliveryOf";
+import { hasResumed } from "../../release/pause/pauseRecord";
+import { timeName, VOLUME_FULL } from "../../run/setAside";
+import type { StepContext } from "../../run/step";
+import { until } from "../../run/until";
+import { serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
+import { readServerState, podNames, scale } from "../../server/serverState";
+import { controlsVotes, hasVote, membership, release, type Membership } from "./votes";
+
+/** Autopilot calls a member healthy for ten seconds after its last word; the rest is head-room. */
+const AUTOPILOT_SECONDS = 30;
+
+/** True where the user's own tool decides how many pods run: with delivery external, and after the landing. */
+export async function othersScale(ctx: StepContext): Promise<boolean> {
+  return deliveryOf(ctx.input).asksPeople || (await hasResumed(ctx));
+}
+
+/** Stops the followers that have no vote, and removes them from Raft. @returns how things stand then, in words */
+export async function takeOut(ctx: StepContext): Promise<string> {
+  try {
+    return await backToVoters(ctx);
+  } catch (error) {
+    const isOutside = [KubeError, OpenBaoUnreachable, UnexpectedReply].some((kind) => error instanceof kind);
+    if (!isOutside) throw error;
+    return `The follower could not be taken out (${(error as Error).message})`;
+  }
+}
+
+async function backToVoters(ctx: StepContext): Promise<string> {
+  const raft = await membership(ctx);
+  if (raft === undefined)
+    return "No server leads, so clients are not served until enough voters are up and unsealed. Nothing was taken out";
+  const pods = podNames((await readServerState(ctx)).statefulSet);
+  const kept =
+    Math.max(
+      0,
+      pods.findLastIndex((pod) => hasVote(raft, pod)),
+    ) + 1;
+  const going = pods.slice(kept);
+  const serves = `${raft.leader} leads, and clients are served`;
+  if (going.length === 0) return `${serves}. All pods are voters, so none was taken out`;
+  const names = going.join(" and ");
+  if (await othersScale(ctx))
+    return `${serves}. Your own tool sets the number of pods, so ${names} stayed, without a vote`;
+  const isHeld = await controlsVotes(raft);
+  if (!isHeld) await untilNotPromotable(ctx, going);
+  await ctx.fence.assertHeld();
+  await scale(ctx.kube, ctx.input.namespace, ctx.input.release, kept);
+  // An ordered StatefulSet stops no pod while a lower one is not ready.
+  await stopPods(
+    ctx,
+    (await serverPods(ctx)).filter(({ metadata }) => going.includes(metadata?.name ?? "")),
+  );
+  await waitUntilGone(ctx, going);
+  if (isHeld) await forget(ctx, (await membership(ctx)) ?? raft, going);
+  return `${serves}. ${names} had no vote yet, and ${going.length === 1 ? "was" : "were"} taken out again`;
+}
+
+/** Nothing holds their votes, so a member that is stopped while autopilot calls it healthy could still get one. */
+async function untilNotPromotable(ctx: StepContext, pods: readonly string[]): Promise<void> {
+  await until(`autopilot to give up ${pods.join(" and ")}`, autopilotSeconds(ctx), async () => {
+    const raft = await membership(ctx);
+    if (raft === undefined) return { seen: "no server leads, so clients are not served" };
+    const health = await memberHealth(raft.bao, raft.token);
+    const near = pods.find(
+      (pod) => hasVote(raft, pod) || health?.get(peerOf(raft.peers, pod)?.nodeId ?? pod),
+    );
+    return near === undefined ? { value: true } : { seen: `${near} has a vote, or is about to get one` };
+  });
+}
+
+/** Removes stopped nodes, and ends the hold on them, so that no later node of the same name is left without a vote. */
+export async function forget(ctx: StepContext, raft: Membership, pods: readonly string[]): Promise<void> {
+  const ids = pods.flatMap((pod) => peerOf(raft.peers, pod)?.nodeId ?? []);
+  for (const id of ids) {
+    await ctx.fence.assertHeld();
+    await removePeer(raft.bao, raft.token, id);
+  }
+  // Autopilot acts on its last look. Without the hold it would add a node that it still lists again, as a voter.
+  await until(`autopilot to forget ${pods.join(" and ")}`, autopilotSeconds(ctx), async () => {
+    const health = await memberHealth(raft.bao, raft.token);
+    return ids.some((id) => health?.has(id)) ? { seen: "still listed" } : { value: true };
+  });
+  await release(ctx, raft, pods);
+}
+
+function autopilotSeconds({ input }: StepContext): number {
+  return Math.min(AUTOPILOT_SECONDS, input.podTimeoutSeconds);
+}
+
+/**
+ * Before a follower starts again: if it is no member, whatever Raft store it has on its volume would keep it from joining.
+ * That store is moved into a folder on the same volume.
+ */
+export async function clearVolume(ctx: StepContext, ordinal: number): Promise<void> {
+  const { namespace, release: name, podTimeoutSeconds } = ctx.input;
+  const pod = `${name}-${ordinal}`;
+  const claim = await ctx.kube.find<V1PersistentVolumeClaim & KubeObject>(
+    `/api/v1/namespaces/${namespace}/persistentvolumeclaims/data-${pod}`,
+  );
+  const raft = claim?.status?.phase === "Bound" ? await membership(ctx) : undefined;
+  if (raft === undefined || peerOf(raft.peers, pod) !== undefined) return;
+  await waitUntilGone(ctx, [pod]);
+  ctx.log(`${pod} has run before, and is no member. Its old Raft files are set aside on its volume`);
+  const result = await runJob(ctx, {
+    name: `openbao-raft-set-aside-${ordinal}`,
+    script: "rollbackAside.sh",
+    files: { aside: timeName(new Date().toISOString()), role: "follower" },
+    ordinal,
+    timeoutSeconds: podTimeoutSeconds,
+  });
+  refuseOnCode(result, { 24: VOLUME_FULL, 25: CLOSED_FOLDER, 29: MISSING_TOOL });
+}

@@ -1,0 +1,10 @@
+import type { StepContext } from "../../run/step";
+import { rendersRaft } from "../../server/renderedConfig";
+import type { ServerState } from "../../server/serverState";
+
+/** True for a server on file storage, or one that can only start on it: it is not stopped again. */
+export async function isBack(ctx: StepContext, current: ServerState): Promise<boolean> {
+  if (current.status0?.storageType === "file") return true;
+  if (current.flipped || current.moved || (current.statefulSet.spec?.replicas ?? 0) === 0) return false;
+  return (await ctx.journal.done("rollback-swap")) !== undefined && !(await rendersRaft(ctx));
+}

@@ -1,0 +1,106 @@
+// Before: openbao-0 leads, and is the only voter.
+// After: it is the only member and the only pod, and the release asks for one. Its end ends this way back: the move stands
+// where stage cutover had left it, so what that stage has paused stays paused.
+import { removeIfThere } from "../../cluster/kubeClient";
+import { applyRelease, holdAgain } from "../../release/applyRelease";
+import { deliveryOf } from "../../release/deliveryOf";
+import { showValues } from "../../release/external/valuesToApply";
+import { layerPath } from "../../release/helm/heldRelease";
+import { wantedReplicas } from "../../release/helmRelease";
+import { rollbackState } from "../../run/rollbackState";
+import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
+import { until } from "../../run/until";
+import { isOnLostNode, serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
+import { readServerState, scale } from "../../server/serverState";
+import { forget } from "../replicas/takeOut";
+import { membership, type Membership } from "../replicas/votes";
+
+const ONE = { server: { ha: { replicas: 1 } } };
+
+export const rollbackOneNode: Step<"rollback-one-node"> = {
+  id: "rollback-one-node",
+  needsPause: true,
+
+  async observe(ctx): Promise<Observation<"rollback-one-node">> {
+    if (!rollbackState(await ctx.journal.entries()).underWay)
+      return { state: "done", observed: { note: "no rollback is under way" } };
+    const { peers } = await soleVoter(ctx);
+    return { state: "todo", observed: { replicas: await replicasNow(ctx), peers: peers.length } };
+  },
+
+  async act(ctx) {
+    const { release, replicas } = ctx.input;
+    const most = Math.max(replicas, await replicasNow(ctx), (await soleVoter(ctx)).peers.length);
+    await (deliveryOf(ctx.input).asksPeople ? askForOne(ctx) : applyOne(ctx));
+    await stopFollowers(ctx);
+    const followers = Array.from({ length: most - 1 }, (_, at) => `${release}-${at + 1}`);
+    if (followers.length > 0) await forget(ctx, await soleVoter(ctx), followers);
+  },
+
+  async verify(ctx): Promise<Facts<"rollback-one-node">> {
+    const [{ peers }, replicas] = await Promise.all([soleVoter(ctx), replicasNow(ctx)]);
+    if (peers.length === 1 && replicas === 1) return { replicas, peers: peers.length };
+    throw new Refused(
+      `Raft has ${peers.length} members and the StatefulSet ${replicas} replicas, expected one of each. Clients are served. Run again`,
+      "I35",
+    );
+  },
+};
+
+/** @throws Refused unless the followers can go without costing the quorum */
+async function soleVoter(ctx: StepContext): Promise<Membership> {
+  const first = `${ctx.input.release}-0`;
+  const raft = await membership(ctx);
+  if (raft?.leader === first && raft.peers.filter(({ voter }) => voter).length === 1) return raft;
+  throw new Refused(
+    `${first} does not lead as the only voter, so no node was stopped. Unseal it if it is sealed, then run again`,
+    "I35",
+  );
+}
+
+async function replicasNow(ctx: StepContext): Promise<number> {
+  return (await readServerState(ctx)).statefulSet.spec?.replicas ?? 0;
+}
+
+async function applyOne(ctx: StepContext): Promise<void> {
+  const { namespace, release } = ctx.input;
+  const delivery = deliveryOf(ctx.input);
+  await ctx.fence.assertHeld();
+  await holdAgain(ctx);
+  const current = await readServerState(ctx);
+  if (wantedReplicas(current.release) !== 1 || !delivery.isApplied(current.release)) {
+    // Where the count is a layer of its own, it lies above all that a step asks for.
+    if (delivery.patched === undefined) await removeIfThere(ctx.kube, layerPath(namespace, "replicas"));
+    await delivery.patchValues(ctx, ONE);
+    await applyRelease(ctx, () => Promise.resolve(undefined));
+  }
+  // Followers are started before the values ask for them, and Helm may leave a count alone that it did not change.
+  await ctx.fence.assertHeld();
+  if ((await replicasNow(ctx)) !== 1) await scale(ctx.kube, namespace, release, 1);
+}
+
+async function askForOne(ctx: StepContext): Promise<void> {
+  if ((await replicasNow(ctx)) === 1) return;
+  await showValues(ctx, `${ctx.input.release}-0 serves, and needs no other node any more.`, "set", ONE);
+  const what =
+    "your tool to apply server.ha.replicas: 1 (OpenBao keeps running; run again when it is applied)";
+  await until(what, ctx.input.podTimeoutSeconds, async () => {
+    const now = await replicasNow(ctx);
+    return now === 1 ? { value: true } : { seen: `the StatefulSet has ${now} replicas` };
+  });
+}
+
+/** A pod on a lost node stays, and Raft hears no more of it. */
+async function stopFollowers(ctx: StepContext): Promise<void> {
+  const followers = (await serverPods(ctx)).filter(
+    ({ metadata }) => metadata?.name !== `${ctx.input.release}-0`,
+  );
+  await stopPods(ctx, followers);
+  const lost = await Promise.all(followers.map((pod) => isOnLostNode(ctx, pod)));
+  await waitUntilGone(
+    ctx,
+    followers.flatMap(({ metadata }, at) => (lost[at] ? [] : (metadata?.name ?? []))),
+  );
+}
+
+export default rollbackOneNode;

@@ -1,0 +1,108 @@
+// Before: Raft serves, or no node but openbao-0 has ever had a vote.
+// After: openbao-0 leads and is the only voter, so its volume has every write that Raft acknowledges. The others still follow.
+import { memberHealth } from "../../openbao/raftVotes";
+import { peerOf } from "../../openbao/openBaoStatus";
+import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
+import { until } from "../../run/until";
+import { podNames, readServerState } from "../../server/serverState";
+import { stepDown } from "../../server/stepDown";
+import { controlsVotes, demote, membership, type Membership } from "../replicas/votes";
+import { NOT_SERVING, servingRaft } from "./servingRaft";
+
+/** Raft may elect the same node again. */
+const STEP_DOWNS = 5;
+/** Autopilot takes the votes at its next round, within 10 s; the rest is head-room. */
+const VOTE_SECONDS = 120;
+
+export const rollbackOneVoter: Step<"rollback-one-voter"> = {
+  id: "rollback-one-voter",
+  needsPause: true,
+
+  async observe(ctx): Promise<Observation<"rollback-one-voter">> {
+    const raft = await servingRaft(ctx);
+    if (raft === undefined || "state" in raft)
+      return raft ?? { state: "done", observed: { note: NOT_SERVING } };
+    const first = `${ctx.input.release}-0`;
+    const observed = { voters: raft.peers.filter(({ voter }) => voter).length, leader: raft.leader };
+    if (observed.voters === 1 && raft.leader === first) return { state: "done", observed };
+    if (!(await controlsVotes(raft))) return { state: "refuse", hazard: "F27", why: NO_CONTROL };
+    const own = peerOf(raft.peers, first);
+    if (own?.voter === true && (await memberHealth(raft.bao, raft.token))?.get(own.nodeId) === true)
+      return { state: "todo", observed };
+    return {
+      state: "refuse",
+      hazard: "F70",
+      why: `${first} is no healthy voter, and it is the node that stays. Nothing was changed. Start and unseal it, then run again`,
+    };
+  },
+
+  async act(ctx) {
+    // With no other candidate left, one step-down is enough. Among several, Raft may pass over openbao-0 again and again.
+    await takeOtherVotes(ctx, await leading(ctx));
+    await takeOtherVotes(ctx, await ledByFirst(ctx));
+  },
+
+  async verify(ctx): Promise<Facts<"rollback-one-voter">> {
+    const raft = await leading(ctx);
+    const voters = raft.peers.filter(({ voter }) => voter).length;
+    if (voters === 1 && raft.leader === `${ctx.input.release}-0`) return { voters, leader: raft.leader };
+    throw new Refused(
+      `${raft.leader} leads ${voters} voters, expected ${ctx.input.release}-0 alone. Clients are served. Run again`,
+      "F70",
+    );
+  },
+};
+
+const NO_CONTROL =
+  "the program cannot take the followers' votes: autopilot is off, or the token lacks a right of docs/openbao-policy.hcl. Nothing was changed";
+
+async function ledByFirst(ctx: StepContext): Promise<Membership> {
+  const first = `${ctx.input.release}-0`;
+  const pods = podNames((await readServerState(ctx)).statefulSet);
+  for (let left = STEP_DOWNS; ; left--) {
+    const raft = await leading(ctx);
+    if (raft.leader === first) return raft;
+    if (left === 0)
+      throw new Refused(
+        `${first} did not become the leader in ${STEP_DOWNS} elections, so it probably lags behind. Clients are served. Look at its log, then run again`,
+        "F70",
+      );
+    ctx.log(`${raft.leader} leads, and is asked to step down`);
+    await ctx.fence.assertHeld();
+    await stepDown(ctx, pods, raft.leader);
+  }
+}
+
+/** Of all nodes but the leader and openbao-0. */
+async function takeOtherVotes(ctx: StepContext, raft: Membership): Promise<void> {
+  const health = await memberHealth(raft.bao, raft.token);
+  const staying = [raft.leader, `${ctx.input.release}-0`].map((pod) => peerOf(raft.peers, pod));
+  const going = raft.peers
+    .filter((peer) => peer.voter && !staying.includes(peer))
+    .map(({ nodeId }) => nodeId);
+  // Those that are down go first: among fewer voters they would cost the quorum.
+  for (const isUp of [false, true]) {
+    const ids = going.filter((id) => (health?.get(id) === true) === isUp);
+    if (ids.length > 0) await takeVotes(ctx, raft, ids);
+  }
+}
+
+async function takeVotes(ctx: StepContext, raft: Membership, ids: readonly string[]): Promise<void> {
+  await demote(ctx, raft, ids);
+  const what = `autopilot to take the vote of ${ids.join(" and ")}`;
+  ctx.log(`waiting for ${what}`);
+  await until(what, VOTE_SECONDS, async () => {
+    const { peers } = await leading(ctx);
+    const left = peers.filter(({ nodeId, voter }) => voter && ids.includes(nodeId));
+    return left.length === 0 ? { value: true } : { seen: `${left.length} still vote` };
+  });
+}
+
+function leading(ctx: StepContext): Promise<Membership> {
+  return until<Membership>("a server to lead", VOTE_SECONDS, async () => {
+    const value = await membership(ctx);
+    return value === undefined ? { seen: "none does" } : { value };
+  });
+}
+
+export default rollbackOneVoter;

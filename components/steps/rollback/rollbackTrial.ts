@@ -1,0 +1,106 @@
+// Before: Raft serves, or no node but openbao-0 has ever had a vote.
+// After: file storage can hold each name of the store. A copy of it was carried back, and has the content that it had on Raft
+// at its second start. The inventory "rollback" has that content, and the volume the mount tables for the real way back.
+import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory";
+import { saveInventory } from "../../openbao/inventory/inventoryStore";
+import { mountsOfCopy } from "../../openbao/passiveEngines";
+import {
+  provedByAct,
+  Refused,
+  type Facts,
+  type Observation,
+  type Step,
+  type StepContext,
+} from "../../run/step";
+import { readServerState } from "../../server/serverState";
+import { tryWayBack, type TrialBackOptions } from "../../server/trialBackRun";
+import { HOW_TO_ACCEPT } from "../inventorySteps";
+import { writeNames } from "../namesFile";
+import type { Membership } from "../replicas/votes";
+import { actAndRecord } from "../runStep";
+import { NOT_SERVING, servingRaft } from "./servingRaft";
+import { refuseUnfitNames } from "./unfitNames";
+
+const SHOWN = 10;
+
+export const rollbackTrial: Step<"rollback-trial", Facts<"rollback-trial">> = {
+  id: "rollback-trial",
+
+  async observe(ctx): Promise<Observation<"rollback-trial">> {
+    const raft = await servingRaft(ctx);
+    if (raft !== undefined) return "state" in raft ? raft : { state: "todo", observed: {} };
+    const done = await ctx.journal.done("rollback-trial");
+    return { state: "done", observed: done?.observed ?? { note: NOT_SERVING } };
+  },
+
+  async act(ctx): Promise<Facts<"rollback-trial">> {
+    const raft = await leading(ctx);
+    if (raft === undefined) return { note: NOT_SERVING };
+    const size = await refuseUnfitNames(ctx, raft);
+    const [{ quiet }, { pod0 }] = await Promise.all([
+      mountsOfCopy(raft.bao, raft.token),
+      readServerState(ctx),
+    ]);
+    const tried = await tryAndCompare(ctx, { leader: raft.bao, quiet, size, node: pod0?.spec?.nodeName });
+    return { ...tried, bytes: size.bytes };
+  },
+
+  verify: provedByAct,
+};
+
+/**
+ * The last look before the stop. The trial of an earlier run may be days old, and is repeated; during this run's, clients
+ * may have written a name that cannot go back.
+ * @throws Refused while Raft still serves
+ */
+export async function readyToKeepWrites(ctx: StepContext): Promise<void> {
+  const raft = await leading(ctx);
+  if (raft === undefined) return;
+  if (raft.leader !== `${ctx.input.release}-0` || raft.peers.filter(({ voter }) => voter).length > 1) {
+    throw new Refused(
+      `${ctx.input.release}-0 is not the only voter, so its volume may lack writes. Nothing was stopped. Run \`pulumi destroy\`, which leaves OpenBao as it is, then run the rollback again`,
+      "F67",
+    );
+  }
+  const done = await ctx.journal.done("rollback-trial");
+  if (done?.holder !== ctx.fence.holder) {
+    ctx.log("the trial was done by an earlier run, and is repeated");
+    await actAndRecord(rollbackTrial, { ...ctx, input: { ...ctx.input, step: "rollback-trial" } });
+  }
+  await refuseUnfitNames(ctx, raft);
+}
+
+/** With the server stopped. Of the mounts' data the copy has the identity store alone, since nobody tells which others act by themselves. */
+export async function tryStoppedStore(ctx: StepContext, node: string | undefined): Promise<void> {
+  const counted = (await ctx.journal.done("rollback-trial")) ?? (await ctx.journal.done("file-copy"));
+  const observed = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node });
+  await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
+}
+
+async function leading(ctx: StepContext): Promise<Membership | undefined> {
+  const raft = await servingRaft(ctx);
+  if (raft !== undefined && "state" in raft) throw new Refused(raft.why, raft.hazard);
+  return raft;
+}
+
+/** Both sides are the same copy, shut in the same way: whatever differs comes of the way back. */
+async function tryAndCompare(ctx: StepContext, options: TrialBackOptions): Promise<Facts<"rollback-trial">> {
+  const { facts, onRaft, onFiles } = await tryWayBack(ctx, options);
+  const allowed = { volatile: [...ctx.input.volatile, TOKENS], accepted: ctx.input.accepted };
+  const { lost, regressed, changed, equal } = compareInventory(onRaft, onFiles, allowed);
+  const wrong = [...lost, ...regressed, ...changed];
+  if (wrong.length > 0) {
+    writeNames(ctx, () => differenceNames(onRaft, onFiles, allowed));
+    const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
+    throw new Refused(
+      `the way back would change this store: ${wrong.length} entries were missing or different on a copy after its second start on file storage (${shown.join("; ")}). ` +
+        `${HOW_TO_ACCEPT} you can do without go into inventory.accepted`,
+      "F23",
+    );
+  }
+  await ctx.fence.assertHeld();
+  await saveInventory(ctx.kube, ctx.input.namespace, "rollback", onRaft);
+  return { ...facts, equal };
+}
+
+export default rollbackTrial;

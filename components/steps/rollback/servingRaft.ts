@@ -1,0 +1,18 @@
+import { firstHasEveryWrite, NEEDS_LEADER } from "../../run/rollbackState";
+import type { Refusal, StepContext } from "../../run/step";
+import { activePod, podNames, readServerState } from "../../server/serverState";
+import { membership, type Membership } from "../replicas/votes";
+
+export const NOT_SERVING = "Raft does not serve, and no other node has a write that the first one lacks";
+
+/** The cluster while it serves. If it does not: undefined where this way can go on without it, else the refusal. */
+export async function servingRaft(ctx: StepContext): Promise<Membership | Refusal | undefined> {
+  const { statefulSet, status0 } = await readServerState(ctx);
+  const pods = podNames(statefulSet);
+  const mayGoOn = ctx.input.way !== "one-node" && firstHasEveryWrite(await ctx.journal.entries());
+  if (status0?.storageType === "file" && ctx.input.way !== "one-node") return undefined;
+  const isDown = mayGoOn && status0?.sealed !== false;
+  const raft = isDown || (await activePod(ctx, pods)) === undefined ? undefined : await membership(ctx);
+  if (raft !== undefined || mayGoOn) return raft;
+  return { state: "refuse", hazard: "F67", why: `no server leads. Nothing was changed. ${NEEDS_LEADER}` };
+}

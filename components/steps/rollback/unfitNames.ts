@@ -1,0 +1,64 @@
+import { createHmac } from "node:crypto";
+import { unfitKeys, type UnfitKey } from "../../openbao/fileStorageNames";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore";
+import { listMounts } from "../../openbao/passiveEngines";
+import { storedEntries } from "../../openbao/snapshot/snapshotEntries";
+import { Refused, type StepContext } from "../../run/step";
+import { takeFrom } from "../inventorySteps";
+import { writeNames } from "../namesFile";
+import type { Membership } from "../replicas/votes";
+
+const SHOWN = 10;
+/** KV v2 encrypts each part of a name, which makes it longer: from about so many bytes on it no longer fits. */
+const KV2_BYTES = 140;
+
+/**
+ * Looks at each key of the Raft store. A message has ids only: a name may be a secret of its own.
+ * @returns how large the store is
+ * @throws Refused if file storage cannot hold one of them
+ */
+export async function refuseUnfitNames(
+  ctx: StepContext,
+  raft: Membership,
+): Promise<{ readonly entries: number; readonly bytes: number }> {
+  const { keys, bytes } = await storedEntries(raft.bao, raft.token, ctx.input.copyTimeoutSeconds * 1000);
+  const hmacKey = await inventoryKey(ctx.kube, ctx.input.namespace);
+  const idOf = (key: string) => createHmac("sha256", hmacKey).update(key).digest("hex").slice(0, 8);
+  const unfit = unfitKeys(keys).map((one) => ({ ...one, id: idOf(one.key) }));
+  if (unfit.length === 0) return { entries: keys.length, bytes };
+  const names = ctx.input.namesFile === undefined ? [] : await namesOf(ctx, raft, unfit);
+  writeNames(ctx, () => names);
+  const shown = unfit.slice(0, SHOWN).map(({ id, why }) => `entry ${id}: ${why}`);
+  const where =
+    ctx.input.namesFile === undefined
+      ? "To have the next run write their names into a file: pulumi config set --path openbao-migration:inventory.namesFile names.txt"
+      : `Their names are in "${ctx.input.namesFile}"`;
+  throw new Refused(
+    `${unfit.length} of Raft's entries cannot go back to file storage (${shown.join("; ")}). Nothing was stopped. ` +
+      `Store each under another name and delete it, then run again. ${where}`,
+    "F67",
+  );
+}
+
+/** As users know them: with the path of the mount in place of its place in the storage. */
+async function namesOf(
+  ctx: StepContext,
+  raft: Membership,
+  unfit: readonly (UnfitKey & { readonly id: string })[],
+): Promise<string[]> {
+  const [mounts, { entries }] = await Promise.all([
+    listMounts(raft.bao, raft.token),
+    takeFrom(ctx, raft.leader, { namesOnly: true }),
+  ]);
+  const known = unfit.map(({ id, key, why }) => {
+    const mount = mounts.find(({ storage }) => key.startsWith(`${storage}/`));
+    const name = mount === undefined ? key : mount.path + key.slice(mount.storage.length + 1);
+    return `${id}: ${JSON.stringify(name)} (${why})`;
+  });
+  const isLong = (name: string) => name.split("/").some((part) => Buffer.byteLength(part) > KV2_BYTES);
+  const long = entries.filter(({ kind, name }) => kind === "kv2" && isLong(name));
+  return [
+    ...known,
+    ...long.map(({ name }) => `a long name in KV v2, which stores it encrypted: ${JSON.stringify(name)}`),
+  ];
+}

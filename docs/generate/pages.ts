@@ -1,0 +1,9 @@
+// `npm run docs`: writes the pages that are made from the code.
+import { CONFIG_PAGE } from "./configDoc";
+import { CHECKS_PAGE, CODES_PAGE } from "./hazardsDoc";
+import { writePages, type Page } from "./markdown";
+import { STEPS_PAGE } from "./stepsDoc";
+
+export const PAGES: readonly Page[] = [CONFIG_PAGE, STEPS_PAGE, CHECKS_PAGE, CODES_PAGE];
+
+if (require.main === module) void writePages(...PAGES);

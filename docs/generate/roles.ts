@@ -1,0 +1,124 @@
+import type { MigrationConfig } from "../../components/config/configSchema";
+import type { DataPath } from "../../components/config/dataPath";
+import { CLUSTER_READS, CONTROLLER_READS, DRY_RUN_RIGHTS, LABEL_RIGHTS, NAMESPACE_READS } from "./gateReads";
+import { deliveryOf } from "../../components/release/deliveryOf";
+import { HELM_INGRESS_RIGHTS } from "../../components/release/helm/helmRights";
+import {
+  ALERT_RIGHTS,
+  ARGO_RIGHTS,
+  CILIUM_RIGHTS,
+  sampleRights,
+} from "../../components/gate/rights/optionalRights";
+import { HOME_RIGHTS, OWNER_RIGHTS, sourceRights } from "../../components/gate/rights/ownerRights";
+import { CLUSTER, type Right } from "../../components/cluster/right";
+import { DIAGNOSIS_RIGHTS, RESEED_RIGHTS, RIGHTS } from "../../components/gate/rights/rights";
+
+const ROLE_NAME = "openbao-raft-migration";
+const API = "rbac.authorization.k8s.io";
+
+export interface RoleUse {
+  /** OpenBao's. */
+  readonly namespace: string;
+  readonly delivery: MigrationConfig["delivery"];
+  /** @default every data path */
+  readonly path?: DataPath;
+  /** Of the Kustomization that applies the HelmRelease, and of its source. @default there is none */
+  readonly fluxNamespace?: string;
+  /** Of the Argo CD Application that applies the server. @default there is none */
+  readonly argoNamespace?: string;
+  /** Of the HelmRelease. @default OpenBao's */
+  readonly releaseNamespace?: string;
+  /** Those of `externalSecrets`. */
+  readonly sampleNamespaces: readonly string[];
+  /** Who runs the program, as a subject of a RoleBinding. */
+  readonly subject: Readonly<Record<string, string>>;
+}
+
+export interface RbacObject {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly metadata: { readonly name: string; readonly namespace?: string };
+  readonly [field: string]: unknown;
+}
+
+/**
+ * The least Roles that work, with their bindings, for every stage (F59). What carry reseed needs above the others is in
+ * a Role of its own.
+ */
+export function rolesFor(use: RoleUse): RbacObject[] {
+  const { rights, reads, runsHelm } = deliveryOf(use);
+  const all = [
+    ...RIGHTS,
+    ...DIAGNOSIS_RIGHTS,
+    ...rights,
+    ...reads,
+    ...(runsHelm ? HELM_INGRESS_RIGHTS : []),
+    ...CILIUM_RIGHTS,
+    ...ALERT_RIGHTS,
+    ...LABEL_RIGHTS,
+    ...NAMESPACE_READS,
+  ];
+  const own = all.filter((right) => right.namespace === undefined);
+  const wide = [...all.filter((right) => right.namespace === CLUSTER), ...CLUSTER_READS];
+  const sources = ["gitrepositories", "ocirepositories", "buckets"].flatMap(sourceRights);
+  const owner = [...OWNER_RIGHTS, ...sources, ...CONTROLLER_READS];
+  return [
+    ...bound("Role", own, use, use.namespace),
+    ...(use.path?.makesNewKeys === false
+      ? []
+      : bound("Role", RESEED_RIGHTS, use, use.namespace, `${ROLE_NAME}-reseed`)),
+    ...bound("Role", DRY_RUN_RIGHTS, use, use.namespace, `${ROLE_NAME}-dry-runs`),
+    ...bound("ClusterRole", wide, use),
+    ...(use.fluxNamespace === undefined ? [] : bound("Role", owner, use, use.fluxNamespace)),
+    ...(use.argoNamespace === undefined ? [] : bound("Role", ARGO_RIGHTS, use, use.argoNamespace)),
+    ...(use.releaseNamespace === undefined
+      ? []
+      : bound("Role", HOME_RIGHTS, use, use.releaseNamespace, `${ROLE_NAME}-release`)),
+    ...use.sampleNamespaces.flatMap((namespace) => bound("Role", sampleRights(namespace), use, namespace)),
+  ];
+}
+
+function bound(
+  kind: "Role" | "ClusterRole",
+  rights: readonly Right[],
+  { subject }: RoleUse,
+  namespace?: string,
+  name = ROLE_NAME,
+): RbacObject[] {
+  const metadata = { name, ...(namespace !== undefined && { namespace }) };
+  return [
+    { apiVersion: `${API}/v1`, kind, metadata, rules: rulesOf(rights) },
+    {
+      apiVersion: `${API}/v1`,
+      kind: `${kind}Binding`,
+      metadata,
+      roleRef: { apiGroup: API, kind, name },
+      subjects: [subject],
+    },
+  ];
+}
+
+interface Rule {
+  readonly apiGroups: readonly string[];
+  readonly resources: readonly string[];
+  readonly verbs: readonly string[];
+}
+
+/** One rule for all resources of a group that have the same verbs. */
+export function rulesOf(rights: readonly Right[]): Rule[] {
+  const verbs = new Map<string, Set<string>>();
+  for (const { group, resource, subresource, verb } of rights) {
+    const key = `${group} ${resource}${subresource === undefined ? "" : `/${subresource}`}`;
+    verbs.set(key, (verbs.get(key) ?? new Set()).add(verb));
+  }
+  const rules = new Map<string, string[]>();
+  for (const [key, set] of verbs) {
+    const [group = "", resource = ""] = key.split(" ");
+    const rule = `${group} ${[...set].join(",")}`;
+    rules.set(rule, [...(rules.get(rule) ?? []), resource]);
+  }
+  return [...rules].map(([rule, resources]) => {
+    const [group = "", list = ""] = rule.split(" ");
+    return { apiGroups: [group], resources: resources.sort(), verbs: list.split(",") };
+  });
+}

@@ -1,0 +1,99 @@
+// docs/steps.md: the order is the plan's, and what a step does is the comment at the head of its file.
+import { readFileSync } from "node:fs";
+import { MOVE_STAGES } from "../../components/config/configSchema";
+import { DATA_PATHS } from "../../components/config/dataPath";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { StepSources } from "../../components/stages/stepDigest";
+import { passedStep, planSteps } from "../../components/run/plan";
+import type { StepRecord } from "../../components/run/stepRecord";
+import { escaped, head, links, type Page } from "./markdown";
+
+export const STEPS_PAGE: Page = {
+  name: "steps.md",
+  lines() {
+    const sources = new StepSources(PROJECT_ROOT);
+    const steps = everyStep();
+    const section = (step: StepRecord) =>
+      stepSection(step, readFileSync(sources.fileOf(step.script), "utf8"));
+    return [
+      ...head("Steps", "components/run/plan.ts and the head of each step's file"),
+      "The [stages](concepts.md) consist of these steps, in this order. Each step first looks whether its work is done, and",
+      "checks the result at its end. `openbao-0` stands for your first server, and `N` for each follower. Where a step names",
+      "Flux or the HelmRelease, Helm or your own tool takes that place with [another delivery](delivery.md).",
+      "",
+      ...[...new Set(steps.map(({ stage }) => stage))].flatMap((stage) => [
+        `## Steps of ${stage}`,
+        "",
+        ...steps.filter((step) => step.stage === stage).flatMap(section),
+      ]),
+      "## After each stage",
+      "",
+      ...section({ ...passedStep(MOVE_STAGES[0]), id: "passed-STAGE" }),
+      ...BY_HAND,
+    ];
+  },
+};
+
+const BY_HAND = `## A step by hand
+
+A step takes its values as JSON from the variable \`OPENBAO_MIGRATION_STEP\`; none of them is a secret. The schema is in
+\`components/run/stepInput.ts\`. Run it in the project's folder, and never beside a \`pulumi up\`.
+
+\`\`\`sh
+OPENBAO_MIGRATION_STEP='{"step":"services","namespace":"openbao","release":"openbao","replicas":3,
+  "keySecret":{"name":"openbao-unseal","unsealKey":"unseal-key","rootToken":"root-token"},
+  "podTimeoutSeconds":300,"copyTimeoutSeconds":3600,"volatile":[]}' \\
+  node components/steps/launch.mjs services
+\`\`\`
+
+The last word is the step's file. Add \`context\`, \`delivery\`, \`path\`, \`tls\`, \`unseal\` and \`tokenFile\` if your config has
+them. \`stop\` and \`carry\` also need \`maxEntryBytes\`, and \`land-git\` needs \`git\` and \`performanceMultiplier\`.
+`.split("\n");
+
+function stepsOn(path: keyof typeof DATA_PATHS): StepRecord[] {
+  // With two nodes there is one follower.
+  return planSteps("openbao", 2, DATA_PATHS[path]).map((step) => ({
+    ...step,
+    id: step.id.replace(/-1$/, "-N"),
+  }));
+}
+
+const PATHS = Object.keys(DATA_PATHS) as (keyof typeof DATA_PATHS)[];
+
+/** The steps of all data paths, each once, and after those that any path has before it. */
+export function everyStep(): StepRecord[] {
+  const all: StepRecord[] = [];
+  for (const steps of PATHS.map(stepsOn)) {
+    steps.forEach((step, at) => {
+      if (all.some(({ id }) => id === step.id)) return;
+      const next = steps.slice(at + 1).find((later) => all.some(({ id }) => id === later.id));
+      const place = all.findLastIndex(({ id, stage }) =>
+        next?.stage === step.stage ? id === next.id : stage === step.stage,
+      );
+      all.splice(place < 0 ? all.length : next?.stage === step.stage ? place : place + 1, 0, step);
+    });
+  }
+  return all;
+}
+
+/** @throws Error if the step's file does not begin with its conditions */
+function stepSection({ id, script, needs, hazards }: StepRecord, source: string): string[] {
+  const comment = /^(?:\/\/.*\n)+/.exec(source)?.[0].replace(/\s*^\/\/ */gm, " ") ?? "";
+  const [, before, after = ""] = /Before: (.*) After: (.*)/.exec(comment) ?? [];
+  if (before === undefined)
+    throw new Error(`${script}.ts must begin with "// Before: ..." and "// After: ..."`);
+  const paths = PATHS.filter((path) => stepsOn(path).some((step) => step.id === id));
+  const only = [
+    ...(paths.length % PATHS.length === 0 ? [] : [`data path ${paths.join(", ")}`]),
+    ...(needs === undefined ? [] : [needs]),
+  ];
+  return [
+    `### ${id}`,
+    "",
+    `- Needs: ${escaped(before)}`,
+    `- Result: ${escaped(after)}`,
+    ...(only.length === 0 ? [] : [`- Only with: ${only.join("; ")}`]),
+    `- File \`${script}\`; guards against ${links("codes.md", hazards)}`,
+    "",
+  ];
+}

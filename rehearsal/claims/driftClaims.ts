@@ -1,0 +1,242 @@
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { parse } from "yaml";
+import {
+  currentEntries,
+  readJournal,
+  lastDone,
+  isEntryOf,
+  type JournalEntry,
+} from "../../components/cluster/journal";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import type { ReleaseName } from "../../components/release/helmRelease";
+import {
+  differenceLine,
+  valueDifferences,
+  type ValueDifference,
+} from "../../components/release/values/valueDifferences";
+import { OWNED_VALUES } from "../../components/openbao/config/targetValues";
+import { listAt, textAt } from "../../components/cluster/fields";
+import { LANDED_BRANCH } from "./landedClaims";
+import type { RehearsalOptions } from "../options/options";
+import type { Claim } from "./claim";
+import { PLATFORM_NAMES, type SourceNames } from "../objects/names";
+import { HELM_RELEASE_FILE, substitute, VALUES_FILE, VARIABLES_FILE } from "../source/platformFiles";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { helmReleasePath } from "../source/sourceServer";
+import { detectDrift, manifestTexts } from "../standins/helmController/detectDrift";
+import { decodeRelease, type StoredRelease } from "../standins/helmController/releaseStorage";
+import { APPLICATIONS } from "../objects/gitOps";
+
+const PODS = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
+
+type Values = Readonly<Record<string, unknown>>;
+type Release = KubeObject & {
+  spec?: { values?: Values };
+  status?: {
+    storageNamespace?: string;
+    history?: { version?: number; chartName?: string; chartVersion?: string }[];
+  };
+};
+
+/** Where the landed files are. */
+export interface LandedFiles {
+  readonly folder: string;
+  readonly ref: string;
+  readonly delivery: NonNullable<ReleaseName["delivery"]>;
+  /** Whether somebody applies all of the file, and not only what the move changed. */
+  readonly applied: boolean;
+  /** @default PLATFORM_NAMES */
+  readonly names?: SourceNames;
+}
+
+/** What is seen of the landed release, by other ways than the program's own. */
+export interface DriftView {
+  readonly delivery: LandedFiles["delivery"];
+  readonly applied: boolean;
+  readonly landed: Values;
+  /** Values of the HelmRelease; absent with Helm itself. */
+  readonly asked?: Values;
+  /** Helm's newest record. */
+  readonly stored: Pick<StoredRelease, "version" | "config" | "chart">;
+  /** Newest entry of the HelmRelease's history. */
+  readonly history?: {
+    readonly version?: number;
+    readonly chartName?: string;
+    readonly chartVersion?: string;
+  };
+  readonly objects: number;
+  /** Objects that a server-side dry run of Helm's manifest would change. */
+  readonly drifted: readonly string[];
+  /** Name -> uid and restarts. */
+  readonly pods: Readonly<Record<string, string>>;
+  readonly journal: readonly JournalEntry[];
+  /** Raft nodes that were asked for. @default 3 */
+  readonly replicas?: number;
+}
+
+export async function readDrift(
+  kube: KubeClient,
+  files: LandedFiles,
+  drift: (manifest: string) => Promise<readonly string[]> = (manifest) => dryRun(kube, manifest),
+): Promise<DriftView> {
+  const release = deliveryInfo(files).hasHelmRelease
+    ? await kube.get<Release>(await helmReleasePath(kube))
+    : undefined;
+  // Flux keeps Helm's record in the namespace of the HelmRelease.
+  const stored = await newestRelease(
+    kube,
+    release?.status?.storageNamespace ?? SOURCE_NAMESPACE,
+    files.names ?? PLATFORM_NAMES,
+  );
+  const history = release?.status?.history?.[0];
+  return {
+    delivery: files.delivery,
+    applied: files.applied,
+    // With another tool, nothing lands in a file: its own values count.
+    landed: deliveryInfo(files).asksPeople ? ofServer(stored.config ?? {}) : await landedValues(files),
+    ...(release && { asked: ofServer(release.spec?.values ?? {}) }),
+    stored: { ...stored, config: ofServer(stored.config ?? {}) },
+    ...(history && { history }),
+    objects: manifestTexts(stored.manifest).length,
+    drifted: await drift(stored.manifest),
+    pods: await podsNow(kube),
+    journal: currentEntries(await readJournal(kube, SOURCE_NAMESPACE)),
+  };
+}
+
+/**
+ * The claims of a run whose change set nobody merges. On its branch all values count if Helm applies them, else those
+ * that the move changed.
+ */
+export async function unreviewedClaims(
+  kube: KubeClient,
+  folder: string,
+  { delivery, replicas, names }: Pick<RehearsalOptions, "delivery" | "replicas" | "names">,
+): Promise<Claim[]> {
+  const applied = !deliveryInfo({ delivery }).hasHelmRelease;
+  const view = await readDrift(kube, { folder, ref: LANDED_BRANCH, delivery, applied, names });
+  return driftClaims({ ...view, replicas });
+}
+
+/** Pure: the claims on zero drift, each with what was seen; values are shown by their paths alone. */
+export function driftClaims(view: DriftView): Claim[] {
+  const { stored, asked, history, landed, pods } = view;
+  const applied = stored.config ?? {};
+  const only = view.applied ? undefined : OWNED_VALUES;
+  const differences = [
+    ...valueDifferences(landed, asked ?? applied, only),
+    ...(asked === undefined ? [] : valueDifferences(asked, applied)),
+  ];
+  const before = view.journal
+    .filter(isEntryOf("resume", "act"))
+    .findLast(({ observed }) => observed.pods !== undefined)?.observed;
+  const proof = lastDone(view.journal, "zero-drift")?.observed;
+  const chart = `${stored.chart.metadata.name} ${stored.chart.metadata.version}`;
+  const told = history && `revision ${history.version} of ${history.chartName} ${history.chartVersion}`;
+  const found = `revision ${stored.version} of ${chart}`;
+  const then = before?.pods ?? {};
+  const names = [...new Set([...Object.keys(then), ...Object.keys(pods)])].sort();
+  const other = names.filter((name) => then[name] !== pods[name]);
+  return [
+    {
+      claim: view.applied
+        ? "the values in Git equal those of the live release and of Helm's newest record"
+        : "the values that the move changed in Git equal those of the live release, and Helm's newest record has them all",
+      holds: differences.length === 0,
+      seen: `${found}: ${seenOf(differences)}`,
+    },
+    {
+      claim: "the chart is the same as before the release was resumed, by Helm's record and by Flux",
+      holds: before?.chart === chart && (!deliveryInfo(view).hasHelmRelease || told === found),
+      seen: `${String(before?.chart ?? "not known")}, then ${found}${told === undefined ? "" : `; Flux says ${told}`}`,
+    },
+    {
+      claim: "each object of Helm's manifest is live as Helm applied it (server-side dry run)",
+      holds: view.objects > 0 && view.drifted.length === 0,
+      seen: `${view.objects} objects, ${view.drifted.join(", ") || "none differs"}`,
+    },
+    {
+      claim: "no server pod was replaced or restarted since the release was resumed",
+      holds: names.length === (view.replicas ?? 3) && other.length === 0,
+      seen: `${names.length} pods, ${other.length === 0 ? "the same" : `other: ${other.join(", ")}`}`,
+    },
+    {
+      claim: "the program proved by itself that nothing drifted (step zero-drift)",
+      holds: proof?.revision === stored.version && proof.pods === "same",
+      seen:
+        proof === undefined
+          ? "no proof"
+          : `revision ${String(proof.revision)}, ${proof.objects?.length ?? 0} objects, pods ${String(proof.pods)}`,
+    },
+  ];
+}
+
+function seenOf(differences: readonly ValueDifference[]): string {
+  return differences.length === 0 ? "no difference" : differences.slice(0, 5).map(differenceLine).join("; ");
+}
+
+/** The file on the branch, with the variables put in by the rehearsal's own substitution. */
+async function landedValues({ folder, ref, delivery }: LandedFiles): Promise<Values> {
+  const show = async (file: string): Promise<string> =>
+    (await promisify(execFile)("git", ["-C", folder, "show", `${ref}:${file}`], { timeout: 30_000 })).stdout;
+  if (!deliveryInfo({ delivery }).hasHelmRelease) return parse(await show(VALUES_FILE)) as Values;
+  const { data } = parse(await show(VARIABLES_FILE)) as { data: Record<string, string> };
+  const { spec } = parse(substitute(await show(HELM_RELEASE_FILE), data)) as { spec: { values: Values } };
+  return ofServer(spec.values);
+}
+
+/** Those of OpenBao's chart, also where that is a dependency of another one. */
+function ofServer(values: Values): Values {
+  return (values["openbao"] as Values | undefined) ?? values;
+}
+
+async function newestRelease(
+  kube: KubeClient,
+  namespace: string,
+  { helm }: SourceNames,
+): Promise<StoredRelease> {
+  type Secret = KubeObject & { data?: Record<string, string> };
+  const secrets = await kube.list<Secret>(`/api/v1/namespaces/${namespace}/secrets`, {
+    labelSelector: `owner=helm,name=${helm}`,
+  });
+  const all = secrets.map(({ data }) => decodeRelease(data?.["release"] ?? ""));
+  const newest = all.sort((a, b) => b.version - a.version)[0];
+  if (newest === undefined) throw new Error(`Helm knows no release "${helm}" after the move`);
+  return newest;
+}
+
+async function podsNow(kube: KubeClient): Promise<Record<string, string>> {
+  type Pod = KubeObject & { status?: { containerStatuses?: { restartCount: number }[] } };
+  const pods = await kube.list<Pod>(PODS, { labelSelector: "component=server" });
+  return Object.fromEntries(
+    pods.map(({ metadata, status }) => {
+      const restarts = status?.containerStatuses?.reduce((sum, one) => sum + one.restartCount, 0) ?? 0;
+      return [metadata?.name ?? "", `${metadata?.uid}/${restarts}`];
+    }),
+  );
+}
+
+async function dryRun(kube: KubeClient, manifest: string): Promise<string[]> {
+  // Most of what imports this file never comes here, and the whole library takes a second to load.
+  const { KubernetesObjectApi } = await import("@kubernetes/client-node");
+  const objects = KubernetesObjectApi.makeApiClient(kube.config);
+  return await detectDrift(objects, manifest, SOURCE_NAMESPACE, [], false);
+}
+
+/** Argo CD's own word on what it applied, of which Helm has no record. */
+export async function argoClaims(kube: KubeClient): Promise<Claim[]> {
+  const seen = await kube.get(`${APPLICATIONS}/openbao`);
+  const objects = listAt(seen, "status", "resources");
+  const others = objects.filter((one) => textAt(one, "status") !== "Synced");
+  const differ = others.map((one) => `${textAt(one, "kind")} ${textAt(one, "name")}`).join(", ");
+  return [
+    {
+      claim: "Argo CD finds each object as the merged values have it",
+      holds: textAt(seen, "status", "sync", "status") === "Synced",
+      seen: `${objects.length} objects, ${differ || "none differs"}`,
+    },
+  ];
+}

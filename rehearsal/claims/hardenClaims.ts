@@ -1,0 +1,144 @@
+import type { Facts } from "../../components/cluster/stepFacts";
+import type { SealStatus } from "../../components/openbao/openBaoStatus";
+import { longestOutage, type LoadLog } from "../load/loadLog";
+import type { AcknowledgedCheck } from "../load/verifyAcknowledged";
+import type { Claim } from "./claim";
+import type { Hardening, SourceSeal } from "../options/seal";
+import { noChangeClaim } from "./runClaims";
+import { reasonOf } from "../pulumi/errorLines";
+import type { PulumiRun } from "../pulumi/pulumiStack";
+import { summaryOf } from "../pulumi/runStages";
+
+/** Clients waited up to 2.8 s for a step-down in earlier rehearsals; the rest is for a slow machine. */
+const STEP_DOWN_SECONDS = 5;
+
+/** What is seen once stage harden has passed. */
+export interface HardenView {
+  readonly wanted: Hardening;
+  readonly seals: readonly Pick<SealStatus, "type" | "sealed" | "shares" | "threshold">[];
+  /** Servers that step restart-sealed has restarted. */
+  readonly restarted: number;
+  /** Objects of the cluster that hold the old key. */
+  readonly holders: readonly string[];
+  /** Whether the file that the config names has the old key. */
+  readonly kept: boolean;
+  readonly differences: readonly string[];
+  readonly compared: Facts<"compare-hardened">;
+  readonly acknowledged: AcknowledgedCheck;
+  readonly load: LoadLog;
+  readonly noChange: boolean;
+}
+
+/** Pure: the claims on stage harden, each with what was seen. */
+export function hardenClaims(view: HardenView): Claim[] {
+  const { wanted, seals, restarted, holders, kept, differences, compared, acknowledged, load, noChange } =
+    view;
+  const { checked, lost, wrong } = acknowledged;
+  const outage = (longestOutage(load).lengthMs / 1000).toFixed(1);
+  return [
+    {
+      claim: `after stage harden, each server was restarted once more and ${wanted.kind === "people" ? "people opened it with their key shares" : "opened itself by the new seal"}`,
+      holds: restarted === seals.length && seals.every((seal) => !seal.sealed && isWanted(wanted, seal)),
+      seen: `${restarted} restarted; ${describeSeals(seals)}`,
+    },
+    {
+      claim: "no Secret and no ConfigMap of the cluster holds the old key, and the file for it does",
+      holds: holders.length === 0 && kept,
+      seen: `${holders.join(", ") || "no object"}; the file ${kept ? "has it" : "lacks it"}`,
+    },
+    {
+      claim: "after stage harden, the content is what it was before",
+      ofContent: true,
+      holds: differences.length === 0 && compared.lost === 0 && compared.regressed === 0,
+      seen: `${differences.slice(0, 3).join("; ") || "no difference"}; ${String(compared.lost)} lost by the program's own comparison`,
+    },
+    {
+      claim: "every write acknowledged during stage harden is readable",
+      ofContent: true,
+      holds: checked > 0 && lost.length + wrong.length === 0,
+      seen: `${checked} checked, ${lost.length} lost, ${wrong.length} wrong; longest time without a write ${outage} s`,
+    },
+    noChangeClaim(noChange, "a second pulumi up of stage harden changes nothing"),
+  ];
+}
+
+function isWanted(wanted: Hardening, seal: HardenView["seals"][number]): boolean {
+  if (wanted.kind !== "people") return seal.type === wanted.kind;
+  return seal.type === "shamir" && seal.shares === wanted.shares && seal.threshold === wanted.threshold;
+}
+
+/** What is seen once the stack is at stage land again. */
+export interface HardenRollbackView {
+  /** What opened the servers before. */
+  readonly former: Pick<SourceSeal, "shares" | "threshold">;
+  readonly seals: readonly Pick<
+    SealStatus,
+    "type" | "sealed" | "shares" | "threshold" | "migrating" | "betweenSeals"
+  >[];
+  /** Pods that were deleted on the way. */
+  readonly replaced: readonly string[];
+  /** Whether the chart renders the server's config and the unseal hook as before. */
+  readonly isReverted: boolean;
+  readonly differences: readonly string[];
+  readonly acknowledged: AcknowledgedCheck;
+  readonly load: LoadLog;
+  /** `pulumi up` with the stage set back. */
+  readonly up: Pick<PulumiRun, "code" | "output">;
+  /** Whether that run left every pod alone. */
+  readonly isUntouched: boolean;
+}
+
+/** Pure: the claims on the rollback of stage harden, each with what was seen. */
+export function hardenRollbackClaims(view: HardenRollbackView): Claim[] {
+  const { former, seals, replaced, isReverted, differences, acknowledged, load, up, isUntouched } = view;
+  const isFormer = (seal: HardenRollbackView["seals"][number]) =>
+    seal.type === "shamir" &&
+    !seal.sealed &&
+    seal.migrating !== true &&
+    seal.betweenSeals !== true &&
+    seal.shares === former.shares &&
+    seal.threshold === former.threshold;
+  const { checked, lost, wrong } = acknowledged;
+  const outage = longestOutage(load).lengthMs / 1000;
+  const summary = summaryOf(up as PulumiRun);
+  return [
+    {
+      claim: "stage harden was taken back on its way, and the old key opens each server again",
+      holds: replaced.length > 0 && seals.length > 0 && seals.every(isFormer),
+      seen: `${replaced.join(", ") || "no server"} restarted; ${describeSeals(seals)}`,
+    },
+    {
+      claim: "after the way back, the servers have the config and the unseal hook of before",
+      holds: isReverted,
+      seen: isReverted ? "no difference" : "another config or hook",
+    },
+    {
+      claim: "after the way back, the content is all there",
+      ofContent: true,
+      holds: differences.length === 0,
+      seen: differences.slice(0, 3).join("; ") || "no difference",
+    },
+    {
+      claim: "every write acknowledged on the way back is readable",
+      ofContent: true,
+      holds: checked > 0 && lost.length + wrong.length === 0,
+      seen: `${checked} checked, ${lost.length} lost, ${wrong.length} wrong`,
+    },
+    {
+      claim: "on the way back, clients waited no longer than for a step-down",
+      holds: outage <= STEP_DOWN_SECONDS,
+      seen: `longest time without a write ${outage.toFixed(1)} s, expected at most ${STEP_DOWN_SECONDS} s`,
+    },
+    {
+      claim: "with the stage set back to land, pulumi up only takes steps out of its state",
+      holds: up.code === 0 && isUntouched && !/ (created|updated|replaced)\b/.test(summary),
+      seen: `${up.code === 0 ? summary : `exit ${up.code}: ${reasonOf(up.output)}`}; ${isUntouched ? "no" : "a"} pod was restarted`,
+    },
+  ];
+}
+
+function describeSeals(seals: HardenView["seals"]): string {
+  return seals
+    .map(({ type, sealed, shares, threshold }) => `${type} ${shares}/${threshold}${sealed ? ", sealed" : ""}`)
+    .join("; ");
+}

@@ -1,0 +1,52 @@
+import { readFileSync } from "node:fs";
+import type { KubeClient } from "../../../components/cluster/kubeClient";
+import type { KubeObject } from "../../../components/cluster/kubeObject";
+import { PLACEHOLDER } from "../../../components/openbao/keys/keySecret";
+import { keyBackupName } from "../../../components/openbao/keys/keySecretWriter";
+import { pkiFile, RUNNER } from "../../cluster/pki";
+import { LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../../objects/clientObjects";
+import { KEY_SECRET, KEY_SERVER } from "../../objects/names";
+import { SEAL_SECRET } from "../../source/sealValues";
+import { TLS_CONFIG } from "../../cluster/servers";
+import { SOURCE_NAMESPACE } from "../../objects/namespaces";
+import { ROOT_TOKEN_SECRET } from "../../source/tokens";
+
+/**
+ * Where keys and tokens belong, and in which fields: by default in all. Only some sources have the others: keys that a reseed
+ * put aside, TLS, auto-unseal, a client load.
+ */
+const HOLDERS: readonly Holder[] = [
+  { namespace: SOURCE_NAMESPACE, name: KEY_SECRET.name },
+  { namespace: SOURCE_NAMESPACE, name: keyBackupName(KEY_SECRET) },
+  { namespace: SOURCE_NAMESPACE, name: SEAL_SECRET.name },
+  { namespace: SOURCE_NAMESPACE, name: TLS_CONFIG.caSecret, fields: ["tls.key"] },
+  { namespace: LOAD_NAMESPACE, name: LOAD_TOKEN_SECRET, fields: ["token"] },
+  { namespace: LOAD_NAMESPACE, name: ROOT_TOKEN_SECRET },
+  { namespace: KEY_SERVER.namespace, name: KEY_SERVER.release, fields: ["key"] },
+];
+
+interface Holder {
+  readonly namespace: string;
+  readonly name: string;
+  readonly fields?: readonly string[];
+}
+
+/** Every key and token that the cluster holds now; none before there is a source. */
+export async function heldKeys(kube: KubeClient): Promise<string[]> {
+  const held = await Promise.all(
+    HOLDERS.map(async ({ namespace, name, fields }) => {
+      const path = `/api/v1/namespaces/${namespace}/secrets/${name}`;
+      const { data = {} } = (await kube.find<KubeObject & { data?: Record<string, string> }>(path)) ?? {};
+      const held = fields ?? Object.keys(data);
+      return held.map((field) => Buffer.from(data[field] ?? "", "base64").toString("utf8"));
+    }),
+  );
+  return held.flat().filter((text) => text !== "" && text !== PLACEHOLDER);
+}
+
+/** The keys of the throw-away cluster's administrator, which open all others, and of the user that runs Pulumi. */
+export function clusterKeys(kube: KubeClient): string[] {
+  const own = Buffer.from(kube.config.getCurrentUser()?.keyData ?? "", "base64").toString("utf8");
+  if (!own.includes("PRIVATE KEY")) throw new Error("the cluster's kubeconfig holds no private key");
+  return [own, readFileSync(pkiFile(`${RUNNER}.key`), "utf8")];
+}

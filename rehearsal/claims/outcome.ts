@@ -1,0 +1,296 @@
+import type { Facts } from "../../components/cluster/stepFacts";
+import { MOVE_STAGES } from "../../components/config/configSchema";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import {
+  readJournal,
+  isEntryOf,
+  lastDone,
+  type JournalEntry,
+  type Beat,
+  type Known,
+} from "../../components/cluster/journal";
+import { parseEvidence } from "../../components/run/evidence/evidence";
+import { startsIn } from "../../components/server/unseal/doubleUnseal";
+import {
+  raftPeers,
+  sealStatus,
+  type RaftPeer,
+  type SealStatus,
+} from "../../components/openbao/openBaoStatus";
+import { longestOutage, summarise, type LoadLog } from "../load/loadLog";
+import { serverLog, withServers, activeOf } from "../cluster/servers";
+import { onRaftBetween, sinceSnapshot, splitLost, type LostWrites } from "../load/lostByRollback";
+import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
+import type { RehearsalOptions } from "../options/options";
+import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import type { SourceContent } from "../source/content";
+import { votersWords } from "../objects/names";
+import { ONE_KEY, type SourceSeal } from "../options/seal";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { rootTokenOf } from "../source/tokens";
+import { verifySource } from "../source/verifySource";
+import { readTls, tlsClaims, type TlsView } from "./tlsClaims";
+import { rollbackClaim } from "./rollbackClaim";
+import type { Claim } from "./claim";
+import { noChangeClaim } from "./runClaims";
+
+/** What the rehearsal looks at by itself at the end, not through the program. */
+export interface Outcome {
+  /** Raft nodes that were asked for. @default 3 */
+  readonly replicas?: number;
+  readonly peers: readonly RaftPeer[];
+  readonly clusterIds: readonly string[];
+  /** Of OpenBao, as each server says it. */
+  readonly versions: readonly string[];
+  readonly acknowledged: AcknowledgedCheck;
+  /** Present when the move was taken back once, or restored a snapshot file: writes to the abandoned store. */
+  readonly givenUp?: LostWrites;
+  /** The source's cluster id, where the program restored a snapshot file and never read the source. */
+  readonly sourceId?: string;
+  readonly contentDifferences: readonly string[];
+  /** How often each server has started to serve since its process began. */
+  readonly starts: readonly number[];
+  readonly journal: readonly JournalEntry[];
+  /** Present for a source with TLS. */
+  readonly tls?: TlsView;
+  /** Of each server, as `describeSeal` gives it. */
+  readonly seals?: readonly string[];
+}
+
+/**
+ * Reads the moved cluster: peers, cluster ids, every acknowledged write and the generated content.
+ * @param sourceId present where a snapshot file was restored: the cluster id of the source it was taken of
+ */
+export async function observeOutcome(
+  kube: KubeClient,
+  loads: readonly LoadLog[],
+  content: SourceContent,
+  { names, tls, replicas }: Pick<RehearsalOptions, "names" | "tls" | "replicas">,
+  sourceId?: string,
+): Promise<Outcome> {
+  const rootToken = await rootTokenOf(kube);
+  return await withServers(kube, { names, tls, replicas }, async (servers) => {
+    const [pods, nodes] = [[...servers.keys()], [...servers.values()]];
+    const seals = await Promise.all(nodes.map((bao) => sealStatus(bao)));
+    const active = await activeOf(nodes);
+    const journal = await readJournal(kube, SOURCE_NAMESPACE);
+    const window = sourceId === undefined ? onRaftBetween(journal) : sinceSnapshot(journal);
+    const checks = [];
+    const givenUp: LostWrites[] = [];
+    for (const load of loads) {
+      const check = await verifyAcknowledged(active, rootToken, load);
+      const split = splitLost(load, check.lost, window);
+      givenUp.push(split);
+      checks.push({ ...check, lost: split.unexpected });
+    }
+    const inWindow = givenUp.reduce((sum, one) => sum + one.inWindow, 0);
+    return {
+      replicas,
+      peers: await raftPeers(active, rootToken),
+      clusterIds: seals.map(({ clusterId }) => clusterId ?? "none"),
+      versions: seals.map(({ version }) => version),
+      seals: seals.map(describeSeal),
+      acknowledged: {
+        checked: checks.reduce((sum, check) => sum + check.checked, 0) - inWindow,
+        lost: checks.flatMap((check) => check.lost),
+        wrong: checks.flatMap((check) => check.wrong),
+      },
+      ...(window !== undefined && {
+        givenUp: {
+          inWindow,
+          expected: givenUp.flatMap((one) => one.expected),
+          unexpected: givenUp.flatMap((one) => one.unexpected),
+        },
+      }),
+      starts: await Promise.all(
+        pods.map(async (pod) => startsIn(await serverLog(kube, SOURCE_NAMESPACE, pod))),
+      ),
+      contentDifferences: await verifySource(active, rootToken, content),
+      journal,
+      ...(sourceId !== undefined && { sourceId }),
+      ...(tls && { tls: await readTls(kube, names, pods) }),
+    };
+  });
+}
+
+/** The claims that a passed rehearsal makes, each with what was seen. */
+export function claimsOf(
+  outcome: Outcome,
+  load: LoadLog,
+  noChange: boolean,
+  evidence: unknown,
+  carry: RehearsalOptions["carry"] = "migrate",
+  seal: SourceSeal = ONE_KEY,
+): Claim[] {
+  const parsed = parseEvidence(evidence);
+  const stages = "evidence" in parsed ? parsed.evidence.stages : {};
+  const passed = Object.keys(stages);
+  const rehearsed = [...new Set(Object.values(stages).map(({ plan }) => plan.openbao))];
+  const { peers, acknowledged, clusterIds, replicas = 3 } = outcome;
+  const voters = peers.filter((peer) => peer.voter).length;
+  const leaders = peers.filter((peer) => peer.leader).length;
+  const before = outcome.sourceId ?? observedOf(outcome, "inventory-cutover").clusterId;
+  const compared = observedOf(outcome, "compare-verify");
+  const summary = summarise(load);
+  const { startsEmpty, usesSnapshot } = REHEARSED_PATHS[carry];
+  return [
+    {
+      claim: `${votersWords(replicas)} and one leader`,
+      holds: voters === replicas && leaders === 1,
+      seen: `${voters} voters, ${leaders} leader`,
+    },
+    {
+      claim: "every node has the source's cluster id",
+      holds: new Set(clusterIds).size === 1 && clusterIds[0] === before,
+      seen: [...new Set(clusterIds)].join(", "),
+    },
+    {
+      claim: "each server runs the OpenBao that the evidence names",
+      holds: rehearsed.length === 1 && outcome.versions.every((version) => version === rehearsed[0]),
+      seen: `${outcome.versions.join(", ")}; in the evidence ${rehearsed.join(", ") || "none"}`,
+    },
+    {
+      claim: "each server started to serve once",
+      // A restore puts a second store into the first server while it runs; a pod that came back since has served one.
+      holds: outcome.starts.every(
+        (starts, at) => starts === 1 || (starts === 2 && startsEmpty && usesSnapshot && at === 0),
+      ),
+      seen: `${outcome.starts.join(", ")} start(s)`,
+    },
+    carriedClaim(outcome, carry, seal),
+    ...(outcome.seals === undefined ? [] : [sealClaim(outcome.seals, seal)]),
+    ...(outcome.tls === undefined ? [] : tlsClaims(outcome.tls, replicas)),
+    {
+      claim: "no entry of the content inventory is lost or older",
+      ofContent: true,
+      holds: compared.lost === 0 && compared.regressed === 0 && Number(compared.equal) > 0,
+      seen: `${String(compared.equal)} equal, ${String(compared.newer)} newer, ${String(compared.lost)} lost`,
+    },
+    {
+      claim: "the content digests before and after are equal",
+      ofContent: true,
+      holds: compared.sameDigest === true && compared.changed === 0,
+      seen: `${String(compared.changed)} changed, ${String(compared.added)} added; keyed digests ${short(compared.digestBefore)} and ${short(compared.digestAfter)}`,
+    },
+    {
+      claim: "the generated content is all there (checked without the program)",
+      ofContent: true,
+      holds: outcome.contentDifferences.length === 0,
+      seen: outcome.contentDifferences.slice(0, 3).join("; ") || "no difference",
+    },
+    {
+      claim:
+        outcome.sourceId === undefined
+          ? "every acknowledged write is readable"
+          : "every write acknowledged since the restore is readable",
+      ofContent: true,
+      holds: acknowledged.checked > 0 && acknowledged.lost.length + acknowledged.wrong.length === 0,
+      seen: `${acknowledged.checked} checked, ${acknowledged.lost.length} lost, ${acknowledged.wrong.length} wrong; longest outage ${(longestOutage(load).lengthMs / 1000).toFixed(1)} s, ${summary.failedWrites} failed`,
+    },
+    ...givenUpClaims(outcome, load),
+    noChangeClaim(noChange),
+    {
+      claim: "the stack exports the evidence of every stage, bound to this run and plan",
+      holds: MOVE_STAGES.every((stage) => passed.includes(stage)),
+      seen:
+        "fault" in parsed ? parsed.fault : `run ${parsed.evidence.runId}: ${passed.join(", ") || "no stage"}`,
+    },
+  ];
+}
+
+function short(digest: unknown): string {
+  return typeof digest === "string" ? digest.slice(0, 12) : "none";
+}
+
+/** The further claims of a rehearsal that abandoned a store while the client kept writing. */
+function givenUpClaims({ givenUp, journal, sourceId }: Outcome, load: LoadLog): Claim[] {
+  if (givenUp === undefined) return [];
+  const { inWindow, expected, unexpected } = givenUp;
+  const onlyThose = unexpected.length === 0 && inWindow > 0 && expected.length === inWindow;
+  const gone = `${expected.length} of them gone, ${unexpected.length} others gone`;
+  if (sourceId !== undefined) {
+    return [
+      {
+        claim: "only writes that came after the snapshot are lost",
+        ofContent: true,
+        holds: onlyThose,
+        seen: `${inWindow} writes acknowledged there since the snapshot, ${gone}`,
+      },
+    ];
+  }
+  const at = (step: string, beat: Beat) => Date.parse(journal.find(isEntryOf(step, beat))?.time ?? "");
+  const outage = longestOutage(load, at("rollback-stop", "act"), at("rollback-unseal", "done"));
+  return [
+    rollbackClaim(journal, `no write for ${(outage.lengthMs / 1000).toFixed(1)} s`),
+    {
+      claim: "only writes that Raft took before the rollback are lost, and its old store was not used again",
+      ofContent: true,
+      holds: onlyThose,
+      seen: `${inWindow} acknowledged between the stop and the way back, ${gone}`,
+    },
+  ];
+}
+
+/** What proves the data path itself. */
+function carriedClaim(outcome: Outcome, carry: RehearsalOptions["carry"], { kind }: SourceSeal): Claim {
+  const path = REHEARSED_PATHS[carry];
+  if (path.fromFileStorage) {
+    const carried = observedOf(outcome, "carry");
+    // Where the trial put the mount tables right, there are more of them than the file storage has.
+    const [entries, tables] = [Number(carried.entries), Number(carried.tables ?? 0)];
+    return {
+      claim: "the Raft store equals the file storage, entry by entry",
+      ofContent: true,
+      holds: entries > 0 && entries + tables === carried.copied,
+      seen: `${entries} entries in both manifests, ${String(carried.copied)} copied${tables === 0 ? "" : `, ${tables} more for the mount tables`}`,
+    };
+  }
+  const taken = observedOf(outcome, path.finalSnapshot ? "final-snapshot" : "snapshot");
+  const digest = String(taken.sha256).slice(0, 12);
+  const proved = taken.keyProved === true;
+  if (path.keepsStore && kind !== "shamir") {
+    return {
+      claim: "the backup is a whole snapshot",
+      holds: Number(taken.stateBytes) > 0,
+      seen: `${digest}, ${String(taken.stateBytes)} bytes of state`,
+    };
+  }
+  if (path.keepsStore) {
+    return {
+      claim: "the backup is a complete snapshot that the stored key opens",
+      holds: proved,
+      seen: `${digest}, ${String(taken.stateBytes)} bytes of state`,
+    };
+  }
+  const restored = observedOf(outcome, "restore");
+  return {
+    claim: `the snapshot ${path.finalSnapshot ? "of the stopped store" : "at hand"} was restored, and the stored key opens it`,
+    ofContent: true,
+    holds: proved && restored.sha256 === taken.sha256,
+    seen: `${digest} taken, ${String(restored.sha256).slice(0, 12)} restored`,
+  };
+}
+
+/** Facts of a step's newest "done" entry. */
+export function observedOf<S extends string>(outcome: Outcome, step: Known<S>): Facts<S> {
+  return lastDone<S>(outcome.journal, step)?.observed ?? ({} as Facts<S>);
+}
+
+/** "static, 3 of 5"; with auto-unseal the numbers are those of the recovery key. */
+function describeSeal({
+  type,
+  threshold,
+  shares,
+}: Pick<SealStatus, "type" | "threshold" | "shares">): string {
+  return `${type}, ${threshold} of ${shares}`;
+}
+
+/** Each server has been restarted since the move, so it was opened by the seal that it names. */
+function sealClaim(seals: readonly string[], { kind, ...counts }: SourceSeal): Claim {
+  const source = describeSeal({ type: kind === "people" ? "shamir" : kind, ...counts });
+  return {
+    claim: "each server has the source's seal",
+    holds: seals.every((one) => one === source),
+    seen: [...new Set(seals)].join("; "),
+  };
+}

@@ -1,0 +1,72 @@
+import { createHash } from "node:crypto";
+import { keyBackupName } from "../../components/openbao/keys/keySecretWriter";
+import { readKeySecret } from "../../components/openbao/keys/keySecret";
+import { raftPeers } from "../../components/openbao/openBaoStatus";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import { readSopsKeyFile } from "../../components/checkout/sopsKeyFile";
+import { noChangeClaim } from "./runClaims";
+import { LANDED_BRANCH } from "./landedClaims";
+import type { RehearsalOptions } from "../options/options";
+import type { Claim } from "./claim";
+import { KEY_SECRET, votersWords } from "../objects/names";
+import { KEY_FILE } from "../source/sopsCheckout";
+import { REBUILT } from "../source/reseedJob";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { clusterIdOf, withServers, activeOf } from "../cluster/servers";
+
+/** The claims on the new store of a reseed. */
+export async function claimsOfReseed(
+  kube: KubeClient,
+  before: { readonly unsealKey: string; readonly rootToken: string },
+  oldCluster: string,
+  noChange: boolean,
+  { names, replicas }: Pick<RehearsalOptions, "names" | "replicas">,
+): Promise<Claim[]> {
+  const now = await readKeySecret(kube, SOURCE_NAMESPACE, KEY_SECRET);
+  const kept = await readKeySecret(kube, SOURCE_NAMESPACE, {
+    ...KEY_SECRET,
+    name: keyBackupName(KEY_SECRET),
+  });
+  return await withServers(kube, { names, replicas }, async (servers) => {
+    const nodes = [...servers.values()];
+    const ids = await Promise.all(nodes.map(clusterIdOf));
+    const active = await activeOf(nodes);
+    const voters = (await raftPeers(active, now.rootToken)).filter((peer) => peer.voter).length;
+    const rebuilt = await active.request("GET", `/v1/${REBUILT.read}`, { token: now.rootToken });
+    const one = new Set(ids).size === 1;
+    return [
+      {
+        claim: `${votersWords(replicas)} of one new cluster`,
+        holds: voters === replicas && one && ids[0] !== oldCluster,
+        seen: `${voters} voters, ${[...new Set(ids)].join(", ")}, before ${oldCluster}`,
+      },
+      {
+        claim: "the key Secret holds the new keys, and the old ones are kept in a Secret of their own",
+        holds:
+          kept.unsealKey === before.unsealKey &&
+          kept.rootToken === before.rootToken &&
+          now.unsealKey !== before.unsealKey,
+        seen: `old ${mark(before.unsealKey)}, kept ${mark(kept.unsealKey)}, now ${mark(now.unsealKey)}`,
+      },
+      {
+        claim: "the Job has filled the new store",
+        holds: rebuilt.status === 200,
+        seen: `HTTP ${rebuilt.status}`,
+      },
+      noChangeClaim(noChange),
+    ];
+  });
+}
+
+/** By sops itself, from the branch that was landed. */
+export async function keysInGit(kube: KubeClient, checkout: string): Promise<Claim> {
+  const live = await readKeySecret(kube, SOURCE_NAMESPACE, KEY_SECRET);
+  const place = { checkout, branch: LANDED_BRANCH, file: KEY_FILE, namespace: SOURCE_NAMESPACE };
+  const { state } = await readSopsKeyFile({ ...place, secret: KEY_SECRET }, live);
+  return { claim: "Git holds the new keys, encrypted by SOPS", holds: state === "same", seen: state };
+}
+
+/** Enough of a digest to tell two keys of a throw-away cluster apart. */
+function mark(key: string): string {
+  return createHash("sha256").update(key).digest("hex").slice(0, 6);
+}

@@ -1,0 +1,18 @@
+import { isEntryOf, type JournalEntry } from "../../components/cluster/journal";
+import type { Claim } from "./claim";
+
+/**
+ * What step rollback-compare has found, held against the inventory of the cutover.
+ * @param more what else was seen
+ */
+export function rollbackClaim(journal: readonly JournalEntry[], ...more: readonly string[]): Claim {
+  const compared = journal.find(isEntryOf("rollback-compare", "done"));
+  const { lost, regressed, equal } = compared?.observed ?? {};
+  const found = `${String(equal)} equal, ${String(lost)} lost, ${String(regressed)} older`;
+  return {
+    claim: "the rollback lost nothing that the file storage had",
+    ofContent: true,
+    holds: lost === 0 && regressed === 0 && Number(equal) > 0,
+    seen: [found, ...more].join("; "),
+  };
+}

@@ -1,0 +1,28 @@
+import type { StageFailed } from "../pulumi/runStages";
+import type { Claim } from "./claim";
+
+/** The first claim of every report: without it, a run that broke off would have none that fails. */
+export function stagesClaim(passed: readonly { readonly name: string }[], failed?: StageFailed): Claim {
+  const names = passed.map((stage) => stage.name).join(", ") || "none";
+  return {
+    claim: "every stage passed",
+    holds: failed === undefined,
+    seen:
+      failed === undefined
+        ? names
+        : `stage ${failed.stage} failed: ${failed.message.split("\n")[0]}; passed before it: ${names}`,
+  };
+}
+
+/** @param said error lines of the Pulumi runs that passed: whoever reads one would doubt the run */
+export function errorsClaim(said: readonly string[]): Claim {
+  return {
+    claim: 'no line of a run that passed says "error"',
+    holds: said.length === 0,
+    seen: [...new Set(said)].join(" | ") || "no such line",
+  };
+}
+
+export function noChangeClaim(holds: boolean, claim = "a second pulumi up changes nothing"): Claim {
+  return { claim, holds, seen: holds ? "no change" : "changes" };
+}

@@ -1,0 +1,85 @@
+import { readFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { createHash } from "node:crypto";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { buildSync } from "esbuild";
+import { nameOf } from "../../components/cluster/fields";
+import { KubeError, type KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { LOAD_NAMESPACE, programParts, scriptObject } from "../objects/clientObjects";
+import { cacheDir } from "../tools/cache";
+
+const CONFIG_MAPS = `/api/v1/namespaces/${LOAD_NAMESPACE}/configmaps`;
+const BUILD_SECONDS = 300;
+
+/** Makes one file of the TypeScript program that begins in `main`. */
+export function scriptOf(main: string): string {
+  const options = { bundle: true, platform: "node", target: "node20" } as const;
+  return (
+    buildSync({ ...options, entryPoints: [main], write: false, logLevel: "error" }).outputFiles[0]?.text ?? ""
+  );
+}
+
+/** Puts that file into the clients' namespace, for a pod of `scriptSpec`. */
+export async function placeScript(kube: KubeClient, main: string, name: string): Promise<void> {
+  await createOrReplace(kube, scriptObject(name, scriptOf(main)));
+}
+
+/** Builds the Go program in `folder` and puts it into the clients' namespace. @returns the ConfigMaps that hold it */
+export async function placeProgram(kube: KubeClient, folder: string, name: string): Promise<string[]> {
+  const parts = programParts(readFileSync(await podBinary(folder, name, await nodeArch(kube))), name);
+  for (const part of parts) await createOrReplace(kube, part);
+  return parts.map(nameOf);
+}
+
+/** Architecture of the first node. @throws Error when none says it. */
+async function nodeArch(kube: KubeClient): Promise<string> {
+  const nodes = await kube.list<KubeObject & { status?: { nodeInfo?: { architecture?: string } } }>(
+    "/api/v1/nodes",
+  );
+  const arch = nodes[0]?.status?.nodeInfo?.architecture;
+  if (arch === undefined)
+    throw new Error("no node of the cluster says its architecture; expected at least one node");
+  return arch;
+}
+
+async function createOrReplace(kube: KubeClient, object: KubeObject): Promise<void> {
+  try {
+    await kube.create(CONFIG_MAPS, object);
+  } catch (error) {
+    if (!(error instanceof KubeError && error.status === 409)) throw error;
+    await kube.replace(`${CONFIG_MAPS}/${object.metadata?.name}`, object);
+  }
+}
+
+/**
+ * Path of a static Go program for Linux on `arch`; built once for each state of its source, without any download.
+ * @param source folder of the program, standard library only.
+ * @param arch as in a node's `status.nodeInfo.architecture`, such as "amd64".
+ * @throws Error with the compiler's words when the build fails, or when there is no Go.
+ */
+async function podBinary(source: string, name: string, arch: string): Promise<string> {
+  const digest = createHash("sha256");
+  const files = readdirSync(source).filter((file) => file === "go.mod" || file.endsWith(".go"));
+  for (const file of files.sort()) digest.update(file).update(readFileSync(join(source, file)));
+  const folder = cacheDir("tools", `${name}-${digest.digest("hex").slice(0, 12)}-${arch}`);
+  const path = join(folder, name);
+  if (existsSync(path)) return path;
+  mkdirSync(folder, { recursive: true });
+  const next = join(folder, `next-${process.pid}`);
+  const flags = ["build", "-trimpath", "-ldflags=-s -w", "-o", next, "."];
+  const env = { ...process.env, CGO_ENABLED: "0", GOOS: "linux", GOARCH: arch, GOTOOLCHAIN: "local" };
+  try {
+    await promisify(execFile)("go", flags, { cwd: source, env, timeout: BUILD_SECONDS * 1000 });
+    // A killed build must not leave half a binary under the final name.
+    renameSync(next, path);
+  } catch (cause) {
+    rmSync(next, { force: true });
+    const words = cause instanceof Error ? cause.message : String(cause);
+    throw new Error(`go build of ${name} failed, expected a Go of 1.24 or later on PATH: ${words}`, {
+      cause,
+    });
+  }
+  return path;
+}

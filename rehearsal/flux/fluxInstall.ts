@@ -1,0 +1,176 @@
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { releasesPath } from "../../components/release/flux/fluxFacts";
+import { sourceRelease, type SourceVariant } from "../source/platformFiles";
+import { SOURCE_NAMESPACE, OWNED_LABEL } from "../objects/namespaces";
+import { toolPath } from "../tools/tools";
+import { packCharts } from "../standins/gitServer/chartMirror";
+import { definitionsOf, startFluxControllers, type ControllerName } from "./controllers";
+import { startGitServer } from "../standins/gitServer/gitServer";
+import { fluxObjects, OWNER } from "./objects";
+import { KUSTOMIZATIONS, SOURCE } from "../objects/gitOps";
+import { publish } from "./reviewedRepository";
+
+const HELM_REPOSITORIES = `/apis/source.toolkit.fluxcd.io/v1/namespaces/${SOURCE_NAMESPACE}/helmrepositories`;
+const APPLIED_SECONDS = 120;
+/** Its health check waits for the HelmRelease, and asks for it now and then. */
+const READY_SECONDS = 300;
+
+const PATH = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+const SERVED_SECONDS = 30;
+
+/** Flux with its Git server, as long as it runs. */
+export interface FluxInstall {
+  /** The bare repository that Flux follows. */
+  readonly bare: string;
+  /** Lets Flux apply the platform's tree, and waits until the HelmRelease is there (120 s). */
+  readonly place: () => Promise<void>;
+  /** Waits until the Kustomization that applies the HelmRelease is ready; it needs the running server (300 s). */
+  readonly settled: () => Promise<void>;
+  readonly stop: () => Promise<void>;
+}
+
+/** What Flux is started with. */
+export interface FluxParts {
+  readonly runDir: string;
+  readonly checkout: string;
+  /** Folder of charts by name: what its Helm repository has. */
+  readonly charts: string;
+  /** Which controllers are Flux's own. */
+  readonly controllers: readonly ControllerName[];
+  readonly variant: SourceVariant;
+  readonly log: (line: string) => void;
+}
+
+/**
+ * Publishes the checkout on a Git server of this machine, puts Flux's own definitions into the throw-away cluster and
+ * starts its controllers. Ended by `stop`; the cluster's `down` ends the controllers, too.
+ */
+export async function startFlux(kube: KubeClient, parts: FluxParts): Promise<FluxInstall> {
+  const { runDir, checkout, variant, log } = parts;
+  const root = join(runDir, "git");
+  const repository = join(runDir, "helm-repository");
+  mkdirSync(root, { recursive: true, mode: 0o700 });
+  const bare = join(root, "platform.git");
+  await publish(checkout, bare);
+  await packCharts(toolPath("helm"), parts.charts, repository);
+  for (const name of parts.controllers) await putDefinitions(kube, definitionsOf(name));
+  const server = await startGitServer(root, repository);
+  try {
+    const controllers = await startFluxControllers(parts.controllers);
+    log(`Flux runs: ${parts.controllers.join(", ")}, Git at ${server.url}/platform.git`);
+    return {
+      bare,
+      place: () => place(kube, server.url, variant, log),
+      settled: () => settled(kube, READY_SECONDS, log),
+      stop: async () => {
+        await controllers.stop();
+        await server.stop();
+      },
+    };
+  } catch (error) {
+    await server.stop();
+    throw error;
+  }
+}
+
+async function place(
+  kube: KubeClient,
+  server: string,
+  variant: SourceVariant,
+  log: (line: string) => void,
+): Promise<void> {
+  const { namespace, name } = sourceRelease(variant);
+  for (const { collection, object } of fluxObjects(server, "platform.git"))
+    await kube.create(collection, object);
+  try {
+    await kube.waitFor<KubeObject>(releasesPath(namespace), name, (seen) => seen !== undefined, {
+      what: "Flux to apply the HelmRelease from Git",
+      timeoutSeconds: APPLIED_SECONDS,
+    });
+  } catch (cause) {
+    throw new Error(`${(cause as Error).message}; ${await words(kube)}`, { cause });
+  }
+  log(
+    `Flux applied the platform's tree from Git: Kustomization ${OWNER} made HelmRelease ${namespace}/${name}`,
+  );
+}
+
+/** @throws Error with what Flux's objects say when the owner does not get ready in time. */
+export async function settled(
+  kube: KubeClient,
+  timeoutSeconds: number,
+  log: (line: string) => void,
+): Promise<void> {
+  try {
+    await kube.waitFor<Told>(KUSTOMIZATIONS, OWNER, isReady, {
+      what: `Kustomization ${OWNER} to be ready`,
+      timeoutSeconds,
+    });
+  } catch (cause) {
+    throw new Error(`${(cause as Error).message}; ${await words(kube)}`, { cause });
+  }
+  log(`Kustomization ${OWNER} is ready`);
+}
+
+type Told = KubeObject & {
+  status?: { observedGeneration?: number; conditions?: { type: string; status?: string; message: string }[] };
+};
+
+function isReady(seen: Told | undefined): boolean {
+  const ready = seen?.status?.conditions?.find(({ type }) => type === "Ready");
+  return ready?.status === "True" && seen?.status?.observedGeneration === seen?.metadata?.generation;
+}
+
+/** What Flux says of its sources, too: where one cannot be fetched, the Kustomization says little. */
+async function words(kube: KubeClient): Promise<string> {
+  const kinds = { Kustomization: KUSTOMIZATIONS, GitRepository: SOURCE, HelmRepository: HELM_REPOSITORIES };
+  const told = Object.entries(kinds).map(async ([kind, collection]) => {
+    const all = await kube.list<Told>(collection).catch((error: Error) => error);
+    if (all instanceof Error) return [`${kind}: ${all.message}`];
+    return all.map(({ metadata, status }) => {
+      const said = status?.conditions?.map(({ type, message }) => `${type}: ${message}`).join("; ");
+      return `${kind} ${metadata?.name} says: ${said ?? "nothing"}`;
+    });
+  });
+  return (await Promise.all(told)).flat().join(". ");
+}
+
+type Definition = KubeObject & { status?: { conditions?: { type: string; status: string }[] } };
+
+/**
+ * Puts the definitions of a folder into the cluster, in place of those of the same name (the rehearsal's small ones),
+ * and waits until each is served (30 s). Objects of theirs stay.
+ */
+export async function putDefinitions(kube: KubeClient, folder: string): Promise<string[]> {
+  const names: string[] = [];
+  for (const file of readdirSync(folder).filter((one) => one.endsWith(".yaml"))) {
+    const read = parse(readFileSync(join(folder, file), "utf8")) as Definition;
+    const name = read.metadata?.name ?? "";
+    const labels = { ...read.metadata?.labels, [OWNED_LABEL]: "true" };
+    const wanted = { ...read, metadata: { ...read.metadata, labels } };
+    const there = await kube.find<Definition>(`${PATH}/${name}`);
+    if (there === undefined) await kube.create(PATH, wanted);
+    else {
+      const resourceVersion = there.metadata?.resourceVersion ?? "";
+      await kube.replace(`${PATH}/${name}`, {
+        ...wanted,
+        metadata: { ...wanted.metadata, resourceVersion },
+      });
+    }
+    names.push(name);
+  }
+  for (const name of names) {
+    await kube.waitFor<Definition>(
+      PATH,
+      name,
+      (seen) =>
+        seen?.status?.conditions?.some((one) => one.type === "Established" && one.status === "True") ?? false,
+      { what: `definition ${name} to be served`, timeoutSeconds: SERVED_SECONDS },
+    );
+  }
+  return names;
+}

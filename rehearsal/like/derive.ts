@@ -1,0 +1,173 @@
+// From what was read of production to a rehearsal like it. What is not known to be harmless is left out, and listed.
+import { isMap } from "../../components/cluster/fields";
+import { statefulSetView } from "../../components/cluster/readWorkload";
+import type { MigrationConfig } from "../../components/config/configSchema";
+import { dataPath } from "../../components/config/dataPath";
+import { tagOf } from "../../components/gate/checks/versionChecks";
+import { field } from "../../components/openbao/config/configBlocks";
+import { configMap } from "../../components/openbao/config/mergedConfig";
+import { listenerTls, sourceStorage } from "../../components/openbao/config/serverConfig";
+import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import { helmOwnerOf } from "../../components/release/helm/helmName";
+import { namesOf, PLATFORM_NAMES } from "../objects/names";
+import { MOST_KEYS, RELEASE_NAME } from "../options/options";
+import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { sealOf, sealText, type SourceSeal } from "../options/seal";
+import { likePods } from "./likePods";
+import { likeServerConfig } from "./likeServerConfig";
+import type { Production } from "./production";
+
+/** Storage entries of one generated secret, on average: most are of KV version 2, with metadata and versions. */
+const ENTRIES_PER_KEY = 2;
+const VERSION = /^\d{1,3}\.\d{1,3}\.\d{1,3}(?:-(?:alpha|beta|rc|dev)[.\d]{0,10})?$/;
+
+const NEVER_REHEARSED = [
+  "the content: the source has generated secrets, policies and auth methods",
+  "Ingress hosts, load balancers, network policies, and all else around the release",
+  "nodes, storage classes, volume sizes, resources, security contexts, annotations and the image's registry",
+];
+
+/** All that passes from production into a rehearsal, but for the chart's own files. */
+export interface Derived {
+  /** Options of `rehearse`. */
+  readonly words: readonly string[];
+  readonly openbao: string;
+  readonly chart: string;
+  /** Helm values. */
+  readonly values: Readonly<Record<string, unknown>>;
+  /** Keys of the rehearsal's stack. */
+  readonly config: Pick<MigrationConfig, "performanceMultiplier" | "waivers">;
+  readonly notRehearsed: readonly string[];
+}
+
+/** Pure. @throws Error that says why no source can be like this server */
+export function derive(production: Production, today = new Date().toISOString().slice(0, 10)): Derived {
+  const { config, statefulSet, serverConfig, entries, unreadFiles } = production;
+  const pods = likePods(statefulSet, config.replicas);
+  const server = likeServerConfig(serverConfig, pods.hasAuditVolume);
+  const { seal, harden, notRehearsed: ofSeal } = likeSeal(production);
+  const [openbao, chart] = [openBaoVersion(production), chartVersion(production)];
+  const release = likeRelease(production);
+  const carry = dataPath(config).name;
+  const storage = REHEARSED_PATHS[carry].storages.find((one) => one === sourceStorage(serverConfig).type);
+  const keys =
+    entries === undefined
+      ? undefined
+      : Math.min(MOST_KEYS, Math.max(10, Math.round(entries / ENTRIES_PER_KEY)));
+  const flags = {
+    openbao,
+    delivery: config.delivery,
+    release,
+    carry,
+    storage,
+    "random-ids": storage === "raft" && !statefulSetView(statefulSet).setsNodeId,
+    replicas: config.replicas,
+    tls: listenerTls(serverConfig).enabled,
+    probe: pods.probe,
+    seal: sealText(seal),
+    hook: seal.kind === "shamir" ? pods.hook : undefined,
+    harden,
+    keys,
+  };
+  const waivers = config.waivers
+    .filter(
+      ({ check, expires }) => /^[-a-z]+$/.test(check) && check !== "rehearsal-evidence" && expires >= today,
+    )
+    .map(({ check, expires }) => ({ check, expires, reason: "production waives it" }));
+  const lines: [boolean, string][] = [
+    [keys === undefined, "the number of entries, which could not be counted: name one by --keys"],
+    [keys === MOST_KEYS, `more than ${MOST_KEYS} secrets`],
+    [
+      unreadFiles > 0,
+      `${unreadFiles} config file(s) in a Secret or in the pod. If one declares an audit device, add it to the values`,
+    ],
+    [namesOf(release ?? PLATFORM_NAMES.helm).statefulSet !== config.release, "the name of the StatefulSet"],
+    [!deliveryInfo(config).runsHelm, `the settings of ${deliveryInfo(config).who}, and your Git repository`],
+  ];
+  return {
+    words: Object.entries(flags).flatMap(([name, value]) =>
+      value === undefined || value === false
+        ? []
+        : value === true
+          ? [`--${name}`]
+          : [`--${name}`, String(value)],
+    ),
+    openbao,
+    chart,
+    values: { server: { ...pods.values, standalone: { config: server.text } } },
+    config: { performanceMultiplier: config.performanceMultiplier, waivers },
+    notRehearsed: [
+      ...ofSeal,
+      ...server.notRehearsed,
+      ...pods.notRehearsed,
+      ...lines.flatMap(([applies, line]) => (applies ? [line] : [])),
+      ...NEVER_REHEARSED,
+    ],
+  };
+}
+
+/** As the plan has it: by the image's tag, else by the server's word. */
+function openBaoVersion({ statefulSet, seal }: Production): string {
+  const found = [tagOf(statefulSetView(statefulSet).image), tagOf(`:${seal?.version}`)];
+  const version = found.find((one) => one !== undefined && VERSION.test(one));
+  if (version === undefined)
+    throw new Error("its image's tag names no whole version, and the server does not answer");
+  return version;
+}
+
+/** By the label that the chart gives its pods. As a dependency of another chart it may have another name. */
+function chartVersion({ statefulSet, config }: Production): string {
+  const label = statefulSetView(statefulSet).podLabels["helm.sh/chart"] ?? "";
+  const start = `${config.helmRelease?.dependency ?? "openbao"}-`;
+  const version = label.slice(start.length).replace(/^v|_.*$/g, "");
+  if (label.startsWith(start) && VERSION.test(version)) return version;
+  throw new Error("the label helm.sh/chart of its pods names no version of the official chart");
+}
+
+/** Only a plain Helm release can have its name in a rehearsal. */
+function likeRelease({ statefulSet, config }: Production): string | undefined {
+  const name = helmOwnerOf(statefulSet);
+  return deliveryInfo(config).runsHelm && name !== undefined && RELEASE_NAME.test(name) ? name : undefined;
+}
+
+function likeSeal(production: Production): {
+  seal: SourceSeal;
+  harden?: string | undefined;
+  notRehearsed: string[];
+} {
+  const { config, seal: status } = production;
+  const type = status?.type ?? configuredSeal(production);
+  if (unsealMethodOf(config.unseal, { ...status, type }) === "itself") {
+    const kind = type === "transit" ? "transit" : "static";
+    const what =
+      type === "static" ? [] : [`the key service of the seal: the source has a ${kind} seal of its own`];
+    return { seal: sealOf(kind)!, notRehearsed: what };
+  }
+  // A rehearsal of stage harden starts from keys in a Secret, and applies its own values.
+  const hardens =
+    config.harden !== undefined && !deliveryInfo(config).asksPeople && !dataPath(config).makesNewKeys;
+  const kind = config.unseal === "people" && !hardens ? "people" : "shamir";
+  const same = dataPath(config).makesNewKeys
+    ? undefined
+    : sealOf(`${kind}:${status?.shares}/${status?.threshold}`);
+  const seal = same ?? sealOf(kind === "people" ? "people:5/3" : "shamir:1/1")!;
+  const shares = config.harden?.shares;
+  const harden = shares === undefined ? "static" : `shares:${shares.pgpKeys.length}/${shares.needed}`;
+  return {
+    seal,
+    harden: hardens ? harden : undefined,
+    notRehearsed: [
+      ...(same === undefined ? [`the number of key shares: the source has ${seal.shares}`] : []),
+      ...(config.harden === undefined
+        ? []
+        : [hardens ? "your own keys and seal of stage harden" : "stage harden"]),
+    ],
+  };
+}
+
+/** For a server that does not answer. */
+function configuredSeal({ serverConfig }: Production): string {
+  const [first] = [field(configMap(serverConfig), "seal")].flat();
+  return isMap(first) ? (Object.keys(first)[0] ?? "shamir") : "shamir";
+}

@@ -1,0 +1,86 @@
+// The chart of a source that is like production. A chart that somebody has edited may hold a credential, so the one in Helm's
+// record is taken only if it is, file by file, a release of the official chart.
+import { createHash } from "node:crypto";
+import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { parse } from "yaml";
+import { isMap, listAt, textAt } from "../../components/cluster/fields";
+import { withChart } from "../../components/release/helm/helmChart";
+import { CHART_REPOSITORY, STAND_IN_CHARTS } from "../source/sourceChart";
+import { runLogged } from "../tools/childProcess";
+import { ensureTools, toolPath } from "../tools/tools";
+import { OFFICIAL_CHARTS } from "./officialCharts";
+
+/** A chart in the form of Helm's record. */
+type Chart = Readonly<Record<string, unknown>>;
+
+/** Of what decides the rendered objects: the templates and the default values. */
+export function chartDigest(chart: Chart): string {
+  const templates = listAt(chart, "templates").map((one) => JSON.stringify(sorted(one, ["name", "data"])));
+  const all = JSON.stringify([templates.sort(), sorted(chart["values"])]);
+  return createHash("sha256").update(all).digest("hex").slice(0, 32);
+}
+
+/** Helm drops a null in some of its versions. */
+function sorted(value: unknown, only?: readonly string[]): unknown {
+  if (Array.isArray(value)) return value.map((one) => sorted(one));
+  if (!isMap(value)) return value;
+  const keys =
+    only ??
+    Object.keys(value)
+      .filter((key) => value[key] !== null)
+      .sort();
+  return Object.fromEntries(keys.map((key) => [key, sorted(value[key])]));
+}
+
+/** The chart in a folder, as Helm would record it. */
+export function chartIn(folder: string): Chart {
+  const templates = readdirSync(join(folder, "templates"), { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name))
+    .map((file) => ({ name: relative(folder, file), data: readFileSync(file, "base64") }));
+  const read = (file: string): unknown =>
+    parse(readFileSync(join(folder, file), "utf8"), { version: "1.1", uniqueKeys: false });
+  return { metadata: read("Chart.yaml"), values: read("values.yaml"), templates };
+}
+
+/**
+ * The official chart in that version, from Helm's record or else from its repository.
+ * @returns its folder or archive; undefined where production itself runs the stand-in of this project
+ * @throws Error that says what to give, if it cannot be had
+ */
+export async function likeChart(
+  version: string,
+  recorded: Chart | undefined,
+  runDir: string,
+  log: (line: string) => void,
+  official = OFFICIAL_CHARTS,
+): Promise<string | undefined> {
+  const folder = join(runDir, "official-chart");
+  if (recorded !== undefined) {
+    const digest = chartDigest(recorded);
+    if (digest === chartDigest(chartIn(join(STAND_IN_CHARTS, "openbao")))) return undefined;
+    if (digest === official[version]) {
+      const appVersion = /^v?\d+\.\d+\.\d+$/.exec(textAt(recorded, "metadata", "appVersion") ?? "")?.[0];
+      const metadata = { apiVersion: "v2", name: "openbao", version, appVersion };
+      const chart = { metadata, templates: listAt(recorded, "templates"), values: recorded["values"] };
+      await withChart(chart, (from) => Promise.resolve(cpSync(from, folder, { recursive: true })));
+      return folder;
+    }
+  }
+  await ensureTools(log, ["helm"]);
+  log(`pulling the official chart ${version} ...`);
+  mkdirSync(folder, { recursive: true });
+  const pull = ["pull", "openbao", "--repo", CHART_REPOSITORY, "--version", version];
+  const logFile = join(runDir, "helm-pull.log");
+  try {
+    await runLogged({ command: toolPath("helm"), args: pull, cwd: folder, env: process.env, logFile });
+    return join(folder, `openbao-${version}.tgz`);
+  } catch (cause) {
+    throw new Error(
+      `the official chart ${version} could not be pulled (${logFile}). Get it on a machine that can:\n  helm ${pull.join(" ")}\n` +
+        `Then run the same command again with --chart openbao-${version}.tgz`,
+      { cause },
+    );
+  }
+}

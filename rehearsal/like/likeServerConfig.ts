@@ -1,0 +1,133 @@
+// The server config of a source that is like production. It is written from nothing: a setting of production's gets into it
+// only if it is listed here, and only if its value has the listed form.
+import { configBlocks, field, isMap, type ServerConfig } from "../../components/openbao/config/configBlocks";
+import { configMap } from "../../components/openbao/config/mergedConfig";
+import { apiListener, auditDevices, sourceStorage } from "../../components/openbao/config/serverConfig";
+import { AUDIT_SINK } from "../source/jwtIssuer";
+
+const SWITCH = /^(?:true|false|[01])$/;
+const COUNT = /^\d{1,7}$/;
+const DURATION = /^\d{1,5}(?:ms|s|m|h)?$/;
+
+type Forms = Readonly<Record<string, RegExp>>;
+
+const TOP: Forms = {
+  ui: SWITCH,
+  disable_cache: SWITCH,
+  cache_size: COUNT,
+  default_max_request_duration: DURATION,
+  enable_response_header_hostname: SWITCH,
+  enable_response_header_raft_node_id: SWITCH,
+};
+const LISTENER: Forms = {
+  http_idle_timeout: DURATION,
+  http_read_header_timeout: DURATION,
+  http_read_timeout: DURATION,
+  http_write_timeout: DURATION,
+  max_request_duration: DURATION,
+  tls_disable_client_certs: SWITCH,
+  tls_min_version: /^tls1[0-3]$/,
+};
+const AUDIT: Forms = { format: /^jsonx?$/, hmac_accessor: SWITCH, elide_list_responses: SWITCH };
+
+/** The source has these in a form of its own. */
+const OWN = ["storage", "backend", "listener", "audit", "seal", "disable_mlock", "service_registration"];
+const OWN_OF_LISTENER = ["address", "cluster_address", "tls_disable", "tls_cert_file", "tls_key_file"];
+
+const DATA_FOLDER = "/openbao/data";
+const AUDIT_FOLDER = "/openbao/audit";
+
+/**
+ * Pure. The text has file storage, no TLS and no seal: the source adds what it needs, with keys of its own.
+ * @param hasAuditVolume whether the pods have a volume for audit logs
+ * @throws Error for an audit device that no rehearsal can have
+ */
+export function likeServerConfig(
+  config: ServerConfig,
+  hasAuditVolume: boolean,
+): { text: string; notRehearsed: string[] } {
+  const top = sift(configMap(config), TOP, OWN);
+  const listener = sift(apiListener(config).fields, LISTENER, OWN_OF_LISTENER);
+  const devices = auditDevices(config);
+  const audits = configBlocks(config, "audit").map(({ fields }, at) => {
+    const { type, path, file_path: file } = devices[at]!;
+    const options = field(fields, "options");
+    const target = auditTarget(
+      type,
+      file,
+      `${hasAuditVolume ? AUDIT_FOLDER : "/tmp"}/audit${at === 0 ? "" : `-${at}`}.log`,
+    );
+    if (target === undefined || !/^[-\w./]{1,100}$/.test(path))
+      throw new Error(
+        `audit device ${at + 1} is not of type file, socket or http, or its path has unusual characters`,
+      );
+    const { lines, left } = sift(isMap(options) ? options : {}, AUDIT, ["file_path"]);
+    // The server takes each option as a text.
+    const texts = lines.map((line) => line.replace(/= (\w+)$/, '= "$1"'));
+    return { left, block: block(`audit "${type}" "${path}"`, block("options", [...target, ...texts])) };
+  });
+  const blocks = [
+    [...top.lines, "disable_mlock = true"],
+    block('listener "tcp"', ['address = "0.0.0.0:8200"', "tls_disable = 1", ...listener.lines]),
+    block('storage "file"', [`path = "${DATA_FOLDER}"`]),
+    ...audits.map((one) => one.block),
+  ];
+  const others = configBlocks(config, "listener").length - 1;
+  return {
+    text: `${blocks.map((lines) => lines.join("\n")).join("\n\n")}\n`,
+    notRehearsed: [
+      ...named("settings of the server config", top.left),
+      ...named("settings of the listener", listener.left),
+      ...named(
+        "options of audit devices",
+        audits.flatMap(({ left }) => left),
+      ),
+      ...(devices.some(({ type }) => type !== "file")
+        ? ["the receivers of audit entries: a pod of the rehearsal takes them"]
+        : []),
+      ...(others > 0 ? [`${others} more listener(s)`] : []),
+      ...(sourceStorage(config).path === DATA_FOLDER
+        ? []
+        : [`the storage's path: the source has ${DATA_FOLDER}`]),
+    ],
+  };
+}
+
+function auditTarget(type: string, file: string | undefined, ownFile: string): string[] | undefined {
+  if (type === "socket") return [`address = "${AUDIT_SINK.address}"`, 'socket_type = "tcp"'];
+  if (type === "http") return [`uri = "${AUDIT_SINK.uri}"`];
+  if (type !== "file") return undefined;
+  return [`file_path = "${file === "stdout" || file === "discard" ? file : ownFile}"`];
+}
+
+/** The lines of the fields that pass, and the names of those that are left out. */
+function sift(
+  fields: Readonly<Record<string, unknown>>,
+  forms: Forms,
+  own: readonly string[],
+): { lines: string[]; left: string[] } {
+  const entries = Object.entries(fields).map(([name, value]) => [name.toLowerCase(), value] as const);
+  const passed = entries.filter(
+    ([name, value]) =>
+      typeof value !== "object" && Object.hasOwn(forms, name) && forms[name]!.test(String(value)),
+  );
+  return {
+    lines: passed.map(([name, value]) => `${name} = ${JSON.stringify(value)}`),
+    left: entries.filter((entry) => !passed.includes(entry) && !own.includes(entry[0])).map(([name]) => name),
+  };
+}
+
+/** One line for the list of what is not rehearsed. A name is repeated only if it is made of words, as no key or token is. */
+export function named(what: string, names: readonly string[]): string[] {
+  const isPlain = (name: string) =>
+    /^(?:[a-z]{1,16}(?:_[a-z]{1,16}){0,7}|[A-Z]{1,16}(?:_[A-Z]{1,16}){0,7})$/.test(name);
+  const shown = [...new Set(names.filter(isPlain))];
+  const others = names.filter((name) => !isPlain(name)).length;
+  return names.length === 0
+    ? []
+    : [`${what}: ${[...shown, ...(others > 0 ? [`${others} with other names`] : [])].join(", ")}`];
+}
+
+function block(head: string, lines: readonly string[]): string[] {
+  return [`${head} {`, ...lines.map((line) => `  ${line}`), "}"];
+}

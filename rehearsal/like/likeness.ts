@@ -1,0 +1,124 @@
+// `rehearse --like STACK`: from that stack's server to the options of a rehearsal, and from the rehearsal to that stack's gate.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { stackConfig, stackName } from "../../components/cli/stackFile";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import { statefulSetsPath } from "../../components/cluster/paths";
+import { ownCommand } from "../../components/config/commands";
+import { withLiveAccess } from "../../components/gate/read/liveAccess";
+import { evidenceFile } from "../../components/run/evidence/evidenceFile";
+import { SOURCE_NAMESPACES } from "../source/install";
+import type { SourceParts } from "../source/sourceParts";
+import { derive, type Derived } from "./derive";
+import { likeChart } from "./likeChart";
+import { readProduction, type Production } from "./production";
+import { keepValues } from "./valuesFile";
+
+/** For this project's tests, which have one cluster: production may then be in another namespace of it. */
+export const SAME_CLUSTER = "OPENBAO_RAFT_MIGRATION_TEST_SAME_CLUSTER";
+
+/** They are part of the plan that the evidence is for. */
+const FIXED = ["carry", "delivery", "replicas", "tls", "probe"];
+
+type Log = (line: string) => void;
+
+/** Reads the server of the stack that `--like` names; undefined without that option. @throws Error */
+export async function likenessOf(
+  words: readonly string[],
+  log: Log,
+  folder = process.cwd(),
+): Promise<Likeness | undefined> {
+  const { values } = parseArgs({ args: [...words], options: { like: { type: "string" } }, strict: false });
+  if (values.like === undefined) return undefined;
+  const usage = `Name the stack of your server: ${ownCommand("rehearse", "--like prod")}`;
+  const stack = stackName([typeof values.like === "string" ? values.like : undefined], usage);
+  const fixed = FIXED.filter((flag) => flag in values).map((flag) => `--${flag}`);
+  if (fixed.length > 0)
+    throw new Error(
+      `--like ${stack} with ${fixed.join(", ")}: that is read from stack ${stack}, whose gate takes no other; leave it out`,
+    );
+  const config = stackConfig(folder, stack);
+  if (config.rehearsal.throwAway)
+    throw new Error(`--like ${stack}: that stack is a rehearsal itself. ${usage}`);
+  const production = await withLiveAccess(config, (access) => readProduction(config, access)).catch(
+    (cause: unknown) => {
+      const why = (cause as Error).message;
+      throw new Error(
+        `--like ${stack}: its server cannot be read: ${why}\nThis says more:\n  ${ownCommand("status", stack)}`,
+        { cause },
+      );
+    },
+  );
+  return new Likeness(stack, production, folder, log);
+}
+
+/** A rehearsal like the server of a stack. */
+export class Likeness {
+  readonly derived: Derived;
+  /** As the file beside the stack's config has them. */
+  readonly values: Readonly<Record<string, unknown>>;
+
+  /** @throws Error if no source can be like this server */
+  constructor(
+    readonly stack: string,
+    private readonly production: Production,
+    private readonly folder: string,
+    private readonly log: Log,
+  ) {
+    try {
+      this.derived = derive(production);
+    } catch (cause) {
+      const way = "Rehearse with your own release instead (docs/rehearsal.md#with-your-own-release)";
+      throw new Error(
+        `--like ${stack}: no source can be like this server: ${(cause as Error).message}. ${way}`,
+        { cause },
+      );
+    }
+    const { file, values, isEdited } = keepValues(folder, stack, this.derived.values);
+    this.values = values;
+    log(`like stack ${stack}: chart ${this.derived.chart}, ${this.derived.words.join(" ")}`);
+    log(
+      isEdited
+        ? `you have changed ${file}, so it is taken as it is; delete it to have it derived again`
+        : `the derived values are in ${file}`,
+    );
+  }
+
+  /** @returns the path of production's chart; undefined for the stand-in */
+  chart(runDir: string): Promise<string | undefined> {
+    return likeChart(this.derived.chart, this.production.chart, runDir, this.log);
+  }
+
+  /** @throws Error if `--openbao` or `--chart` has brought another version than production's */
+  refuseOtherVersions(parts: Pick<SourceParts, "openbao" | "chart">): void {
+    for (const part of ["openbao", "chart"] as const)
+      if (parts[part].version !== this.derived[part])
+        throw new Error(
+          `--${part}: found version ${parts[part].version}; expected ${this.derived[part]}, which stack ${this.stack} runs. Its gate takes no other`,
+        );
+  }
+
+  /** By the uid of the StatefulSet: two contexts may lead to one cluster. @throws Error */
+  async refuseSameCluster(kube: KubeClient, environment = process.env): Promise<void> {
+    const { config, statefulSet } = this.production;
+    const there = await kube.find(`${statefulSetsPath(config.namespace)}/${config.release}`);
+    if (there === undefined || there.metadata?.uid !== statefulSet.metadata?.uid) return;
+    if (environment[SAME_CLUSTER] === "1" && !SOURCE_NAMESPACES.includes(config.namespace)) return;
+    throw new Error(
+      `--like ${this.stack}: the cluster for the rehearsal is the one of stack ${this.stack}, and nothing was done there. ` +
+        "Leave --context out, or name a cluster that you can throw away",
+    );
+  }
+
+  /** Leaves the evidence of a rehearsal that has passed where the stack's gate reads it. */
+  handOver(evidence: unknown): void {
+    const file = evidenceFile(this.stack);
+    writeFileSync(join(this.folder, file), `${JSON.stringify(evidence, undefined, 2)}\n`);
+    for (const line of this.derived.notRehearsed) this.log(`not rehearsed: ${line}`);
+    const next = ownCommand("status", this.stack);
+    this.log(
+      `the evidence is in ${file}; commit it if another machine runs the stages. This says what is next:\n  ${next}`,
+    );
+  }
+}

@@ -1,0 +1,125 @@
+// What a rehearsal reads of the server of another stack. It writes nothing there, and sends no token to the server.
+import { PassThrough } from "node:stream";
+import { Exec } from "@kubernetes/client-node";
+import { listAt, textAt } from "../../components/cluster/fields";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { statefulSetsPath } from "../../components/cluster/paths";
+import { serverContainer } from "../../components/cluster/serverContainer";
+import type { MigrationConfig } from "../../components/config/configSchema";
+import type { ClusterAccess } from "../../components/gate/read/clusterState";
+import { located } from "../../components/gate/read/liveAccess";
+import { observe, valueOr } from "../../components/gate/read/observed";
+import type { ServerConfig } from "../../components/openbao/config/configBlocks";
+import { readBesideConfig } from "../../components/openbao/config/configFiles";
+import { mergedConfig } from "../../components/openbao/config/mergedConfig";
+import { sourceStorage } from "../../components/openbao/config/serverConfig";
+import { sealStatus, type SealStatus } from "../../components/openbao/openBaoStatus";
+import { renderedConfig } from "../../components/release/external/liveRelease";
+import { helmOwnerOf } from "../../components/release/helm/helmName";
+import { deployedOf, helmRecord, helmRevisions } from "../../components/release/helm/helmRecord";
+
+const READ_MS = 20_000;
+const COUNT_MS = 120_000;
+/** File storage has a file "_KEY" for each entry. Both programs work line by line, so the server's memory limit is safe. */
+const COUNT = 'du -a "$1" | grep -c "/_[^/]*$"';
+
+/** It may hold credentials: only `derive` and `likeChart` decide what of it reaches a rehearsal. */
+export interface Production {
+  readonly config: MigrationConfig;
+  readonly statefulSet: KubeObject;
+  /** What the server is started with, without the files that were not read. */
+  readonly serverConfig: ServerConfig;
+  /** Number of its config files that lie in a Secret or in the pod alone. */
+  readonly unreadFiles: number;
+  /** Undefined if the server did not answer. */
+  readonly seal?: SealStatus | undefined;
+  /** Of the file storage; undefined if they could not be counted. */
+  readonly entries?: number | undefined;
+  /** The chart as Helm has recorded it; undefined if there is no record. */
+  readonly chart?: Readonly<Record<string, unknown>> | undefined;
+}
+
+/**
+ * Opens two Secrets at most: Helm's record for its chart, and the CA that the server's certificate is checked by.
+ * @param count counts the entries of the file storage; tests bring their own
+ * @throws Error if the server's StatefulSet or ConfigMap cannot be read
+ */
+export async function readProduction(
+  asked: MigrationConfig,
+  access: ClusterAccess,
+  count = countEntries,
+): Promise<Production> {
+  const { kube } = access;
+  if (kube === undefined) throw new Error(access.why);
+  const config = await located(asked, access);
+  const { namespace, release } = config;
+  const statefulSet = await kube.find(`${statefulSetsPath(namespace)}/${release}`);
+  const configMap = await kube.find(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`);
+  if (statefulSet === undefined || configMap === undefined)
+    throw new Error(
+      `namespace ${namespace} has no StatefulSet ${release} with a ConfigMap ${release}-config`,
+    );
+  const { files } = await readBesideConfig(withoutSecrets(kube), namespace, statefulSet);
+  const serverConfig = mergedConfig([renderedConfig(configMap), ...files.flatMap(({ text }) => text ?? [])]);
+  const ifKnown = async <T>(ms: number, read: () => Promise<T>) =>
+    valueOr(await observe("", ms, read), undefined);
+  const [seal, chart, entries] = await Promise.all([
+    ifKnown(READ_MS, () => sealStatus(access.openBao(`${release}-0`))),
+    ifKnown(READ_MS, () => recordedChart(kube, config, statefulSet)),
+    ifKnown(COUNT_MS, async () => {
+      const { type, path } = sourceStorage(serverConfig);
+      const container = serverContainer(listAt(statefulSet, "spec", "template", "spec", "containers"));
+      const place = { namespace, pod: `${release}-0`, container: textAt(container, "name") ?? "" };
+      return type === "file" && path !== undefined ? await count(kube, place, path) : undefined;
+    }),
+  ]);
+  const unreadFiles = files.filter(({ text }) => text === undefined).length;
+  return { config, statefulSet, serverConfig, unreadFiles, seal, entries, chart };
+}
+
+function withoutSecrets(kube: KubeClient): KubeClient {
+  const find: KubeClient["find"] = async (path) =>
+    /\/secrets\/[^/]+$/.test(path) ? undefined : await kube.find(path);
+  return Object.assign(Object.create(kube) as KubeClient, { find });
+}
+
+/** Flux keeps the record beside its HelmRelease. */
+async function recordedChart(
+  kube: KubeClient,
+  config: MigrationConfig,
+  statefulSet: KubeObject,
+): Promise<Production["chart"]> {
+  const name = helmOwnerOf(statefulSet);
+  if (name === undefined) return undefined;
+  for (const namespace of new Set([config.namespace, config.helmRelease?.namespace ?? config.namespace])) {
+    const revision = deployedOf(await helmRevisions(kube, { namespace, name }));
+    if (revision !== undefined) return helmRecord(revision).chart;
+  }
+  return undefined;
+}
+
+/** Only the number leaves the pod. */
+async function countEntries(
+  kube: KubeClient,
+  { namespace, pod, container }: Readonly<Record<"namespace" | "pod" | "container", string>>,
+  folder: string,
+): Promise<number | undefined> {
+  let printed = "";
+  const output = new PassThrough().on("data", (chunk: Buffer) => (printed += chunk.toString("utf8")));
+  const words = ["sh", "-c", COUNT, "count", folder];
+  const socket = await new Exec(kube.config).exec(
+    namespace,
+    pod,
+    container,
+    words,
+    output,
+    null,
+    null,
+    false,
+  );
+  const bound = setTimeout(() => socket.terminate(), COUNT_MS);
+  await new Promise((resolve) => socket.once("close", resolve));
+  clearTimeout(bound);
+  return /^[1-9]\d*\s*$/.test(printed) ? Number(printed) : undefined;
+}

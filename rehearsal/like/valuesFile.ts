@@ -1,0 +1,38 @@
+import { createHash } from "node:crypto";
+import { existsSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { stringify } from "yaml";
+import { readTextFile } from "../../components/cluster/textFile";
+import { mapsIn } from "../source/sourceParts";
+
+const WRITTEN = /^# written: ([0-9a-f]+)\r?\n/m;
+
+function digestOf(body: string): string {
+  return createHash("sha256").update(body.replaceAll("\r\n", "\n")).digest("hex").slice(0, 16);
+}
+
+/**
+ * Writes the derived values beside the stack's config, unless the user has changed that file.
+ * @returns the values that the file has now
+ * @throws Error if it is no YAML any more
+ */
+export function keepValues(
+  folder: string,
+  stack: string,
+  derived: object,
+): { readonly file: string; readonly values: Record<string, unknown>; readonly isEdited: boolean } {
+  const file = join(folder, `rehearsal.${stack.split("/").at(-1)}.values.yaml`);
+  const [, digest, body = ""] = existsSync(file) ? readTextFile(file).split(WRITTEN) : [];
+  const isEdited = existsSync(file) && digest !== digestOf(body);
+  if (!isEdited) {
+    const text = stringify(derived, { version: "1.1", lineWidth: 0 });
+    const head = [
+      `# Helm values that \`rehearse --like ${stack}\` has derived from the live release. They hold no credential.`,
+      "# The rehearsal adds TLS, the seal and the hook, with keys of its own: keep the line tls_disable = 1.",
+      "# If you change this file, the next rehearsal takes it as it is. Delete it to have it derived again.",
+      `# written: ${digestOf(text)}`,
+    ];
+    writeFileSync(file, [...head, text].join("\n"));
+  }
+  return { file: basename(file), values: mapsIn("--like", file)[0] ?? {}, isEdited };
+}

@@ -1,3 +1,0 @@
-module rehearsal.local/load-client
-
-go 1.24

@@ -1,0 +1,86 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
+import { get } from "node:https";
+import { createInterface } from "node:readline";
+import { setTimeout as delay } from "node:timers/promises";
+
+const ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
+const WATCH_SECONDS = 20;
+const REOPEN_MS = 250;
+
+/** One line of a watch, in the parts that say where the Ingress leads. */
+interface IngressEvent {
+  readonly type: string;
+  readonly object: {
+    /** Of an event of type ERROR. */
+    readonly message?: string;
+    readonly spec?: {
+      readonly rules?: readonly {
+        readonly http?: { readonly paths: readonly { readonly backend: { readonly service: Service } }[] };
+      }[];
+    };
+  };
+}
+
+interface Service {
+  readonly name: string;
+  readonly port: { readonly number: number };
+}
+
+/**
+ * Calls `leadTo` with the HOST:PORT of the Ingress's Service at each change, as an ingress controller learns of it. It runs
+ * as long as the program does. While the API server is away, the last address stays.
+ * @param ingress NAMESPACE/NAME
+ */
+export async function followIngress(ingress: string, leadTo: (address: string) => void): Promise<never> {
+  const [namespace = "", name = ""] = ingress.split("/");
+  let said = "";
+  for (;;) {
+    try {
+      await watchIngress(namespace, name, leadTo);
+    } catch (error) {
+      if (String(error) !== said) console.error(`Ingress ${ingress}: ${String(error)}`);
+      said = String(error);
+    }
+    await delay(REOPEN_MS);
+  }
+}
+
+/**
+ * Reads one watch to its end. Each begins with the Ingress as the API server's cache has it: for a newer one the server
+ * would wait in vain on an etcd before 3.4.31.
+ */
+async function watchIngress(
+  namespace: string,
+  name: string,
+  leadTo: (address: string) => void,
+): Promise<void> {
+  const request = get({
+    host: process.env["KUBERNETES_SERVICE_HOST"],
+    port: process.env["KUBERNETES_SERVICE_PORT"],
+    path:
+      `/apis/networking.k8s.io/v1/namespaces/${namespace}/ingresses` +
+      `?watch=1&resourceVersion=0&fieldSelector=metadata.name%3D${name}&timeoutSeconds=${WATCH_SECONDS}`,
+    ca: readFileSync(`${ACCOUNT}/ca.crt`),
+    headers: { authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, "utf8")}` },
+    agent: false,
+    signal: AbortSignal.timeout((WATCH_SECONDS + 5) * 1000),
+  });
+  // Once the answer has begun, a failure ends its lines, too.
+  request.on("error", () => undefined);
+  try {
+    const [answer] = (await once(request, "response")) as [IncomingMessage];
+    if (answer.statusCode !== 200)
+      throw new Error(`the API server answered ${answer.statusCode}, expected 200`);
+    for await (const line of createInterface({ input: answer })) {
+      const { type, object } = JSON.parse(line) as IngressEvent;
+      if (type === "ERROR") throw new Error(`the watch ended: ${object.message}`);
+      // The chart puts a user's extra paths before its own.
+      const service = object.spec?.rules?.[0]?.http?.paths.at(-1)?.backend.service;
+      if (service !== undefined) leadTo(`${service.name}.${namespace}.svc:${service.port.number}`);
+    }
+  } finally {
+    request.destroy();
+  }
+}

@@ -1,0 +1,167 @@
+import { gzipSync } from "node:zlib";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { NODE_IMAGE } from "./names";
+import { SOURCE_NAMESPACE } from "./namespaces";
+
+export const LOAD_NAMESPACE = "openbao-client";
+export const LOAD_POD = "openbao-client";
+export const LOAD_SCRIPT = "client";
+/** Holds the load's own narrow token, key `token`; the source's install makes it. */
+export const LOAD_TOKEN_SECRET = "openbao-client-token";
+/** Pods with this label may reach OpenBao's port 8200 (platform/…/networkpolicy.yaml). */
+export const CLIENT_LABEL = { "openbao-client": "true" } as const;
+
+/** Where there is another node: what it saw must outlive the server's own. */
+const BESIDE_SERVER = {
+  weight: 100,
+  podAffinityTerm: {
+    topologyKey: "kubernetes.io/hostname",
+    namespaces: [SOURCE_NAMESPACE],
+    labelSelector: { matchLabels: { component: "server" } },
+  },
+};
+
+/** A ConfigMap holds 1 MiB at most. */
+const PART_BYTES = 700 * 1024;
+
+/** How the load runs. */
+export interface LoadSettings {
+  /** HOST:PORT of OpenBao's Service. */
+  readonly address: string;
+  /** The Ingress whose Service it goes through. @default none: always OpenBao's own Service */
+  readonly ingress?: string;
+  /** KV v2 path to write below, without `data/`: `secret/load/<run>`. */
+  readonly prefix: string;
+  /** Milliseconds between two writes. */
+  readonly intervalMs: number;
+  /** Milliseconds, bound of one attempt. */
+  readonly timeoutMs: number;
+  /** Whether it talks TLS and trusts the CA beside its token. @default false */
+  readonly tls?: boolean;
+}
+
+/** The ConfigMaps that carry a program, so that no cluster needs an image of ours. */
+export function programParts(
+  binary: Buffer,
+  owner: string,
+): (KubeObject & { binaryData: Record<string, string> })[] {
+  const packed = gzipSync(binary, { level: 9 });
+  const count = Math.ceil(packed.length / PART_BYTES);
+  return Array.from({ length: count }, (_, at) => ({
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: { name: `${owner}-${partKey(at)}`, namespace: LOAD_NAMESPACE },
+    binaryData: { [partKey(at)]: packed.subarray(at * PART_BYTES, (at + 1) * PART_BYTES).toString("base64") },
+  }));
+}
+
+/** The client's ServiceAccount, which may watch the source's Ingress and do nothing else. Each with its collection. */
+export function clientAccount(): [collection: string, object: KubeObject & Record<string, unknown>][] {
+  const apiGroup = "rbac.authorization.k8s.io";
+  const rbac = `/apis/${apiGroup}/v1/namespaces/${SOURCE_NAMESPACE}`;
+  const named = { apiVersion: `${apiGroup}/v1`, metadata: { name: LOAD_POD } };
+  const rules = [{ apiGroups: ["networking.k8s.io"], resources: ["ingresses"], verbs: ["watch"] }];
+  const roleRef = { apiGroup, kind: "Role", name: LOAD_POD };
+  const subjects = [{ kind: "ServiceAccount", name: LOAD_POD, namespace: LOAD_NAMESPACE }];
+  return [
+    [
+      `/api/v1/namespaces/${LOAD_NAMESPACE}/serviceaccounts`,
+      { ...named, apiVersion: "v1", kind: "ServiceAccount" },
+    ],
+    [`${rbac}/roles`, { ...named, kind: "Role", rules }],
+    [`${rbac}/rolebindings`, { ...named, kind: "RoleBinding", roleRef, subjects }],
+  ];
+}
+
+/** The client's pod; it runs once and is never restarted, so that its log is one run. */
+export function clientPod(settings: LoadSettings): KubeObject & { spec: object } {
+  const [mount, ...rest] = settings.prefix.split("/");
+  const args = [
+    `--address=${settings.address}`,
+    ...(settings.ingress === undefined ? [] : [`--ingress=${SOURCE_NAMESPACE}/${settings.ingress}`]),
+    `--prefix=${[mount, "data", ...rest].join("/")}`,
+    `--interval-ms=${settings.intervalMs}`,
+    `--timeout-ms=${settings.timeoutMs}`,
+    ...(settings.tls === true ? ["--ca-file=/token/ca.crt"] : []),
+  ];
+  const volumes = [{ name: "token", secret: { secretName: LOAD_TOKEN_SECRET, defaultMode: 0o440 } }];
+  return {
+    apiVersion: "v1",
+    kind: "Pod",
+    metadata: { name: LOAD_POD, namespace: LOAD_NAMESPACE, labels: { ...CLIENT_LABEL, app: LOAD_POD } },
+    spec: {
+      ...scriptSpec({ name: LOAD_SCRIPT, args, volumes }),
+      restartPolicy: "Never",
+      serviceAccountName: LOAD_POD,
+      terminationGracePeriodSeconds: 10,
+      affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [BESIDE_SERVER] } },
+    },
+  };
+}
+
+/** A small program of ours, and what its pod needs. */
+interface PodProgram {
+  readonly name: string;
+  /** @default none */
+  readonly args?: readonly string[];
+  /** Each is mounted at /NAME. @default none */
+  readonly volumes?: readonly Volume[];
+}
+
+type Volume = Readonly<Record<string, unknown>> & { readonly name: string };
+
+/** The ConfigMap that carries a script, so that no cluster needs an image of ours and no user a compiler. */
+export function scriptObject(name: string, text: string): KubeObject & { data: Record<string, string> } {
+  const metadata = { name: `${name}-script`, namespace: LOAD_NAMESPACE };
+  return { apiVersion: "v1", kind: "ConfigMap", metadata, data: { "main.cjs": text } };
+}
+
+/** The spec of a pod in which Node runs the script of that name. */
+export function scriptSpec({ name, args = [], volumes = [] }: PodProgram): object {
+  const script = { name: "script", configMap: { name: `${name}-script` } };
+  return podSpec(name, NODE_IMAGE, ["node", "/script/main.cjs", ...args], [...volumes, script]);
+}
+
+/**
+ * The spec of a pod that unpacks a compiled program and runs it.
+ * @param parts the ConfigMaps that hold it
+ * @param image has a shell, cat, gunzip and chmod
+ */
+export function programSpec(name: string, parts: readonly string[], image: string): object {
+  const unpack = 'cat /parts/* | gunzip > "$1" && chmod 0755 "$1" && exec "$@"';
+  const sources = parts.map((part) => ({ configMap: { name: part } }));
+  const volumes = [
+    { name: "parts", projected: { sources } },
+    { name: "tmp", emptyDir: {} },
+  ];
+  return podSpec(name, image, ["/bin/sh", "-ec", unpack, "unpack", `/tmp/${name}`], volumes);
+}
+
+function podSpec(
+  name: string,
+  image: string,
+  command: readonly string[],
+  volumes: readonly Volume[],
+): object {
+  return {
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: 1,
+    securityContext: { runAsNonRoot: true, runAsUser: 100, runAsGroup: 1000, fsGroup: 1000 },
+    containers: [
+      {
+        name,
+        image,
+        imagePullPolicy: "IfNotPresent",
+        command,
+        resources: { requests: { cpu: "20m", memory: "32Mi" } },
+        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
+        volumeMounts: volumes.map((volume) => ({ name: volume.name, mountPath: `/${volume.name}` })),
+      },
+    ],
+    volumes,
+  };
+}
+
+function partKey(at: number): string {
+  return `part-${String(at).padStart(3, "0")}`;
+}

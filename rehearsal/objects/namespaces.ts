@@ -1,0 +1,143 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import { listAt, nameOf, textAt } from "../../components/cluster/fields";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { scale } from "../../components/server/serverState";
+import { podsPath, statefulSetsPath } from "../../components/cluster/paths";
+import type { SourceNames } from "./names";
+import { ignoreStatus, listIfKnown } from "./requests";
+
+export const SOURCE_NAMESPACE = "openbao";
+
+const VOLUMES = "/api/v1/persistentvolumes";
+
+/** Where clients reach OpenBao, as HOST:PORT: its Service may have another port than its pods. */
+export async function serviceAddress(kube: KubeClient, { statefulSet }: SourceNames): Promise<string> {
+  type Service = KubeObject & { spec?: { ports?: { port: number }[] } };
+  const service = await kube.get<Service>(`/api/v1/namespaces/${SOURCE_NAMESPACE}/services/${statefulSet}`);
+  return `${statefulSet}.${SOURCE_NAMESPACE}.svc:${service.spec?.ports?.[0]?.port ?? 8200}`;
+}
+/** Marks what the rehearsal made: nothing else is ever removed by it. */
+export const OWNED_LABEL = REHEARSAL_LABEL;
+
+const GONE_SECONDS = 240;
+const BINDINGS = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings";
+
+type Volume = KubeObject & { spec?: { claimRef?: { namespace?: string } } };
+
+const PLURALS: Readonly<Record<string, string>> = {
+  Namespace: "namespaces",
+  Secret: "secrets",
+  NetworkPolicy: "networkpolicies",
+  HelmRepository: "helmrepositories",
+  HelmRelease: "helmreleases",
+};
+
+/** The API path of the collection that `object` belongs to. @throws Error for a kind that the source does not use. */
+export function collectionOf(object: KubeObject): string {
+  const plural = PLURALS[object.kind ?? ""];
+  if (plural === undefined) throw new Error(`no API path is known for kind "${object.kind}"; this is a bug`);
+  const group = object.apiVersion === "v1" ? "/api/v1" : `/apis/${object.apiVersion}`;
+  const namespace = object.metadata?.namespace;
+  return namespace === undefined ? `${group}/${plural}` : `${group}/namespaces/${namespace}/${plural}`;
+}
+
+/**
+ * Deletes the given namespaces with all that is in them, the release first, and waits until their volumes are gone.
+ * @throws Error for a namespace that the rehearsal did not make, and when something is still there after 240 s.
+ */
+export async function removeNamespaces(kube: KubeClient, names: readonly string[]): Promise<void> {
+  for (const name of names) await refuseForeign(kube, name);
+  for (const name of names) await endPods(kube, name);
+  await removeRelease(kube);
+  for (const name of names) await reclaimVolumes(kube, name, "Delete");
+  for (const name of names) await ignoreStatus(404, kube.remove(`/api/v1/namespaces/${name}`));
+  for (const name of names) {
+    await kube.waitFor("/api/v1/namespaces", name, (seen) => seen === undefined, {
+      what: `namespace ${name} to be gone`,
+      timeoutSeconds: GONE_SECONDS,
+    });
+  }
+  await volumesGone(kube);
+}
+
+/** @throws Error when `name` exists and was not made by the rehearsal. */
+export async function refuseForeign(kube: KubeClient, name: string): Promise<KubeObject | undefined> {
+  const namespace = await kube.find(`/api/v1/namespaces/${name}`);
+  if (namespace !== undefined && namespace.metadata?.labels?.[OWNED_LABEL] === undefined) {
+    throw new Error(
+      `namespace "${name}" exists without the label "${OWNED_LABEL}", so it is not the rehearsal's; ` +
+        "expected a cluster of its own: name another one by KUBECONFIG or --context",
+    );
+  }
+  return namespace;
+}
+
+/** Ends the pods at once. Nothing of them is kept, and a graceful end takes minutes where a hook waits. */
+async function endPods(kube: KubeClient, namespace: string): Promise<void> {
+  // The StatefulSet would only create them again.
+  for (const set of await kube.list<KubeObject>(statefulSetsPath(namespace)))
+    await scale(kube, namespace, nameOf(set), 0).catch(() => undefined);
+  for (const { metadata } of await kube.list<KubeObject>(podsPath(namespace)))
+    await kube
+      .remove(`${podsPath(namespace)}/${metadata?.name}`, { gracePeriodSeconds: 1 })
+      .catch(() => undefined);
+}
+
+/** The helm-controller holds a release by a finalizer, and needs the namespace's objects while it uninstalls. */
+export async function removeReleases(kube: KubeClient, namespace = SOURCE_NAMESPACE): Promise<void> {
+  const releases = `/apis/helm.toolkit.fluxcd.io/v2/namespaces/${namespace}/helmreleases`;
+  for (const { metadata } of await listIfKnown(kube, releases)) {
+    const name = metadata?.name ?? "";
+    await ignoreStatus(404, kube.remove(`${releases}/${name}`));
+    await kube.waitFor(releases, name, (seen) => seen === undefined, {
+      what: `HelmRelease ${name} to be uninstalled (is the helm-controller running?)`,
+      timeoutSeconds: GONE_SECONDS,
+    });
+  }
+}
+
+async function removeRelease(kube: KubeClient): Promise<void> {
+  await removeReleases(kube);
+  // A suspended release is let go without an uninstall, and an Application, too; this one object is in no namespace.
+  const labelSelector = "app.kubernetes.io/name=openbao";
+  for (const binding of await kube.list<KubeObject>(BINDINGS, { labelSelector })) {
+    const [subject] = listAt(binding, "subjects");
+    if (textAt(subject, "namespace") === SOURCE_NAMESPACE)
+      await ignoreStatus(404, kube.remove(`${BINDINGS}/${nameOf(binding)}`));
+  }
+}
+
+async function volumesGone(kube: KubeClient): Promise<void> {
+  const end = Date.now() + GONE_SECONDS * 1000;
+  for (;;) {
+    const volumes = await kube.list<Volume>(VOLUMES);
+    const left = volumes.filter(({ spec }) => spec?.claimRef?.namespace === SOURCE_NAMESPACE);
+    if (left.length === 0) return;
+    if (Date.now() > end) {
+      const names = left.map(({ metadata }) => metadata?.name).join(", ");
+      throw new Error(
+        `waited ${GONE_SECONDS} s for the volumes of ${SOURCE_NAMESPACE} to be gone; left: ${names}`,
+      );
+    }
+    await delay(500);
+  }
+}
+
+/**
+ * Sets what happens to the volumes of a namespace when their claims are deleted. A source keeps its own, as the gate asks
+ * of every user (check reclaim-policy); before it is removed they are given up again.
+ */
+export async function reclaimVolumes(
+  kube: KubeClient,
+  namespace: string,
+  policy: "Retain" | "Delete",
+): Promise<void> {
+  for (const { metadata, spec } of await kube.list<Volume>(VOLUMES)) {
+    if (spec?.claimRef?.namespace !== namespace) continue;
+    await kube.mergePatch(`${VOLUMES}/${metadata?.name}`, {
+      spec: { persistentVolumeReclaimPolicy: policy },
+    });
+  }
+}

@@ -1,0 +1,364 @@
+import { KEEPING_WAYS, type KeepingWay } from "../../components/config/wayBack";
+import { parseArgs } from "node:util";
+import { PATH_NAMES, type PathName } from "../../components/config/dataPath";
+import { DELIVERIES, type Delivery } from "../../components/config/deliveryConfig";
+import { STAGES, type Stage } from "../../components/config/configSchema";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import { backendProblem } from "./backend";
+import { REHEARSED_PATHS, type SourceStorageKind } from "./rehearsedPath";
+import { NAMESPACES, namesOf, PLATFORM_NAMES, PROBES, type SourceNames, TOKENS } from "../objects/names";
+import {
+  type Hardening,
+  hardeningOf,
+  ONE_KEY,
+  sealOf,
+  SEALS,
+  sealText,
+  type SourceSeal,
+  type Hook,
+  hookOf,
+  HOOKS,
+} from "./seal";
+import { USAGE } from "./usage";
+
+const BEFORE_LAND: readonly Stage[] = STAGES.slice(0, STAGES.indexOf("land"));
+
+const HISTORIES = ["new", "upgraded"] as const;
+
+export const MOST_KEYS = 200_000;
+export const RELEASE_NAME = /^[a-z]([-a-z0-9]{0,18}[a-z0-9])?$/;
+
+export interface RehearsalOptions {
+  /** The stack whose server the source is like. The other options are derived from it before they are parsed. */
+  readonly like?: string;
+  /** KV entries of the source. */
+  readonly keys: number;
+  readonly seed: string;
+  /** OpenBao namespaces of the source besides the root. */
+  readonly namespaces: number;
+  /** Version or binary of the source's OpenBao. @default OPENBAO_VERSION */
+  readonly openbao?: string;
+  /** Whether the source's store was made by an older OpenBao, which `openbao` has followed. */
+  readonly history: (typeof HISTORIES)[number];
+  /** Version or binary of that older one. @default OPENBAO_VERSION */
+  readonly madeBy?: string;
+  /** Folder or archive of the official chart. @default the small one of this project */
+  readonly chart?: string;
+  /** File of Helm values of the user's own, laid over the source's. */
+  readonly values?: string;
+  /** File of objects that they name, such as Secrets. */
+  readonly objects?: string;
+  /** Context of a cluster of the user's own; then no cluster is made. */
+  readonly context?: string;
+  /** URL of the Pulumi backend that gets the stack. @default one of this run */
+  readonly backend?: string;
+  /** Remove the throw-away cluster at the end. */
+  readonly down: boolean;
+  /** The data path; the config says restore-file by `carry: restore` and `snapshot.from: file`. */
+  readonly carry: PathName;
+  /** What the source runs on; "raft" is one node. */
+  readonly storage: SourceStorageKind;
+  /** The source's store is gone when the move begins. */
+  readonly lost: boolean;
+  /** Raft nodes at the end. */
+  readonly replicas: number;
+  /** What opens the source's servers. */
+  readonly seal: SourceSeal;
+  /** The source's own unseal hook. */
+  readonly hook: Hook;
+  /** Rights of the token that the program has. */
+  readonly token: (typeof TOKENS)[number];
+  /** Who applies the chart: Flux's stand-in, or Helm itself. */
+  readonly delivery: Delivery;
+  /** Of the Helm release, and of what it renders. */
+  readonly names: SourceNames;
+  /** The servers' readiness probe. */
+  readonly probe: (typeof PROBES)[number];
+  /** Kill the run once in each stage, and start it again. */
+  readonly kill: boolean;
+  /** Go to this stage, roll back, and move again. @default no rollback */
+  readonly rollback?: Stage;
+  /** The way back of that rollback. @default it discards the writes */
+  readonly way?: KeepingWay;
+  /** Flux's own source-controller and kustomize-controller bring the source from a Git server of this machine. */
+  readonly flux: boolean;
+  /** The HelmRelease is in Flux's own namespace, and not in OpenBao's. */
+  readonly elsewhere: boolean;
+  /** OpenBao's chart is a dependency of another one. */
+  readonly around: boolean;
+  /** After stage land, what stage harden puts in the place of the key. @default no such stage */
+  readonly harden?: Hardening;
+  /** Take that stage back once on its way, before its point of no return. @default false */
+  readonly hardenRollback?: boolean;
+  /** After stage land, remove the old file storage. */
+  readonly cleanup: boolean;
+  /** The source's listener has TLS, with a CA of its own. */
+  readonly tls: boolean;
+  /** A source on Raft has the random node ids of the chart's default. */
+  readonly randomIds: boolean;
+  /** Keep the new keys of a reseed in Git, encrypted by the real sops. */
+  readonly sops: boolean;
+}
+
+const FLAGS = {
+  like: { type: "string" },
+  keys: { type: "string", default: "1000" },
+  seed: { type: "string", default: "1" },
+  namespaces: { type: "string", default: String(NAMESPACES) },
+  openbao: { type: "string" },
+  history: { type: "string", default: "new" },
+  "made-by": { type: "string" },
+  chart: { type: "string" },
+  values: { type: "string" },
+  objects: { type: "string" },
+  context: { type: "string" },
+  backend: { type: "string" },
+  carry: { type: "string", default: "migrate" },
+  storage: { type: "string" },
+  lost: { type: "boolean", default: false },
+  replicas: { type: "string", default: "3" },
+  seal: { type: "string", default: sealText(ONE_KEY) },
+  hook: { type: "string" },
+  token: { type: "string" },
+  delivery: { type: "string", default: "flux" },
+  release: { type: "string", default: PLATFORM_NAMES.helm },
+  probe: { type: "string", default: "http" },
+  kill: { type: "boolean", default: false },
+  rollback: { type: "string" },
+  way: { type: "string" },
+  harden: { type: "string" },
+  cleanup: { type: "boolean", default: false },
+  flux: { type: "boolean", default: false },
+  elsewhere: { type: "boolean", default: false },
+  around: { type: "boolean", default: false },
+  tls: { type: "boolean", default: false },
+  "random-ids": { type: "boolean", default: false },
+  sops: { type: "boolean", default: false },
+  down: { type: "boolean", default: false },
+} as const;
+
+/** @throws Error that names each wrong option. */
+export function parseOptions(args: readonly string[]): RehearsalOptions {
+  const problems: string[] = [];
+  const values = valuesOf(args);
+  const oneOf = <T extends string>(flag: string, value: string, allowed: readonly T[]): T | undefined => {
+    const found = allowed.find((one) => one === value);
+    if (found === undefined)
+      problems.push(`--${flag} ${JSON.stringify(value)}: expected one of ${allowed.join(", ")}`);
+    return found;
+  };
+  const { keys, namespaces, replicas, delivery, rollback, storage, history, harden, ...others } = values;
+  const { seal, hook, token, release, probe, way, ...more } = others;
+  const { "random-ids": randomIds, "made-by": madeBy, ...same } = more;
+  // The default of a wrong one is never used: the problem is thrown.
+  const carry = oneOf("carry", values.carry, PATH_NAMES) ?? "migrate";
+  const opening = {
+    seal: sealOf(seal) ?? ONE_KEY,
+    ...(hook !== undefined && { hook: oneOf("hook", hook, HOOKS) ?? "once" }),
+  };
+  const back = rollback === undefined ? undefined : oneOf("rollback", rollback, [...BEFORE_LAND, "harden"]);
+  const read = {
+    ...same,
+    seal: opening.seal,
+    hook: hookOf(opening),
+    // Only a root token can make key shares for people.
+    token:
+      oneOf("token", token ?? (harden?.startsWith("shares") === true ? "root" : "policy"), TOKENS) ??
+      "policy",
+    randomIds,
+    ...(madeBy !== undefined && { madeBy }),
+    history: oneOf("history", history, HISTORIES) ?? "new",
+    keys: Number(keys),
+    namespaces: Number(namespaces),
+    replicas: Number(
+      oneOf("replicas", replicas, values.like === undefined ? ["1", "3"] : ["1", "3", "5", "7"]) ?? 3,
+    ),
+    carry,
+    storage:
+      (storage !== undefined && oneOf("storage", storage, ["file", "raft"])) ||
+      REHEARSED_PATHS[carry].storages[0],
+    delivery: oneOf("delivery", delivery, DELIVERIES) ?? "flux",
+    names: namesOf(release),
+    probe: oneOf("probe", probe, PROBES) ?? "http",
+    ...(harden !== undefined && { harden: hardeningOf(harden) }),
+    ...(back === "harden" ? { hardenRollback: true } : back !== undefined && { rollback: back }),
+    ...(way !== undefined && { way: oneOf("way", way, KEEPING_WAYS) ?? "keep-writes" }),
+  };
+  if (!/^\d+$/.test(keys) || read.keys < 10 || read.keys > MOST_KEYS)
+    problems.push(`--keys ${JSON.stringify(keys)}: expected a whole number from 10 to 200000`);
+  if (!/^\d+$/.test(namespaces) || read.namespaces > 20)
+    problems.push(`--namespaces ${JSON.stringify(namespaces)}: expected a whole number from 0 to 20`);
+  if (!/^[-\w]{1,40}$/.test(read.seed))
+    problems.push(`--seed ${JSON.stringify(read.seed)}: expected 1 to 40 letters, digits, "_" or "-"`);
+  if (!RELEASE_NAME.test(release))
+    problems.push(
+      `--release ${JSON.stringify(release)}: expected 1 to 20 small letters, digits or "-", a letter first and no "-" last`,
+    );
+  if (harden !== undefined && read.harden === undefined)
+    problems.push(`--harden ${JSON.stringify(harden)}: expected static, transit or shares:SHARES/THRESHOLD`);
+  if (sealOf(seal) === undefined) problems.push(`--seal ${JSON.stringify(seal)}: expected ${SEALS}`);
+  const backend = read.backend === undefined ? undefined : backendProblem(read.backend);
+  if (backend !== undefined) problems.push(`--backend: ${backend}`);
+  problems.push(...clashes(read), ...sealProblems(read), ...hardenRollbackProblems(read));
+  if (problems.length > 0) throw new Error([...problems, USAGE].join("\n"));
+  return read;
+}
+
+/** @throws Error for an option that is not known, or that lacks its value. */
+function valuesOf(args: readonly string[]) {
+  try {
+    return parseArgs({ args: [...args], options: FLAGS }).values;
+  } catch (cause) {
+    throw new Error(`${cause instanceof Error ? cause.message : String(cause)}\n${USAGE}`, { cause });
+  }
+}
+
+/** Options that do not go together. */
+function clashes({
+  carry,
+  storage,
+  lost,
+  rollback,
+  way,
+  delivery,
+  context,
+  tls,
+  cleanup,
+  flux,
+  elsewhere,
+  around,
+  sops,
+  randomIds,
+  history,
+  madeBy,
+  replicas,
+  harden,
+  names,
+}: RehearsalOptions): string[] {
+  const problems: string[] = [];
+  const path = REHEARSED_PATHS[carry];
+  if (harden !== undefined && (flux || deliveryInfo({ delivery }).asksPeople))
+    problems.push(
+      `--harden ${harden} with ${flux ? "--flux" : `--delivery ${delivery}`}: nobody merges or applies the values of that stage; leave one of the two out`,
+    );
+  if (names.helm !== PLATFORM_NAMES.helm && delivery !== "helm")
+    problems.push(
+      `--release ${names.helm} with --delivery ${delivery}: it names a plain Helm release; take --delivery helm, or leave it out`,
+    );
+  if (flux && replicas !== 3)
+    problems.push(
+      `--flux with --replicas ${replicas}: its review is of three nodes; leave one of the two out`,
+    );
+  if (madeBy !== undefined && history === "new")
+    problems.push(`--made-by ${madeBy} with --history new: leave it out, or take --history upgraded`);
+  if (flux && history === "upgraded")
+    problems.push("--flux with --history upgraded: the upgrade is not in Git; leave one of the two out");
+  if (
+    way !== undefined &&
+    !(way === "one-node" ? ["replicas", "verify"] : ["cutover", "replicas", "verify"]).includes(
+      rollback ?? "",
+    )
+  )
+    problems.push(`--way ${way} without a stage that it can take back: add --rollback verify`);
+  if (way === "keep-writes" && !path.fromFileStorage)
+    problems.push(`--way keep-writes with --carry ${carry}: it is for --carry migrate; take --way one-node`);
+  if (rollback !== undefined && way === undefined && storage !== "file") {
+    problems.push(
+      `--rollback ${rollback} with --carry ${carry}: only a move from file storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
+    );
+  }
+  if (deliveryInfo({ delivery }).asksPeople && path.startsEmpty)
+    problems.push(`--delivery external with --carry ${carry}: it is for carry migrate and none`);
+  if (!path.storages.includes(storage))
+    problems.push(
+      `--storage ${storage} with --carry ${carry}: only --carry reseed can start from either storage; leave --storage out`,
+    );
+  if (randomIds && storage !== "raft")
+    problems.push(`--random-ids with --storage ${storage}: only a source on Raft has node ids; leave it out`);
+  if (lost && (!path.fromSnapshotFile || context !== undefined)) {
+    problems.push(
+      `--lost with --carry ${carry}${context === undefined ? "" : " and --context"}: it empties a volume of the throw-away cluster, for --carry restore-file alone; leave --lost out`,
+    );
+  }
+  if (tls && path.makesNewKeys)
+    problems.push(
+      "--tls with --carry reseed: the Job that fills the new store does not speak TLS; leave one of the two out",
+    );
+  if (cleanup && (!path.fromFileStorage || context !== undefined)) {
+    problems.push(
+      `--cleanup with --carry ${carry}${context === undefined ? "" : " and --context"}: it checks a volume of the throw-away cluster, for --carry migrate alone; leave --cleanup out`,
+    );
+  }
+  if (
+    flux &&
+    (context !== undefined ||
+      !path.fromFileStorage ||
+      rollback !== undefined ||
+      !deliveryInfo({ delivery }).hasHelmRelease)
+  ) {
+    problems.push(
+      "--flux with --context, --carry, --rollback or --delivery helm: it is for the throw-away cluster and --carry migrate, without a rollback; leave the others out",
+    );
+  }
+  if ((elsewhere || around) && (context !== undefined || !deliveryInfo({ delivery }).hasHelmRelease)) {
+    problems.push(
+      `--${elsewhere ? "elsewhere" : "around"} with ${context === undefined ? `--delivery ${delivery}` : "--context"}: it is for Flux on the throw-away cluster; leave one of the two out`,
+    );
+  }
+  if (sops && !path.makesNewKeys)
+    problems.push(`--sops with --carry ${carry}: only a reseed makes new keys; leave one of the two out`);
+  return problems;
+}
+
+/** Options that do not work with the seal, as the program itself says in its first preview. */
+export function sealProblems({
+  seal,
+  hook = hookOf({ seal }),
+  carry,
+  harden,
+}: Pick<RehearsalOptions, "seal" | "carry" | "harden"> & { readonly hook?: Hook }): string[] {
+  const inSecret = seal.kind === "shamir";
+  const { startsEmpty, makesNewKeys } = REHEARSED_PATHS[carry];
+  const problems: string[] = [];
+  if (!inSecret && hook !== "none")
+    problems.push(
+      `--hook ${hook} with --seal ${sealText(seal)}: the cluster has no key for a hook; leave it out`,
+    );
+  if (startsEmpty && !inSecret)
+    problems.push(
+      `--seal ${sealText(seal)} with --carry ${carry}: a new store needs an unseal key in the key Secret; take --carry migrate or none`,
+    );
+  if (makesNewKeys && inSecret && seal.shares > 1)
+    problems.push(
+      `--seal ${sealText(seal)} with --carry ${carry}: it makes one new key; leave one of the two out`,
+    );
+  if (harden !== undefined && (!inSecret || makesNewKeys))
+    problems.push(
+      `--harden ${sealText(harden)} with ${inSecret ? `--carry ${carry}` : `--seal ${sealText(seal)}`}: it starts from a key in a Secret that was moved; leave one of the two out`,
+    );
+  return problems;
+}
+
+/** Options that rule out a rollback of stage harden. */
+function hardenRollbackProblems({
+  hardenRollback = false,
+  harden,
+  replicas,
+  delivery,
+}: Pick<RehearsalOptions, "hardenRollback" | "harden" | "replicas" | "delivery">): string[] {
+  if (!hardenRollback) return [];
+  const problems: string[] = [];
+  if (harden === undefined)
+    problems.push(
+      "--rollback harden without --harden: there is no such stage to take back; add --harden static",
+    );
+  if (replicas === 1)
+    problems.push(
+      "--rollback harden with --replicas 1: an only node leads as soon as it has restarted, and then there is no way back; leave one of the two out",
+    );
+  if (!deliveryInfo({ delivery }).hasHelmRelease)
+    problems.push(
+      `--rollback harden with --delivery ${delivery}: it reverts the values of a HelmRelease; leave one of the two out`,
+    );
+  return problems;
+}

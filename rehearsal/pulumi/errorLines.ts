@@ -1,0 +1,18 @@
+const SHOWN = 300;
+/** Also "TypeError:" and "Error:", but no field of JSON, such as "error": null. */
+const SAYS_ERROR = /(?:^|[^\w"'`-])\w*error:/i;
+/** How Pulumi marks a resource that failed, counts the errors at one, and sums them up; "0 errors" is none. */
+const FAILED = /\*\*[^*]*\bfailed\b[^*]*\*\*|\w+:[\w/]+:\w+ .*\b[1-9]\d* errors?\b|^\s*[1-9]\d* errored\b/;
+
+/** Pure: the lines of an output that tell of an error. */
+export function errorLines(output: string): string[] {
+  const lines = output.split("\n").filter((line) => SAYS_ERROR.test(line) || FAILED.test(line));
+  return lines.map((line) => line.trim().slice(0, SHOWN));
+}
+
+/** Why a run did not go on, in the words that a person reads there: those of its step, or else its last lines. */
+export function reasonOf(output: string): string {
+  const whys = [...output.matchAll(/"why":("(?:[^"\\]|\\.)*")/g)];
+  const why = whys.at(-1)?.[1];
+  return why === undefined ? output.trim().slice(-300) : String(JSON.parse(why));
+}

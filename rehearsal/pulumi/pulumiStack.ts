@@ -1,0 +1,297 @@
+import { spawn, type ChildProcess } from "node:child_process";
+import {
+  copyFileSync,
+  createWriteStream,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
+import { createRequire } from "node:module";
+import { basename, join, resolve } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { parse, stringify } from "yaml";
+import { configKey, PROJECT, type Stage } from "../../components/config/configSchema";
+import { VERBOSE } from "../../components/gate/report";
+import { backendEnv, stackIsThere, stackNames } from "../options/backend";
+import { errorLines } from "./errorLines";
+import { runsAreEnding, trackRun, killRun } from "./pulumiRuns";
+import { pulumiEnv, toolPath } from "../tools/tools";
+
+const CHECKOUT = resolve(__dirname, "../..");
+/** What the Pulumi program consists of; linked, so that the run's own config never dirties the checkout. */
+const PROGRAM = ["program.cjs", "index.ts", "config.ts", "components", "package.json", "Pulumi.yaml"];
+/** Where npm has put the SDK: in the checkout, or above it where the program is an installed package. */
+const MODULES = resolve(createRequire(CHECKOUT + "/").resolve("@pulumi/pulumi/package.json"), "../../..");
+
+export interface StackOptions {
+  /** Folder for the workspace, the state and the logs of this run. */
+  readonly runDir: string;
+  readonly kubeconfig: string;
+  /** Context of the kubeconfig. @default its current one */
+  readonly context?: string;
+  /** Name of the stack. @default "dev" */
+  readonly stack?: string;
+  /** URL of a Pulumi backend of the user's own. @default a folder of this run */
+  readonly backend?: string;
+  /** Values of the stack's config, over those of Pulumi.dev.yaml. */
+  readonly config: Readonly<Record<string, unknown>>;
+  /** Stands over this process's own environment. @default nothing */
+  readonly env?: NodeJS.ProcessEnv;
+  readonly log: (line: string) => void;
+  /** Gets what each run says, as it comes. @default nobody */
+  readonly hear?: (chunk: string) => void;
+}
+
+export interface PulumiRun {
+  readonly code: number;
+  readonly seconds: number;
+  readonly output: string;
+}
+
+/** Begins the output of an update. */
+const UPDATING = /^Updating \(/m;
+
+/** A full disk leaves an empty checkpoint; then its backup takes its place, as docs/troubleshooting.md tells (F65). */
+export function mendCheckpoint(file: string): void {
+  if ((statSync(file, { throwIfNoEntry: false })?.size ?? 0) === 0) takeBackup(file);
+}
+
+function takeBackup(checkpoint: string): void {
+  if (existsSync(`${checkpoint}.bak`)) copyFileSync(`${checkpoint}.bak`, checkpoint);
+}
+
+/** One stack, `dev` unless named, of this checkout in a workspace of its own. */
+export class PulumiStack {
+  /** Folder of the Pulumi project. */
+  readonly workspace: string;
+  /** What pulumi needs to find this run's backend and plugins. */
+  readonly env: NodeJS.ProcessEnv;
+  /** Lines that tell of an error, of every run so far that ended well. */
+  readonly errors: string[] = [];
+  private readonly name: string;
+  private selected: Parameters<PulumiStack["select"]> | undefined;
+
+  constructor(private readonly options: StackOptions) {
+    const { runDir, kubeconfig, stack = "dev", backend, env } = options;
+    this.name = stack;
+    this.workspace = join(runDir, "workspace");
+    mkdirSync(this.workspace, { recursive: true, mode: 0o700 });
+    this.useProgram(CHECKOUT);
+    this.env = {
+      ...process.env,
+      ...env,
+      ...pulumiEnv(),
+      KUBECONFIG: kubeconfig,
+      [VERBOSE]: "1",
+      ...backendEnv(runDir, backend),
+    };
+  }
+
+  /** The next run is one of the program in `checkout`, as after an upgrade of it. @default this one */
+  useProgram(checkout = CHECKOUT): void {
+    const modules = checkout === CHECKOUT ? MODULES : join(checkout, "node_modules");
+    for (const target of [...PROGRAM.map((part) => join(checkout, part)), modules]) {
+      const link = join(this.workspace, basename(target));
+      rmSync(link, { force: true });
+      symlinkSync(target, link);
+    }
+  }
+
+  /** @throws Error when the user's backend cannot be read, or has a stack of this name: nothing of it is touched. */
+  async refuseExisting(): Promise<void> {
+    const { backend = "this run's folder", log } = this.options;
+    const run = await this.must(["stack", "ls", "--json", "--non-interactive"]);
+    if (stackNames(run.output).includes(this.name)) throw new Error(stackIsThere(this.name, backend));
+    log(
+      `stack ${this.name} is kept in ${backend}; a stack there reads its evidence with rehearsal.stack: ${["organization", PROJECT, this.name].join("/")}`,
+    );
+  }
+
+  /** Makes the stack when it is not there, and writes its config for `stage`, with `more` values. */
+  async select(stage: Stage, more: Readonly<Record<string, unknown>> = {}): Promise<void> {
+    this.selected = [stage, more];
+    if (!existsSync(this.configFile)) {
+      await this.must(["stack", "init", this.name, "--secrets-provider", "passphrase"]);
+    }
+    const own = existsSync(this.configFile) ? (parse(readFileSync(this.configFile, "utf8")) as object) : {};
+    const shipped = parse(readFileSync(join(CHECKOUT, "Pulumi.dev.yaml"), "utf8")) as { config?: object };
+    const { context, config } = this.options;
+    const values = { ...config, ...(context !== undefined && { context }), ...more, stage };
+    const named = Object.fromEntries(Object.entries(values).map(([key, value]) => [configKey(key), value]));
+    writeFileSync(this.configFile, stringify({ ...own, config: { ...shipped.config, ...named } }), {
+      mode: 0o600,
+    });
+  }
+
+  /** The same config in another folder and another backend, as whoever else runs this checkout has it. */
+  async twin(runDir: string): Promise<PulumiStack> {
+    if (this.selected === undefined) throw new Error("no stage is selected yet; this is a bug");
+    const { backend: _own, ...options } = this.options;
+    const twin = new PulumiStack({ ...options, runDir });
+    await twin.select(...this.selected);
+    return twin;
+  }
+
+  preview(...args: string[]): Promise<PulumiRun> {
+    return this.run([
+      "preview",
+      "--stack",
+      this.name,
+      "--diff",
+      "--non-interactive",
+      "--color",
+      "never",
+      ...args,
+    ]).done;
+  }
+
+  up(...args: string[]): Promise<PulumiRun> {
+    return this.run([...this.upArgs, ...args]).done;
+  }
+
+  /**
+   * Takes the selected stage as README tells users to: `npm run stage`, which binds the update to its preview.
+   * @returns the preview, and the update where one began
+   */
+  async stage(): Promise<readonly [preview: PulumiRun, up?: PulumiRun]> {
+    const started = Date.now();
+    let updating = NaN;
+    const stage = this.selected?.[0] ?? "";
+    const { child, done } = this.run(["run", "stage", "--", this.name, stage, "--yes"], {}, "npm");
+    child.stdout?.on("data", (chunk: Buffer) => {
+      if (UPDATING.test(chunk.toString("utf8"))) updating = (Date.now() - started) / 1000;
+    });
+    const run = await done;
+    const at = run.output.search(UPDATING);
+    if (at < 0) return [run];
+    const preview = { code: 0, seconds: updating, output: run.output.slice(0, at) };
+    return [preview, { ...run, seconds: run.seconds - updating, output: run.output.slice(at) }];
+  }
+
+  /** `pulumi up` as a process that a test can kill, with `env` beside this process's own environment. */
+  startUp(env: NodeJS.ProcessEnv = {}): { child: ChildProcess; done: Promise<PulumiRun> } {
+    return this.run(this.upArgs, env);
+  }
+
+  /** The stack's outputs. @throws Error when pulumi cannot read them */
+  async outputs(): Promise<Readonly<Record<string, unknown>>> {
+    const run = await this.run(["stack", "output", "--json", "--stack", this.name, "--non-interactive"]).done;
+    if (run.code !== 0) throw new Error(`pulumi stack output ended with ${run.code}`);
+    // A warning of the CLI may stand before it, and the name of its log after it.
+    const json = run.output.slice(run.output.indexOf("{"), run.output.lastIndexOf("}") + 1);
+    return JSON.parse(json) as Record<string, unknown>;
+  }
+
+  /** Drops the lock that a killed run left in the file backend. */
+  async cancel(): Promise<void> {
+    await this.run(["cancel", this.name, "--yes", "--non-interactive"]).done;
+  }
+
+  /** The backend without this stack, as after a lost disk; made anew, empty, under its name. */
+  async loseState(): Promise<void> {
+    rmSync(join(this.options.runDir, "state", ".pulumi"), { recursive: true, force: true });
+    await this.must(["stack", "init", this.name, "--secrets-provider", "passphrase"]);
+  }
+
+  /** Half of the checkpoint is left, as by a full disk. */
+  halveState(): void {
+    truncateSync(this.checkpoint, statSync(this.checkpoint).size >> 1);
+  }
+
+  /** The checkpoint before the newest takes its place, as from an old backup. */
+  takeOldState(): void {
+    takeBackup(this.checkpoint);
+  }
+
+  mendEmptyState(): void {
+    mendCheckpoint(this.checkpoint);
+  }
+
+  private get checkpoint(): string {
+    return join(this.options.runDir, "state", ".pulumi", "stacks", PROJECT, `${this.name}.json`);
+  }
+
+  private get upArgs(): string[] {
+    return ["up", "--stack", this.name, "--yes", "--skip-preview", "--non-interactive", "--color", "never"];
+  }
+
+  private get configFile(): string {
+    return join(this.workspace, `Pulumi.${this.name}.yaml`);
+  }
+
+  private async must(args: string[]): Promise<PulumiRun> {
+    const run = await this.run(args).done;
+    if (run.code === 0) return run;
+    throw new Error(`pulumi ${args[0]} ${args[1]} ended with ${run.code}: ${run.output.slice(-2000)}`);
+  }
+
+  private run(
+    args: readonly string[],
+    env: NodeJS.ProcessEnv = {},
+    program: "pulumi" | "npm" = "pulumi",
+  ): { child: ChildProcess; done: Promise<PulumiRun> } {
+    const started = Date.now();
+    const log = join(this.options.runDir, "pulumi.log");
+    // Opened at once: a stream that opens it later may do so when the folder is being removed.
+    const logFile = createWriteStream(log, { fd: openSync(log, "a", 0o600) });
+    logFile.write(`\n$ ${program} ${args.join(" ")}\n`);
+    const child = spawn(program === "npm" ? program : toolPath(program), args, {
+      cwd: this.workspace,
+      env: { ...this.env, ...env },
+      stdio: ["ignore", "pipe", "pipe"],
+      detached: true,
+    });
+    trackRun(child);
+    let output = "";
+    const take = (chunk: Buffer) => {
+      output += chunk.toString("utf8");
+      this.options.hear?.(chunk.toString("utf8"));
+      logFile.write(chunk);
+    };
+    child.stdout?.on("data", take);
+    child.stderr?.on("data", take);
+    const done = new Promise<PulumiRun>((resolveRun, reject) => {
+      child.on("error", reject);
+      child.on("close", (code) => {
+        logFile.end();
+        // The process exits soon: nothing may go on meanwhile, a removal of the cluster least of all.
+        if (runsAreEnding()) return;
+        if (code === 0) this.errors.push(...errorLines(output));
+        resolveRun({ code: code ?? -1, seconds: (Date.now() - started) / 1000, output });
+      });
+    });
+    return { child, done };
+  }
+}
+
+/**
+ * Starts `pulumi up` and kills it as soon as it has come so far, or else after `seconds`.
+ * @returns whether it came so far, and what it said until then
+ */
+export async function killWhen(
+  stack: Pick<PulumiStack, "startUp" | "cancel">,
+  isThere: () => Promise<boolean>,
+  seconds: number,
+  everyMs = 50,
+): Promise<{ readonly there: boolean; readonly output: string }> {
+  const { child, done } = stack.startUp();
+  const end = Date.now() + seconds * 1000;
+  let there = false;
+  try {
+    while (!there && child.exitCode === null && Date.now() < end) {
+      there = await isThere();
+      if (!there) await delay(everyMs);
+    }
+  } finally {
+    killRun(child);
+  }
+  const { output } = await done;
+  await stack.cancel();
+  return { there, output };
+}

@@ -1,0 +1,145 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { stringify } from "yaml";
+import { readJournal, lastDone } from "../../components/cluster/journal";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { readUnsealKey } from "../../components/openbao/keys/keySecret";
+import { sealStatus } from "../../components/openbao/openBaoStatus";
+import { rollBackHarden, type HardenRun } from "./hardenRollback";
+import { startLoad } from "../load/clientLoad";
+import type { LoadLog } from "../load/loadLog";
+import { verifyAcknowledged } from "../load/verifyAcknowledged";
+import { changedNothing, moveThroughStages, StageFailed, type StageRun } from "../pulumi/runStages";
+import { withServers } from "../cluster/servers";
+import type { Claim } from "../claims/claim";
+import { KEY_SECRET } from "../objects/names";
+import { shareKeys } from "../options/seal";
+import { SEAL_NEEDS, STATIC, TRANSIT } from "../source/sealValues";
+import { collectionOf, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { openingSecret } from "../source/sourceSecrets";
+import { rootTokenOf } from "../source/tokens";
+import { verifySource } from "../source/verifySource";
+import { type HardenView, hardenClaims } from "../claims/hardenClaims";
+import type { Rehearsal } from "./setUp";
+
+export interface Hardened {
+  readonly stages: readonly StageRun[];
+  readonly claims: readonly Claim[];
+  /** What opened the servers before, and the key shares that do now: no Secret has them. */
+  readonly keys: readonly string[];
+  readonly failed?: StageFailed;
+}
+
+/** Goes on after stage land where that is wanted, with a client load of its own. */
+export async function rehearseHarden(given: Rehearsal): Promise<Hardened> {
+  const { harden: wanted } = given.options;
+  const none = { stages: [], claims: [], keys: [] };
+  if (wanted === undefined) return none;
+  try {
+    return await harden({ ...given, options: { ...given.options, harden: wanted } });
+  } catch (error) {
+    if (!(error instanceof StageFailed)) throw error;
+    given.log(error.message);
+    return { ...none, failed: error };
+  }
+}
+
+async function harden(run: HardenRun): Promise<Hardened> {
+  const { kube, runDir, stack, options, log } = run;
+  const ref = { ...KEY_SECRET, unsealKey: shareKeys(options.seal) };
+  const one = ref.unsealKey.length === 1 ? { ...ref, unsealKey: ref.unsealKey[0]! } : ref;
+  const { unsealKey, shares: oldKeys = [unsealKey] } = await readUnsealKey(kube, SOURCE_NAMESPACE, one);
+  // Outside of the run's folder, in which no key may lie.
+  const folder = mkdtempSync(join(tmpdir(), "openbao-harden-"));
+  try {
+    const keepKeyIn = join(folder, "recovery-key");
+    const config = { ...(await openingConfig(run)), keepKeyIn };
+    const back =
+      options.hardenRollback === true
+        ? await rollBackOrFail(run, config, { unsealKey, shares: oldKeys })
+        : [];
+    const load = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
+    const { kill, carry, replicas } = options;
+    let seen: LoadLog;
+    let stages: StageRun[];
+    let noChange: boolean;
+    try {
+      stages = await moveThroughStages(stack, kube, { kill, carry, replicas, hardenBy: config }, log);
+      noChange = changedNothing(await stack.up());
+    } finally {
+      seen = await load.stop();
+    }
+    const kept = readFileSync(keepKeyIn, "utf8").trim().split("\n").join() === oldKeys.join();
+    const view = { ...(await look(run, oldKeys, seen)), kept, noChange };
+    const keys = [...oldKeys, ...(run.pgpHolders?.secrets() ?? [])];
+    return { stages, claims: [...back, ...hardenClaims(view)], keys };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function rollBackOrFail(...given: Parameters<typeof rollBackHarden>): Promise<Claim[]> {
+  try {
+    return await rollBackHarden(...given);
+  } catch (cause) {
+    throw new StageFailed("harden", [], cause);
+  }
+}
+
+/** What the config names in the place of the key, and what that needs. */
+async function openingConfig({ kube, runDir, options, image, pgpHolders }: HardenRun): Promise<object> {
+  if (pgpHolders !== undefined) return { shares: pgpHolders.shares };
+  const kind = options.harden.kind === "static" ? "static" : "transit";
+  const secret = await openingSecret(kube, kind, image);
+  await kube.create(collectionOf(secret), secret);
+  return { seal: sealFiles(runDir, kind) };
+}
+
+/** The files that the config key `harden.seal` names. */
+function sealFiles(
+  runDir: string,
+  kind: "static" | "transit",
+): { readonly stanza: string; readonly values: string } {
+  const files = { stanza: join(runDir, "seal.hcl"), values: join(runDir, "seal-values.yaml") };
+  writeFileSync(files.stanza, kind === "static" ? STATIC : TRANSIT);
+  writeFileSync(files.values, stringify({ server: SEAL_NEEDS[kind] }));
+  return files;
+}
+
+async function look(
+  { kube, options, content }: HardenRun,
+  oldKeys: readonly string[],
+  load: LoadLog,
+): Promise<Omit<HardenView, "kept" | "noChange">> {
+  const token = await rootTokenOf(kube);
+  return withServers(kube, options, async (servers) => {
+    const nodes = [...servers.values()];
+    const journal = await readJournal(kube, SOURCE_NAMESPACE);
+    return {
+      wanted: options.harden,
+      seals: await Promise.all(nodes.map((bao) => sealStatus(bao))),
+      restarted: Number(lastDone(journal, "restart-sealed")?.observed.restarted),
+      holders: await holdersOf(kube, oldKeys),
+      differences: await verifySource(nodes[0]!, token, content),
+      compared: lastDone(journal, "compare-hardened")?.observed ?? {},
+      acknowledged: await verifyAcknowledged(nodes[0]!, token, load),
+      load,
+    };
+  });
+}
+
+/** Secrets and ConfigMaps of all namespaces with one of the keys in their data. */
+async function holdersOf(kube: KubeClient, keys: readonly string[]): Promise<string[]> {
+  type Holder = KubeObject & { readonly data?: Readonly<Record<string, string>> };
+  const [secrets, maps] = await Promise.all(
+    ["secrets", "configmaps"].map((kind) => kube.list<Holder>(`/api/v1/${kind}`)),
+  );
+  const has = (texts: readonly string[]) => texts.some((text) => keys.some((key) => text.includes(key)));
+  const plain = (text: string) => Buffer.from(text, "base64").toString("utf8");
+  return [
+    ...secrets!.filter(({ data = {} }) => has(Object.values(data).map(plain))),
+    ...maps!.filter(({ data = {} }) => has(Object.values(data))),
+  ].map(({ metadata }) => `${metadata?.namespace}/${metadata?.name}`);
+}

@@ -1,0 +1,164 @@
+// The rollback of stage harden, by the manual steps of docs/seals.md.
+import { existsSync } from "node:fs";
+import type { V1ConfigMap, V1StatefulSet } from "@kubernetes/client-node";
+import { git } from "../../components/checkout/git";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { statefulSetsPath } from "../../components/cluster/paths";
+import type { UnsealKey } from "../../components/openbao/keys/keySecret";
+import { health, sealStatus } from "../../components/openbao/openBaoStatus";
+import { exactPatch } from "../../components/release/values/originalValues";
+import { oldKeyIn } from "../../components/steps/harden/sealValues";
+import { waitFor } from "../cluster/waitFor";
+import { reasonOf } from "../pulumi/errorLines";
+import { killWhen } from "../pulumi/pulumiStack";
+import { LANDED_BRANCH } from "../claims/landedClaims";
+import { startLoad } from "../load/clientLoad";
+import type { LoadLog } from "../load/loadLog";
+import { verifyAcknowledged } from "../load/verifyAcknowledged";
+import { withServers } from "../cluster/servers";
+import type { Claim } from "../claims/claim";
+import { replaceRestarted, replaceStandby, type Servers, uidsOf } from "./replacedPods";
+import { KEY_SECRET, type SourceNames } from "../objects/names";
+import { checkoutIn } from "../source/platformCheckout";
+import type { Hardening } from "../options/seal";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { helmReleasePath } from "../source/sourceServer";
+import { rootTokenOf } from "../source/tokens";
+import { verifySource } from "../source/verifySource";
+import { type HardenRollbackView, hardenRollbackClaims } from "../claims/hardenClaims";
+import type { Rehearsal } from "./setUp";
+
+/** So long the stage may take until its first standby is open again. */
+const BEGIN_SECONDS = 600;
+const APPLIED_SECONDS = 180;
+export type HardenRun = Rehearsal & { readonly options: { readonly harden: Hardening } };
+
+type Way = Pick<HardenRollbackView, "replaced" | "isReverted" | "up" | "isUntouched">;
+
+/** Begins stage harden, ends the run before the point of no return, and goes back to stage land. */
+export async function rollBackHarden(run: HardenRun, config: object, key: UnsealKey): Promise<Claim[]> {
+  const { kube, runDir, options, content, log } = run;
+  const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
+  let way: Way;
+  let load: LoadLog;
+  try {
+    way = await withServers(kube, options, (servers) => goBack(run, config, key, servers));
+  } finally {
+    load = await running.stop();
+  }
+  // By new connections: the old ones may lead to a pod that is gone.
+  return withServers(kube, options, async (servers) => {
+    const nodes = [...servers.values()];
+    const token = await rootTokenOf(kube);
+    const view: HardenRollbackView = {
+      ...way,
+      former: options.seal,
+      seals: await Promise.all(nodes.map((bao) => sealStatus(bao))),
+      differences: await verifySource(nodes[0]!, token, content),
+      acknowledged: await verifyAcknowledged(nodes[0]!, token, load),
+      load,
+    };
+    log(`harden: taken back, ${way.replaced.join(", ")} restarted with the old key`);
+    return hardenRollbackClaims(view);
+  });
+}
+
+async function goBack(run: HardenRun, config: object, key: UnsealKey, servers: Servers): Promise<Way> {
+  const { kube, stack, options, log } = run;
+  const before = await renderedNow(kube, options.names);
+  const former = await uidsOf(kube, servers.keys());
+  const release = await helmReleasePath(kube);
+  const { spec } = await kube.get<Release>(release);
+  await stack.select("harden", { harden: config });
+  await endOnTheWay(run, servers);
+  log("harden: killed before its point of no return. The values are reverted");
+
+  const { revision } = await renderedNow(kube, options.names);
+  const now = (await kube.get<Release>(release)).spec?.values ?? {};
+  const values = exactPatch(now, spec?.values ?? {});
+  if (values !== undefined) await kube.mergePatch(release, { spec: { values } });
+  await forgetBranch(checkoutIn(run.runDir));
+  const isLeft = revision !== before.revision;
+  await waitFor("the former values to be applied", APPLIED_SECONDS, async () => {
+    const seen = await renderedNow(kube, options.names);
+    return isSame(seen, before) && !(isLeft && seen.revision === revision);
+  });
+
+  const old = { key, hasHook: options.hook !== "none" };
+  const restarted = await replaceRestarted(kube, servers, { former, revision, old });
+  // While people are awaited, no server restarts by the stage: the old key is proved on one all the same.
+  const replaced = restarted.length > 0 ? restarted : [await replaceStandby(kube, servers, old)];
+
+  const pods = await uidsOf(kube, servers.keys());
+  await stack.select("land", { harden: config });
+  const up = await stack.up();
+  const after = await uidsOf(kube, servers.keys());
+  return {
+    replaced,
+    up,
+    isReverted: isSame(await renderedNow(kube, options.names), before),
+    isUntouched: [...pods].every(([name, uid]) => after.get(name) === uid),
+  };
+}
+
+/**
+ * Kills the run once the first standby is open with the new seal, or once the new key waits for people.
+ * @throws Error when it does not come so far, or went too far
+ */
+async function endOnTheWay({ stack, options, pgpHolders }: HardenRun, servers: Servers): Promise<void> {
+  const { kind } = options.harden;
+  const nodes = [...servers.values()];
+  const isNew = async (bao: (typeof nodes)[number]) => {
+    const { type, sealed } = await sealStatus(bao);
+    if (type !== kind || sealed) throw new Error(`the seal is ${type}`);
+    return true;
+  };
+  // The first that says so is enough: another one may be restarting, and silent.
+  const hasBegun = () => Promise.any(nodes.map(isNew)).catch(() => false);
+  const { there, output } =
+    pgpHolders === undefined
+      ? await killWhen(stack, hasBegun, BEGIN_SECONDS, 500)
+      : await pgpHolders.away(() =>
+          killWhen(stack, () => Promise.resolve(existsSync(pgpHolders.shares.file)), BEGIN_SECONDS),
+        );
+  if (!there)
+    throw new Error(`stage harden ended before its first server had restarted: ${reasonOf(output)}`);
+  const codes = await Promise.all(nodes.map((bao) => health(bao)));
+  const leader = nodes[codes.indexOf(200)];
+  if (leader !== undefined && (await sealStatus(leader)).type !== "shamir")
+    throw new Error("a server with the new seal leads already, so there is no way back: the run ended late");
+}
+
+type Release = KubeObject & { readonly spec?: { readonly values?: Readonly<Record<string, unknown>> } };
+
+interface Rendered {
+  /** The server's config. */
+  readonly config: string;
+  /** How the pods get the old key, in words. */
+  readonly oldKey: string | undefined;
+  /** Of the StatefulSet. */
+  readonly revision: string;
+}
+
+async function renderedNow(kube: KubeClient, { statefulSet }: SourceNames): Promise<Rendered> {
+  const maps = `/api/v1/namespaces/${SOURCE_NAMESPACE}/configmaps`;
+  const { data } = await kube.get<V1ConfigMap & KubeObject>(`${maps}/${statefulSet}-config`);
+  const path = `${statefulSetsPath(SOURCE_NAMESPACE)}/${statefulSet}`;
+  const { spec, status } = await kube.get<V1StatefulSet & KubeObject>(path);
+  return {
+    config: JSON.stringify(data),
+    oldKey: oldKeyIn(spec?.template.spec, KEY_SECRET.name),
+    revision: status?.updateRevision ?? "",
+  };
+}
+
+function isSame(one: Rendered, other: Rendered): boolean {
+  return one.config === other.config && one.oldKey === other.oldKey;
+}
+
+/** Nobody merges it in a rehearsal; where somebody has, Git would not merge it a second time. */
+async function forgetBranch(checkout: string): Promise<void> {
+  await git(checkout, "switch", "--quiet", LANDED_BRANCH);
+  await git(checkout, "branch", "--quiet", "-D", `${LANDED_BRANCH}-harden`);
+}

@@ -1,0 +1,91 @@
+import { readJournal } from "../../components/cluster/journal";
+import { errorsClaim } from "../claims/runClaims";
+import { loadLogs, startLoad } from "../load/clientLoad";
+import type { LoadLog } from "../load/loadLog";
+import { loseStore, fromSnapshotFile } from "./restore";
+import { changedNothing, moveThroughStages, StageFailed, type StageRun } from "../pulumi/runStages";
+import { rehearseHarden } from "./harden";
+import { observeOutcome } from "../claims/outcome";
+import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { eventsOf, failedReport } from "../report/failedReport";
+import { movedReport } from "../report/movedReport";
+import { leakClaim } from "../claims/leaks/leakClaim";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import type { Rehearsal } from "./setUp";
+import { WayBack } from "./wayBack";
+import type { RunReport } from "../report/runReport";
+import { claimsAfterMove } from "../claims/claimsAfterMove";
+import type { PulumiRun } from "../pulumi/pulumiStack";
+
+/** A move that keeps the content, under client load: data paths migrate, none and restore, then harden if wanted. */
+export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
+  const { options, kube, runDir, stack, facts, outside } = run;
+  const isRestored = REHEARSED_PATHS[options.carry].fromSnapshotFile;
+  const sourceId = isRestored ? await fromSnapshotFile(kube, runDir, options) : undefined;
+  const { stages, noChange, load, failed, wayBack } = await moveUnderLoad(run);
+  if (failed !== undefined) return await reportFailure(run, failed, load);
+
+  const outcome = await observeOutcome(kube, loadLogs(runDir), run.content, options, sourceId);
+  await wayBack?.end();
+  const landed = await claimsAfterMove(run, load, outcome.journal);
+
+  const hardened = await rehearseHarden(run);
+  run.pgpHolders?.leave();
+  if (hardened.failed !== undefined) return await reportFailure(run, hardened.failed, load);
+
+  const recovery = [...outside.recovery, ...hardened.keys];
+  const moreClaims = [
+    ...(wayBack?.claims ?? []),
+    ...landed,
+    ...hardened.claims,
+    errorsClaim(stack.errors),
+    await leakClaim(kube, runDir, options.context === undefined, { ...outside, recovery }),
+  ];
+  const { evidence } = await stack.outputs();
+  const all = [...stages, ...hardened.stages];
+  return movedReport({ options, facts, stages: all, outcome, load, noChange, evidence, moreClaims });
+}
+
+/** Every stage and a second `pulumi up`, while a client writes. */
+async function moveUnderLoad(run: Rehearsal): Promise<{
+  stages: StageRun[];
+  noChange: boolean;
+  load: LoadLog;
+  failed: StageFailed | undefined;
+  wayBack: WayBack | undefined;
+}> {
+  const { options, kube, runDir, stack, keyHolders, review, log } = run;
+  const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
+  log("client load is writing");
+  const wayBack = options.way && new WayBack(run, options.way, running.file);
+  let stages: StageRun[] = [];
+  let load: LoadLog;
+  let noChange = false;
+  let failed: StageFailed | undefined;
+  try {
+    if (options.lost) await loseStore(kube, options);
+    await wayBack?.prepare();
+    const merge = review && ((held: PulumiRun) => review.merge(held));
+    stages = await moveThroughStages(stack, kube, { ...options, keyHolders, wayBack }, log, merge);
+    noChange = changedNothing(await stack.up());
+    log(`second pulumi up: ${noChange ? "no change" : "CHANGES"}`);
+  } catch (error) {
+    if (!(error instanceof StageFailed)) throw error;
+    failed = error;
+    log(error.message);
+  } finally {
+    await run.argoCd?.stop();
+    load = await running.stop();
+  }
+  return { stages, noChange, load, failed, wayBack };
+}
+
+async function reportFailure(
+  { kube, facts }: Rehearsal,
+  failed: StageFailed,
+  load: LoadLog,
+): Promise<RunReport> {
+  // Without an answer of the cluster the report still says which stage it was.
+  const journal = eventsOf(await readJournal(kube, SOURCE_NAMESPACE).catch(() => []));
+  return failedReport({ facts, failed, load, journal });
+}

@@ -1,0 +1,72 @@
+import { readJournal } from "../../components/cluster/journal";
+import { readKeySecret } from "../../components/openbao/keys/keySecret";
+import { unreviewedClaims } from "../claims/driftClaims";
+import { errorsClaim, stagesClaim } from "../claims/runClaims";
+import { abandonedStorageClaims } from "../claims/fileStorageClaim";
+import { leakClaim } from "../claims/leaks/leakClaim";
+import { changedNothing, moveThroughStages, StageFailed, type StageRun } from "../pulumi/runStages";
+import type { Claim } from "../claims/claim";
+import { bareReport, eventsOf } from "../report/failedReport";
+import type { RunReport } from "../report/runReport";
+import { KEY_SECRET } from "../objects/names";
+import { installReseedJob } from "../source/reseedJob";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { clusterIdOf, withServer } from "../cluster/servers";
+import { rollbackClaim } from "../claims/rollbackClaim";
+import { claimsOfReseed, keysInGit } from "../claims/reseedClaims";
+import type { Rehearsal } from "./setUp";
+
+/** The move of a store of which nothing is worth keeping. There is no client load: its token ends with the old store. */
+export async function rehearseReseed(run: Rehearsal): Promise<RunReport> {
+  const { options, kube, checkout } = run;
+  const throwAway = options.context === undefined;
+  await installReseedJob(kube, options.names, run.image);
+  const before = await readKeySecret(kube, SOURCE_NAMESPACE, KEY_SECRET);
+  const oldCluster = await withServer(kube, { names: options.names }, clusterIdOf);
+  return await reseedReport(run, async (noChange) => [
+    ...(await claimsOfReseed(kube, before, oldCluster, noChange, options)),
+    ...(await unreviewedClaims(kube, checkout, options)),
+    ...(options.storage === "file" && throwAway ? await abandonedStorageClaims(kube, options.names) : []),
+    ...(options.rollback === undefined ? [] : [rollbackClaim(await readJournal(kube, SOURCE_NAMESPACE))]),
+    errorsClaim(run.stack.errors),
+    await leakClaim(kube, run.runDir, throwAway),
+    ...(options.sops ? [await keysInGit(kube, checkout)] : []),
+  ]);
+}
+
+/**
+ * Takes the stack through the stages, and reports; a stage that fails, or a store that cannot be looked at, is a claim
+ * that does not hold.
+ */
+export async function reseedReport(
+  { options, kube, stack, facts, log }: Pick<Rehearsal, "options" | "kube" | "stack" | "facts" | "log">,
+  claimsOf: (noChange: boolean) => Promise<Claim[]>,
+): Promise<RunReport> {
+  let passed: readonly StageRun[] = [];
+  let failed: StageFailed | undefined;
+  let claims: Claim[] = [];
+  try {
+    passed = await moveThroughStages(stack, kube, options, log);
+  } catch (error) {
+    if (!(error instanceof StageFailed)) throw error;
+    failed = error;
+    passed = error.before;
+    log(error.message);
+  }
+  if (failed === undefined)
+    claims = await claimsOf(changedNothing(await stack.up())).catch((error: unknown) => [
+      {
+        claim: "the moved store could be looked at",
+        holds: false,
+        seen: error instanceof Error ? error.message : String(error),
+      },
+    ]);
+  // Without an answer of the cluster the report still says how far the run came.
+  const journal = await readJournal(kube, SOURCE_NAMESPACE).catch(() => []);
+  return bareReport({
+    facts,
+    passed,
+    claims: [stagesClaim(passed, failed), ...claims],
+    journal: eventsOf(journal),
+  });
+}

@@ -1,0 +1,46 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
+import { scale } from "../../components/server/serverState";
+import { podsPath } from "../../components/cluster/paths";
+import { volumeFolder } from "../cluster/claimVolume";
+import { dataClaim, firstPod } from "../objects/names";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { type Reach, withServer, clusterIdOf } from "../cluster/servers";
+import { serverAnswers } from "../source/sourceServer";
+import { rootTokenOf } from "../source/tokens";
+
+const SNAPSHOT_MS = 600_000;
+const POD_SECONDS = 120;
+/**
+ * Saves the snapshot file that `carry: restore` with `from: file` restores. Before the client load begins: all that it
+ * writes to the source is lost, and the report counts it.
+ * @returns the source's cluster id, which the program does not read on this path
+ */
+export async function fromSnapshotFile(kube: KubeClient, runDir: string, reach: Reach): Promise<string> {
+  const rootToken = await rootTokenOf(kube);
+  return await withServer(kube, reach, async (bao) => {
+    await saveSnapshot(bao, rootToken, join(runDir, "source.snap"), SNAPSHOT_MS);
+    return await clusterIdOf(bao);
+  });
+}
+
+/**
+ * The disaster for which snapshots are kept: the source's Raft store is gone, and its server has started on an empty
+ * volume, sealed and never initialised.
+ */
+export async function loseStore(kube: KubeClient, reach: Reach): Promise<void> {
+  const { names } = reach;
+  const folder = await volumeFolder(kube, dataClaim(names));
+  await scale(kube, SOURCE_NAMESPACE, names.statefulSet, 0);
+  await kube.waitFor<KubeObject>(podsPath(SOURCE_NAMESPACE), firstPod(names), (pod) => pod === undefined, {
+    what: `${firstPod(names)} to be gone`,
+    timeoutSeconds: POD_SECONDS,
+  });
+  for (const name of ["vault.db", "raft", "node-id"])
+    rmSync(join(folder, name), { recursive: true, force: true });
+  await scale(kube, SOURCE_NAMESPACE, names.statefulSet, 1);
+  await serverAnswers(kube, reach);
+}

@@ -1,0 +1,113 @@
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import type { SourceParts } from "../source/sourceParts";
+import type { Likeness } from "../like/likeness";
+import type { RehearsalOptions } from "../options/options";
+import { keyHoldersOf, type KeyHolders } from "../keyHolders/keyHolders";
+import { pgpHoldersOf, type PgpHolders } from "../keyHolders/pgpHolders";
+import { PulumiStack } from "../pulumi/pulumiStack";
+import { runFacts, type RunFacts } from "../report/failedReport";
+import { runnerKubeconfig } from "./runnerKubeconfig";
+import { stackConfig } from "./stackConfig";
+import type { FluxInstall } from "../flux/fluxInstall";
+import { FluxReview } from "../claims/fluxReview";
+import type { ChartApplier } from "../source/byArgoCd";
+import { installSource, type KeysOutside } from "../source/install";
+import { openBaoImage } from "../objects/names";
+import type { SourceVariant } from "../source/platformFiles";
+import { ArgoCd } from "../standins/argoCd/argoCd";
+import { startExternalSecrets } from "../standins/externalSecrets/start";
+import { acceptAlerts } from "../standins/prometheusOperator/alerts";
+import type { SourceContent } from "../source/content";
+import type { AfterMove } from "../claims/claimsAfterMove";
+
+/** The cluster and the programs around it, before the source is installed. */
+export interface Prepared {
+  readonly options: RehearsalOptions;
+  readonly parts: SourceParts;
+  /** Present for `--like`. */
+  readonly like?: Likeness | undefined;
+  readonly kube: KubeClient;
+  readonly runDir: string;
+  readonly startedAt: string;
+  /** Whether the stand-in for Flux's helm-controller runs. */
+  readonly helmController: boolean;
+  readonly log: (line: string) => void;
+}
+
+/** What the source is made from, and who applies it. */
+interface Source {
+  readonly checkout: string;
+  readonly variant: SourceVariant;
+  readonly flux: FluxInstall | undefined;
+  readonly applier: ChartApplier;
+}
+
+/** What every scenario starts from: a source with content, and a stack that has not run yet. */
+export interface Rehearsal extends Prepared, AfterMove {
+  readonly stack: PulumiStack;
+  readonly facts: RunFacts;
+  readonly content: SourceContent;
+  readonly image: string;
+  readonly outside: KeysOutside;
+  /** Those who have the source's key shares, where no Secret has them. */
+  readonly keyHolders: KeyHolders | undefined;
+  /** Those who get key shares from stage harden. */
+  readonly pgpHolders: PgpHolders | undefined;
+  /** Applies the values with `--delivery external`. */
+  readonly argoCd: ArgoCd | undefined;
+}
+
+/** Installs the source with its content, starts the stand-ins beside it, and makes the stack. */
+export async function setUp(prepared: Prepared, source: Source): Promise<Rehearsal> {
+  const { options, parts, like, kube, runDir, startedAt, helmController, log } = prepared;
+  const { checkout, variant, flux } = source;
+  const { apply, argoCd: realArgoCd } = source.applier;
+  const { keys, seed, namespaces, seal, token, names } = options;
+  const content = { keys, seed, namespaces };
+  const throwAway = options.context === undefined;
+  const outside = await installSource({
+    ...content,
+    overLimit: variant.storage !== "raft",
+    log,
+    kube,
+    apply,
+    ...variant,
+    token,
+    ...(parts.objects !== undefined && { objects: parts.objects }),
+    ...(parts.madeBy !== undefined && { madeBy: parts.madeBy.version }),
+    ...(flux !== undefined && { place: flux.place }),
+  });
+  const keyHolders = keyHoldersOf(outside, seal, log);
+  const pgpHolders = await pgpHoldersOf(options.harden, log);
+  await flux?.settled();
+  const review = flux === undefined ? undefined : new FluxReview(kube, flux.bare, log, variant);
+  const image = openBaoImage(parts.openbao.version);
+  // A cluster of the user's own may have the real operator, which the source's policies do not let in; the stand-in has no TLS.
+  const externalSecrets = throwAway && !options.tls ? [await startExternalSecrets(kube, names, image)] : [];
+  if (throwAway) await acceptAlerts(kube);
+  const argoCd = deliveryInfo(options).asksPeople
+    ? await new ArgoCd(kube, (more) => apply(variant, more), options.replicas, log).start(
+        throwAway && !realArgoCd,
+      )
+    : undefined;
+  const stack = new PulumiStack({
+    runDir,
+    kubeconfig: await runnerKubeconfig(kube, options, externalSecrets),
+    ...(options.context !== undefined && { context: options.context }),
+    ...(options.backend !== undefined && { backend: options.backend }),
+    config: {
+      ...(await stackConfig(options, runDir, checkout, externalSecrets, log)),
+      ...like?.derived.config,
+      ...(keyHolders !== undefined && { tokenFile: keyHolders.tokenFile }),
+    },
+    log,
+    hear: (chunk) => (keyHolders ?? pgpHolders)?.hear(chunk),
+  });
+  const facts = {
+    ...runFacts(options, parts, startedAt, { helmController, realArgoCd }),
+    ...(like && { like: { stack: like.stack, notRehearsed: like.derived.notRehearsed } }),
+  };
+  const actors = { keyHolders, pgpHolders, review, argoCd, realArgoCd };
+  return { ...prepared, ...actors, checkout, stack, facts, content, image, outside };
+}

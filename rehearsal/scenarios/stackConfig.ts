@@ -1,0 +1,90 @@
+import { join } from "node:path";
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import type { RehearsalOptions } from "../options/options";
+import {
+  HELM_RELEASE_FILE,
+  RAFT_POLICY_FILE,
+  REPLICA_FLOOR_FILE,
+  VALUES_FILE,
+  VARIABLES_FILE,
+} from "../source/platformFiles";
+import { type SourceContent, namespaceNames } from "../source/content";
+import { ONE_KEY, shareKeys, type Opening } from "../options/seal";
+import { useSops } from "../source/sopsCheckout";
+import { TLS_CONFIG } from "../cluster/servers";
+import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts";
+import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { LATE } from "../source/loadEngines";
+import { REBUILT, RESEED_JOB } from "../source/reseedJob";
+
+/** Everything that the source's root namespace may be loaded with, each mount by its name. */
+const GIVEN_UP = ["kv1/", "secret/", "transit/", "pki/", "sys/", "auth/", "identity/", `${LATE}/`];
+
+/** What a rehearsal's stack is told about its checkout, as the config key `git`. */
+function gitConfig(
+  checkout: string,
+  delivery: RehearsalOptions["delivery"],
+  push: boolean,
+): Readonly<Record<string, unknown>> {
+  return {
+    checkout,
+    push,
+    networkPolicy: RAFT_POLICY_FILE,
+    replicaFloor: REPLICA_FLOOR_FILE,
+    ...(deliveryInfo({ delivery }).hasHelmRelease
+      ? { helmRelease: HELM_RELEASE_FILE, variables: VARIABLES_FILE }
+      : { values: VALUES_FILE }),
+  };
+}
+
+/** So long a step waits for people. They sit at their terminals, but once one of them is away. */
+const UNSEAL_SECONDS = 120;
+
+/** What the stack is told about the keys; auto-unseal needs no word. */
+function sealConfig(seal = ONE_KEY): Readonly<Record<string, unknown>> {
+  if (seal.kind === "people") return { unseal: "people", unsealTimeoutSeconds: UNSEAL_SECONDS };
+  const unsealKey = shareKeys(seal);
+  return unsealKey.length > 1 ? { keySecret: { unsealKey } } : {};
+}
+
+/** The stack's config, over that of Pulumi.dev.yaml. */
+export async function stackConfig(
+  options: Pick<RehearsalOptions, "delivery" | "flux" | "sops" | "context" | "tls" | "carry"> &
+    Pick<SourceContent, "namespaces"> &
+    Pick<Opening, "seal"> &
+    Partial<Pick<RehearsalOptions, "names" | "replicas">>,
+  runDir: string,
+  checkout: string,
+  externalSecrets: readonly object[],
+  log: (line: string) => void,
+): Promise<Readonly<Record<string, unknown>>> {
+  const sopsKeyFile = options.sops && { keySecret: await useSops(checkout, runDir, log) };
+  return {
+    delivery: options.delivery,
+    ...(options.names !== undefined && { release: options.names.statefulSet }),
+    ...(options.replicas !== undefined && options.replicas !== 3 && { replicas: options.replicas }),
+    ...(!deliveryInfo(options).asksPeople && {
+      git: { ...gitConfig(checkout, options.delivery, options.flux), ...sopsKeyFile },
+    }),
+    inventory: { volatile: ["secret/load/"] },
+    externalSecrets,
+    ...(options.context === undefined && { alerts: ALERTS_CONFIG }),
+    ...(options.tls && { tls: TLS_CONFIG }),
+    ...sealConfig(options.seal),
+    ...carryConfig(options, runDir),
+  };
+}
+
+/** The config keys that belong to the data path. */
+function carryConfig(
+  { carry, namespaces }: Pick<RehearsalOptions, "carry"> & Pick<SourceContent, "namespaces">,
+  runDir: string,
+): Record<string, unknown> {
+  const { makesNewKeys, usesSnapshot, fromSnapshotFile } = REHEARSED_PATHS[carry];
+  const file = join(runDir, "source.snap");
+  if (fromSnapshotFile) return { carry: "restore", snapshot: { file, from: "file" } };
+  if (!makesNewKeys) return usesSnapshot ? { carry, snapshot: { file } } : { carry };
+  const jobs = [{ name: RESEED_JOB, rebuilds: [REBUILT.path] }];
+  const children = namespaceNames(namespaces).filter((name) => !name.includes("/"));
+  return { carry, reseed: { jobs, discard: [...GIVEN_UP, ...children.map((name) => `${name}/`)] } };
+}

@@ -1,0 +1,142 @@
+// A way back that loses no write. Beside the client's writes, an administrator changes on Raft what a plain copy would miss.
+import { isEntryOf, readJournal } from "../../components/cluster/journal";
+import type { KeepingWay } from "../../components/config/wayBack";
+import type { OpenBao } from "../../components/openbao/openBaoClient";
+import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
+import type { Claim } from "../claims/claim";
+import { activeOf, withServers } from "../cluster/servers";
+import { readLoadLog } from "../load/clientLoad";
+import { longestOutage } from "../load/loadLog";
+import { verifyAcknowledged } from "../load/verifyAcknowledged";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { reasonOf } from "../pulumi/errorLines";
+import type { AroundWayBack } from "../pulumi/runStages";
+import { baoSession, type BaoSession } from "../source/baoSession";
+import { rootTokenOf } from "../source/tokens";
+import type { Rehearsal } from "./setUp";
+
+/** The name of the mounts and of the policy that are made on Raft. */
+const NEW = "made-on-raft";
+const NAMESPACE = "team-on-raft";
+/** A mount from before the move. */
+const OLD = "made-on-files";
+const DELETED = `${OLD}/deleted-on-raft`;
+/** A name that Raft takes, and file storage does not. */
+const UNFIT = `${OLD}/${"n".repeat(250)}`;
+const VALUE = { word: "kept" };
+
+export class WayBack implements AroundWayBack {
+  readonly claims: Claim[] = [];
+  private beganMs = 0;
+
+  /** @param loadFile the log of the client, which writes all the time */
+  constructor(
+    private readonly run: Rehearsal,
+    readonly way: KeepingWay,
+    private readonly loadFile: string,
+  ) {}
+
+  /** Before the move. */
+  async prepare(): Promise<void> {
+    await this.asRoot(1, async (root) => {
+      await root.call("POST", `sys/mounts/${OLD}`, { type: "kv" });
+      await root.call("PUT", DELETED, VALUE);
+    });
+  }
+
+  async before(): Promise<void> {
+    const { rollback, replicas } = this.run.options;
+    const servers = rollback === "cutover" ? 1 : replicas;
+    await this.asRoot(servers, async (root) => {
+      await root.call("POST", `sys/namespaces/${NAMESPACE}`, {});
+      for (const session of [root, root.inNamespace(NAMESPACE)]) {
+        await session.call("POST", `sys/mounts/${NEW}`, { type: "kv" });
+        await session.call("PUT", `${NEW}/secret`, VALUE);
+      }
+      await root.call("PUT", `sys/policies/acl/${NEW}`, {
+        policy: `path "${NEW}/*" { capabilities = ["read"] }`,
+      });
+      await root.call("DELETE", DELETED);
+    });
+    if (this.way === "keep-writes") this.claims.push(await this.refusesUnfitName(servers));
+    this.beganMs = Date.now();
+  }
+
+  async after(): Promise<void> {
+    const load = readLoadLog(this.loadFile);
+    const pause = `no write for ${(longestOutage(load, this.beganMs).lengthMs / 1000).toFixed(1)} s`;
+    await this.asRoot(1, async (root, bao, token) => {
+      const { checked, lost, wrong } = await verifyAcknowledged(bao, token, load);
+      const { storageType } = await sealStatus(bao);
+      const members = storageType === "raft" ? (await raftPeers(bao, token)).length : 1;
+      this.claims.push(
+        {
+          claim: `the way back (${this.way}) kept every acknowledged write`,
+          ofContent: true,
+          holds:
+            checked > 0 &&
+            lost.length + wrong.length === 0 &&
+            members === 1 &&
+            storageType === (this.way === "one-node" ? "raft" : "file"),
+          seen: `${checked} checked on ${members} server with storage ${storageType}, ${lost.length} lost, ${wrong.length} wrong; ${pause}`,
+        },
+        await changesClaim(root, "after the way back"),
+      );
+    });
+  }
+
+  /** At the end of the second move. */
+  async end(): Promise<void> {
+    const { replicas } = this.run.options;
+    this.claims.push(await this.asRoot(replicas, (root) => changesClaim(root, "after the second move")));
+  }
+
+  private async refusesUnfitName(servers: number): Promise<Claim> {
+    const { stack, kube } = this.run;
+    await this.asRoot(servers, (root) => root.call("PUT", UNFIT, VALUE));
+    const { code, output } = await stack.up();
+    const touched = (await readJournal(kube, SOURCE_NAMESPACE)).some(
+      isEntryOf(["rollback-one-voter", "rollback-stop"]),
+    );
+    await this.asRoot(servers, (root) => root.call("DELETE", UNFIT));
+    const why = reasonOf(output);
+    const named = /entry [0-9a-f]{8}: a part of its name is too long/.exec(why)?.[0];
+    return {
+      claim: "a name that file storage cannot hold is refused by its id, before anything stops",
+      holds: code !== 0 && named !== undefined && !touched && !output.includes("n".repeat(250)),
+      seen: named ?? why,
+    };
+  }
+
+  /** On the active one of so many servers. */
+  private async asRoot<T>(
+    replicas: number,
+    work: (root: BaoSession, bao: OpenBao, token: string) => Promise<T>,
+  ): Promise<T> {
+    const { kube, options } = this.run;
+    const token = await rootTokenOf(kube);
+    return withServers(kube, { ...options, replicas }, async (servers) => {
+      const bao = await activeOf([...servers.values()]);
+      return work(baoSession(bao, token), bao, token);
+    });
+  }
+}
+
+async function changesClaim(root: BaoSession, when: string): Promise<Claim> {
+  const status = async (session: BaoSession, path: string) =>
+    (await session.reply("GET", path, undefined, [404])).status;
+  const found = {
+    mount: await status(root, `${NEW}/secret`),
+    namespace: await status(root.inNamespace(NAMESPACE), `${NEW}/secret`),
+    policy: await status(root, `sys/policies/acl/${NEW}`),
+  };
+  const deleted = await status(root, DELETED);
+  return {
+    claim: `${when}, a mount, a policy and a namespace that were made on Raft are there, and a secret that was deleted is not`,
+    ofContent: true,
+    holds: Object.values(found).every((one) => one === 200) && deleted === 404,
+    seen: Object.entries({ ...found, deleted })
+      .map(([what, code]) => `${what}: HTTP ${code}`)
+      .join(", "),
+  };
+}

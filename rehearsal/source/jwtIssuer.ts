@@ -1,0 +1,100 @@
+import { generateKeyPairSync, sign } from "node:crypto";
+import { join } from "node:path";
+import { numberAt } from "../../components/cluster/fields";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { placeScript } from "../cluster/placeProgram";
+import { LOAD_NAMESPACE, scriptSpec } from "../objects/clientObjects";
+import { NODE_IMAGE } from "../objects/names";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { secret, type TextSecret } from "./sourceSecrets";
+import { newCertificate } from "./sourceTls";
+
+/** Who signs the JWTs that a source takes. Its private key is gone once it has signed one. */
+export interface Issuer {
+  readonly url: string;
+  /** What a server asks it for, by path. */
+  readonly documents: Readonly<Record<string, string>>;
+  readonly audience: string;
+  readonly jwt: string;
+}
+
+const NAME = "issuer";
+const DEPLOYMENTS = `/apis/apps/v1/namespaces/${LOAD_NAMESPACE}/deployments`;
+const HOST = `${NAME}.${LOAD_NAMESPACE}.svc`;
+/** The platform's policies let OpenBao out to this port: the API server has it, too. */
+const PORT = 6443;
+/** Where an audit device of type socket or http can send to. */
+export const AUDIT_SINK = { address: `${HOST}:443`, uri: `https://${HOST}/audit` };
+/** The platform's values mount this Secret, and name its file in SSL_CERT_FILE. */
+const CA_SECRET = "company-ca";
+const VALID_SECONDS = 365 * 24 * 3600;
+
+/** An issuer with a new key, for whoever serves its documents at `url`. */
+export function newIssuer(url: string): Issuer {
+  const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  const head = { alg: "ES256", kid: "rehearsal" };
+  const audience = "openbao";
+  const iat = Math.floor(Date.now() / 1000);
+  const claims = { iss: url, sub: "pipeline", aud: audience, iat, exp: iat + VALID_SECONDS };
+  const signed = [head, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+    .join(".");
+  const signature = sign("sha256", Buffer.from(signed), { key: privateKey, dsaEncoding: "ieee-p1363" });
+  const documents = {
+    ".well-known/openid-configuration": JSON.stringify({ issuer: url, jwks_uri: `${url}/keys` }),
+    keys: JSON.stringify({ keys: [{ ...publicKey.export({ format: "jwk" }), ...head }] }),
+  };
+  return { url, documents, audience, jwt: `${signed}.${signature.toString("base64url")}` };
+}
+
+/**
+ * Starts an issuer in the clients' namespace, with a certificate of a new CA. Only a pod with the server's variables and
+ * mounts trusts it, as with a company's own CA.
+ * @returns the issuer, and the Secret with that CA for the source's namespace
+ */
+export async function startIssuer(kube: KubeClient): Promise<{ issuer: Issuer; ca: TextSecret }> {
+  const issuer = newIssuer(`https://${HOST}`);
+  const certificate = await newCertificate(NAME, [`DNS:${HOST}`]);
+  await placeScript(kube, join(__dirname, `${NAME}.ts`), NAME);
+  for (const [collection, object] of objects(issuer, certificate)) await kube.create(collection, object);
+  return { issuer, ca: secret(SOURCE_NAMESPACE, CA_SECRET, { "ca.crt": certificate["ca.crt"] }) };
+}
+
+/** Its image may have to be pulled, and a server tries its audit devices when it is initialised. */
+export async function issuerRuns(kube: KubeClient): Promise<void> {
+  const runs = (seen: unknown) => numberAt(seen, "status", "readyReplicas") === 1;
+  const what = `Deployment ${NAME} in ${LOAD_NAMESPACE} to run (can the nodes pull the image ${NODE_IMAGE}?)`;
+  await kube.waitFor(DEPLOYMENTS, NAME, runs, { what, timeoutSeconds: 300 });
+}
+
+function objects(
+  { documents }: Issuer,
+  certificate: Record<string, string>,
+): [collection: string, object: KubeObject & { data?: object; spec?: object }][] {
+  const core = `/api/v1/namespaces/${LOAD_NAMESPACE}`;
+  const metadata = { name: NAME };
+  const labels = { app: NAME };
+  const data = { "documents.json": JSON.stringify(documents) };
+  const volumes = [
+    { name: "documents", configMap: { name: NAME } },
+    { name: "tls", secret: { secretName: NAME, defaultMode: 0o440 } },
+  ];
+  const pod = scriptSpec({ name: NAME, args: [String(PORT)], volumes });
+  const template = { metadata: { labels }, spec: { ...pod, automountServiceAccountToken: false } };
+  const ports = [{ port: 443, targetPort: PORT }];
+  return [
+    [`${core}/secrets`, secret(LOAD_NAMESPACE, NAME, certificate)],
+    [`${core}/configmaps`, { apiVersion: "v1", kind: "ConfigMap", metadata, data }],
+    [`${core}/services`, { apiVersion: "v1", kind: "Service", metadata, spec: { selector: labels, ports } }],
+    [
+      DEPLOYMENTS,
+      {
+        apiVersion: "apps/v1",
+        kind: "Deployment",
+        metadata,
+        spec: { selector: { matchLabels: labels }, template },
+      },
+    ],
+  ];
+}

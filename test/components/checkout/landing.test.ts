@@ -1,0 +1,605 @@
+import assert from "node:assert/strict";
+import {
+  mkdirSync,
+  writeFileSync,
+  readFileSync,
+  rmSync,
+  unlinkSync,
+  symlinkSync,
+  lstatSync,
+  cpSync,
+  existsSync,
+} from "node:fs";
+import { join, dirname, basename } from "node:path";
+import { execFileSync } from "node:child_process";
+import { parse } from "yaml";
+import { type LandPlan, land, foreignChanges } from "../../../components/checkout/landing";
+import {
+  VARIABLES_FILE,
+  HELM_RELEASE_FILE,
+  RAFT_POLICY_FILE,
+  REPLICA_FLOOR_FILE,
+} from "../../../rehearsal/source/platformFiles";
+import { pushBranch, words } from "../../../components/checkout/git";
+import { type Direction, networkPolicyObject } from "../../../components/cluster/raftPolicyObjects";
+import { kustomizationOf } from "../../../components/checkout/networkPolicyEdit";
+import { RECORD_CALLS, armFailpoint, FAILPOINT } from "../../../components/cluster/failpoint";
+import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout";
+import { parseRecord } from "../../faults/chooseFaults";
+
+const STEP = "land-git";
+
+const place = { namespace: "openbao", release: "openbao" };
+
+const both: Direction[] = ["Ingress", "Egress"];
+
+const objects = [networkPolicyObject(place, both)];
+
+/** What the branch says, and whether anything is left beside it. */
+function stateOf(checkout: LandingCheckout): object {
+  return {
+    tree: checkout.git("rev-parse", `${checkout.plan.branch}^{tree}`),
+    subjects: checkout.git("log", "--format=%s", "main..openbao-raft"),
+    status: checkout.git("status", "--porcelain", "--ignored"),
+  };
+}
+
+describe("landing in Git (hazard F69)", () => {
+  let made: LandingCheckout;
+  let dir: string;
+  let checkout: string;
+  let plan: LandPlan;
+
+  beforeEach(async () => {
+    made = await LandingCheckout.make();
+    ({ dir, plan } = made);
+    ({ checkout } = plan);
+  });
+
+  const git = (...args: string[]) => made.git(...args);
+  const commitAll = () => made.commitAll();
+  const release = () => made.release;
+  const read = (file: string) => made.read(file);
+
+  it("makes one commit a theme, the count first (Raft never asks for one node), and leaves main as it was", async () => {
+    const main = git("rev-parse", "main");
+    const result = await land(plan);
+    assert.equal(git("rev-parse", "main"), main);
+    assert.deepEqual(git("log", "--format=%s", "main..openbao-raft").split("\n"), [
+      "feat(openbao): run on Raft with 3 nodes",
+      "feat(openbao): ask for 3 replicas",
+    ]);
+    assert.deepEqual(result.changed, [VARIABLES_FILE, HELM_RELEASE_FILE]);
+    const server = result.values["server"] as { ha: { replicas: unknown }; standalone: { enabled: unknown } };
+    assert.equal(server.ha.replicas, 3);
+    assert.equal(server.standalone.enabled, false);
+  });
+
+  it("puts the Talos rule into the file of the config, as a commit of its own, before the others (F44)", async () => {
+    const file = "talos/patches.yaml";
+    mkdirSync(join(checkout, "talos"));
+    writeFileSync(join(checkout, file), "# patches\n");
+    git("add", file);
+    commitAll();
+    const result = await land({ ...plan, talos: { file, nodeSubnets: ["10.0.0.0/24"] } });
+    assert.equal(result.commits[0], "feat(talos): let nodes reach nodes on OpenBao's Raft ports");
+    assert.match(readFileSync(join(checkout, file), "utf8"), /^# patches\n.*name: openbao-raft\n/s);
+    assert.deepEqual(git("show", "--format=", "--name-only", "HEAD~2"), file);
+    assert.deepEqual((await land({ ...plan, talos: { file, nodeSubnets: ["10.0.0.0/24"] } })).commits, []);
+  });
+
+  it("edits a HelmRelease of another name and namespace, below the key of a dependency, and nothing else", async () => {
+    const text = read(HELM_RELEASE_FILE)
+      .replace("name: openbao\n  namespace: openbao", "name: secrets-store\n  namespace: flux-system")
+      .replace(/\n {2}values:\n([^]*)$/, (_, values: string) => {
+        const below = values.replace(/^(?=.)/gm, "  ");
+        return `\n  values:\n    database:\n      size: 1Gi\n    vault:\n${below}`;
+      });
+    writeFileSync(release(), text);
+    commitAll();
+    const ref = { namespace: "flux-system", name: "secrets-store", dependency: "vault" };
+    const { values } = await land({ ...plan, ref });
+    assert.equal((values["server"] as { ha: { replicas: unknown } }).ha.replicas, 3);
+    const landed = parse(read(HELM_RELEASE_FILE)) as { spec: { values: Record<string, object> } };
+    assert.deepEqual(Object.keys(landed.spec.values), ["database", "vault"]);
+    assert.deepEqual(Object.keys(landed.spec.values["vault"]!), ["injector", "server", "ui"]);
+    await assert.rejects(land(plan), /the file has no HelmRelease openbao for namespace openbao/);
+  });
+
+  it("writes the count alone where an object of spec.valuesFrom asks for Raft already", async () => {
+    const config = 'storage "raft" {}';
+    const referred = { server: { ha: { enabled: true, raft: { enabled: true, config } } } };
+    const { values } = await land({ ...plan, referred });
+    const { ha } = values["server"] as { ha: object };
+    assert.deepEqual(ha, { replicas: 3 });
+  });
+
+  it("finds nothing to do the second time", async () => {
+    const first = await land(plan);
+    const second = await land(plan);
+    assert.deepEqual(second.commits, []);
+    assert.deepEqual(second.changed, []);
+    assert.equal(second.head, first.head);
+  });
+
+  it("makes both edits where release and variables stand in one file", async () => {
+    const variables = readFileSync(join(checkout, VARIABLES_FILE), "utf8").replace(/^---\n/, "");
+    writeFileSync(release(), `${read(HELM_RELEASE_FILE)}---\n${variables}`);
+    commitAll();
+    const { values, commits } = await land({ ...plan, variables: HELM_RELEASE_FILE });
+    assert.equal(commits.length, 2);
+    const server = values["server"] as { ha: { replicas: unknown }; standalone: { enabled: unknown } };
+    assert.equal(server.ha.replicas, 3);
+    assert.equal(server.standalone.enabled, false);
+  });
+
+  it("commits as the user that git's config names, and as itself when it names none", async () => {
+    const before = { ...process.env };
+    for (const key of Object.keys(process.env).filter((name) => /^(GIT_|EMAIL$)/.test(name))) {
+      delete process.env[key];
+    }
+    process.env["GIT_CONFIG_GLOBAL"] = "/dev/null";
+    process.env["GIT_CONFIG_NOSYSTEM"] = "1";
+    try {
+      const author = (): string => git("log", "-1", "--format=%an <%ae>");
+      for (const key of ["user.name", "user.email"]) git("config", "--local", key, "");
+      await land(plan);
+      assert.equal(author(), "openbao-raft-migration <openbao-raft-migration@localhost>");
+      git("config", "--local", "user.name", "Ann");
+      git("config", "--local", "user.email", "ann@localhost");
+      await land({ ...plan, replicas: 5 });
+      assert.equal(author(), "Ann <ann@localhost>");
+    } finally {
+      for (const key of Object.keys(process.env)) delete process.env[key];
+      Object.assign(process.env, before);
+    }
+  });
+
+  it("lets the user's hook refuse, with its words, and leaves a clean tree", async () => {
+    const hook = putHook(join(checkout, ".git"), "pre-commit", "echo lint says no >&2\nexit 1");
+    await assert.rejects(land(plan), { name: "LandRefusal", message: /lint says no/ });
+    assert.equal(git("status", "--porcelain"), "");
+    rmSync(hook);
+    assert.equal((await land(plan)).commits.length, 2);
+  });
+
+  it("makes no branch for a file that it does not understand", async () => {
+    writeFileSync(release(), read(HELM_RELEASE_FILE).replace("kind: HelmRelease", "kind: Other"));
+    commitAll();
+    await assert.rejects(land(plan), { name: "LandRefusal", message: /no HelmRelease/ });
+    assert.equal(git("branch", "--list", plan.branch), "");
+  });
+
+  it("refuses a link that only the branch has, and leaves the file outside as it was", async () => {
+    git("switch", "--quiet", "--create", plan.branch);
+    const outside = join(dir, "outside.yaml");
+    const text = readFileSync(join(checkout, VARIABLES_FILE), "utf8");
+    writeFileSync(outside, text);
+    unlinkSync(join(checkout, VARIABLES_FILE));
+    symlinkSync(outside, join(checkout, VARIABLES_FILE));
+    commitAll();
+    git("switch", "--quiet", "main");
+    await assert.rejects(land(plan), { name: "LandRefusal" });
+    assert.equal(readFileSync(outside, "utf8"), text);
+    assert.equal(git("branch", "--show-current"), "main");
+  });
+
+  it("refuses a folder that is not there", async () => {
+    await assert.rejects(land({ ...plan, checkout: join(dir, "none") }), /there is no such folder/);
+  });
+
+  it("refuses a tree with changes that are not committed, and writes nothing", async () => {
+    writeFileSync(join(checkout, "draft.txt"), "mine");
+    await assert.rejects(land(plan), /not committed/);
+    assert.equal(git("branch", "--show-current"), "main");
+  });
+
+  it("refuses a file that is not there, by its name", async () => {
+    await assert.rejects(
+      land({ ...plan, variables: "k8s/none.yaml" }),
+      /k8s\/none\.yaml: the checkout has no committed file/,
+    );
+  });
+
+  it("refuses a link, which could lead out of the checkout", async () => {
+    const outside = join(dir, "outside.yaml");
+    writeFileSync(outside, readFileSync(join(checkout, VARIABLES_FILE)));
+    unlinkSync(join(checkout, VARIABLES_FILE));
+    symlinkSync(outside, join(checkout, VARIABLES_FILE));
+    commitAll();
+    await assert.rejects(land(plan), /the checkout has no committed file/);
+  });
+
+  it("refuses a folder that is no repository", async () => {
+    await assert.rejects(land({ ...plan, checkout: dir }), /git finds no repository/);
+  });
+
+  /** All texts after landing, with the branch put back to where a run that was killed after `commits` commits left it. */
+  async function killedAfter(commits: number): Promise<{ variables: string; helmRelease: string }> {
+    await land(plan);
+    const texts = { variables: read(VARIABLES_FILE), helmRelease: read(HELM_RELEASE_FILE) };
+    git("reset", "--quiet", "--hard", commits === 0 ? "main" : "HEAD~1");
+    return texts;
+  }
+
+  describe("after a run that was killed between write and commit", () => {
+    const kills: Record<string, (texts: { variables: string; helmRelease: string }) => void> = {
+      "the file was written": ({ helmRelease }) => writeFileSync(release(), helmRelease),
+      "the file was staged": ({ helmRelease }) => {
+        writeFileSync(release(), helmRelease);
+        git("add", "--", HELM_RELEASE_FILE);
+      },
+      "the draft had not taken the file's place": ({ helmRelease }) =>
+        writeFileSync(
+          join(dirname(release()), `.${basename(release())}.openbao-land`),
+          helmRelease.slice(0, 100),
+        ),
+    };
+    for (const [title, kill] of Object.entries(kills)) {
+      it(`goes on: ${title}`, async () => {
+        const texts = await killedAfter(1);
+        kill(texts);
+        // The gate looks by this, and must not block the run that puts it right.
+        assert.deepEqual(await foreignChanges(plan), []);
+        const result = await land(plan);
+        assert.deepEqual(result.commits, ["feat(openbao): run on Raft with 3 nodes"]);
+        assert.equal(git("status", "--porcelain"), "");
+        assert.equal(read(HELM_RELEASE_FILE), texts.helmRelease);
+      });
+    }
+
+    it("goes on where Git writes Windows line ends into the tree", async () => {
+      git("config", "core.autocrlf", "true");
+      git("rm", "--cached", "-r", "--quiet", ".");
+      git("reset", "--quiet", "--hard");
+      assert.match(read(HELM_RELEASE_FILE), /\r\n/);
+      const { helmRelease } = await killedAfter(1);
+      // As git gives it, and as an editor that makes them Unix ones.
+      for (const text of [helmRelease, helmRelease.replaceAll("\r\n", "\n")]) {
+        writeFileSync(release(), text);
+        assert.deepEqual(await foreignChanges(plan), []);
+      }
+      assert.deepEqual((await land(plan)).commits, ["feat(openbao): run on Raft with 3 nodes"]);
+      assert.equal(git("status", "--porcelain"), "");
+    });
+
+    it("never writes through a link that lies in the draft's place, where git ignores it", async () => {
+      const other = join(dir, "other");
+      writeFileSync(other, "not ours\n");
+      writeFileSync(join(checkout, ".git/info/exclude"), ".*.openbao-land\n");
+      symlinkSync(other, join(dirname(release()), `.${basename(release())}.openbao-land`));
+      await land(plan);
+      assert.equal(readFileSync(other, "utf8"), "not ours\n");
+      assert.equal(lstatSync(release()).isFile(), true);
+    });
+
+    it("refuses when the same file holds an edit of somebody else too, by the file's name", async () => {
+      const { helmRelease } = await killedAfter(1);
+      writeFileSync(release(), `${helmRelease}# mine\n`);
+      assert.deepEqual(await foreignChanges(plan), [HELM_RELEASE_FILE]);
+      await assert.rejects(land(plan), (error: Error) => error.message.includes(HELM_RELEASE_FILE));
+      assert.match(read(HELM_RELEASE_FILE), /# mine/);
+    });
+
+    it("refuses our own edit on a branch that is not ours: somebody made it there by hand", async () => {
+      const { helmRelease } = await killedAfter(0);
+      git("switch", "--quiet", "main");
+      writeFileSync(release(), helmRelease);
+      await assert.rejects(land(plan), /not committed/);
+      assert.equal(read(HELM_RELEASE_FILE), helmRelease);
+    });
+  });
+
+  describe("refuses a checkout in which a commit could surprise, and leaves it as it is", () => {
+    const cases: Record<string, [prepare: () => void, words: RegExp]> = {
+      "a detached HEAD": [
+        () => git("switch", "--quiet", "--detach"),
+        /a detached HEAD.*git -C .* switch BRANCH/,
+      ],
+      "an unfinished merge": [
+        () => {
+          git("switch", "--quiet", "--create", "other");
+          writeFileSync(release(), read(HELM_RELEASE_FILE).replace("openbao", "other"));
+          commitAll();
+          git("switch", "--quiet", "main");
+          writeFileSync(release(), read(HELM_RELEASE_FILE).replace("openbao", "third"));
+          commitAll();
+          assert.throws(() => execFileSync("git", ["-C", checkout, "merge", "other"], { stdio: "ignore" }));
+        },
+        /an unfinished merge.*git merge --abort/,
+      ],
+      "an unfinished rebase": [
+        () => mkdirSync(join(checkout, ".git/rebase-merge")),
+        /an unfinished rebase.*--abort/,
+      ],
+      "a lock of another git": [
+        () => writeFileSync(join(checkout, ".git/index.lock"), ""),
+        /index\.lock.*remove the lock/,
+      ],
+      "the branch in another working tree": [
+        () => git("worktree", "add", "--quiet", "-b", "openbao-raft", join(dir, "tree")),
+        /openbao-raft is checked out in another working tree \(.*tree\).*git worktree remove/,
+      ],
+      "a branch behind its upstream": [
+        () => {
+          git("init", "--quiet", "--bare", join(dir, "origin.git"));
+          git("remote", "add", "origin", join(dir, "origin.git"));
+          git("switch", "--quiet", "--create", "openbao-raft");
+          writeFileSync(release(), `${read(HELM_RELEASE_FILE)}# theirs\n`);
+          commitAll();
+          git("push", "--quiet", "--set-upstream", "origin", "openbao-raft");
+          git("reset", "--quiet", "--hard", "HEAD~1");
+        },
+        /openbao-raft is behind its upstream \(origin\/openbao-raft \[behind 1\]\).* pull --rebase/,
+      ],
+      "a main that has moved on, where the branch is to begin": [
+        () => {
+          git("init", "--quiet", "--bare", join(dir, "origin.git"));
+          git("remote", "add", "origin", join(dir, "origin.git"));
+          writeFileSync(release(), `${read(HELM_RELEASE_FILE)}# theirs\n`);
+          commitAll();
+          git("push", "--quiet", "--set-upstream", "origin", "main");
+          git("reset", "--quiet", "--hard", "HEAD~1");
+        },
+        /main is behind its upstream \(.*behind 1.*\).* pull --rebase/,
+      ],
+    };
+    for (const [title, [prepare, words]] of Object.entries(cases)) {
+      it(title, async () => {
+        prepare();
+        const before = [git("rev-parse", "HEAD"), git("for-each-ref"), read(HELM_RELEASE_FILE)];
+        await assert.rejects(land(plan), { name: "LandRefusal", message: words });
+        assert.deepEqual([git("rev-parse", "HEAD"), git("for-each-ref"), read(HELM_RELEASE_FILE)], before);
+      });
+    }
+
+    it("and names all that is wrong at once", async () => {
+      git("switch", "--quiet", "--detach");
+      writeFileSync(join(checkout, ".git/index.lock"), "");
+      await assert.rejects(land(plan), /index\.lock.*Also .*a detached HEAD/);
+    });
+  });
+
+  describe("writes nothing through a link that git was told not to look at", () => {
+    const variables = join("k8s", "clusters", "prod", "bootstrap");
+    const hidden = () => git("ls-files", "--", variables).split("\n");
+
+    it("in place of the file", async () => {
+      git("update-index", "--skip-worktree", VARIABLES_FILE);
+      const outside = join(dir, "outside.yaml");
+      writeFileSync(outside, read(VARIABLES_FILE));
+      rmSync(join(checkout, VARIABLES_FILE));
+      symlinkSync(outside, join(checkout, VARIABLES_FILE));
+      const before = readFileSync(outside, "utf8");
+      await assert.rejects(land(plan), {
+        name: "LandRefusal",
+        message: /the checkout has no committed file/,
+      });
+      assert.equal(readFileSync(outside, "utf8"), before);
+    });
+
+    it("in place of a folder above it", async () => {
+      git("update-index", "--skip-worktree", ...hidden());
+      const outside = join(dir, "outside");
+      cpSync(join(checkout, variables), outside, { recursive: true });
+      rmSync(join(checkout, variables), { recursive: true });
+      symlinkSync(outside, join(checkout, variables));
+      const before = readFileSync(join(outside, basename(VARIABLES_FILE)), "utf8");
+      writeFileSync(join(checkout, ".git/info/exclude"), `${variables}\n`);
+      await assert.rejects(land(plan), { name: "LandRefusal", message: /leads out of the checkout/ });
+      assert.equal(readFileSync(join(outside, basename(VARIABLES_FILE)), "utf8"), before);
+    });
+  });
+
+  for (const flag of ["--skip-worktree", "--assume-unchanged"]) {
+    it(`commits no edit of somebody else that ${flag} hides from git status`, async () => {
+      git("update-index", flag, HELM_RELEASE_FILE);
+      const mine = `${read(HELM_RELEASE_FILE)}# mine\n`;
+      writeFileSync(release(), mine);
+      await assert.rejects(land(plan), { name: "LandRefusal", message: /openbao|helm/ });
+      assert.equal(read(HELM_RELEASE_FILE), mine);
+      assert.equal(git("log", "--all", "--format=%h", "-S# mine"), "");
+    });
+  }
+
+  describe("pushing", () => {
+    const origin = () => join(dir, "origin.git");
+    const there = () => execFileSync("git", ["-C", origin(), "for-each-ref"], { encoding: "utf8" });
+    beforeEach(() => {
+      git("init", "--quiet", "--bare", origin());
+      git("remote", "add", "origin", origin());
+    });
+
+    it("is not done by landing", async () => {
+      await land(plan);
+      assert.equal(there(), "");
+    });
+
+    it("puts the branch on origin, and does nothing the second time", async () => {
+      const { head } = await land(plan);
+      await pushBranch(checkout, plan.branch, head);
+      await pushBranch(checkout, plan.branch, head);
+      assert.match(there(), new RegExp(`^${head} commit\trefs/heads/openbao-raft\n$`));
+    });
+
+    it("never forces: what others have pushed there stays, and the refusal says so", async () => {
+      const { head } = await land(plan);
+      const other = git("commit-tree", "-m", "theirs", "main^{tree}");
+      git("push", "--quiet", "origin", `${other}:refs/heads/openbao-raft`);
+      await assert.rejects(pushBranch(checkout, plan.branch, head), {
+        name: "LandRefusal",
+        message: /origin did not take/,
+      });
+      assert.match(there(), new RegExp(other));
+    });
+
+    it("asks origin what it has: a push that was taken and undone is none", async () => {
+      const { head } = await land(plan);
+      putHook(origin(), "post-receive", "git update-ref -d refs/heads/openbao-raft");
+      await assert.rejects(pushBranch(checkout, plan.branch, head), {
+        name: "LandRefusal",
+        message: /openbao-raft is at no commit on origin.*See who else pushes to it/,
+      });
+    });
+
+    it("shows no password of the remote's address", () => {
+      const said = words({ stderr: "fatal: unable to access 'https://ann:s3cret@git.invalid/x.git/': no" });
+      assert.equal(said.includes("s3cret"), false);
+      assert.match(said, /git\.invalid/);
+    });
+  });
+});
+
+describe("landing policies in Git (hazards F69, H4)", () => {
+  let made: LandingCheckout;
+  let plan: LandPlan;
+  beforeEach(async () => {
+    made = await LandingCheckout.make();
+    plan = {
+      ...made.plan,
+      networkPolicy: { file: RAFT_POLICY_FILE, objects },
+      replicaFloor: REPLICA_FLOOR_FILE,
+    };
+  });
+  const git = (...args: string[]) => made.git(...args);
+  const path = (file: string) => join(plan.checkout, file);
+
+  it("is one commit a theme: the ports first, the exemption from the floor last", async () => {
+    const result = await land(plan);
+    assert.deepEqual(result.commits, [
+      "feat(openbao): let its nodes reach each other on the Raft ports",
+      "feat(openbao): ask for 3 replicas",
+      "feat(openbao): run on Raft with 3 nodes",
+      "feat(policies): end the exemption of openbao from the replica minimum",
+    ]);
+    assert.deepEqual(git("show", "--format=", "--name-only", "HEAD~3").split("\n"), [
+      kustomizationOf(RAFT_POLICY_FILE),
+      RAFT_POLICY_FILE,
+    ]);
+    assert.ok(result.files.includes(kustomizationOf(RAFT_POLICY_FILE)));
+    assert.match(result.themes[0]!, /NetworkPolicy openbao-raft; the cluster has the same already/);
+    assert.equal(git("status", "--porcelain"), "");
+    assert.deepEqual((await land(plan)).commits, []);
+  });
+
+  it("changes the one line of the floor with its own comment, and nothing else of it", async () => {
+    await land(plan);
+    const changed = git("diff", "--unified=0", "main", "openbao-raft", "--", REPLICA_FLOOR_FILE);
+    assert.deepEqual(
+      changed.split("\n").filter((line) => /^[-+] /.test(line)),
+      ["-                # OpenBao on file storage is one node.", "-                - openbao"],
+    );
+  });
+
+  it("leaves the policies out where none runs", async () => {
+    const { commits } = await land({ ...plan, networkPolicy: { file: RAFT_POLICY_FILE, objects: [] } });
+    assert.equal(commits.length, 3);
+    assert.ok(!existsSync(path(RAFT_POLICY_FILE)));
+  });
+
+  for (const [title, stage] of [
+    ["written", () => undefined],
+    ["staged", () => git("add", "--all")],
+  ] as const) {
+    it(`goes on after a run that was killed once its new file was ${title}`, async () => {
+      await land(plan);
+      const text = made.read(RAFT_POLICY_FILE);
+      git("reset", "--quiet", "--hard", "main");
+      mkdirSync(dirname(path(RAFT_POLICY_FILE)), { recursive: true });
+      writeFileSync(path(RAFT_POLICY_FILE), text);
+      stage();
+      // The gate looks by this, and must not block the run that puts it right.
+      assert.deepEqual(await foreignChanges(plan), []);
+      assert.equal((await land(plan)).commits.length, 4);
+      assert.equal(git("status", "--porcelain"), "");
+    });
+  }
+
+  it("refuses a new file of that name with another text, and leaves it", async () => {
+    await land(plan);
+    git("reset", "--quiet", "--hard", "main");
+    writeFileSync(path(RAFT_POLICY_FILE), "# mine\n");
+    await assert.rejects(land(plan), /not committed \(.*networkpolicy-raft\.yaml/);
+    assert.equal(made.read(RAFT_POLICY_FILE), "# mine\n");
+  });
+
+  it("takes its new file back when the user's hook refuses the commit", async () => {
+    const hook = putHook(path(".git"), "pre-commit", "echo lint says no >&2\nexit 1");
+    await assert.rejects(land(plan), { name: "LandRefusal", message: /lint says no/ });
+    assert.equal(git("status", "--porcelain"), "");
+    assert.ok(!existsSync(path(RAFT_POLICY_FILE)));
+    rmSync(hook);
+    assert.equal((await land(plan)).commits.length, 4);
+  });
+
+  it("takes its new file back when Git ignores it, with Git's words", async () => {
+    writeFileSync(path(".git/info/exclude"), "*-raft.yaml\n");
+    await assert.rejects(land(plan), { name: "LandRefusal", message: /ignored/ });
+    assert.equal(git("status", "--porcelain", "--ignored"), "");
+  });
+
+  it("leaves a file alone that Git ignores: the kustomization would list one that Flux never gets", async () => {
+    writeFileSync(path(".git/info/exclude"), "*-raft.yaml\n");
+    writeFileSync(path(RAFT_POLICY_FILE), "# mine\n");
+    for (const _run of ["first", "second"]) {
+      await assert.rejects(land(plan), { name: "LandRefusal", message: /ignore/ });
+      assert.equal(made.read(RAFT_POLICY_FILE), "# mine\n");
+      assert.equal(git("status", "--porcelain"), "");
+    }
+  });
+
+  it("keeps what Git has committed though its answer was lost", async () => {
+    const hook = putHook(path(".git"), "post-commit", "kill -9 $PPID");
+    await assert.rejects(land(plan), { name: "LandRefusal" });
+    assert.equal(git("status", "--porcelain"), "");
+    rmSync(hook);
+    assert.equal((await land(plan)).commits.length, 3);
+  });
+
+  it("makes no branch when one of the files is not there or not understood", async () => {
+    await assert.rejects(
+      land({ ...plan, replicaFloor: "none.yaml" }),
+      /none\.yaml: the checkout has no committed file/,
+    );
+    await assert.rejects(
+      land({ ...plan, replicaFloor: RAFT_POLICY_FILE.replace("-raft", "") }),
+      /the file has no Kyverno policy\. It has: NetworkPolicy default-deny/,
+    );
+    await assert.rejects(
+      land({ ...plan, networkPolicy: { file: "k8s/none/x.yaml", objects } }),
+      /no k8s\/none\/kust/,
+    );
+    assert.equal(git("branch", "--list", plan.branch), "");
+  });
+});
+
+describe("landing in Git, with a failpoint before and after every call that changes the checkout (F2, F69)", () => {
+  afterEach(() => {
+    delete process.env[RECORD_CALLS];
+    armFailpoint("none", {});
+  });
+
+  it("ends as a run without a fault, by one plain run more", async () => {
+    const clean = await LandingCheckout.make();
+    const record = join(clean.dir, "calls");
+    process.env[RECORD_CALLS] = record;
+    armFailpoint(STEP);
+    await land(clean.plan);
+    delete process.env[RECORD_CALLS];
+    const calls = parseRecord(readFileSync(record, "utf8"));
+    for (const wanted of [/^git switch /, /^write /, /^git .*commit /])
+      assert.ok(
+        calls.some(({ label }) => wanted.test(label)),
+        `no ${wanted} among ${calls.map(({ label }) => label).join("; ")}`,
+      );
+    for (const { call, label } of calls)
+      for (const when of ["before", "after"]) {
+        const broken = await LandingCheckout.make();
+        armFailpoint(STEP, { [FAILPOINT]: `${STEP}:${call}:${when}:lost` });
+        await assert.rejects(land(broken.plan), `${when} ${label}`);
+        armFailpoint("none", {});
+        await land(broken.plan);
+        assert.deepEqual(stateOf(broken), stateOf(clean), `${when} ${label}`);
+      }
+  });
+});

@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import {
+  type Direction,
+  networkPolicyObject,
+  ciliumPolicyObject,
+} from "../../../components/cluster/raftPolicyObjects";
+import { livePolicies } from "../../../components/checkout/livePolicies";
+import { FakeKube } from "../../support/fakes/fakeKube";
+
+const CNP = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies/openbao-raft";
+const NETPOL = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft";
+
+const place = { namespace: "openbao", release: "openbao" };
+
+const both: Direction[] = ["Ingress", "Egress"];
+
+describe("the policies that run (hazard F69)", () => {
+  const live = (path: string, spec: object) => livePolicies(new FakeKube().put(path, { spec }), place);
+
+  it("are what is landed, in their own directions", async () => {
+    const wanted = networkPolicyObject(place, ["Egress"]);
+    assert.deepEqual(await live(NETPOL, wanted.spec), [wanted]);
+    const cilium = ciliumPolicyObject(place, ["Ingress"]);
+    assert.deepEqual(await live(CNP, cilium.spec), [cilium]);
+    assert.deepEqual(await livePolicies(new FakeKube(), place), []);
+  });
+
+  it("are refused when somebody changed one: Git would take that back", async () => {
+    const { spec } = networkPolicyObject(place, both);
+    await assert.rejects(
+      live(NETPOL, { ...spec, ingress: [{}] }),
+      /openbao-raft: somebody has changed its rules/,
+    );
+  });
+});

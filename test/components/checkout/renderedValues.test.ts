@@ -1,0 +1,151 @@
+import assert from "node:assert/strict";
+import { parse } from "yaml";
+import { fluxSubstitute, UNKNOWN } from "../../../components/release/flux/fluxSubstitute";
+import { allVariables, renderValues, variablesOf } from "../../../components/checkout/renderedValues";
+import { differenceLine, valueDifferences } from "../../../components/release/values/valueDifferences";
+import { raftConfig } from "../../../components/openbao/config/raftConfig";
+import { OWNED_VALUES, standaloneConfig } from "../../../components/openbao/config/targetValues";
+import { raftLayer } from "../../../components/release/values/raftLayer";
+import { HELM_RELEASE, HELM_RELEASE_RAFT, VARIABLES } from "../../support/fixtures/platformFiles";
+
+const FILES = { helmRelease: "hr.yaml", release: "openbao", namespace: "openbao" };
+
+describe("fluxSubstitute", () => {
+  const cases: [source: string, text: string][] = [
+    ["${a} ${a:=x} ${a:-x} ${a=x}", "1 1 1 1"],
+    ["${none} ${none:=x} ${none:-y} ${none=z} ${none:=}", " x y z "],
+    ["${empty:=x}", "x"],
+    ["$${a} $a $$ $", "${a} $a $ $"],
+    ["${none:=${a}-${none:=b c}}", "1-b c"],
+    ["${lines}", "xy"],
+  ];
+  for (const [source, text] of cases) {
+    it(`makes ${JSON.stringify(text)} of ${JSON.stringify(source)}`, () => {
+      assert.equal(fluxSubstitute(source, { a: "1", empty: "", lines: "x\ny" }).text, text);
+    });
+  }
+
+  it("names the variables that have neither value nor default", () => {
+    assert.deepEqual(fluxSubstitute("${a} ${b:=x} ${c} ${toString}", { c: "1" }).missing, ["a", "toString"]);
+  });
+
+  it("takes what a text function makes for unknown, and goes on behind it", () => {
+    for (const one of ["${a^^}", "${a/x/y}", "${a:1}", "${a##*-}", "${a%%${b}*}", "${a:?no a}"]) {
+      assert.equal(fluxSubstitute(`<${one}> ${"${a}"}`, { a: "1" }).text, `<${UNKNOWN}> 1`, one);
+    }
+  });
+
+  it("refuses what Flux cannot read either, by line", () => {
+    for (const bad of ["${a", "${}", "${a:=x", "${@}"]) {
+      assert.throws(() => fluxSubstitute(`\n${bad}`, {}), /^LandRefusal: line 2 has "\$\{" without/, bad);
+    }
+  });
+});
+
+describe("renderValues", () => {
+  const render = (source: string, variables: string): unknown =>
+    renderValues(source, FILES, variablesOf(variables, "vars.yaml"));
+
+  it("gives, of the landed files, what the flip put on the live release", () => {
+    const before = render(HELM_RELEASE, VARIABLES) as { server: { ha?: unknown; standalone: object } };
+    const names = { release: "openbao", namespace: "openbao", replicas: 3 };
+    const layer = raftLayer(raftConfig(standaloneConfig(before)!, names));
+    layer.server.standalone = { ...before.server.standalone, ...layer.server.standalone };
+    // The count is the second layer's.
+    before.server = { ...before.server, ...layer.server, ha: { ...layer.server.ha, replicas: 3 } };
+    const after = render(HELM_RELEASE_RAFT, VARIABLES.replace('"1"', '"3"'));
+    assert.deepEqual(valueDifferences(after, before, OWNED_VALUES), []);
+    assert.equal(
+      (before as unknown as { server: { dataStorage: { size: string } } }).server.dataStorage.size,
+      "10Gi",
+    );
+  });
+
+  it("reads numbers and words as Kubernetes does", () => {
+    const source = HELM_RELEASE.replace(
+      "csi:\n",
+      "csi:\n      mode: 0640\n      octal: 0o17\n      hex: 0x1F\n      at: 12:30\n      day: 2026-01-02\n      on: yes\n",
+    );
+    const { csi } = render(source, VARIABLES) as { csi: unknown };
+    assert.deepEqual(csi, {
+      mode: 0o640,
+      octal: 0o17,
+      hex: 31,
+      at: "12:30",
+      day: "2026-01-02",
+      true: true,
+      enabled: "-",
+    });
+  });
+
+  it("takes a variable that only a Secret may hold for what runs, and nothing beside it (F69)", () => {
+    const source = HELM_RELEASE.replace(
+      "csi:\n",
+      "csi:\n      url: https://${HOST}.${DOMAIN}/v1\n      size: ${SIZE}\n      lines: |\n        a ${DOMAIN}\n        b\n",
+    );
+    const rendered = (render(source, VARIABLES) as { csi: object }).csi;
+    const live = { enabled: "-", url: "https://bao.example.com/v1", size: 3, lines: "a example.com\nb\n" };
+    const differ = (changed: object) =>
+      valueDifferences(rendered, { ...live, ...changed }).map(differenceLine);
+    assert.deepEqual(differ({}), []);
+    assert.deepEqual(differ({ url: "http://bao.example.com/v1" }), ["url (different)"]);
+    assert.deepEqual(differ({ lines: "a x\nc\nb\n", size: [3] }), ["size (different)", "lines (different)"]);
+  });
+
+  it("takes no default for what runs where a Secret may hold the variable, but for the count (F69)", () => {
+    const source = HELM_RELEASE.replace("csi:\n", "csi:\n      url: ${HOST:=a}.${DOMAIN:=b}\n");
+    const files = { ...FILES, replicasVariable: "openbao_replicas" };
+    const rendered = (secretVariables: boolean) => {
+      const values = renderValues(source, { ...files, secretVariables }, {}) as {
+        server: object;
+        csi: object;
+      };
+      const live = { csi: { enabled: "-", url: "x.y" }, server: { ...values.server, replicas: 3 } };
+      return valueDifferences(values, { ...values, ...live }).map(differenceLine);
+    };
+    assert.deepEqual(rendered(true), ["server.replicas (different)"]);
+    assert.deepEqual(rendered(false), ["server.replicas (different)", "csi.url (different)"]);
+  });
+
+  it("leaves shell variables alone where the Kustomization has no variables, as Flux does (F69)", () => {
+    const script = "n=${HOSTNAME##*-}; echo $$ ${@}";
+    const source = HELM_RELEASE.replace("csi:\n", () => `csi:\n      script: "${script}"\n`);
+    const { csi } = renderValues(source, { ...FILES, substitutes: false }, {}) as { csi: object };
+    assert.deepEqual(csi, { enabled: "-", script });
+  });
+
+  it("lets what the Kustomization itself says win over the file of the checkout, as Flux does", () => {
+    const all = allVariables(
+      { moreVariables: { a: "1", b: "1" }, ownVariables: { b: "3" } },
+      { a: "2", b: "2" },
+    );
+    assert.deepEqual(all, { a: "2", b: "3" });
+  });
+
+  it("leaves an object alone that is not to be substituted", () => {
+    const source = HELM_RELEASE.replace(
+      "  labels:\n",
+      "  annotations: {kustomize.toolkit.fluxcd.io/substitute: disabled}\n  labels:\n",
+    );
+    const { server } = render(source, VARIABLES) as { server: { replicas: string } };
+    assert.equal(server.replicas, "${openbao_replicas:=1}");
+  });
+});
+
+describe("valueDifferences", () => {
+  it("gives paths and kinds, never a value", () => {
+    const rendered = parse("a: {b: 1, c: [1]}\nd: secret1\ne: 1\n") as unknown;
+    const live = parse('a: {b: "1", c: [1]}\nd: secret2\nf: 1\n') as unknown;
+    const lines = valueDifferences(rendered, live).map(differenceLine);
+    assert.deepEqual(lines, ["a.b (different)", "d (different)", "e (extra)", "f (missing)"]);
+  });
+
+  it("can be limited to the owned fields", () => {
+    const live = { server: { ha: { replicas: 3, other: 1 }, dataStorage: { storageClass: "hcloud" } } };
+    const lines = valueDifferences({ server: { ha: { replicas: 1 } } }, live, OWNED_VALUES).map(
+      differenceLine,
+    );
+    assert.deepEqual(lines, ["server.ha.replicas (different)"]);
+    assert.deepEqual(valueDifferences({}, live, OWNED_VALUES).map(differenceLine), ["server (missing)"]);
+  });
+});

@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { discover } from "../../../../components/cli/init/discover";
+import { stackText, type Answers } from "../../../../components/cli/init/stackText";
+import { stackFile, stackValues } from "../../../../components/cli/stackFile";
+import { parseConfig } from "../../../../components/config/readConfig";
+import { findServers } from "../../../../components/gate/read/findServers";
+import {
+  base64,
+  helmFixture,
+  NS,
+  ROOT_TOKEN,
+  SECRET,
+  standaloneFixture,
+  STATEFUL_SET,
+  UNSEAL_KEY,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import { withShares } from "../../../support/fixtures/movedStates";
+import { tempFolder } from "../../../support/tempFolder";
+
+/** The config that init writes for the cluster, as the program reads it. */
+async function configFor(fixture: GateFixture, answers: Answers = {}, context = "eu") {
+  const [server] = await findServers(fixture.kube, "openbao");
+  const text = stackText(
+    await discover(fixture.kube, context, server!, () => fixture.access.openBao("openbao-0")),
+    answers,
+  );
+  assert.deepEqual(fixture.kube.writes, []);
+  for (const secret of [ROOT_TOKEN, UNSEAL_KEY])
+    assert.ok(!text.includes(secret) && !text.includes(base64(secret)));
+  const folder = tempFolder("init");
+  writeFileSync(stackFile(folder, "prod"), text);
+  const result = parseConfig(stackValues(folder, "prod"));
+  return result.ok ? result.config : assert.fail(JSON.stringify(result.findings));
+}
+
+function withSecret(fixture: GateFixture, name: string, ...keys: string[]): GateFixture {
+  fixture.kube
+    .drop(SECRET)
+    .put(`${NS}/secrets/${name}`, { data: Object.fromEntries(keys.map((key) => [key, base64(UNSEAL_KEY)])) });
+  return fixture;
+}
+
+describe("the config that init writes", () => {
+  it("has Flux and the key Secret", async () => {
+    const { context, namespace, release, delivery, unseal, keySecret } = await configFor(standaloneFixture());
+    assert.deepEqual(
+      [context, namespace, release, delivery, unseal, keySecret.name],
+      ["eu", "openbao", "openbao", "flux", "secret", "openbao-unseal"],
+    );
+  });
+
+  it("has Helm, people and the token's file where no Secret has the keys", async () => {
+    const config = await configFor(withSecret(withShares(helmFixture()), "database", "password"), {
+      tokenFile: "/home/me/token",
+    });
+    assert.deepEqual(
+      [config.delivery, config.unseal, config.tokenFile],
+      ["helm", "people", "/home/me/token"],
+    );
+  });
+
+  it("lists the key shares of a Secret that has enough of them, and leaves fewer to people", async () => {
+    const keys = ["vault-unseal-0", "vault-unseal-1", "vault-unseal-2"];
+    const { keySecret } = await configFor(
+      withSecret(withShares(helmFixture()), "bao-keys", ...keys, "vault-root"),
+    );
+    assert.deepEqual(keySecret, { name: "bao-keys", unsealKey: keys, rootToken: "vault-root" });
+    assert.equal(
+      (await configFor(withSecret(withShares(helmFixture()), "bao-keys", keys[0]!))).unseal,
+      "people",
+    );
+  });
+
+  it("takes the output of bao operator init for key and token", async () => {
+    const { keySecret } = await configFor(
+      withSecret(withShares(helmFixture()), "bao-init", "cluster-keys.json"),
+    );
+    assert.deepEqual([keySecret.unsealKey, keySecret.rootToken], ["cluster-keys.json", "cluster-keys.json"]);
+  });
+
+  it("has the CA of a listener with TLS, and carry none for a source on Raft", async () => {
+    const fixture = withSecret(helmFixture(), "server-tls", "ca.crt", "tls.crt", "tls.key");
+    fixture.patch(STATEFUL_SET, {
+      spec: { template: { spec: { volumes: [{ name: "tls", secret: { secretName: "server-tls" } }] } } },
+    });
+    const text =
+      'listener "tcp" {\n  tls_cert_file = "/tls/tls.crt"\n}\nstorage "raft" {\n  path = "/openbao/data"\n}\n';
+    fixture.kube.put(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": text } });
+    const { tls, carry } = await configFor(fixture);
+    assert.deepEqual([tls, carry], [{ caSecret: "server-tls", caKey: "ca.crt" }, "none"]);
+  });
+
+  for (const context of [
+    "no",
+    "010",
+    "arn:aws:eks:eu-west-1:1:cluster/a #b",
+    "a\n  openbao-migration:rollback: true",
+  ])
+    it(`keeps the context ${JSON.stringify(context)} as text`, async () => {
+      const config = await configFor(standaloneFixture(), {}, context);
+      assert.deepEqual([config.context, config.rollback], [context, false]);
+    });
+});

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { rehearsalAdvice } from "../../../components/cli/rehearsalAdvice";
+import { readStatus } from "../../../components/cli/statusCommand";
+import { programDigest } from "../../../components/run/evidence/programDigest";
+import { evidence, PLAN } from "../../support/fixtures/evidenceBuilder";
+import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
+import { sealedInCutover, UNTIL_BACKUP, withJournal } from "../../support/fixtures/movedStates";
+import { tempFolder } from "../../support/tempFolder";
+
+const RECENT = "2026-11-24T08:30:00.000Z";
+
+async function advice(kept?: object, values: Record<string, unknown> = {}, fixture = standaloneFixture()) {
+  const folder = tempFolder("project");
+  if (kept !== undefined) writeFileSync(join(folder, "rehearsal.prod.evidence.json"), JSON.stringify(kept));
+  const config = configOf({ rehearsal: {}, ...values });
+  return rehearsalAdvice(folder, config, await readStatus(config, fixture.access, "prod"));
+}
+
+describe("what status says about the rehearsal", () => {
+  const plan = () => ({ ...PLAN, program: programDigest() });
+
+  it("is the one command, until the folder has evidence", async () => {
+    assert.deepEqual((await advice())?.commands, ["npm run rehearse -- --like prod"]);
+    assert.equal(await advice(evidence(RECENT, plan())), undefined);
+  });
+
+  it("says why the evidence in the folder does not count", async () => {
+    assert.match((await advice(evidence("2026-11-01T00:00:00.000Z", plan())))!.text, /more than 168 h old/);
+    assert.match((await advice(evidence(RECENT)))!.text, /^Another version/);
+    assert.match((await advice(evidence(RECENT, plan(), ["backup"])))!.text, /for stage network/);
+  });
+
+  it("is nothing for a rehearsal, a waiver, a move that has other evidence, and during an outage", async () => {
+    const waivers = [{ check: "rehearsal-evidence", reason: "one cluster", expires: "2026-11-24" }];
+    assert.equal(await advice(undefined, { rehearsal: { throwAway: true } }), undefined);
+    assert.equal(await advice(undefined, { waivers }), undefined);
+    assert.equal(await advice(undefined, {}, withJournal(standaloneFixture(), UNTIL_BACKUP)), undefined);
+    assert.equal(await advice(evidence(RECENT), {}, sealedInCutover()), undefined);
+  });
+});

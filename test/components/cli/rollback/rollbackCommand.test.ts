@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import {
+  parseRollbackArguments,
+  refuseOtherPath,
+  runRollback,
+} from "../../../../components/cli/rollback/rollbackCommand";
+import type { MigrationConfig } from "../../../../components/config/configSchema";
+import { FakePulumi } from "../../../support/fakes/fakePulumi";
+
+const wanted = (...words: string[]) => parseRollbackArguments(["prod", ...words]);
+
+async function run(answer: string | undefined, ...words: string[]) {
+  const io = Object.assign(new FakePulumi().withStackFile(), { answer });
+  const note = (what: string) => () => (io.calls.push([what]), Promise.resolve([`${what}ed`]));
+  const code = await runRollback(wanted(...words), io, { count: note("count"), save: note("save") });
+  assert.deepEqual(io.left(), []);
+  return [code, ...io.shortCalls()];
+}
+
+describe("npm run rollback", () => {
+  it("keeps the writes unless it is told otherwise", async () => {
+    assert.deepEqual(await run("yes"), [
+      0,
+      "draft rollback=keep-writes",
+      "preview",
+      "set rollback=keep-writes",
+      "up",
+    ]);
+    assert.deepEqual(await run("yes", "--one-node"), [
+      0,
+      "draft rollback=one-node",
+      "preview",
+      "set rollback=one-node",
+      "up",
+    ]);
+  });
+
+  it("leaves the stack's config as it is without a yes", async () => {
+    for (const answer of ["y", undefined])
+      assert.deepEqual(await run(answer, "--discard-writes"), [
+        10,
+        "draft rollback=true",
+        "preview",
+        "count",
+      ]);
+  });
+
+  it("counts before its question, and counts again and saves before it discards anything", async () => {
+    const calls = ["draft rollback=true", "preview", "count", "count", "save", "set rollback=true", "up"];
+    assert.deepEqual(await run("yes", "--discard-writes"), [0, ...calls]);
+  });
+
+  it("refuses two ways, another flag and a second stack", () => {
+    assert.throws(() => wanted("--one-node", "--discard-writes"), /Choose one/);
+    assert.throws(() => wanted("--force"), /Unknown option/);
+    assert.throws(() => wanted("dev"), /Unknown argument "dev"/);
+  });
+
+  it("names the ways that another data path has", () => {
+    const on =
+      (carry: string, ...words: string[]) =>
+      () =>
+        refuseOtherPath(wanted(...words), { carry } as MigrationConfig);
+    assert.throws(on("none"), /prod --one-node$/);
+    assert.throws(on("none", "--discard-writes"), /prod --one-node$/);
+    assert.throws(on("reseed"), /prod --one-node\n.*\n.*prod --discard-writes$/);
+    for (const fits of [on("migrate"), on("none", "--one-node"), on("reseed", "--discard-writes")]) fits();
+  });
+});

@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { helpLines, Progress } from "../../../../components/cli/stage/progress";
+import { STEP_INPUT } from "../../../../components/run/stepInput";
+
+const type = "command:local:Command";
+const urn = `urn:pulumi:prod::p::openbao-migration:steps:MigrationStep$${type}::cutover-stop`;
+const metadata = (step: string, op = "create") => ({
+  metadata: { type, op, urn, new: { inputs: { environment: { [STEP_INPUT]: JSON.stringify({ step }) } } } },
+});
+const begins = (step: string, op?: string) => ({ resourcePreEvent: metadata(step, op) });
+const ends = (step: string, op?: string) => ({ resOutputsEvent: metadata(step, op) });
+const logs = (message: string, severity = "info") => ({ diagnosticEvent: { urn, severity, message } });
+const request = (given: number, more = "") =>
+  logs(
+    `unseal-0: bao-0 is sealed and waits for people: ${given} of 3 key shares are in. ${more}Type: kubectl -n vault exec -it bao-0 -- bao operator unseal`,
+  );
+
+function followed(...events: object[]) {
+  const [lines, working] = [[] as string[], [] as (string | undefined)[]];
+  const progress = new Progress(
+    { line: (text) => lines.push(text), working: (text) => working.push(text) },
+    (_, text) => text,
+    () => 0,
+  );
+  for (const event of events) progress.take(JSON.stringify(event));
+  progress.tick();
+  const squeezed = (text = "") => text.trim().replace(/ +/g, " ");
+  return { lines: lines.map(squeezed), working: squeezed(working.at(-1)), errors: [...progress.errors] };
+}
+
+describe("the progress of a stage", () => {
+  it("has one line for each step that runs, also for those in the process of step stop", () => {
+    const { lines } = followed(
+      ...[
+        begins("pause", "same"),
+        ends("pause", "same"),
+        begins("stop"),
+        logs("carry: begins"),
+        logs('{"step":"stop"}'),
+        ends("stop"),
+      ],
+      ...[begins("carry"), ends("carry"), begins("passed-cutover"), ends("passed-cutover")],
+    );
+    assert.deepEqual(lines, ["ok stop 0.0 s", "ok carry 0.0 s"]);
+  });
+
+  it("says so where a step has found its work done", () =>
+    assert.deepEqual(
+      followed(begins("stop", "update"), logs("stop: nothing to do"), ends("stop", "update")).lines,
+      ["ok stop 0.0 s nothing to do"],
+    ));
+
+  it("shows how far a step is in its own line", () => {
+    const { lines, working } = followed(
+      begins("carry"),
+      logs("carry: 4100 of 6184 keys copied, about 1 s left"),
+    );
+    assert.deepEqual([lines, working], [[], ".. carry 0.0 s 4100 of 6184 keys copied, about 1 s left"]);
+  });
+
+  it("puts the command for people alone on its line, and repeats it only when all must type again", () => {
+    const commands = (...events: object[]) =>
+      followed(begins("unseal-0"), ...events).lines.filter(
+        (line) => line === "kubectl -n vault exec -it bao-0 -- bao operator unseal",
+      ).length;
+    assert.equal(commands(request(0), request(1), request(2)), 1);
+    assert.equal(commands(request(2)), 1);
+    assert.equal(commands(request(0), request(1, "The key shares given before do not count any more. ")), 2);
+  });
+
+  it("keeps every other message, as text", () => {
+    assert.deepEqual(
+      followed(begins("land-git"), logs("land-git: keep\u0007 these:"), logs("server:")).lines,
+      ["keep? these:", "server:"],
+    );
+  });
+
+  it("takes a step's own reason from Pulumi's error, and leaves out what Pulumi adds", () => {
+    const failure = logs(
+      'exit status 10: running "stop":\nstop: log\n{"step":"stop","result":"refused","why":"no room [F33]"}\n',
+      "error",
+    );
+    const { lines, errors } = followed(
+      begins("stop"),
+      failure,
+      { resOpFailedEvent: metadata("stop") },
+      logs("update failed", "error"),
+    );
+    assert.deepEqual([lines, errors], [["!! stop 0.0 s FAILED"], ["no room [F33]"]]);
+  });
+});
+
+describe("the help after a failure", () => {
+  it("names the place of each code once, and the page of symptoms", () => {
+    assert.deepEqual(helpLines(["no key [F24]; changed [F26]", "again [F24], in waivers[0]"]), [
+      "About F24: docs/codes.md#f24",
+      "About F26: docs/codes.md#f26",
+      "Help by symptom: docs/troubleshooting.md",
+    ]);
+  });
+});

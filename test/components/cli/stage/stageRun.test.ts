@@ -1,0 +1,272 @@
+import assert from "node:assert/strict";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PassThrough } from "node:stream";
+import { askUser } from "../../../../components/cli/terminal";
+import { parseStageArguments, type StageArguments } from "../../../../components/cli/stage/stageArguments";
+import { PLANS, runStage } from "../../../../components/cli/stage/stageRun";
+import { FakePulumi } from "../../../support/fakes/fakePulumi";
+import { keepEnvironment } from "../../../support/keptEnvironment";
+
+const WANTED: StageArguments = { stack: "prod", stage: "backup", yes: false, json: false, verbose: false };
+
+describe("npm run stage", () => {
+  let fixture: FakePulumi;
+  beforeEach(() => (fixture = new FakePulumi()));
+  afterEach(() => {
+    // An approval is used once, or over.
+    assert.deepEqual(fixture.left(), []);
+    rmSync(fixture.folder, { recursive: true });
+  });
+
+  const verbs = () => fixture.calls.map((call) => call[0]);
+
+  it("goes forward again after a way back, and changes the config only after the yes", async () => {
+    Object.assign(fixture.withStackFile(), { takenBack: true, stageInFile: "verify" });
+    assert.equal(await runStage(WANTED, fixture), 0);
+    const settings = ["stage=backup", "rollback=false"];
+    assert.deepEqual(fixture.shortCalls(), [
+      ...settings.map((one) => `draft ${one}`),
+      "preview",
+      ...settings.map((one) => `set ${one}`),
+      "up",
+    ]);
+  });
+
+  it("does not go forward after a way back with --yes: nobody has reviewed that", async () => {
+    fixture.takenBack = true;
+    await runStage({ ...WANTED, yes: true }, fixture);
+    assert.deepEqual(fixture.shortCalls(), ["preview", "up"]);
+  });
+
+  for (const [undoOnFailure, upCode, down, more] of [
+    [true, 1, true, ["set rollback=keep-writes", "up"]],
+    [true, 1, false, []],
+    [true, 0, true, []],
+    [false, 1, true, []],
+  ] as const)
+    it(`${more.length > 0 ? "undoes" : "leaves"} a cutover that ended with ${upCode}, the server ${down ? "down" : "up"}, ${undoOnFailure ? "with" : "without"} --undo-on-failure`, async () => {
+      Object.assign(fixture, { upCode, down, configStage: "cutover" });
+      assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure }, fixture), upCode);
+      assert.deepEqual(fixture.shortCalls(), ["preview", "up", ...more]);
+    });
+
+  it("previews with a saved plan, asks, and carries out that plan", async () => {
+    assert.equal(await runStage(WANTED, fixture), 0);
+    const [preview, up] = fixture.calls;
+    assert.deepEqual(preview!.slice(0, 3), ["preview", "--stack", "prod"]);
+    assert.equal(up!.at(-1), preview!.at(-1));
+    assert.ok(up!.includes("--skip-preview") && up!.includes("--plan"));
+    assert.deepEqual(fixture.seenByUp, [true, true]);
+  });
+
+  it("does nothing when the answer is not yes, or nobody can answer", async () => {
+    for (const answer of ["no", "", "y", "YES", undefined]) {
+      fixture.answer = answer;
+      assert.equal(await runStage(WANTED, fixture), 10);
+    }
+    assert.ok(!verbs().includes("up"));
+    assert.match(fixture.said.at(-1)!, /^Nothing was done, because nobody answered/);
+  });
+
+  it("does not ask with --yes", async () => {
+    fixture.answer = undefined;
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 0);
+    assert.deepEqual(verbs(), ["preview", "up"]);
+  });
+
+  it("stops at a gate that blocks, and at a program that never came to it", async () => {
+    fixture.previewCode = 255;
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
+    fixture.gateRan = false;
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 1);
+    assert.deepEqual(verbs(), ["preview", "preview"]);
+  });
+
+  it("does not take the gate of an earlier preview for this one's (F64)", async () => {
+    // A run that was killed leaves its files.
+    const stale = { format: 1, stack: "prod", stage: "backup", takenAt: "t", facts: {}, report: {} };
+    mkdirSync(join(fixture.folder, PLANS));
+    writeFileSync(join(fixture.folder, PLANS, "prod-backup.world.json"), JSON.stringify(stale));
+    fixture.gateRan = false;
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 1);
+    assert.ok(!verbs().includes("up"));
+  });
+
+  it("carries out only the stage that the reviewed config names (F64)", async () => {
+    fixture.configStage = "cutover";
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
+    assert.deepEqual(verbs(), ["preview"]);
+    assert.match(
+      fixture.said[0]!,
+      /asked for stage "backup", but the config of stack prod says "cutover".*\n {2}pulumi config set/,
+    );
+  });
+
+  it("lists all checks with --verbose, in the preview and in the update", async () => {
+    await runStage({ ...WANTED, verbose: true }, fixture);
+    await runStage(WANTED, fixture);
+    assert.deepEqual(fixture.verbose, ["1", "1", undefined, undefined]);
+  });
+
+  it("shows the gate's findings and briefing, and asks the gate's question", async () => {
+    fixture.screen = {
+      findings: ["a warning"],
+      briefing: ["Outage"],
+      question: "Stop the server of a / b / c?",
+    };
+    await runStage(WANTED, fixture);
+    assert.deepEqual(fixture.said, ["a warning", "\nOutage"]);
+    assert.deepEqual(fixture.questions, ["Stop the server of a / b / c? Type yes: "]);
+  });
+
+  it("says nothing after the findings of a gate that blocks", async () => {
+    fixture.previewCode = 255;
+    fixture.screen = { findings: ["a problem"], briefing: [] };
+    assert.equal(await runStage(WANTED, fixture), 10);
+    assert.deepEqual([fixture.said, fixture.ends], [["a problem"], []]);
+  });
+
+  it("offers to move a config on that is one stage behind", async () => {
+    fixture.stageInFile = "network";
+    assert.equal(await runStage(WANTED, fixture), 0);
+    assert.deepEqual(fixture.calls[0], [
+      "config",
+      "set",
+      "--stack",
+      "prod",
+      "openbao-migration:stage",
+      "backup",
+    ]);
+  });
+
+  it("never writes the config with --yes, on a no, or over more than one stage", async () => {
+    fixture.stageInFile = "network";
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
+    assert.equal(await runStage({ ...WANTED, stage: "cutover" }, fixture), 10);
+    fixture.answer = "n";
+    assert.equal(await runStage(WANTED, fixture), 10);
+    assert.deepEqual(verbs(), []);
+  });
+
+  it("ends with the status, and from stage land on writes the report first", async () => {
+    await runStage(WANTED, fixture);
+    fixture.configStage = "land";
+    await runStage({ ...WANTED, stage: "land" }, fixture);
+    assert.deepEqual(fixture.ends, ["status", "report", "status"]);
+  });
+
+  it("says that an update failed", async () => {
+    fixture.upCode = 255;
+    assert.equal(await runStage(WANTED, fixture), 1);
+    assert.deepEqual(fixture.ends, ["errors", "status"]);
+  });
+
+  it("--json prints the gate's report alone, blocked or not, and carries nothing out", async () => {
+    assert.equal(await runStage({ ...WANTED, json: true }, fixture), 0);
+    fixture.previewCode = 255;
+    assert.equal(await runStage({ ...WANTED, json: true }, fixture), 10);
+    assert.deepEqual(fixture.printed, ['{"a":1}', '{"a":1}']);
+    assert.deepEqual(verbs(), ["preview", "preview"]);
+  });
+});
+
+describe("the passphrase of npm run stage", () => {
+  keepEnvironment("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE");
+  let fixture: FakePulumi;
+  beforeEach(() => {
+    delete process.env["PULUMI_CONFIG_PASSPHRASE"];
+    delete process.env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+    fixture = new FakePulumi();
+    // Pulumi puts the salt below the config.
+    writeFileSync(join(fixture.folder, "Pulumi.prod.yaml"), "config:\n  a:b: c\nencryptionsalt: v1:abc=\n");
+  });
+  afterEach(() => rmSync(fixture.folder, { recursive: true }));
+
+  it("is asked for once, and given to both commands of Pulumi, not to this process", async () => {
+    const stack = "organization/openbao-migration/prod";
+    assert.equal(await runStage({ ...WANTED, stack }, fixture), 0);
+    assert.equal(fixture.asked, 1);
+    assert.deepEqual(fixture.passphrases, ["correct horse", "correct horse"]);
+    assert.equal(process.env["PULUMI_CONFIG_PASSPHRASE"], undefined);
+  });
+
+  it("may be empty", async () => {
+    fixture.typed = "";
+    assert.equal(await runStage(WANTED, fixture), 0);
+    assert.deepEqual(fixture.passphrases, ["", ""]);
+  });
+
+  it("is not asked for where it is exported, or where the stack has none", async () => {
+    for (const name of ["PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"]) {
+      process.env[name] = "x";
+      assert.equal(await runStage(WANTED, fixture), 0);
+      delete process.env[name];
+    }
+    writeFileSync(join(fixture.folder, "Pulumi.prod.yaml"), "config:\n  a:encryptionsalt: c\n");
+    assert.equal(await runStage(WANTED, fixture), 0);
+    assert.equal(fixture.asked, 0);
+  });
+
+  it("stops at once where nobody can type it, and says what to export", async () => {
+    fixture.typed = undefined;
+    await assert.rejects(
+      runStage(WANTED, fixture),
+      /Nothing was done.*\n +export PULUMI_CONFIG_PASSPHRASE_FILE=FILE/,
+    );
+    assert.deepEqual(fixture.calls, []);
+  });
+});
+
+describe("a question on the terminal", () => {
+  const streams = (isTTY: boolean) => ({
+    input: Object.assign(new PassThrough(), { isTTY }),
+    output: new PassThrough(),
+  });
+  const ask = async (hidden: boolean, keys: string) => {
+    const { input, output } = streams(true);
+    const answer = askUser("Question: ", { hidden }, { input, output });
+    input.write(keys);
+    return { answer: await answer, shown: String(output.read()) };
+  };
+
+  it("shows what is typed, unless it is a secret", async () => {
+    const open = await ask(false, "yes\r");
+    assert.deepEqual([open.answer, open.shown.includes("yes")], ["yes", true]);
+    assert.deepEqual(await ask(true, "secret\r"), { answer: "secret", shown: "Question: \n" });
+  });
+
+  it("has no answer after Ctrl-C, Ctrl-D, or without a terminal", async () => {
+    for (const key of ["\x03", "\x04"]) assert.equal((await ask(true, key)).answer, undefined);
+    assert.equal(await askUser("Question: ", { hidden: true }, streams(false)), undefined);
+  });
+});
+
+describe("arguments of npm run stage", () => {
+  it("are a stack, a stage and known flags", () => {
+    assert.deepEqual(parseStageArguments(["prod", "backup"]), WANTED);
+    assert.equal(parseStageArguments(["prod", "backup", "--verbose"]).verbose, true);
+    assert.equal(
+      parseStageArguments(["--yes", "org/openbao-migration/prod", "land"]).stack,
+      "org/openbao-migration/prod",
+    );
+  });
+
+  it("are refused with the usage otherwise", () => {
+    for (const argv of [
+      [],
+      ["prod"],
+      ["prod", "moon"],
+      ["prod", "backup", "more"],
+      ["prod", "backup", "--force"],
+      ["prod", "backup", "--yes", "--json"],
+      ["../x", "backup"],
+      ["a b", "backup"],
+      ["-prod", "backup"],
+      ["$(id)", "backup"],
+      ["a/../b", "backup"],
+    ]) {
+      assert.throws(() => parseStageArguments(argv), /npm run stage -- STACK STAGE/, argv.join(" "));
+    }
+  });
+});

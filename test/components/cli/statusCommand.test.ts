@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readStatus } from "../../../components/cli/statusCommand";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { statusLines } from "../../../components/gate/statusText";
+import {
+  configOf,
+  LEASE,
+  NOW,
+  NS,
+  standaloneFixture,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+import {
+  landed,
+  sealed,
+  sealedInCutover,
+  UNTIL_BACKUP,
+  UNTIL_STOP,
+  UNTIL_UNSEAL,
+  withJournal,
+} from "../../support/fixtures/movedStates";
+import { tempFolder } from "../../support/tempFolder";
+
+const PEOPLE = { stage: "cutover", unseal: "people" };
+const UNSEAL = "  kubectl --context eu -n openbao exec -it openbao-0 -- bao operator unseal";
+
+async function statusIn(fixture: GateFixture, values: Record<string, unknown> = {}) {
+  const status = await readStatus(configOf({ context: "eu", ...values }), fixture.access, "prod");
+  const lines = statusLines(status);
+  return { ...status, lines, text: lines.join("\n") };
+}
+
+describe("npm run status", () => {
+  it("names the target and the first stage, and writes nothing", async () => {
+    const fixture = standaloneFixture();
+    const { lines, clients } = await statusIn(fixture, { stage: "network" });
+    assert.deepEqual([lines[0], lines.at(-1)], ["eu / openbao / openbao", "  npm run stage -- prod network"]);
+    assert.deepEqual([clients, fixture.kube.writes], [{ served: true }, []]);
+    assert.deepEqual(
+      fixture.kube.reads.filter((path) => path.includes("/secrets")),
+      [],
+    );
+  });
+
+  it("moves the config on for the next stage", async () => {
+    const { next, wayBack } = await statusIn(withJournal(standaloneFixture(), UNTIL_BACKUP), {
+      stage: "backup",
+    });
+    assert.deepEqual(next.commands, [
+      "pulumi config set --stack prod --plaintext openbao-migration:stage cutover",
+      "npm run stage -- prod cutover",
+    ]);
+    assert.equal(wayBack, undefined);
+  });
+
+  it("says since when a sealed server has not served, who is waited for, and both ways on", async () => {
+    const { lines, stages, next, wayBack } = await statusIn(sealedInCutover(), PEOPLE);
+    assert.equal(lines[1], "Clients are NOT served, since 08:05:00 UTC (55 min): openbao-0 is sealed.");
+    assert.equal(stages[2]?.state, "interrupted");
+    assert.ok(lines.includes(UNSEAL));
+    assert.deepEqual(next.commands, ["npm run stage -- prod cutover"]);
+    assert.deepEqual(wayBack?.commands, ["npm run rollback -- prod"]);
+  });
+
+  it("asks nobody for a key that the next run takes from the Secret", async () => {
+    assert.equal((await statusIn(sealedInCutover(), { stage: "cutover" })).waitsFor, undefined);
+  });
+
+  it("never asks people to unseal the file storage once it was stopped", async () => {
+    const { clients, waitsFor } = await statusIn(
+      withJournal(sealed(standaloneFixture()), UNTIL_STOP),
+      PEOPLE,
+    );
+    assert.deepEqual([clients.served, waitsFor], [false, undefined]);
+  });
+
+  it("never asks people to unseal Raft once the config asks for a rollback", async () => {
+    assert.equal((await statusIn(sealedInCutover(), { ...PEOPLE, rollback: true })).waitsFor, undefined);
+  });
+
+  it("names the way that keeps the writes as soon as people may have unsealed Raft", async () => {
+    const fixture = withJournal(standaloneFixture(), UNTIL_UNSEAL);
+    fixture.servers["openbao-0"]!.seal["storage_type"] = "raft";
+    assert.match((await statusIn(fixture, PEOPLE)).wayBack?.text ?? "", /with every write/);
+  });
+
+  it("asks people to unseal Raft for a way back that keeps the writes", async () => {
+    const { lines, next } = await statusIn(sealedInCutover(), { ...PEOPLE, rollback: "keep-writes" });
+    assert.ok(lines.includes(UNSEAL));
+    assert.deepEqual(next.commands, ["npm run rollback -- prod"]);
+  });
+
+  it("says that a server without a pod is stopped", async () => {
+    const fixture = withJournal(standaloneFixture(), UNTIL_STOP);
+    fixture.kube.drop(`${NS}/pods/openbao-0`);
+    assert.match(
+      (await statusIn(fixture)).text,
+      /NOT served, since 08:05:00 UTC \(55 min\): the server is stopped/,
+    );
+  });
+
+  it("says that nobody leads, and which servers to unseal", async () => {
+    const fixture = sealed(sealed(landed(), "openbao-0"), "openbao-1");
+    const { clients, waitsFor } = await statusIn(fixture, { stage: "land" });
+    assert.match(clients.why ?? "", /^no server leads/);
+    assert.deepEqual([clients.served, clients.since, waitsFor?.commands.length], [false, undefined, 2]);
+  });
+
+  it("does not call it served when the old file storage answers after the landing", async () => {
+    const fixture = landed();
+    fixture.servers["openbao-0"]!.seal["storage_type"] = "file";
+    fixture.patch(`${NS}/configmaps/openbao-config`, {
+      data: { "extraconfig-from-values.hcl": 'storage "file" {\n  path = "/openbao/data"\n}\n' },
+    });
+    const { clients, next } = await statusIn(fixture, { stage: "land" });
+    assert.deepEqual([clients.served, /OUT-OF-DATE/.test(clients.why ?? "")], [false, true]);
+    assert.match(next.text, /apply the landed values again/);
+  });
+
+  it("names a run that is at work elsewhere, and offers no second one", async () => {
+    const fixture = sealedInCutover();
+    const spec = { holderIdentity: "ci@runner/7-1", renewTime: NOW.toISOString(), leaseDurationSeconds: 30 };
+    fixture.kube.put(LEASE, { spec });
+    const { run, stages, text } = await statusIn(fixture, PEOPLE);
+    assert.deepEqual([run, stages[2]?.state], [{ holder: "ci@runner/7-1", step: "unseal-0" }, "running"]);
+    assert.doesNotMatch(text, /npm run stage/);
+  });
+
+  it("does not guess where a ready pod or the API server gives no answer", async () => {
+    const silent = standaloneFixture();
+    silent.servers["openbao-0"]!.up = false;
+    assert.equal((await statusIn(silent)).clients.served, null);
+    const away = standaloneFixture();
+    away.kube.fail("get", /./, 503);
+    const { clients, stages } = await statusIn(away);
+    assert.deepEqual([clients.served, stages], [null, []]);
+  });
+
+  it("begins again at the first stage after a rollback", async () => {
+    const fixture = withJournal(standaloneFixture(), [
+      ...UNTIL_UNSEAL,
+      ["rollback-resume", "done"],
+      ["rollback-flux", "done"],
+    ]);
+    const { next } = await statusIn(fixture, { rollback: true });
+    assert.deepEqual(next.commands, ["npm run stage -- prod network"]);
+  });
+
+  it("does not call a landed move complete while no client is served", async () => {
+    const fixture = landed();
+    for (const server of Object.values(fixture.servers)) server.health = 429;
+    assert.match((await statusIn(fixture, { stage: "land" })).next.text, /OpenBao is down/);
+  });
+
+  it("ends a landed move with its report, and no way back", async () => {
+    const { next, wayBack, lines } = await statusIn(landed(), { stage: "land" });
+    assert.deepEqual([next.commands, wayBack?.commands], [["npm run report -- prod"], []]);
+    assert.deepEqual(
+      lines.filter((line) => line.length > 80),
+      [],
+    );
+  });
+
+  it("shows what the cluster says as text", async () => {
+    const fixture = standaloneFixture();
+    fixture.servers["openbao-0"]!.seal["version"] = "2\u001b[2J\n";
+    assert.match(
+      (await statusIn(fixture, { context: "a\u001b'b" })).text,
+      /^a\?'b \/ [^\p{Cc}]*(?:\n[^\p{Cc}]*)*$/u,
+    );
+  });
+
+  describe("as a command", () => {
+    function status(config: string | undefined, ...words: string[]) {
+      const cwd = tempFolder("status");
+      if (config !== undefined) writeFileSync(join(cwd, "Pulumi.prod.yaml"), config);
+      const env = { ...process.env, KUBECONFIG: join(cwd, "none") };
+      const args = [join(PROJECT_ROOT, "package/cli.cjs"), "status", ...words];
+      return spawnSync(process.execPath, args, { cwd, env, encoding: "utf8" });
+    }
+
+    it("ends with 1 and says so in its JSON where there is no cluster", () => {
+      const run = status("config:\n  openbao-migration:stage: backup\n", "prod", "--json");
+      assert.deepEqual([run.status, JSON.parse(run.stdout).clients.served], [1, null]);
+    });
+
+    it("looks at no other server in place of one that the file does not name clearly", () => {
+      assert.match(status(undefined, "prod").stderr, /^There is no Pulumi.prod.yaml/);
+      assert.match(
+        status("config:\n  openbao-migration:namespace: Not_One\n", "prod").stderr,
+        /namespace is "Not_One"; expected/,
+      );
+      assert.match(
+        status("config:\n  openbao-migration:context: { secure: x }\n", "prod").stderr,
+        /context as a secret/,
+      );
+    });
+  });
+});

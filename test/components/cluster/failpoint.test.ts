@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  armFailpoint,
+  EVERY_CALL,
+  FAILPOINT,
+  mutating,
+  parseFailpoint,
+  REACHED,
+  RECORD_CALLS,
+} from "../../../components/cluster/failpoint";
+import { mutatingOpenBao, OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
+import { KubeError } from "../../../components/cluster/kubeTransport";
+import { parseRecord } from "../../faults/chooseFaults";
+import { tempFolder } from "../../support/tempFolder";
+
+const JOB = "POST /apis/batch/v1/namespaces/openbao/jobs";
+
+describe("a failpoint (fault matrix rows 1, 2, 12, 13)", () => {
+  let folder: string;
+  let sent = 0;
+  const send = () => Promise.resolve(++sent);
+  beforeEach(() => {
+    folder = tempFolder("failpoint");
+    sent = 0;
+  });
+  afterEach(() => {
+    for (const name of [FAILPOINT, REACHED, RECORD_CALLS]) delete process.env[name];
+    armFailpoint("none");
+  });
+  const arm = (text: string): void => {
+    process.env[REACHED] = join(folder, "reached");
+    armFailpoint("carry", { [FAILPOINT]: text });
+  };
+
+  it("does nothing when no variable is set", async () => {
+    armFailpoint("carry", {});
+    assert.equal(await mutating(JOB, send), 1);
+  });
+
+  it("fails the numbered call before it is sent, and no other", async () => {
+    arm("carry:2:before:500");
+    await mutating(JOB, send);
+    await assert.rejects(
+      mutating(JOB, send, (message, what) => new KubeError(message, Number(what), "Failpoint")),
+      (error: unknown) => error instanceof KubeError && error.status === 500,
+    );
+    await mutating(JOB, send);
+    assert.equal(sent, 2);
+  });
+
+  it("loses the reply of a call that was sent", async () => {
+    arm("carry:1:after:lost");
+    await assert.rejects(mutatingOpenBao(JOB, send), OpenBaoUnreachable);
+    assert.equal(sent, 1);
+    assert.equal(readFileSync(join(folder, "reached"), "utf8"), `carry ${JOB} 1 after\n`);
+  });
+
+  it("is for one step only", async () => {
+    arm("flip:1:before:lost");
+    assert.equal(await mutating(JOB, send), 1);
+  });
+
+  it("does not count the renewals of the Lease, which come by the clock", async () => {
+    arm("carry:1:before:lost");
+    await mutating("PUT /apis/coordination.k8s.io/v1/namespaces/openbao/leases/x", send);
+    await assert.rejects(mutating(JOB, send));
+  });
+
+  it("lets the step die before and after each call, once each, whichever run comes to it (F2)", async () => {
+    const deaths: string[] = [];
+    const kill = process.kill.bind(process);
+    process.kill = (_pid, signal) => {
+      deaths.push(String(signal));
+      return true;
+    };
+    try {
+      // Two calls of one label, as a step writes its journal, or of two that are named anew in each run.
+      for (let run = 1; run <= 7; run++) {
+        arm(EVERY_CALL);
+        const work = async () => {
+          for (const part of [0, 1]) await mutating(`write source.snap.final-${run}-${part}`, send);
+        };
+        if (run <= 4) await assert.rejects(work(), `run ${run}`);
+        else await work();
+      }
+      assert.deepEqual(deaths, ["SIGKILL", "SIGKILL", "SIGKILL", "SIGKILL"]);
+    } finally {
+      process.kill = kill;
+    }
+  });
+
+  it("refuses a text of another form, and shows the wanted one", () => {
+    for (const text of ["", "carry", "carry:0:before:kill", "carry:1:during:kill", "carry:1:after:fire"])
+      assert.throws(() => parseFailpoint(text), /expected STEP:CALL:before\|after:kill/, text);
+  });
+
+  it("records each call with its step and number", async () => {
+    process.env[RECORD_CALLS] = join(folder, "calls");
+    armFailpoint("carry");
+    await mutating(JOB, send);
+    await mutating("PUT /v1/sys/unseal", send);
+    assert.deepEqual(parseRecord(readFileSync(join(folder, "calls"), "utf8")), [
+      { step: "carry", call: 1, label: JOB },
+      { step: "carry", call: 2, label: "PUT /v1/sys/unseal" },
+    ]);
+  });
+});

@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { Journal, JOURNAL_NAME, readJournal, isEntryOf, lastDone } from "../../../components/cluster/journal";
+import { KubeError } from "../../../components/cluster/kubeClient";
+import { FakeKube } from "../../support/fakes/fakeKube";
+import { StepFixture } from "../../support/fixtures/stepContext";
+
+const MAPS = "/api/v1/namespaces/openbao/configmaps";
+const PATH = `${MAPS}/${JOURNAL_NAME}`;
+const journalOf = (kube: FakeKube, holder = "ann") => new Journal(kube, "openbao", holder);
+
+describe("the journal", () => {
+  let kube: FakeKube;
+  beforeEach(() => (kube = new FakeKube()));
+
+  it("gives a step's newest done entry, of which only that step's fields compile", async () => {
+    const journal = journalOf(kube);
+    await journal.append({ step: "stop", beat: "done", observed: { replicas: 1 } });
+    await journal.append({ step: "stop", beat: "done", observed: { replicas: 0 } });
+    await journal.append({ step: "stop", beat: "act", observed: { node: "a" } });
+    const entries = await journal.entries();
+    assert.equal(lastDone(entries, "stop")?.observed.replicas, 0);
+    // @ts-expect-error a field of another step
+    assert.equal(lastDone(entries, "stop")?.observed.opener, undefined);
+    // @ts-expect-error no such step
+    assert.equal(lastDone(entries, "stopp"), undefined);
+  });
+
+  it("keeps every entry of two writers that write at once", async () => {
+    await journalOf(kube).append({ step: "first", beat: "act", observed: {} });
+    const [ann, bob] = [journalOf(kube), journalOf(kube, "bob")];
+    await Promise.all(
+      [ann, bob].flatMap((journal, who) =>
+        Array.from({ length: 20 }, (_, n) =>
+          journal.append({ step: `step-${who}-${n}`, beat: "done", observed: { n } }),
+        ),
+      ),
+    );
+    assert.equal((await readJournal(kube, "openbao")).length, 41);
+  });
+
+  it("is made by one of two, and the other's first entry is not lost with it", async () => {
+    await Promise.all(
+      ["ann", "bob"].map((holder) =>
+        journalOf(kube, holder).append({ step: holder, beat: "act", observed: {} }),
+      ),
+    );
+    assert.deepEqual((await readJournal(kube, "openbao")).map(({ step }) => step).sort(), ["ann", "bob"]);
+  });
+
+  it("names holder, time and step, and gives the newest done entry of a step", async () => {
+    const journal = journalOf(new FakeKube());
+    for (const n of [1, 2]) await journal.append({ step: "carry", beat: "done", observed: { n } });
+    await journal.append({ step: "carry", beat: "failed", observed: { n: 3 } });
+    const done = await journal.done("carry");
+    assert.deepEqual([done?.holder, done?.observed], ["ann", { n: 2 }]);
+    assert.ok(Math.abs(Date.now() - Date.parse(done?.time ?? "")) < 60_000);
+    assert.equal(await journal.done("flip"), undefined);
+  });
+
+  it("puts an entry after those of a runner whose clock is ahead: the newest done is the last written (F60)", async () => {
+    const ahead = { time: new Date(Date.now() + 240_000).toISOString(), holder: "ahead" };
+    const entry = { ...ahead, step: "final-snapshot", beat: "done", observed: { n: 1 } };
+    const key = `${ahead.time.replace(/:/g, "")}.0.final-snapshot.done`;
+    kube.put(PATH, { metadata: { name: JOURNAL_NAME }, data: { [key]: JSON.stringify(entry) } });
+    const journal = journalOf(kube);
+    for (const n of [2, 3]) await journal.append({ step: "final-snapshot", beat: "done", observed: { n } });
+    assert.deepEqual(
+      (await journal.entries()).map(({ observed }) => observed),
+      [{ n: 1 }, { n: 2 }, { n: 3 }],
+    );
+  });
+
+  it("reads over an entry that is not its own, and is empty where there is none", async () => {
+    assert.deepEqual(await readJournal(kube, "openbao"), []);
+    await journalOf(kube).append({ step: "carry", beat: "done", observed: {} });
+    await kube.mergePatch(PATH, { data: { zz: "{not json", yy: '{"step":1}', xx: "null" } });
+    assert.deepEqual(
+      (await readJournal(kube, "openbao")).map(({ step }) => step),
+      ["carry"],
+    );
+  });
+
+  it("stays under what a ConfigMap may hold, whatever one step writes and however often it fails", async () => {
+    const journal = journalOf(kube);
+    await journal.append({ step: "stop", beat: "done", observed: { kept: true } });
+    await journal.append({ step: "resume", beat: "refused", observed: { pausedAgain: true } });
+    for (let n = 0; n < 120; n++) {
+      await journal.append({
+        step: "carry",
+        beat: "failed",
+        observed: { why: `${n} ${"x".repeat(100_000)}` },
+      });
+    }
+    const data = kube.peek<{ data: Record<string, string> }>(PATH)?.data ?? {};
+    const bytes = Object.entries(data).reduce((sum, [key, value]) => sum + key.length + value.length, 0);
+    assert.ok(bytes < 900_000, `${bytes} bytes`);
+    // What steps are judged by is never dropped; of failures the newest are what people look for.
+    assert.deepEqual((await journal.done("stop"))?.observed, { kept: true });
+    const refused = (await journal.entries()).find(({ beat }) => beat === "refused");
+    assert.deepEqual(refused?.observed, { pausedAgain: true });
+    const newest = (await journal.entries()).findLast(isEntryOf("carry"));
+    assert.match(String(newest?.observed.why), /^119 x+/);
+  });
+
+  it("is written all the same when the connection drops: no step ends for that with the server down (F13)", async () => {
+    const journal = journalOf(kube);
+    await journal.append({ step: "first", beat: "done", observed: {} });
+    let calls = 0;
+    kube.answer("mergePatch", PATH, () => {
+      if (++calls === 1) throw new KubeError("socket hang up", 0, "NoAnswer");
+      return undefined;
+    });
+    await journal.append({ step: "flip", beat: "done", observed: {} });
+    assert.equal((await readJournal(kube, "openbao")).length, 2);
+  });
+
+  it("fails on a refusal of the API server, which is no missing journal", async () => {
+    kube.answer("mergePatch", PATH, () => {
+      throw new KubeError("no", 403, "Forbidden");
+    });
+    await assert.rejects(journalOf(kube).append({ step: "a", beat: "act", observed: {} }), /no/);
+    assert.equal(kube.peek(PATH), undefined);
+  });
+});
+
+describe("the journal after a rollback (hazard F68)", () => {
+  it("counts nothing that was done before it", async () => {
+    const fixture = await new StepFixture("x").done("carry");
+    await fixture.done("rollback-resume");
+    assert.equal(await fixture.context.journal.done("carry"), undefined);
+    await fixture.done("carry");
+    assert.notEqual(await fixture.context.journal.done("carry"), undefined);
+  });
+
+  it("counts all while the rollback has not ended", async () => {
+    const fixture = await new StepFixture("x").done("carry");
+    await fixture.wrote("rollback-resume", "act");
+    assert.notEqual(await fixture.context.journal.done("carry"), undefined);
+  });
+});

@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { kubeClient, loadKubeConfig } from "../../../../components/cluster/kubeClient";
+import { openPodSocket } from "../../../../components/cluster/podSocket";
+import { keepEnvironment } from "../../../support/keptEnvironment";
+import { tempFolder } from "../../../support/tempFolder";
+import { listen } from "../../../support/cleanUp";
+
+describe("a kubeconfig that leads to http", () => {
+  let folder: string;
+  keepEnvironment("KUBECONFIG");
+  let server: Server;
+  const seen: (string | undefined)[] = [];
+  beforeEach(async () => {
+    folder = tempFolder("http");
+    process.env["KUBECONFIG"] = join(folder, "config");
+    seen.length = 0;
+    server = createServer(({ headers }, response) => {
+      seen.push(headers.authorization);
+      response.end('{"kind":"Version"}');
+    });
+    server.on("upgrade", (_request, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
+    await listen(server);
+  });
+
+  const write = (address: string, users = '[{ name: u, user: { exec: { command: "false" } } }]') =>
+    writeFileSync(
+      join(folder, "config"),
+      `{ clusters: [{ name: c, cluster: { server: "${address}" } }], users: ${users},
+         contexts: [{ name: x, context: { cluster: c, user: u } }], current-context: x }`,
+    );
+
+  for (const scheme of ["http://localhost", "http://127.0.0.1", "localhost"])
+    it(`works on this machine, as with kubectl proxy, and sends no credentials: ${scheme}`, async () => {
+      write(`${scheme}:${(server.address() as AddressInfo).port}`);
+      const config = loadKubeConfig();
+      const kube = kubeClient(config);
+      assert.deepEqual(await kube.get("/version"), { kind: "Version" });
+      kube.close();
+      assert.deepEqual(seen, [undefined]);
+      await assert.rejects(openPodSocket(config, "openbao", "openbao-0", 8200), {
+        message: "Unexpected server response: 403",
+      });
+    });
+
+  it("works without a user, too", async () => {
+    write(`http://localhost:${(server.address() as AddressInfo).port}`, "null");
+    const kube = kubeClient(loadKubeConfig());
+    assert.deepEqual(await kube.get("/version"), { kind: "Version" });
+    kube.close();
+  });
+
+  it("is refused for another machine, by the cause and with the way out", () => {
+    write("http://api.example:8080");
+    assert.throws(
+      () => loadKubeConfig(),
+      /"c" has an http:\/\/ address without insecure-skip-tls-verify.*kubectl config set-cluster c --insecure/,
+    );
+  });
+});

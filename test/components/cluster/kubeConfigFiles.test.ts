@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import type { RequestOptions } from "node:https";
+import { delimiter, join } from "node:path";
+import { inspect } from "node:util";
+import { loadKubeConfig } from "../../../components/cluster/kubeClient";
+import { homeFile } from "../../../components/cluster/kubeConfigFiles";
+import { keepEnvironment } from "../../support/keptEnvironment";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("the files that KUBECONFIG names", () => {
+  let folder: string;
+  keepEnvironment("KUBECONFIG");
+  beforeEach(() => {
+    folder = tempFolder("kubeconfigs");
+  });
+
+  const use = (...files: string[]) => {
+    process.env["KUBECONFIG"] = files.map((file) => join(folder, file)).join(delimiter);
+  };
+  const write = (file: string, text: string) => writeFileSync(join(folder, file), text);
+  /** A kubeconfig with one context, which names its cluster and user alike. */
+  const of = (name: string, server = name, current = `current-context: ${name}`) => `
+clusters: [{ name: ${name}, cluster: { server: "https://${server}:6443", certificate-authority: ca.crt } }]
+users: [{ name: ${name}, user: { client-certificate: me.crt, client-key: /keys/me.key, exec: { command: ./login } } }]
+contexts: [{ name: ${name}, context: { cluster: ${name}, user: ${name} } }]
+${current}
+`;
+
+  it("give the first current context, as for kubectl, Helm and the provider: no other cluster is changed than the gate saw (I3)", () => {
+    write("none.yaml", of("none", "none", ""));
+    write("prod.yaml", of("prod"));
+    write("dev.yaml", of("dev"));
+    use("none.yaml", "prod.yaml", "dev.yaml");
+    assert.equal(loadKubeConfig().getCurrentCluster()?.server, "https://prod:6443");
+    assert.equal(loadKubeConfig("dev").getCurrentCluster()?.server, "https://dev:6443");
+  });
+
+  it("may be absent, empty or named twice, and the first entry of a name wins", () => {
+    write("empty.yaml", "");
+    write("prod.yaml", of("prod"));
+    write("old.yaml", of("prod", "old"));
+    use("absent.yaml", "empty.yaml", "prod.yaml", "prod.yaml", "old.yaml");
+    const config = loadKubeConfig();
+    assert.equal(config.getCurrentCluster()?.server, "https://prod:6443");
+    assert.equal(config.getContexts().length, 1);
+  });
+
+  it("count their paths each from its own folder", () => {
+    mkdirSync(join(folder, "far"));
+    write("prod.yaml", of("prod"));
+    write("far/dev.yaml", of("dev"));
+    use("prod.yaml", "far/dev.yaml");
+    const config = loadKubeConfig("dev");
+    assert.equal(config.getCurrentCluster()?.caFile, join(folder, "far/ca.crt"));
+    const { certFile, keyFile, exec } = config.getCurrentUser() ?? {};
+    assert.deepEqual(
+      [certFile, keyFile, (exec as { command: string }).command],
+      [join(folder, "far/me.crt"), "/keys/me.key", join(folder, "far/login")],
+    );
+  });
+
+  it("may name a tokenFile, which is read again for each request and wins over a token", async () => {
+    write(
+      "config",
+      of("prod")
+        .replace(/user: { client.*/, "user: { tokenFile: token, token: old } }]")
+        .replace(/, certificate-authority: ca.crt/, ""),
+    );
+    use("config");
+    const config = loadKubeConfig();
+    for (const token of ["first", "second"]) {
+      write("token", `${token}\n`);
+      const options: RequestOptions = {};
+      await config.applyToHTTPSOptions(options);
+      assert.deepEqual(options.headers, { Authorization: `Bearer ${token}` });
+    }
+  });
+
+  it("are refused by name when none exists", () => {
+    use("absent.yaml");
+    assert.throws(() => loadKubeConfig(), /KUBECONFIG is ".*absent\.yaml", and no such file exists/);
+  });
+
+  it("may be in UTF-16, as PowerShell saves what kubectl prints", () => {
+    writeFileSync(join(folder, "config"), `\ufeff${of("größe", "prod")}`, "utf16le");
+    use("config");
+    assert.equal(loadKubeConfig("größe").getCurrentCluster()?.server, "https://prod:6443");
+  });
+
+  it("may have content and path of one certificate: the content counts", () => {
+    write("config", of("prod").replace("ca.crt", "ca.crt, certificate-authority-data: ZQ=="));
+    use("config");
+    const { caFile, caData } = loadKubeConfig().getCurrentCluster() ?? {};
+    assert.deepEqual([caFile, caData], [undefined, "ZQ=="]);
+  });
+
+  for (const broken of [
+    "users:\n- user: { token: hidden",
+    "token: hidden: x",
+    "hidden",
+    "users: [hidden]",
+    "users: { token: hidden }",
+    "users: [{ user: !hidden *hidden }]",
+  ]) {
+    it(`are not quoted when one cannot be read: ${JSON.stringify(broken)}`, () => {
+      write("broken.yaml", broken);
+      use("broken.yaml");
+      assert.throws(
+        () => loadKubeConfig(),
+        (error) => /broken\.yaml" is not a kubeconfig/.test(String(error)) && !/hidden/.test(inspect(error)),
+      );
+    });
+  }
+});
+
+describe("the kubeconfig in the home folder", () => {
+  const names = ["KUBECONFIG", "HOME", "HOMEDRIVE", "HOMEPATH", "USERPROFILE"] as const;
+  let folder: string;
+  keepEnvironment(...names);
+  beforeEach(() => {
+    folder = tempFolder("homes");
+    for (const name of names) delete process.env[name];
+  });
+
+  const home = (name: string, hasConfig: boolean) => {
+    mkdirSync(join(folder, name, ".kube"), { recursive: true });
+    if (hasConfig) writeFileSync(join(folder, name, ".kube/config"), "");
+    return join(folder, name);
+  };
+
+  it("is on Windows that of HOME, HOMEDRIVE with HOMEPATH, or USERPROFILE: the first that is there (I3)", () => {
+    process.env["USERPROFILE"] = home("profile", true);
+    assert.equal(homeFile("win32"), join(folder, "profile/.kube/config"));
+    home("drive", true);
+    Object.assign(process.env, { HOMEDRIVE: folder, HOMEPATH: "/drive" });
+    assert.equal(homeFile("win32"), join(folder, "drive/.kube/config"));
+    process.env["HOME"] = home("home", false);
+    assert.equal(homeFile("win32"), join(folder, "drive/.kube/config"));
+    home("home", true);
+    assert.equal(homeFile("win32"), join(folder, "home/.kube/config"));
+  });
+
+  it("is that of HOME elsewhere, and its absence is told with the path", () => {
+    process.env["HOME"] = home("home", false);
+    Object.assign(process.env, { USERPROFILE: home("profile", true) });
+    assert.throws(
+      () => loadKubeConfig(),
+      /there is none at ".*home\/\.kube\/config"; put it there, or set KUBECONFIG/,
+    );
+  });
+});

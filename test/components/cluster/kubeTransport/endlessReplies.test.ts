@@ -1,0 +1,64 @@
+import { type Server, createServer } from "node:http";
+import { once } from "node:events";
+import assert from "node:assert/strict";
+import { type AddressInfo, connect } from "node:net";
+import { KubeTransport } from "../../../../components/cluster/kubeTransport";
+import { streamAgent } from "../../../../components/cluster/podSocket";
+import { openBaoOver, OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient";
+import { configOf } from "../../../support/fakes/apiServer";
+import { rejection } from "../../../support/refuses";
+
+const MIB = 1024 * 1024;
+
+/** A server whose replies never end, and how much of them it has sent. */
+async function endless(): Promise<{ server: Server; sent: () => number }> {
+  let sent = 0;
+  const piece = Buffer.alloc(MIB, "x");
+  const server = createServer((request, response) => {
+    request.resume();
+    const more = () => {
+      while (!response.destroyed) {
+        sent += piece.length;
+        if (!response.write(piece)) return;
+      }
+    };
+    response.on("drain", more);
+    more();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return { server, sent: () => sent };
+}
+
+describe("a reply that never ends (F63)", () => {
+  let server: Server;
+  let sent: () => number;
+  beforeEach(async () => ({ server, sent } = await endless()));
+  afterEach(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+
+  it("of the API server is given up, and no memory goes for the rest", async () => {
+    const transport = new KubeTransport(configOf(server));
+    await assert.rejects(transport.send({ method: "GET", path: "/api/v1/pods" }), { reason: "TooLarge" });
+    assert.ok(sent() < 100 * MIB, `${sent()} bytes`);
+  });
+
+  it("of a watch is given up as well, where it is one line", async () => {
+    const transport = new KubeTransport(configOf(server));
+    const seen = transport.lines({ method: "GET", path: "/api/v1/pods" }, () => true);
+    await assert.rejects(seen, { reason: "TooLarge" });
+    assert.ok(sent() < 30 * MIB, `${sent()} bytes`);
+  });
+
+  it("of OpenBao is given up as well", async () => {
+    const { port } = server.address() as AddressInfo;
+    const agent = streamAgent("openbao-0", () => Promise.resolve(connect(port, "127.0.0.1")));
+    const bao = openBaoOver(agent, "openbao-0");
+    const error = await rejection(bao.request("GET", "/v1/sys/seal-status"));
+    assert.ok(error instanceof OpenBaoUnreachable);
+    assert.match(error.message, /reply over 64 MiB/);
+    bao.close();
+    assert.ok(sent() < 100 * MIB, `${sent()} bytes`);
+  });
+});

@@ -1,0 +1,105 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:https";
+import { join } from "node:path";
+import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { configOf } from "../../support/fakes/apiServer";
+import { TestCertificates } from "../../support/fixtures/testCertificates";
+import { tempFolder } from "../../support/tempFolder";
+import { listen } from "../../support/cleanUp";
+
+describe("what a runner's environment says to Node", () => {
+  const guarded = (env: NodeJS.ProcessEnv, then = "") =>
+    spawnSync(
+      process.execPath,
+      [
+        ...["--require", "./test/support/loadTypeScript.cjs"],
+        ...["-e", 'require("./components/cluster/nodeEnvironment").guardEnvironment();' + then],
+      ],
+      { cwd: PROJECT_ROOT, env: { ...process.env, ...env }, encoding: "utf8" },
+    );
+
+  for (const sections of ["http", "timer,NET", "*"]) {
+    it(`stops before the first request where NODE_DEBUG=${sections} would print its token`, () => {
+      const { status, stderr } = guarded({ NODE_DEBUG: sections });
+      assert.notEqual(status, 0);
+      assert.ok(stderr.includes(`NODE_DEBUG is "${sections}": Node would print each request with its token`));
+    });
+  }
+
+  it("lets a NODE_DEBUG be that prints no request", () => {
+    assert.equal(guarded({ NODE_DEBUG: "timer" }).status, 0);
+  });
+
+  it("stops where Node would write its memory, and the keys with it, into a file", () => {
+    const { status, stderr } = guarded({ NODE_OPTIONS: "--heapsnapshot-near-heap-limit=1" });
+    assert.notEqual(status, 0);
+    assert.match(
+      stderr,
+      /it would write its memory, and so the keys, into a file. Remove that from NODE_OPTIONS/,
+    );
+  });
+
+  it("leaves no core dump of a process that may hold keys, to a crash handler neither", function () {
+    if (process.platform !== "linux") this.skip();
+    const { stdout } = guarded({}, 'process.stdout.write(fs.readFileSync("/proc/self/limits"))');
+    assert.match(stdout, /Max core file size +1 /);
+  });
+
+  it("does not switch off the check of the API server's certificate", async () => {
+    const folder = tempFolder("kubeconfig");
+    const certificates = new TestCertificates();
+    const server = createServer(certificates.signed("api", "IP:127.0.0.1"), (_request, response) =>
+      response.end("{}"),
+    );
+    await listen(server);
+    const before = process.env["KUBECONFIG"];
+    try {
+      const config = configOf(server);
+      const clusters = config.clusters.map((one) => ({
+        ...{ ...one, server: one.server.replace("http:", "https:"), skipTLSVerify: false },
+      }));
+      const file = join(folder, "config");
+      writeFileSync(file, Object.assign(config, { clusters }).exportConfig());
+      Object.assign(process.env, { KUBECONFIG: file, NODE_TLS_REJECT_UNAUTHORIZED: "0" });
+      const kube = kubeClient(loadKubeConfig());
+      await assert.rejects(kube.create("/api/v1/x", {}), /no answer from the API server \(.*certificate/);
+      kube.close();
+    } finally {
+      delete process.env["NODE_TLS_REJECT_UNAUTHORIZED"];
+      if (before === undefined) delete process.env["KUBECONFIG"];
+      else process.env["KUBECONFIG"] = before;
+    }
+  });
+});
+
+describe("a kubeconfig that cannot be read", () => {
+  const USER = "users:\n- name: a\n  user:\n";
+  const texts: Record<string, [text: string, says: RegExp]> = {
+    "a line beside the token": [`${USER}    token: canary\n   bad: x\n`, /is not a kubeconfig \(line \d\)/],
+    "a token that YAML takes for an alias": [`${USER}    token: *canary\n`, /is not a kubeconfig/],
+    "a user without a name": ["users:\n- user: {token: canary}\n", /users\[0\]\.name is missing$/],
+  };
+  for (const [what, [text, says]] of Object.entries(texts))
+    it(`is told without its token, as a step's error goes to Pulumi's log: ${what}`, () => {
+      const folder = tempFolder("kubeconfig");
+      const before = process.env["KUBECONFIG"];
+      try {
+        process.env["KUBECONFIG"] = join(folder, "config");
+        writeFileSync(process.env["KUBECONFIG"], text);
+        assert.throws(
+          () => loadKubeConfig(),
+          ({ message }: Error) => {
+            assert.match(message, says);
+            assert.doesNotMatch(message, /canary/);
+            return message.startsWith("the kubeconfig cannot be used: ");
+          },
+        );
+      } finally {
+        if (before === undefined) delete process.env["KUBECONFIG"];
+        else process.env["KUBECONFIG"] = before;
+      }
+    });
+});

@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { setImmediate as turn } from "node:timers/promises";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { PassThrough, type Duplex } from "node:stream";
+import { kubeClient } from "../../../components/cluster/kubeClient";
+import { OpenBaoUnreachable, openBaoOver } from "../../../components/openbao/openBaoClient";
+import { openBaoInPod } from "../../../components/openbao/openBaoStatus";
+import { PodSocket, streamAgent } from "../../../components/cluster/podSocket";
+import { configOf } from "../../support/fakes/apiServer";
+
+describe("a port-forward that fails while nobody listens yet", () => {
+  it("keeps its error for the one who opens it, and does not end the process (hazard F11)", async () => {
+    const socket = new PodSocket();
+    socket.failures.write("error forwarding port 8200: connection refused");
+    await turn();
+    assert.match(String(socket.errored?.message), /connection refused/);
+  });
+
+  it("is closed once it is handed over", async () => {
+    const socket = new PodSocket();
+    socket.failures.write("error forwarding port 8200: connection refused");
+    await turn();
+    let closed = 0;
+    socket.attach({
+      send: () => undefined,
+      close: () => closed++,
+      pause() {},
+      resume() {},
+      on: () => undefined,
+    });
+    assert.equal(closed, 1);
+  });
+});
+
+describe("a port-forward that brings more than its reader takes", () => {
+  it("is held until the reader comes: a snapshot does not pile up in memory", () => {
+    const socket = new PodSocket();
+    const calls: string[] = [];
+    const call = (name: string) => () => void calls.push(name);
+    socket.attach({ send() {}, close() {}, on() {}, pause: call("pause"), resume: call("resume") });
+    socket.fromPod.write(Buffer.alloc(1024));
+    assert.deepEqual(calls, []);
+    socket.fromPod.write(Buffer.alloc(10 * 1024 * 1024));
+    assert.deepEqual(calls, ["pause"]);
+    while (socket.read() !== null);
+    assert.equal(calls.at(-1), "resume");
+  });
+});
+
+describe("a port-forward that the API server refuses", () => {
+  it("names the rights that it needs: a number says nothing to who has to grant them (F59)", async () => {
+    const refused = () => Promise.reject(new Error("Unexpected server response: 403"));
+    const bao = openBaoOver(streamAgent("openbao-0:8200 in openbao", refused), "openbao-0");
+    await assert.rejects(
+      bao.request("GET", "/v1/sys/health"),
+      /no connection to openbao-0:8200 in openbao \(HTTP 403: .*get and create on pods\/portforward/,
+    );
+  });
+});
+
+describe("a client of a server", () => {
+  it("reaches that pod by its name, and no Service (F50)", async () => {
+    const asked: (string | undefined)[] = [];
+    const api = createServer().on("upgrade", ({ url }, socket) => {
+      asked.push(url);
+      socket.end("HTTP/1.1 503 Service Unavailable\r\n\r\n");
+    });
+    await once(api.listen(0, "127.0.0.1"), "listening");
+    const kube = kubeClient(configOf(api));
+    const bao = openBaoInPod(kube, { namespace: "openbao", release: "openbao" }, "openbao-1");
+    try {
+      await assert.rejects(bao.request("PUT", "/v1/sys/init"), OpenBaoUnreachable);
+      assert.deepEqual(
+        new Set(asked),
+        new Set(["/api/v1/namespaces/openbao/pods/openbao-1/portforward?ports=8200"]),
+      );
+    } finally {
+      bao.close();
+      kube.close();
+      api.close();
+    }
+  });
+});
+
+describe("a client that is closed", () => {
+  it("ends a port-forward that opens only then: nothing keeps the process alive (hazard F11)", async () => {
+    let open: (stream: Duplex) => void = () => undefined;
+    const agent = streamAgent("openbao-0:8200", () => new Promise((resolve) => (open = resolve)));
+    const bao = openBaoOver(agent, "openbao-0");
+    const asked = bao.request("GET", "/v1/sys/health");
+    await turn();
+    bao.close();
+    const late = new PassThrough();
+    open(late);
+    await Promise.all([once(late, "close"), assert.rejects(asked, /the client is closed/)]);
+  });
+
+  it("refuses, and not as a node that is away: a wait beside the one that failed ends at once", async () => {
+    const bao = openBaoOver(
+      streamAgent("openbao-0:8200", () => new Promise(() => undefined)),
+      "openbao-0",
+    );
+    bao.close();
+    const failure: unknown = await bao.request("GET", "/v1/sys/health").catch((error: unknown) => error);
+    assert.match(String(failure), /openbao-0: the client is closed/);
+    assert.ok(!(failure instanceof OpenBaoUnreachable));
+  });
+});

@@ -1,0 +1,34 @@
+import assert from "node:assert/strict";
+import { parseConfig } from "../../../config";
+import { stepsOf } from "../../../components/run/plan";
+import { stepInput } from "../../../components/run/stepInput";
+import { configOf } from "../../support/fixtures/gateFixture";
+
+const SEAL = { seal: { stanza: "seal.hcl" }, keepKeyIn: "key" };
+
+function faults(values: Record<string, unknown>): string[] {
+  const result = parseConfig({ stage: "harden", ...values });
+  return result.ok ? [] : result.findings.map(({ key }) => key.replace("openbao-migration:", ""));
+}
+
+describe("config of stage harden", () => {
+  it("says what the stage is to do, and where the old key goes", () => {
+    assert.deepEqual(faults({ harden: SEAL }), []);
+    assert.deepEqual(faults({}), ["harden"]);
+    assert.deepEqual(faults({ harden: { seal: SEAL.seal } }), ["harden.keepKeyIn"]);
+    assert.deepEqual(faults({ harden: SEAL, unseal: "people" }), ["harden.seal"]);
+  });
+
+  it("is refused where Git would bring the old key back", () => {
+    const git = { checkout: ".", helmRelease: "hr.yaml", keySecret: "unseal.yaml" };
+    assert.deepEqual(faults({ harden: SEAL, git }), ["git.keySecret"]);
+  });
+
+  it("adds no step and no value to the other stages, so that no finished step runs again", () => {
+    const [plain, hardened] = [configOf({ stage: "land" }), configOf({ stage: "harden", harden: SEAL })];
+    const others = stepsOf(hardened).filter(({ stage }) => stage !== "harden");
+    assert.deepEqual(others, stepsOf(plain));
+    for (const { id, stage } of others)
+      assert.deepEqual(stepInput(id, hardened, stage), stepInput(id, plain, stage), id);
+  });
+});

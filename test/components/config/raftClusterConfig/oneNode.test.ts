@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { landPlan } from "../../../../components/checkout/landPlan";
+import { chartConfig } from "../../../../components/openbao/config/chartConfig";
+import { observedStage } from "../../../../components/gate/progress";
+import { blocks } from "../../../../components/gate/report";
+import { stepsOf } from "../../../../components/run/plan";
+import { alertRules } from "../../../../components/stages/resources/alertRules";
+import { ReplicasStage } from "../../../../components/stages/replicasStage";
+import { soleRaftFixture } from "../../../support/fixtures/carryFixtures";
+import { recordResources } from "../../../support/recordResources";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  raftFixture,
+  standaloneFixture,
+} from "../../../support/fixtures/gateFixture";
+
+const config = configOf({
+  stage: "land",
+  replicas: 1,
+  git: { checkout: "/platform", helmRelease: "hr.yaml" },
+});
+
+describe("replicas: 1", () => {
+  it("has the steps of a larger cluster but the followers", () => {
+    const ids = stepsOf(config).map(({ id }) => id);
+    const larger = stepsOf({ ...config, replicas: 3 }).map(({ id }) => id);
+    assert.deepEqual(
+      larger.filter((id) => !ids.includes(id)),
+      ["follower-1", "follower-2", "rollback-set-aside-1", "rollback-set-aside-2"],
+    );
+  });
+
+  it("writes its count without a follower before it", async () => {
+    const seen = await recordResources(true, () => new ReplicasStage("replicas", { config }));
+    const { inputs } = seen.find(({ type }) => type.startsWith("kubernetes:"))!;
+    assert.deepEqual(inputs["spec"], { values: { server: { ha: { replicas: 1 } } } });
+  });
+
+  it("names three nodes to join, so that more replicas need no other server config", () => {
+    const source = 'storage "file" {\n  path = "/data"\n}\nlistener "tcp" {\n  tls_disable = 1\n}\n';
+    const text = String(chartConfig(source, {}, { release: "openbao", namespace: "openbao", replicas: 1 }));
+    assert.deepEqual(text.match(/openbao-\d\.openbao-internal/g), [
+      "openbao-0.openbao-internal",
+      "openbao-1.openbao-internal",
+      "openbao-2.openbao-internal",
+    ]);
+  });
+
+  it("leaves OpenBao's exemption from a floor of replicas in Git", () => {
+    const git = { ...config.git!, replicaFloor: "floor.yaml" };
+    assert.equal(landPlan(git, config, []).replicaFloor, undefined);
+    assert.equal(landPlan(git, { ...config, replicas: 3 }, []).replicaFloor, "floor.yaml");
+  });
+
+  it("has no alerts on voters", () => {
+    const { groups } = alertRules({ namespace: "openbao", release: "openbao", replicas: 1 });
+    const alerts = groups.flatMap(({ rules }) => rules).map(({ alert }) => alert);
+    assert.deepEqual(
+      alerts.filter((alert) => alert.includes("Voter")),
+      [],
+    );
+    assert.ok(alerts.includes("OpenBaoNoLeader"));
+  });
+
+  it("passes the gate on a cluster of one node whose policies close Raft's ports", async () => {
+    const fixture = standaloneFixture();
+    for (const node of ["node-1", "node-2"]) fixture.kube.drop(`/api/v1/nodes/${node}`);
+    const settings = { ...config, git: undefined, stage: "verify" as const };
+    const { report } = await fixture.gate(settings);
+    assert.equal(blocks(report), false);
+    assert.deepEqual(
+      report.rows.filter(({ outcome }) => ["WARN", "LATER"].includes(outcome)).map(({ check }) => check.id),
+      ["backup-off-volume", "one-node"],
+    );
+  });
+
+  it("lets a run after landing take in the followers that the values have brought, sealed still", async () => {
+    const fixture = raftFixture();
+    const steps = stepsOf(config).filter(({ stage }) => stage !== "rollback" && stage !== "cleanup");
+    const done = steps.flatMap(({ id }) => [[id, "act"] as const, [id, "done"] as const]);
+    fixture.kube.put(JOURNAL, journalOf(...done));
+    fixture.servers["openbao-0"]!.peers = fixture.servers["openbao-0"]!.peers!.slice(0, 1);
+    for (const pod of ["openbao-1", "openbao-2"]) {
+      const server = fixture.servers[pod]!;
+      Object.assign(server, { health: 501, seal: { ...server.seal, initialized: false, sealed: true } });
+    }
+    const { report } = await fixture.gate(configOf({ stage: "land", replicas: 3 }));
+    const stopped = report.rows.filter(({ outcome }) => ["FAIL", "UNKNOWN"].includes(outcome));
+    assert.deepEqual(
+      stopped.map(({ check, judgement }) => `${check.id}: ${judgement.found}`),
+      [],
+    );
+  });
+
+  it("has done stage replicas with one voter, and a larger cluster has not", async () => {
+    const fixture = soleRaftFixture();
+    assert.equal(observedStage(await fixture.snapshot(config)), "replicas");
+    assert.equal(observedStage(await fixture.snapshot({ ...config, replicas: 3 })), "cutover");
+  });
+});

@@ -1,0 +1,107 @@
+import assert from "node:assert/strict";
+import { briefingOf, configDiff, readChanges } from "../../../components/gate/briefing";
+import {
+  configOf,
+  raftFixture,
+  standaloneFixture,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+import { UNTIL_BACKUP, UNTIL_UNSEAL, withJournal, withShares } from "../../support/fixtures/movedStates";
+
+async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
+  const config = configOf(values);
+  const { lines, question } = briefingOf(await fixture.snapshot(config), config);
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80),
+    [],
+  );
+  return `${lines.join(" ").replace(/ +/g, " ")} ${question}`;
+}
+
+const beforeCutover = () => withJournal(withShares(standaloneFixture()), UNTIL_BACKUP);
+
+describe("what stage says before its question", () => {
+  it("names the stop, the outage, the rounds of key shares and the way back", async () => {
+    assert.equal(
+      await briefed(beforeCutover(), { stage: "cutover", unseal: "people" }),
+      "Stage cutover stops openbao-0, moves 6,184 entries to Raft, and compares the content." +
+        " Outage about 10 s on a local disk, then until it is unsealed by 3 key holders" +
+        " Key shares 1 round now, 6 until stage land, each with 3 of 5 shares" +
+        " Way back rollback, with every write, until stage land Stop the server of",
+    );
+  });
+
+  it("names each stage that a config further ahead runs, and that land has no way back", async () => {
+    const text = await briefed(beforeCutover(), { stage: "land" });
+    assert.match(
+      text,
+      /^Stage cutover .* Stage replicas .* Stage verify .* Stage land .* Way back NONE .* Stop the server of$/,
+    );
+  });
+
+  it("expects no outage and no key share once people have unsealed Raft", async () => {
+    const fixture = withJournal(
+      withShares(standaloneFixture(), "openbao-0", { storage_type: "raft" }),
+      UNTIL_UNSEAL,
+    );
+    assert.match(
+      await briefed(fixture, { stage: "cutover", unseal: "people" }),
+      /goes on .* Outage none Key shares 0 rounds now, 5 until/,
+    );
+  });
+
+  it("announces no stop and no loss where the server is back on file storage", async () => {
+    const text = await briefed(withJournal(standaloneFixture(), UNTIL_UNSEAL), { rollback: true });
+    assert.match(text, /runs on file storage, and is not stopped. Take back the move of$/);
+  });
+
+  it("says of the other ways back that nothing is lost", async () => {
+    for (const rollback of ["keep-writes", "one-node"])
+      assert.match(await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback }), /Lost nothing/);
+  });
+
+  it("calls a rollback by its name, with what it loses", async () => {
+    const text = await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback: true });
+    assert.match(
+      text,
+      /LOST every write since 2026-11-24T08:05:00.000Z, 55 minutes ago DISCARD the writes on Raft of$/,
+    );
+  });
+
+  it("shows the changes of the values and of the server config", async () => {
+    const [fixture, config] = [beforeCutover(), configOf({ stage: "cutover" })];
+    const lines = await readChanges(fixture.kube, await fixture.snapshot(config), config);
+    assert.ok(
+      lines.some((line) => /^ {2}server\.ha\.enabled: .* -> true$/.test(line)),
+      lines.join("\n"),
+    );
+    assert.ok(
+      lines.includes('  - storage "file" {') && lines.includes('  + storage "raft" {'),
+      lines.join("\n"),
+    );
+  });
+
+  for (const credential of [
+    'seal "transit" {\n  token = "CANARY"\n}',
+    'seal "pkcs11" { pin = "CANARY" }',
+    'seal "transit" {\n  token = <<E\nCANARY=\nE\n}',
+    '# token = "CANARY"',
+    'seal "pkcs11" {\n  pin = 7391 # CANARY\n}',
+  ])
+    it(`hides the credential of ${JSON.stringify(credential)}`, () => {
+      const text = configDiff(
+        'storage "file" {}',
+        `${credential}\nstorage "raft" {\n  path = "/data"\n}`,
+      ).join("\n");
+      assert.doesNotMatch(text, /CANARY|7391/);
+      assert.match(text, /\(hidden\)[^]*\+ storage "raft" \{\n {2}\+ {3}path = "\/data"/);
+    });
+
+  it("hides a credential in a config that is JSON", () => {
+    const after = { seal: { transit: { token: "CANARY" } }, storage: { raft: {} } };
+    assert.doesNotMatch(
+      [...configDiff({}, after), ...configDiff("{}", JSON.stringify(after))].join("\n"),
+      /CANARY/,
+    );
+  });
+});

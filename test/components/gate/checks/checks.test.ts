@@ -1,0 +1,214 @@
+import assert from "node:assert/strict";
+import { checks } from "../../../../components/gate/checks/checks";
+import { evaluate } from "../../../../components/gate/evaluate";
+import { blocks, type GateReport } from "../../../../components/gate/report";
+import type { ClusterState } from "../../../../components/gate/read/clusterState";
+import { server, template } from "./planted/hazardParts";
+import { plantedHazards } from "./planted/plantedHazards";
+import type { PlantedHazard } from "./planted/plantedHazard";
+import {
+  configOf,
+  LEASE,
+  NS,
+  OWNER,
+  raftFixture,
+  RELEASE,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+
+/** Every check is in reach, those of the checkout apart (gateCheckout, gateKeyCopies and gateGitKey plant them on disk). */
+const config = configOf({ stage: "verify", backup: { file: "openbao-backup.tar.gz" } });
+const onDisk = [
+  "git-checkout",
+  "git-clean",
+  "git-landing",
+  "key-copies",
+  "key-copies-generation",
+  "git-key-generation",
+  "git-key-sink",
+];
+/** They warn of what every source of this kind has, or of a config key that the planted hazards leave out. */
+const always = ["backup-off-volume", "snapshot-proved", "plaintext-listener", "weak-seal"];
+
+async function judge(fixture: GateFixture) {
+  return reportOn(await fixture.snapshot(config));
+}
+
+function reportOn(snapshot: ClusterState, among = checks, settings = config): GateReport {
+  return evaluate({ ok: true, config: settings }, settings, snapshot, among).report;
+}
+
+describe("gate checks", () => {
+  it("let a healthy source pass with nothing to say", async () => {
+    const report = await judge(standaloneFixture());
+    assert.deepEqual(
+      report.rows.filter((row) => !["PASS", "NONE"].includes(row.outcome)).map((row) => row.check.id),
+      [],
+    );
+    assert.equal(blocks(report), false);
+  });
+
+  it("let a finished move pass", async () => {
+    const report = await judge(raftFixture());
+    assert.equal(blocks(report), false);
+    assert.equal(report.observed, "replicas");
+  });
+
+  it("let one budget of the user's own stand where the values switch the chart's off (I37)", async () => {
+    const fixture = standaloneFixture();
+    fixture.patch(RELEASE, {
+      spec: { values: { server: { ha: { disruptionBudget: { enabled: false } } } } },
+    });
+    fixture.kube.put("/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/own", {
+      spec: { maxUnavailable: 1, selector: { matchLabels: {} } },
+    });
+    const row = (await judge(fixture)).rows.find(({ check }) => check.id === "one-disruption-budget");
+    assert.deepEqual([row?.outcome, row?.judgement.found], ["PASS", "own"]);
+  });
+
+  it("let Services listen on another port than the pods (server.service.port: 443)", async () => {
+    const fixture = standaloneFixture();
+    fixture.patch(`${NS}/services/openbao-internal`, { spec: { ports: [{ port: 443 }, { port: 8201 }] } });
+    const row = (await judge(fixture)).rows.find(({ check }) => check.id === "headless-service");
+    assert.deepEqual([row?.outcome, row?.judgement.found], ["PASS", "openbao-internal"]);
+  });
+
+  for (const [whose, renewTime, written, serverTime, outcome] of [
+    ["this machine's is ten minutes ahead", "08:49:55", "08:49:55", "08:50:01", "FAIL"],
+    ["its holder's is ten minutes behind", "08:49:55", "08:59:55", "09:00:01", "FAIL"],
+    ["its holder's is ten minutes ahead", "09:08:00", "08:58:00", "09:00:01", "PASS"],
+  ] as const)
+    it(`judge another run's Lease by the API server's clock: ${whose} (F60)`, async () => {
+      const fixture = standaloneFixture();
+      const on = (time: string) => `2026-11-24T${time}Z`;
+      const fieldsV1 = { "f:spec": { "f:renewTime": {} } };
+      fixture.kube.put(LEASE, {
+        metadata: { managedFields: [{ manager: "ci", operation: "Update", time: on(written), fieldsV1 }] },
+        spec: { holderIdentity: "ci@runner/7", leaseDurationSeconds: 30, renewTime: on(renewTime) },
+      });
+      const made = { metadata: { creationTimestamp: on(serverTime) } };
+      fixture.kube.answer("create", /\/configmaps$/, () => made);
+      const row = (await judge(fixture)).rows.find(({ check }) => check.id === "no-other-run");
+      assert.equal(row?.outcome, outcome, row?.judgement.found);
+    });
+
+  for (const tag of ["2.4.0-corp1", "v2.4.0-r2"])
+    it(`take a mirror's own tag for the version that runs: ${tag} (I12)`, async () => {
+      const fixture = standaloneFixture();
+      fixture.patch(
+        STATEFUL_SET,
+        template({ containers: [{ name: "openbao", image: `corp/openbao:${tag}` }] }),
+      );
+      fixture.patch(RELEASE, server({ image: { tag } }));
+      const { rows } = await judge(fixture);
+      for (const id of ["version-source", "version-target"])
+        assert.equal(rows.find(({ check }) => check.id === id)?.outcome, "PASS", id);
+    });
+
+  it("say which Kustomization is suspended, and which are only told to leave it alone (I38)", async () => {
+    const fixture = standaloneFixture();
+    const labels = {
+      "kustomize.toolkit.fluxcd.io/name": "flux-system",
+      "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
+    };
+    const top = OWNER.replace(/infra$/, "flux-system");
+    fixture.kube.put(OWNER, { metadata: { labels } }).put(top, { spec: { suspend: false } });
+    const row = (await judge(fixture)).rows.find(({ check }) => check.id === "owners-known");
+    assert.equal(
+      row?.judgement.found,
+      "will be suspended: flux-system/infra; told to leave it alone: flux-system/flux-system",
+    );
+  });
+
+  it("have unique ids in kebab-case, a hazard and a remedy each", () => {
+    assert.equal(new Set(checks.map((check) => check.id)).size, checks.length);
+    for (const check of checks) {
+      assert.match(check.id, /^[a-z]+(-[a-z0-9]+)*$/);
+      assert.ok(check.hazard.ids.length > 0 && check.hazard.loss !== "", check.id);
+      assert.ok(check.remedy !== "" && check.observe !== "", check.id);
+    }
+  });
+
+  it("send nobody to move or rename a HelmRelease: Flux would uninstall the live server (I1)", () => {
+    const { remedy } = checks.find(({ id }) => id === "delivery-fits")!;
+    assert.match(remedy, /Do not move, rename or delete it: Flux uninstalls the server/);
+    const urging = checks.filter((check) =>
+      /\b(?:move|rename|delete) [^.;]*\bHelmRelease/i.test(check.remedy),
+    );
+    assert.deepEqual(urging, []);
+  });
+
+  it("have a planted hazard each that goes through without it", () => {
+    const planted = new Set([
+      ...plantedHazards.filter((one) => one.beside !== "all").map((one) => one.check),
+      ...onDisk,
+    ]);
+    assert.deepEqual(
+      // Those of a rollback are planted in gateRollback.test.ts.
+      checks
+        .filter((check) => check.stage !== "rollback")
+        .map((check) => check.id)
+        .filter((id) => !planted.has(id)),
+      [],
+    );
+  });
+
+  for (const hazard of plantedHazards) {
+    const settings = configOf({
+      stage: hazard.check === "active-service" ? "land" : "verify",
+      ...land(hazard.check),
+      ...hazard.config,
+    });
+    let taken: Promise<ClusterState> | undefined;
+    // Nothing of a snapshot changes: each verdict on the hazard is one on the same look.
+    const look = () => (taken ??= planted(hazard).snapshot(settings));
+
+    it(`${hazard.check} finds ${hazard.title}`, async () => {
+      const report = reportOn(await look(), checks, settings);
+      const row = report.rows.find((one) => one.check.id === hazard.check)!;
+      assert.match(row.judgement.found, hazard.found);
+      const complaint = row.check.severity === "block" ? ["FAIL", "UNKNOWN"] : ["WARN"];
+      assert.ok(complaint.includes(row.outcome), `${row.outcome}: ${row.judgement.found}`);
+      if (row.check.severity === "block") assert.equal(blocks(report), true);
+    });
+
+    if (hazard.beside === "all") continue;
+    const eyes = [hazard.check, ...(hazard.beside ?? [])].sort();
+    it(`without ${eyes.join(", ")}, ${hazard.title} goes through`, async () => {
+      const apart = [...always, ...onDisk].filter((id) => !eyes.includes(id));
+      const others = checks.filter((check) => !apart.includes(check.id));
+      const seen = reportOn(await look(), others, settings);
+      // Each of them sees it: none is left out for nothing.
+      assert.deepEqual(
+        complaints(seen)
+          .map((line) => line.split(":")[0])
+          .sort(),
+        eyes,
+        "these checks see the planted hazard: plant less, or name the others in its `beside`",
+      );
+      const without = others.filter((check) => !eyes.includes(check.id));
+      const report = reportOn(await look(), without, settings);
+      assert.deepEqual(complaints(report), []);
+      assert.equal(blocks(report), false);
+    });
+  }
+});
+
+function planted(hazard: PlantedHazard): GateFixture {
+  const fixture = (hazard.fixture ?? standaloneFixture)();
+  hazard.plant(fixture);
+  return fixture;
+}
+
+function complaints(report: GateReport): string[] {
+  return report.rows
+    .filter((row) => ["FAIL", "UNKNOWN", "WARN"].includes(row.outcome))
+    .map((row) => `${row.check.id}: ${row.judgement.found}`);
+}
+
+function land(check: string): object {
+  if (check === "alert-rules") return { alerts: { enabled: true } };
+  return check === "active-service" ? { git: { checkout: ".", helmRelease: "package.json" } } : {};
+}

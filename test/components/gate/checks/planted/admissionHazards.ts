@@ -1,0 +1,116 @@
+import { KubeError } from "../../../../../components/cluster/kubeClient";
+import { NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+type Made = { metadata: { name?: string; generateName?: string; labels?: Record<string, string> } };
+/** The API server refuses what is named so, in its own words. */
+export function refuse(
+  fixture: GateFixture,
+  named: RegExp,
+  words: string,
+  { status = 403, reason = "Forbidden" } = {},
+): GateFixture {
+  fixture.kube.answer("create", /\/(?:pods|jobs)$/, (path, _query, body) => {
+    const { name, generateName = "" } = (body as Made).metadata;
+    if (!named.test(name ?? generateName)) return undefined;
+    throw new KubeError(`POST ${path}: HTTP ${status} ${reason} ${words}`, status, reason);
+  });
+  return fixture;
+}
+const RESTRICTED = 'pods "x" is forbidden: violates PodSecurity "restricted:latest": seccompProfile';
+
+export const admissionHazards: readonly PlantedHazard[] = [
+  {
+    check: "probe-pods-admitted",
+    title: "Pod Security that refuses the probe pods (F59)",
+    plant: (fixture) => refuse(fixture, /^openbao-raft-probe/, RESTRICTED),
+    found:
+      /^Pod openbao-raft-probe-0: HTTP 403 Forbidden pods "x" is forbidden: violates PodSecurity "restricted:latest": seccompProfile; so also Pod openbao-raft-probe-client-0/,
+  },
+  {
+    check: "probe-pods-admitted",
+    title: "a quota with room for one probe pod, not for all at once (F59)",
+    plant: ({ kube }) =>
+      kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "6" }, used: { pods: "1" } } }),
+    found: /^pods: pods, 5 left, 6 needed$/,
+  },
+  {
+    check: "backup-jobs-admitted",
+    title: "a LimitRange that refuses the pod of a Job (F59)",
+    plant: (fixture) =>
+      refuse(fixture, /^openbao-raft-file-copy-$/, "minimum memory usage per Container is 64Mi"),
+    found: /^Pod openbao-raft-file-copy-: HTTP 403 Forbidden minimum memory usage/,
+    // The cutover proves the key by the same Jobs once more.
+    beside: ["cutover-jobs-admitted"],
+  },
+  {
+    check: "cutover-jobs-admitted",
+    title: "a webhook that refuses the Job of the carry (F59)",
+    plant: (fixture) =>
+      refuse(fixture, /^openbao-raft-carry$/, 'admission webhook "limits" denied the request', {
+        status: 400,
+        reason: "",
+      }),
+    found: /^Job openbao-raft-carry: HTTP 400 +admission webhook "limits" denied/,
+  },
+  {
+    check: "cutover-jobs-admitted",
+    title: "a webhook that takes no dry run (F59)",
+    plant: (fixture) =>
+      refuse(fixture, /^openbao-raft-carry-$/, 'admission webhook "mesh" does not support dry run', {
+        status: 400,
+        reason: "BadRequest",
+      }),
+    found: /^Pod openbao-raft-carry-: .*does not support dry run$/,
+  },
+  {
+    check: "pause-admitted",
+    title: "a policy that turns Flux's remediation on at every write (F54)",
+    plant: ({ kube }) =>
+      kube.answer("mergePatch", RELEASE, () => ({
+        spec: { suspend: true, upgrade: { remediation: { retries: 3, remediateLastFailure: true } } },
+      })),
+    found:
+      /^HelmRelease openbao: .*spec\.upgrade\.remediation of the HelmRelease stays {"retries":3,"remediateLastFailure":true}/,
+  },
+  {
+    check: "pause-admitted",
+    title: "a policy that refuses a HelmRelease without remediation (F54)",
+    plant: ({ kube }) =>
+      kube.answer("mergePatch", RELEASE, (path) => {
+        const words = 'admission webhook "validate.kyverno.svc-fail" denied the request';
+        throw new KubeError(`PATCH ${path}: HTTP 400  ${words}`, 400, "");
+      }),
+    found: /^HelmRelease openbao: HTTP 400 +admission webhook "validate\.kyverno/,
+  },
+  {
+    check: "followers-admitted",
+    title: "Pod Security that refuses a pod of the StatefulSet's template (F59)",
+    plant: (fixture) => refuse(fixture, /^openbao-1$/, RESTRICTED),
+    found: /^Pod openbao-1: .*violates PodSecurity/,
+  },
+  {
+    check: "followers-quota",
+    title: "a quota without room for the followers' claims (F37)",
+    plant: ({ kube }) =>
+      kube.put(`${NS}/resourcequotas/claims`, {
+        status: { hard: { "requests.storage": "30Gi" }, used: { "requests.storage": "11Gi" } },
+      }),
+    found: /^claims: requests\.storage, 20401094656 left, 23622320128 needed$/,
+  },
+  {
+    check: "verify-jobs-admitted",
+    title: "a policy that refuses the Jobs on the audit volumes (F35, F59)",
+    plant: (fixture) =>
+      refuse(fixture, /^openbao-raft-audit-volume-\d$/, 'admission webhook "volumes" denied it'),
+    found: /^Job openbao-raft-audit-volume-0: .*denied it; so also Job openbao-raft-audit-volume-1, Job/,
+  },
+  {
+    check: "verify-jobs-admitted",
+    title: "a quota with room for one Job on an audit volume, not for all at once (F59)",
+    fixture: raftFixture,
+    plant: ({ kube }) =>
+      kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "3" } } }),
+    found: /^pods: pods, 2 left, 3 needed$/,
+  },
+];

@@ -1,0 +1,44 @@
+import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
+
+export const argoHazards: readonly PlantedHazard[] = [
+  {
+    check: "argo-applications",
+    title: "an Argo CD Application that syncs the namespace (F53)",
+    plant: ({ kube }) =>
+      kube.put(`${ARGO}/openbao`, {
+        metadata: { namespace: "argocd" },
+        spec: { destination: { namespace: "openbao" }, syncPolicy: { automated: { selfHeal: true } } },
+      }),
+    found: /^argocd\/openbao$/,
+  },
+  {
+    check: "argo-applications",
+    title: "one of an ApplicationSet that only its objects give away (I38)",
+    plant: ({ kube }) =>
+      kube.put(`${ARGO}/all`, {
+        metadata: {
+          namespace: "argocd",
+          ...{ ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] },
+        },
+        spec: { destination: { namespace: "default" }, syncPolicy: { automated: {} } },
+        status: { resources: [{ kind: "HelmRelease", namespace: "openbao" }] },
+      }),
+    found: /argocd\/all \(ApplicationSet platform puts it back/,
+  },
+  {
+    check: "argo-sync",
+    title:
+      "an ApplicationSet that would switch the automatic sync on again while the server is stopped (F53)",
+    config: { delivery: "external" },
+    fixture: externalSource,
+    plant: ({ kube }) =>
+      kube.put(
+        APPLICATION,
+        application({ automated: {} }, { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] }),
+      ),
+    found: /ApplicationSet argocd\/platform would switch that of argocd\/openbao on again/,
+  },
+];

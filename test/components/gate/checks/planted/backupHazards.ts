@@ -1,0 +1,163 @@
+import { BATCH, JOURNAL, journalled, journalOf } from "../../../../support/fixtures/gateFixture";
+import { soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { job } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const VELERO = "/apis/velero.io/v1/namespaces/velero/backups";
+const PODS_OF_BACKUP = "/apis/velero.io/v1/namespaces/velero/podvolumebackups";
+/** A Velero Backup that is whole but for `status`. */
+export const backup = (status: object, spec: object = {}) => ({
+  spec,
+  status: {
+    phase: "Completed",
+    startTimestamp: "2026-11-24T02:17:00Z",
+    completionTimestamp: "2026-11-24T02:20:00Z",
+    ...status,
+  },
+});
+const podVolume = (spec: object, phase = "Completed") => ({
+  metadata: { labels: { "velero.io/backup-name": "daily" } },
+  spec: { pod: { namespace: "openbao", name: "openbao-0" }, volume: "data", ...spec },
+  status: { phase },
+});
+const snapshotJob = job({ command: ["sh", "-c", "bao operator raft snapshot save /s/a.snap"] });
+
+const team = (more: object) => ({ "LIST /v1/sys/namespaces": { key_info: { "team/": more } } });
+
+export const backupHazards: readonly PlantedHazard[] = [
+  {
+    check: "namespaces-open",
+    title: "a namespace of OpenBao that is locked (F23)",
+    plant: ({ servers }) => (servers["openbao-0"]!.data = team({ locked: true })),
+    found: /^namespace team\/ is locked$/,
+  },
+  {
+    check: "namespace-seals",
+    title: "a namespace of OpenBao with a seal of its own (I11)",
+    plant: ({ servers }) =>
+      (servers["openbao-0"]!.data = {
+        ...team({}),
+        "GET /v1/sys/namespaces/team/seal-status": { sealed: false },
+      }),
+    found: /^namespace team\/ has a seal of its own$/,
+  },
+  {
+    check: "trial-containers",
+    title: "a container for the trial that the server does not have (I11)",
+    config: { trial: { containers: ["kms-proxy"] } },
+    plant: () => undefined,
+    found: /^no container "kms-proxy"$/,
+  },
+  {
+    check: "snapshot-copy-acts",
+    title: "a database engine in the copy that the last snapshot is taken from (F23)",
+    config: { carry: "restore", snapshot: { file: "/tmp/source.snap" } },
+    fixture: soleRaftFixture,
+    plant: ({ servers }) =>
+      (servers["openbao-0"]!.data = {
+        "GET /v1/sys/mounts": { "db/": { type: "database" } },
+        "GET /v1/sys/auth": {},
+      }),
+    found: /^a mount of type database$/,
+  },
+  {
+    check: "snapshot-jobs",
+    title: "a CronJob that takes snapshots of file storage (H2)",
+    plant: ({ kube }) =>
+      kube.put(`${BATCH}/cronjobs/vault-snapshot`, {
+        spec: { schedule: "30 3 * * *", suspend: true, jobTemplate: { spec: snapshotJob } },
+        status: { lastSuccessfulTime: "2026-11-24T03:30:09Z" },
+      }),
+    found: /CronJob vault-snapshot \("successful" 2026-11-24T03:30:09Z\)/,
+  },
+  {
+    check: "snapshot-jobs",
+    title: "a snapshot of file storage as a list of words (H2)",
+    plant: ({ kube }) =>
+      kube.put(`${BATCH}/cronjobs/snap`, {
+        spec: {
+          schedule: "30 3 * * *",
+          suspend: true,
+          jobTemplate: {
+            spec: job({ command: ["bao"], args: ["operator", "raft", "snapshot", "save", "/s"] }),
+          },
+        },
+      }),
+    found: /CronJob snap/,
+  },
+  {
+    check: "copy-fresh",
+    title: "a copy of last week (F30)",
+    plant: (fixture) =>
+      journalled(fixture, "file-copy", { entries: 5, bytes: 9 }, "2026-11-17T09:00:00.000Z"),
+    found: /5 entries is 168 hours old/,
+  },
+  {
+    check: "copy-fresh",
+    title: "a copy of nothing (F30)",
+    plant: (fixture) => journalled(fixture, "file-copy", { entries: 0, bytes: 0 }),
+    found: /0 entries, 0 bytes/,
+  },
+  {
+    check: "expected-outage",
+    title: "a store whose copy keeps clients from writing for minutes (F23)",
+    plant: ({ kube }) =>
+      kube.put(JOURNAL, journalOf(["file-copy", "done", { entries: 1_000_000, bytes: 9 }])),
+    found: /about 194 s without writes for 1000000 entries/,
+  },
+  {
+    check: "velero-readable",
+    title: "Velero's backups that may not be listed (I25)",
+    plant: ({ kube }) => kube.fail("get", "/apis/velero.io/v1/backups", 403, "Forbidden"),
+    found: /Forbidden/,
+  },
+  {
+    check: "velero-backup",
+    title: "a backup that is PartiallyFailed (F31)",
+    plant: ({ kube }) => kube.put(`${VELERO}/daily`, backup({ phase: "PartiallyFailed" })),
+    found: /daily is PartiallyFailed/,
+  },
+  {
+    check: "velero-backup",
+    title: "a backup without OpenBao's volume: the server was down (I25)",
+    plant: ({ kube }) =>
+      kube.put(`${VELERO}/daily`, backup({})).put(`${PODS_OF_BACKUP}/x`, podVolume({ volume: "home" })),
+    found: /daily holds openbao-0\/home/,
+  },
+  {
+    check: "velero-backup",
+    title: "a volume of the backup that failed (I25)",
+    plant: ({ kube }) =>
+      kube.put(`${VELERO}/daily`, backup({})).put(`${PODS_OF_BACKUP}/x`, podVolume({}, "Failed")),
+    found: /daily holds no volume/,
+  },
+  {
+    check: "velero-backup",
+    title: "a backup of last week (F30)",
+    plant: ({ kube }) =>
+      kube
+        .put(`${VELERO}/daily`, backup({ completionTimestamp: "2026-11-17T09:00:00Z" }))
+        .put(`${PODS_OF_BACKUP}/x`, podVolume({})),
+    found: /daily is 168 hours old/,
+  },
+  {
+    check: "velero-backup",
+    title: "backups of other namespaces only (F31)",
+    plant: ({ kube }) => kube.put(`${VELERO}/apps`, backup({}, { includedNamespaces: ["apps"] })),
+    found: /no backup takes in this namespace/,
+  },
+  {
+    check: "velero-backup",
+    title: "volume snapshots that name no claim (I25)",
+    plant: ({ kube }) =>
+      kube.put("/apis/velero.io/v1/namespaces/velero/backups/daily", {
+        status: {
+          phase: "Completed",
+          startTimestamp: "2026-11-24T02:17:00Z",
+          completionTimestamp: "2026-11-24T02:20:00Z",
+          ...{ volumeSnapshotsAttempted: 1, volumeSnapshotsCompleted: 1 },
+        },
+      }),
+    found: /daily holds 1 of 1 volume snapshot\(s\) for 0 bound claim\(s\): openbao-0 may be none/,
+  },
+];

@@ -1,0 +1,114 @@
+import { mergePatch } from "../../../../support/fakes/fakeKubeRules";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
+import { helmFixture, NS, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { OF_THE_RELEASE } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const unseen = (release: object) =>
+  mergePatch(release, { status: { observedGeneration: 0 } }) as Record<string, unknown>;
+
+export const baseHazards: readonly PlantedHazard[] = [
+  {
+    check: "release-settled",
+    title: "another chart in a HelmRelease that somebody suspended (F54)",
+    plant: (fixture) =>
+      fixture.patch(RELEASE, {
+        spec: { suspend: true, chart: { spec: { version: "0.30.0" } } },
+        status: { history: [{ chartVersion: "0.29.2", status: "deployed" }] },
+      }),
+    found: /suspended by someone, asks for chart 0\.30\.0, running 0\.29\.2/,
+  },
+  {
+    check: "api-reachable",
+    title: "no API server (F11)",
+    plant: ({ kube }) => kube.fail("*", /./, 0, "NoAnswer"),
+    found: /NoAnswer/,
+    beside: "all",
+  },
+  {
+    check: "api-reachable",
+    title: "an answer that is no API server's (F11)",
+    plant: ({ kube }) => kube.fail("get", "/version", 403, "Forbidden"),
+    found: /Forbidden/,
+  },
+  {
+    check: "namespace-exists",
+    title: "another namespace",
+    plant: ({ kube }) => kube.drop("/api/v1/namespaces/openbao"),
+    found: /no namespace "openbao"/,
+    beside: ["helm-release-exists", "key-secret-present", "rehearsal-evidence", "stateful-set-exists"],
+  },
+  {
+    check: "helm-release-exists",
+    title: "no HelmRelease (I1)",
+    plant: ({ kube }) => kube.drop(RELEASE),
+    found: /no such HelmRelease/,
+    beside: ["delivery-fits", ...OF_THE_RELEASE],
+  },
+  {
+    check: "stateful-set-exists",
+    title: "no StatefulSet",
+    plant: ({ kube }) => kube.drop(STATEFUL_SET),
+    found: /no such StatefulSet/,
+    beside: [
+      "backup-jobs-admitted",
+      "claims-outlive-scaling",
+      "cutover-jobs-admitted",
+      "evictable-pods",
+      "followers-admitted",
+      "headless-service",
+      "hook-wait",
+      "host-network",
+      "image-present",
+      "immutable-fields",
+      "liveness-probe",
+      "nodes-for-replicas",
+      "server-names",
+      "pause-admitted",
+      "pod-revision",
+      "policy-labels",
+      "probe-pods-admitted",
+      "raft-leftovers",
+      "selinux-level",
+      "shared-claims",
+      "storage-class",
+      "update-on-delete",
+      "verify-jobs-admitted",
+      "version-target",
+    ],
+  },
+  {
+    check: "release-settled",
+    title: "a HelmRelease that failed (F54)",
+    plant: (fixture) =>
+      fixture.patch(RELEASE, {
+        status: { conditions: [{ type: "Ready", status: "False", reason: "UpgradeFailed" }] },
+      }),
+    found: /Ready is False \(UpgradeFailed\)/,
+  },
+  {
+    check: "release-settled",
+    title: "a Helm upgrade that was killed (F54)",
+    config: { delivery: "helm" },
+    fixture: helmFixture,
+    plant: (fixture) =>
+      fixture.kube.put(revisionPath(4), releaseSecret({ revision: 4, status: "pending-upgrade" })),
+    found: /Ready is False \(pending-upgrade\)/,
+    beside: ["helm-renders-same"],
+  },
+  {
+    check: "release-settled",
+    title: "a HelmRelease whose newest generation Flux has not seen yet (F53)",
+    plant: ({ kube }) => kube.put(RELEASE, unseen(kube.peek(RELEASE)!)),
+    found: /^Ready is True .*observed 0/,
+  },
+  {
+    check: "clock-skew",
+    title: "a clock ten minutes off (F60)",
+    plant: ({ kube }) =>
+      kube.answer("create", `${NS}/configmaps`, () => ({
+        metadata: { creationTimestamp: "2026-11-24T09:10:00Z" },
+      })),
+    found: /600 s apart/,
+  },
+];

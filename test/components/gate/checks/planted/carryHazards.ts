@@ -1,0 +1,119 @@
+import {
+  claimed,
+  FROM_FILE,
+  joining,
+  NONE,
+  noted,
+  RAFT_CONFIG,
+  raftConfig,
+  rendered,
+  RESEED,
+  soleRaftFixture,
+} from "../../../../support/fixtures/carryFixtures";
+import {
+  BATCH,
+  JOURNAL,
+  journalOf,
+  NS,
+  SECRET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const carryHazards: readonly PlantedHazard[] = [
+  {
+    check: "data-claim-shared",
+    title: "a data volume that no Job can mount beside the server (F37)",
+    plant: (fixture) =>
+      fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
+        spec: { accessModes: ["ReadWriteOncePod"] },
+      }),
+    found: /^ReadWriteOncePod$/,
+  },
+  {
+    check: "snapshot-fresh",
+    title: "a snapshot at hand that is days old (F30)",
+    config: FROM_FILE,
+    plant: (fixture) => noted(fixture, "snapshot", { createdAt: "2026-11-20T08:00:00.000Z" }),
+    found: /taken 97\.0 h ago/,
+  },
+  {
+    check: "carry-unchanged",
+    title: "carry none, once a reseed has set the old store aside (H2, F19)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: (fixture) => fixture.kube.put(JOURNAL, journalOf(["reseed-check", "done"], ["set-aside", "act"])),
+    found: /^carry leads to "none", and the store was set aside by carry: reseed$/,
+  },
+  {
+    check: "reseed-templates",
+    title: "a Job to reseed with that is not there (I48)",
+    config: RESEED,
+    plant: () => undefined,
+    found: /no CronJob "vault-config"/,
+  },
+  {
+    check: "reseed-key-secret",
+    title: "a key Secret that can take no new keys, since it is immutable (F25)",
+    config: RESEED,
+    plant: (fixture) => {
+      fixture.kube.put(`${BATCH}/cronjobs/vault-config`, {});
+      fixture.patch(SECRET, { immutable: true });
+    },
+    found: /an immutable one/,
+  },
+  ...[RESEED, FROM_FILE].map((config) => ({
+    check: "init-claim",
+    title: `a store that carry ${config.carry} has filled already, once the journal is lost (F5)`,
+    config,
+    fixture: soleRaftFixture,
+    plant: (fixture: GateFixture) => {
+      fixture.kube.put(`${BATCH}/cronjobs/vault-config`, {});
+      claimed(fixture, "kept");
+    },
+    found: /the claim says "kept", and the journal knows of no step set-aside/,
+  })),
+  {
+    check: "raft-join",
+    title: "a source on Raft with the chart's own config, which names no leader (I29)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: (fixture) => rendered(fixture, raftConfig("")),
+    found: /retry_join names nobody/,
+  },
+  {
+    check: "raft-join",
+    title: "a source on Raft whose followers would join through the Service (I30)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: (fixture) => rendered(fixture, raftConfig(joining("openbao.openbao.svc"))),
+    found: /retry_join names openbao\.openbao\.svc/,
+  },
+  {
+    check: "raft-join",
+    title: "a source on Raft whose leader is filled in later (I29)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: (fixture) => rendered(fixture, raftConfig(joining("${LEADER}"))),
+    found: /retry_join names \?/,
+  },
+  {
+    check: "raft-node-names",
+    title: "a source on Raft whose node has a random id and the address of a moment (I15)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: ({ servers }) => {
+      const [peer] = servers["openbao-0"]!.peers!;
+      servers["openbao-0"]!.peers = [{ ...peer!, node_id: "3f0e8c1a", address: "10.0.0.7:8201" }];
+    },
+    found: /^node 3f0e8c1a at 10\.0\.0\.7:8201$/,
+  },
+  {
+    check: "raft-node-names",
+    title: "a source on Raft whose followers would all take its own id (I15)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: (fixture) => rendered(fixture, RAFT_CONFIG.replace("path =", 'node_id = "node1"\n  path =')),
+    found: /^node_id "node1" for every pod$/,
+  },
+];

@@ -1,0 +1,134 @@
+import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import {
+  base64,
+  NS,
+  RELEASE,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { server, template } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const CHART = "/usr/local/bin/docker-entrypoint.sh bao server -config=/tmp/storageconfig.hcl";
+/** A server that is started with a second config file, from a Secret. */
+const started = (fixture: GateFixture, more: string, container: object = {}) =>
+  fixture.patch(
+    STATEFUL_SET,
+    template({
+      containers: [
+        {
+          ...{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" },
+          ...{ command: ["/bin/sh", "-ec"], args: [`cp a b;\n${CHART} ${more}\n`] },
+          volumeMounts: [{ name: "userconfig-more", mountPath: "/openbao/userconfig/more" }],
+          ...container,
+        },
+      ],
+      volumes: [{ name: "userconfig-more", secret: { secretName: "more" } }],
+    }),
+  );
+/** A config that names a path on a volume which the StatefulSet makes for each server. */
+const naming = (fixture: GateFixture, line: string, more: object = {}) => {
+  const volumeMounts = ["data", "audit"].map((name) => ({ name, mountPath: `/openbao/${name}` }));
+  fixture.patch(
+    STATEFUL_SET,
+    template({
+      containers: [{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0", volumeMounts }],
+      ...more,
+    }),
+  );
+  const listener = 'listener "tcp" {\n address = "[::]:8200"\n tls_disable = 1\n}\n';
+  const config = `${line}\n${listener}storage "file" {\n path = "/openbao/data"\n}\n`;
+  return fixture.patch(RELEASE, server({ standalone: { config } }));
+};
+const FILE = "-config=/openbao/userconfig/more/more.hcl";
+
+export const configHazards: readonly PlantedHazard[] = [
+  {
+    check: "config-beside",
+    title: "a storage block in a second config file, which wins over the Raft config (I51)",
+    plant: (fixture) => {
+      started(fixture, FILE);
+      fixture.kube.put(`${NS}/secrets/more`, {
+        data: { "more.hcl": base64('storage "file" { path = "/openbao/data" }') },
+      });
+    },
+    found: /^\/openbao\/userconfig\/more\/more\.hcl has a storage block$/,
+  },
+  {
+    check: "config-beside",
+    title: "a second config file that only the pod can read (I51)",
+    plant: (fixture) => started(fixture, "-config /vault/secrets/storage.hcl"),
+    found: /^\/vault\/secrets\/storage\.hcl lies in no Secret or ConfigMap/,
+  },
+  {
+    check: "config-beside",
+    title: "a variable by which each Raft store lies elsewhere (I51)",
+    plant: (fixture) => started(fixture, "", { env: [{ name: "BAO_RAFT_PATH", value: "/openbao/raft" }] }),
+    found: /^variable BAO_RAFT_PATH is set$/,
+  },
+  {
+    check: "files-on-volume",
+    title: "plugins on the data volume of the first server (I52)",
+    plant: (fixture) => naming(fixture, 'plugin_directory = "/openbao/data/plugins"'),
+    found: /^plugin_directory \/openbao\/data\/plugins on the data volume$/,
+  },
+  {
+    check: "files-on-volume",
+    title: "a key file of the seal on the data volume (I52)",
+    plant: (fixture) =>
+      naming(
+        fixture,
+        'seal "static" {\n current_key_id = "a"\n current_key = "file:///openbao/data/seal/key"\n}',
+      ),
+    found: /^current_key \/openbao\/data\/seal\/key on the data volume$/,
+  },
+  {
+    check: "files-on-volume",
+    title: "a folder for the server's log that no other server has (I52)",
+    plant: (fixture) =>
+      naming(fixture, 'log_file = "/openbao/audit/server/bao.log"', {
+        initContainers: [{ command: ["chown", "/openbao/audit"], volumeMounts: [{ name: "audit" }] }],
+      }),
+    found: /^log_file \/openbao\/audit\/server\/bao\.log on the audit volume$/,
+  },
+  {
+    check: "files-on-volume",
+    title: "a folder for the audit log on a volume that no Job can mount (I52)",
+    plant: (fixture) => {
+      const options = 'options {\n file_path = "/openbao/audit/logs/a.log"\n}';
+      naming(fixture, `audit "file" "file/" {\n${options}\n}`);
+      fixture.patch(`${NS}/persistentvolumeclaims/audit-openbao-0`, {
+        spec: { accessModes: ["ReadWriteOncePod"] },
+      });
+    },
+    found: /^file_path \/openbao\/audit\/logs\/a\.log on the audit volume$/,
+  },
+  {
+    check: "server-config",
+    title: "an audit log that has another name after each restart (F36)",
+    plant: (fixture) => naming(fixture, 'audit "file" "f/" {\n options {\n file_path = "/POD_IP.log"\n }\n}'),
+    found: /the word POD_IP, which the chart replaces/,
+  },
+  {
+    check: "audit-same-text",
+    title: "a source on Raft whose audit log has the pod's name (F36)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: (fixture) =>
+      rendered(
+        fixture,
+        `${RAFT_CONFIG}audit "file" "f/" {\n options {\n file_path = "/HOSTNAME.log"\n }\n}\n`,
+      ),
+    found: /^HOSTNAME, which the chart replaces/,
+  },
+  {
+    check: "server-config",
+    title: "a second config file with which no server starts on Raft (I27)",
+    plant: (fixture) => {
+      started(fixture, FILE);
+      const text = 'initialize "x" {}\n';
+      fixture.kube.put(`${NS}/secrets/more`, { data: { "more.hcl": base64(text) } });
+    },
+    found: /an initialize stanza/,
+  },
+];

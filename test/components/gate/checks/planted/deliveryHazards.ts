@@ -1,0 +1,67 @@
+import { heldPath, REVISION_ANNOTATION } from "../../../../../components/release/helm/heldRelease";
+import { helmFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { OF_THE_RELEASE } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const deliveryHazards: readonly PlantedHazard[] = [
+  {
+    check: "delivery-fits",
+    title: "a Helm release where the config says Flux (I1)",
+    fixture: helmFixture,
+    plant: () => undefined,
+    found:
+      /no HelmRelease, but a Helm release \(revision 3, deployed\): set openbao-migration:delivery to helm/,
+    beside: ["helm-release-exists", ...OF_THE_RELEASE],
+  },
+  {
+    check: "delivery-fits",
+    title: "a HelmRelease of another name where the config says Helm (I38)",
+    config: { delivery: "helm" },
+    fixture: helmFixture,
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, {
+        metadata: {
+          labels: {
+            "helm.toolkit.fluxcd.io/name": "vault",
+            "helm.toolkit.fluxcd.io/namespace": "flux-system",
+          },
+        },
+      }),
+    found: /HelmRelease flux-system\/vault installs the server: set openbao-migration:delivery to flux/,
+    // No Helm runs in a unit test.
+    beside: ["helm-renders-same"],
+  },
+  {
+    check: "delivery-fits",
+    title: "a HelmRelease of another name that applies the server, beside the one of the config (I1)",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, {
+        metadata: {
+          labels: {
+            "helm.toolkit.fluxcd.io/name": "vault",
+            "helm.toolkit.fluxcd.io/namespace": "flux-system",
+          },
+        },
+      }),
+    found: /HelmRelease flux-system\/vault installs the server, and not openbao\/openbao/,
+  },
+  {
+    check: "no-other-upgrade",
+    title: "somebody's helm upgrade since the pause (F53)",
+    config: { delivery: "helm" },
+    fixture: helmFixture,
+    plant: ({ kube }) =>
+      kube.put(heldPath("openbao"), { metadata: { annotations: { [REVISION_ANNOTATION]: "2" } } }),
+    found: /somebody else upgraded the Helm release: revision 3 \(deployed\)/,
+    // No Helm runs in a unit test.
+    beside: ["helm-renders-same"],
+  },
+  {
+    check: "helm-renders-same",
+    title: "a chart with subcharts, which Helm does not record (F54)",
+    config: { delivery: "helm" },
+    fixture: () => helmFixture({ dependencies: ["common"] }),
+    plant: () => undefined,
+    found: /subcharts \(common\)/,
+  },
+];

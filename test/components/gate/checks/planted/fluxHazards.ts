@@ -1,0 +1,141 @@
+import { BATCH, NS, OWNER, RELEASE } from "../../../../support/fixtures/gateFixture";
+import { job } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const initJob = job({ command: ["sh", "-c", "bao operator init -key-shares=1"] });
+const initialises = (title: string, container: object): PlantedHazard => ({
+  check: "init-jobs",
+  title: `${title} (I2)`,
+  plant: ({ kube }) =>
+    kube.put(`${BATCH}/cronjobs/boot`, {
+      spec: { schedule: "0 * * * *", jobTemplate: { spec: job(container) } },
+    }),
+  found: /CronJob boot/,
+});
+
+export const fluxHazards: readonly PlantedHazard[] = [
+  {
+    check: "owners-known",
+    title: "an owner that is gone (I38)",
+    plant: ({ kube }) => kube.drop(OWNER),
+    found: /infra/,
+  },
+  {
+    check: "waiting-kustomizations",
+    title: "Kustomizations that apply no new commit while the release's is suspended (I38)",
+    plant: (fixture) => {
+      const put = (name: string, source: string, ...dependsOn: string[]) =>
+        fixture.kube.put(OWNER.replace(/infra$/, name), {
+          spec: {
+            sourceRef: { kind: "GitRepository", name: source },
+            dependsOn: dependsOn.map((on) => ({ name: on })),
+          },
+        });
+      put("infra", "platform");
+      put("apps", "platform", "infra");
+      put("shop", "shop", "apps");
+      // It goes by another source, whose newest revision the suspended one need not have.
+      put("other", "other", "infra");
+    },
+    found: /^apps, shop$/,
+  },
+  {
+    check: "flux-remediation",
+    title: "remediation by uninstall (I8)",
+    plant: (fixture) =>
+      fixture.patch(RELEASE, { spec: { upgrade: { remediation: { retries: 3, strategy: "uninstall" } } } }),
+    found: /strategy uninstall/,
+  },
+  {
+    check: "values-preserved",
+    title: "values that stay after a rollback took them out (F54)",
+    plant: (fixture) => fixture.patch(RELEASE, { spec: { upgrade: { preserveValues: true } } }),
+    found: /preserveValues: true/,
+  },
+  {
+    check: "init-jobs",
+    title: "a Job that initialises (I2)",
+    plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-config`, { spec: initJob }),
+    found: /Job vault-config/,
+    beside: ["active-jobs"],
+  },
+  {
+    check: "init-jobs",
+    title: "a CronJob that initialises (F57)",
+    plant: ({ kube }) =>
+      kube.put(`${BATCH}/cronjobs/vault-init`, {
+        spec: { schedule: "0 * * * *", jobTemplate: { spec: initJob } },
+      }),
+    found: /CronJob vault-init/,
+  },
+  initialises("an init as a list of words", { command: ["bao", "operator", "init"] }),
+  initialises("an init split between command and args", { command: ["bao"], args: ["operator", "init"] }),
+  initialises("an init beside a question for its status", {
+    command: ["sh", "-c", "bao operator init -key-shares=1; bao operator init -status"],
+  }),
+  {
+    check: "init-jobs",
+    title: "an answer that is no list of Jobs (I2)",
+    plant: ({ kube }) => kube.answer("get", `${BATCH}/jobs`, () => ({ kind: "Status" })),
+    found: /the answer is no list/,
+    // Every check that looks at Jobs stops for the same cause.
+    beside: ["active-jobs", "snapshot-jobs"],
+  },
+  {
+    check: "active-jobs",
+    title: "a Job that still runs (F22)",
+    plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-seed`, { spec: {} }),
+    found: /vault-seed/,
+  },
+  {
+    check: "cron-jobs",
+    title: "CronJobs that cannot be listed",
+    plant: ({ kube }) => kube.fail("get", `${BATCH}/cronjobs`, 403, "Forbidden"),
+    found: /Forbidden/,
+    beside: ["init-jobs", "plain-service-clients", "snapshot-jobs"],
+  },
+  {
+    check: "push-secrets",
+    title: "a PushSecret that refreshes (I48)",
+    plant: ({ kube }) =>
+      kube.put("/apis/external-secrets.io/v1alpha1/namespaces/flux-system/pushsecrets/seed", {
+        metadata: { namespace: "flux-system" },
+        spec: { refreshInterval: "1h" },
+      }),
+    found: /flux-system\/seed/,
+  },
+  {
+    check: "pod-webhooks",
+    title: "a webhook on updates of pods (I9)",
+    plant: ({ kube }) =>
+      kube.put("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/kyverno", {
+        webhooks: [{ name: "freeze", rules: [{ operations: ["UPDATE"], resources: ["pods"] }] }],
+      }),
+    found: /kyverno\/freeze/,
+  },
+  {
+    check: "quota-room",
+    title: "a quota that is used up (F59)",
+    plant: ({ kube }) =>
+      kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "5" } } }),
+    found: /pods: pods/,
+    beside: ["followers-quota", "probe-pods-admitted", "verify-jobs-admitted"],
+  },
+  {
+    check: "quota-room",
+    title: "a quota that is used beyond its bound (F59)",
+    plant: ({ kube }) =>
+      kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "6" } } }),
+    found: /pods: pods/,
+    beside: ["followers-quota", "probe-pods-admitted", "server-pod-admitted", "verify-jobs-admitted"],
+  },
+  {
+    check: "quota-room",
+    title: "a quota that is used up in another unit (F59)",
+    plant: ({ kube }) =>
+      kube.put(`${NS}/resourcequotas/memory`, {
+        status: { hard: { "limits.memory": "4Gi" }, used: { "limits.memory": "4096Mi" } },
+      }),
+    found: /memory: limits\.memory/,
+  },
+];

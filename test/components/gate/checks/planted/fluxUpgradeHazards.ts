@@ -1,0 +1,150 @@
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
+import {
+  base64,
+  NS,
+  RELEASE,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+const OTHER = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/infra/helmreleases/storage";
+const CHART = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/helmcharts/openbao-openbao";
+const CONTROLLER = "/apis/apps/v1/namespaces/flux-system/deployments/helm-controller";
+const REVIEWS = "/apis/authorization.k8s.io/v1/namespaces/openbao/localsubjectaccessreviews";
+
+interface Review {
+  readonly spec: {
+    readonly user: string;
+    readonly resourceAttributes: { readonly verb: string; readonly resource: string };
+  };
+}
+
+/** The API server says what ServiceAccount openbao/tenant may do. */
+function tenant(fixture: GateFixture, may: (verb: string, resource: string) => boolean): GateFixture {
+  fixture.kube.answer("create", REVIEWS, (_path, _query, body) => {
+    const { user, resourceAttributes: asked } = (body as Review).spec;
+    const allowed = user === "system:serviceaccount:openbao:tenant" && may(asked.verb, asked.resource);
+    return { status: { allowed } };
+  });
+  return fixture;
+}
+
+const dependsOn = (fixture: GateFixture) =>
+  fixture.patch(RELEASE, { spec: { dependsOn: [{ name: "storage", namespace: "infra" }] } });
+
+export const fluxUpgradeHazards: readonly PlantedHazard[] = [
+  {
+    check: "flux-needs",
+    title: "a dependency that is not ready (F54)",
+    plant: (fixture) => {
+      dependsOn(fixture).kube.put(OTHER, {
+        metadata: { generation: 2 },
+        status: { observedGeneration: 2, conditions: [{ type: "Ready", status: "False" }] },
+      });
+    },
+    found: /^HelmRelease infra\/storage is not ready$/,
+  },
+  {
+    check: "flux-needs",
+    title: "a dependency that is gone (F54)",
+    plant: dependsOn,
+    found: /^HelmRelease infra\/storage is missing$/,
+  },
+  {
+    check: "flux-needs",
+    title: "a chart that Flux could not fetch (F54)",
+    plant: (fixture) => {
+      fixture.patch(RELEASE, { status: { helmChart: "flux-system/openbao-openbao" } });
+      fixture.kube.put(CHART, { metadata: { generation: 1 }, status: { observedGeneration: 1 } });
+    },
+    found: /^HelmChart flux-system\/openbao-openbao is not ready$/,
+  },
+  {
+    check: "flux-account",
+    title: "a tenant's account that may make no Roles (F59)",
+    plant: (fixture) => {
+      fixture.patch(RELEASE, { spec: { serviceAccountName: "tenant" } });
+      tenant(fixture, (verb, resource) => !resource.startsWith("role") && verb !== "escalate");
+    },
+    found: /^ServiceAccount openbao\/tenant may not get roles\.rbac.*, create roles\.rbac/,
+  },
+  {
+    check: "flux-account",
+    title: "Flux's account for tenants, which may not grant what the chart's Role does (F59)",
+    plant: (fixture) => {
+      const args = ["--log-level=info", "--default-service-account=tenant"];
+      fixture.kube.put(CONTROLLER, { spec: { template: { spec: { containers: [{ args }] } } } });
+      tenant(fixture, (verb, resource) => resource !== "pods" && !["escalate", "bind"].includes(verb));
+    },
+    found:
+      /^ServiceAccount openbao\/tenant may not get pods, list pods, watch pods, update pods, patch pods$/,
+  },
+  {
+    check: "values-from",
+    title: "values that lie in an object that is not there (I40)",
+    plant: (fixture) =>
+      fixture.patch(RELEASE, { spec: { valuesFrom: [{ kind: "ConfigMap", name: "extra" }] } }),
+    found: /^not read: ConfigMap\/extra \(missing\)$/,
+  },
+  {
+    check: "values-from",
+    title: "values that go on asking for the old storage (I40)",
+    plant: (fixture) => {
+      fixture.patch(RELEASE, { spec: { valuesFrom: [{ kind: "ConfigMap", name: "values-7b9f2" }] } });
+      const values = "server:\n  standalone:\n    enabled: true\n";
+      fixture.kube.put(`${NS}/configmaps/values-7b9f2`, { data: { "values.yaml": values } });
+    },
+    found:
+      /^ConfigMap\/values-7b9f2 has server\.standalone\. Stage land writes the change into spec\.values of/,
+  },
+  {
+    check: "values-written-win",
+    title: "a replica count that Flux puts over spec.values (I35)",
+    plant: (fixture) => {
+      const from = { kind: "Secret", name: "size", valuesKey: "count", targetPath: "server.ha.replicas" };
+      fixture.patch(RELEASE, { spec: { valuesFrom: [from] } });
+      fixture.kube.put(`${NS}/secrets/size`, { data: { count: base64("3") } });
+    },
+    found: /^Secret\/size at server\.ha\.replicas$/,
+    beside: ["values-from"],
+  },
+  {
+    check: "chart-other-parts",
+    title: "another server in the same Helm release (I40)",
+    config: { helmRelease: { dependency: "bao" } },
+    plant: (fixture) => {
+      const { values } = fixture.kube.peek<{ spec: { values: object } }>(RELEASE)!.spec;
+      fixture.patch(RELEASE, { spec: { values: { server: null, bao: values } } });
+      const manifest = ["charts/bao/templates/server", "templates/database"]
+        .map(
+          (file, n) =>
+            `---\n# Source: platform/${file}.yaml\nkind: StatefulSet\nmetadata: { name: set-${n} }\n`,
+        )
+        .join("");
+      fixture.kube.put(revisionPath(1), releaseSecret({ revision: 1, manifest }));
+    },
+    found: /^StatefulSet\/set-1$/,
+  },
+  {
+    check: "chart-around-openbao",
+    title: "values of a server below a dependency's name (I4)",
+    plant: (fixture) => {
+      const { server } = fixture.kube.peek<{ spec: { values: { server: object } } }>(RELEASE)!.spec.values;
+      fixture.patch(RELEASE, { spec: { values: { server: null, openbao: { server } } } });
+    },
+    found: /^the values of the server at spec\.values\.openbao\.server$/,
+    beside: ["server-config"],
+  },
+  {
+    check: "chart-around-openbao",
+    title: "a chart of one's own around the official one, with its values from elsewhere (I4)",
+    plant: (fixture) => {
+      const history = [{ chartName: "platform-bao", chartVersion: "1.2.0", status: "deployed" }];
+      fixture.patch(RELEASE, { status: { history } });
+      const labels = { "helm.sh/chart": "openbao-0.29.2" };
+      fixture.patch(STATEFUL_SET, { spec: { template: { metadata: { labels } } } });
+    },
+    found: /^chart platform-bao-1\.2\.0, and in it openbao-0\.29\.2$/,
+  },
+];

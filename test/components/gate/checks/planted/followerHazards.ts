@@ -1,0 +1,163 @@
+import { NS, RELEASE, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { server, template } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const DATA = [{ name: "data", mountPath: "/openbao/data" }];
+
+/** Gives the server's container these fields, and the pod these besides. */
+export const withServer = (
+  fixture: GateFixture,
+  container: object,
+  { beside = [], ...pod }: Record<string, unknown> = {},
+) =>
+  fixture.patch(
+    STATEFUL_SET,
+    template({
+      ...pod,
+      containers: [
+        { name: "openbao", image: "quay.io/openbao/openbao:2.4.0", volumeMounts: DATA, ...container },
+        ...(beside as object[]),
+      ],
+    }),
+  );
+
+export const withHook = (fixture: GateFixture, script: string) =>
+  withServer(fixture, { lifecycle: { postStart: { exec: { command: ["/bin/sh", "-ec", script] } } } });
+
+export const withListener = (fixture: GateFixture, listener: string) =>
+  fixture.patch(
+    RELEASE,
+    server({
+      standalone: {
+        config: `listener "tcp" {\n tls_disable = 1\n ${listener}\n}\nstorage "file" { path = "/openbao/data" }`,
+      },
+    }),
+  );
+
+export const variables = (values: Record<string, string>) => ({
+  env: Object.entries(values).map(([name, value]) => ({ name, value })),
+});
+
+export const followerHazards: readonly PlantedHazard[] = [
+  {
+    check: "start-scripts",
+    title: "a postStart hook that initialises where its volume has no key file (I27)",
+    plant: (fixture) =>
+      withHook(
+        fixture,
+        'keys=/openbao/data/keys.json\n[ -s $keys ] || bao operator init -format=json > $keys\nbao operator unseal "$(cat $keys)"',
+      ),
+    found: /^the postStart hook initialises the server, and unseals by \/openbao\/data\/keys\.json, /,
+  },
+  {
+    check: "start-scripts",
+    title: "a sidecar whose mounted script initialises (I27)",
+    plant: (fixture) => {
+      fixture.kube.put(`${NS}/configmaps/boot`, {
+        data: { "boot.sh": `curl -d '{"secret_shares":1}' $ADDR/v1/sys/init` },
+      });
+      const beside = [
+        {
+          name: "boot",
+          command: ["sh", "/boot/boot.sh"],
+          volumeMounts: [{ name: "boot", mountPath: "/boot" }],
+        },
+      ];
+      withServer(fixture, {}, { beside, volumes: [{ name: "boot", configMap: { name: "boot" } }] });
+    },
+    found: /^sidecar "boot" initialises the server$/,
+  },
+  {
+    check: "start-scripts",
+    title: "a sidecar that unseals by a file on the data volume, which it mounts elsewhere (I52)",
+    plant: (fixture) => {
+      const volumeMounts = [{ name: "data", mountPath: "/d" }];
+      withServer(
+        fixture,
+        {},
+        { beside: [{ name: "opener", args: ["bao write sys/unseal key=@/d/key"], volumeMounts }] },
+      );
+    },
+    found: /^sidecar "opener" unseals by \/d\/key, /,
+    beside: ["volume-users"],
+  },
+  {
+    check: "server-addresses",
+    title: "a listener on loopback, behind a sidecar (I31)",
+    plant: (fixture) => withListener(fixture, 'address = "127.0.0.1:8200"'),
+    found: /^the server listens on 127\.0\.0\.1:8200 only$/,
+  },
+  {
+    check: "server-addresses",
+    title: "a listener on the address of one node (I31)",
+    plant: (fixture) => withListener(fixture, 'address = "192.168.1.10:8200"'),
+    found: /listens on 192\.168\.1\.10:8200 only/,
+  },
+  ...["https://bao.example.test:8201", "https://$(POD_IP):8201"].map((address): PlantedHazard => ({
+    check: "server-addresses",
+    title: `the cluster address ${address} (I15)`,
+    plant: (fixture) => withServer(fixture, variables({ BAO_CLUSTER_ADDR: address })),
+    found: /^BAO_CLUSTER_ADDR is https/,
+  })),
+  {
+    check: "server-names",
+    title: "the host's network with the chart's dnsPolicy (F49)",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, template({ hostNetwork: true, dnsPolicy: "ClusterFirst" })),
+    found: /^hostNetwork is on without dnsPolicy ClusterFirstWithHostNet/,
+    beside: ["host-network"],
+  },
+  {
+    check: "server-names",
+    title: "a name server outside the cluster (F49)",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, template({ dnsPolicy: "None", dnsConfig: { searches: ["corp.test"] } })),
+    found: /^dnsPolicy is None/,
+  },
+  {
+    check: "server-names",
+    title: "the first server's name on loopback (F49)",
+    plant: (fixture) =>
+      fixture.patch(
+        STATEFUL_SET,
+        template({ hostAliases: [{ ip: "127.0.0.1", hostnames: ["openbao-0.openbao-internal"] }] }),
+      ),
+    found: /^hostAliases gives openbao-0\.openbao-internal a fixed address$/,
+  },
+  {
+    check: "join-proxy",
+    title: "a proxy from a Secret, in lower case, that no name of the cluster goes past (F49)",
+    plant: (fixture) => {
+      const data = { http_proxy: Buffer.from("http://me:canary@proxy:3128").toString("base64") };
+      fixture.kube.put(`${NS}/secrets/proxy`, { data });
+      withServer(fixture, {
+        envFrom: [{ secretRef: { name: "proxy" } }],
+        ...variables({ no_proxy: "localhost" }),
+      });
+    },
+    found: /^the pods have a proxy, and NO_PROXY does not cover openbao-0\.openbao-internal$/,
+  },
+  {
+    check: "standby-liveness",
+    title: "a liveness probe that only the leader passes (I8)",
+    plant: (fixture) =>
+      withServer(fixture, { livenessProbe: { httpGet: { path: "/v1/sys/health?sealedcode=204" } } }),
+    found: /which a standby answers with 429$/,
+    beside: ["liveness-probe"],
+  },
+  {
+    check: "ordered-ready-probe",
+    title: "a readiness probe that only the leader passes (I5)",
+    plant: (fixture) => withServer(fixture, { readinessProbe: { httpGet: { path: "/v1/sys/health" } } }),
+    found: /^OrderedReady, and \/v1\/sys\/health, which a standby answers with 429$/,
+  },
+  {
+    check: "vote-rights",
+    title: "a token that cannot hold a vote back (F27)",
+    plant: ({ servers }) => {
+      const of = (path: string) => (/mote$|remove-peer$/.test(path) ? ["read", "list", "sudo"] : ["root"]);
+      servers["openbao-0"]!.capabilities = new Proxy({}, { get: (_, path: string) => of(path) });
+    },
+    found: /^the token lacks "update" on sys\/storage\/raft\/demote, /,
+  },
+];

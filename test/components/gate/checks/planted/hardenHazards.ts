@@ -1,0 +1,66 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ROOT_TOKEN, SECRET } from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+import { RIGHTS } from "./tokenHazards";
+
+const REVOKE = { stage: "harden", harden: { rootToken: "revoke" } };
+const STANZA = 'seal "static" {\n  current_key_id = "1"\n  current_key = "file:///openbao/seal/key"\n}\n';
+
+const folder = mkdtempSync(join(tmpdir(), "token-"));
+process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+const tokenFile = join(folder, "token");
+writeFileSync(tokenFile, ROOT_TOKEN);
+
+export const hardenHazards: readonly PlantedHazard[] = [
+  {
+    check: "harden-seal",
+    title: "a seal stanza that is not there (I45)",
+    plant: () => undefined,
+    config: { stage: "harden", harden: { seal: { stanza: "/nowhere/seal.hcl" }, keepKeyIn: "key" } },
+    found: /"\/nowhere\/seal\.hcl" cannot be read \(ENOENT\)/,
+  },
+  {
+    check: "harden-seal",
+    title: "a seal that comes as a plugin, for OpenBao 2.4 (I45)",
+    plant: () => undefined,
+    config: {
+      stage: "harden",
+      harden: {
+        seal: { stanza: `plugin_directory = "/p"\nplugin "kms" "static" {}\n${STANZA}` },
+        keepKeyIn: "key",
+      },
+    },
+    found: /needs OpenBao 2\.6; the servers run 2\.4\.0/,
+  },
+  {
+    check: "harden-rights",
+    title: "a token that may not rotate the encryption key, and no root token beside it (F27)",
+    config: { stage: "harden", tokenFile, harden: { seal: { stanza: STANZA }, keepKeyIn: "key" } },
+    plant: (fixture) => {
+      fixture.patch(SECRET, { data: { "root-token": null } });
+      fixture.servers["openbao-0"]!.capabilities = RIGHTS;
+    },
+    found: /^sys\/rotate needs update\+sudo$/,
+  },
+  {
+    check: "harden-rights",
+    title: "a token that could make no root token on 2.6, once that is revoked (I44)",
+    config: { ...REVOKE, tokenFile },
+    plant: ({ servers }) => {
+      servers["openbao-0"]!.capabilities = RIGHTS;
+      servers["openbao-0"]!.seal["version"] = "2.6.2";
+    },
+    found: /^sys\/generate-root-token\/\* needs /,
+    // The image still names 2.4.0.
+    beside: ["version-target"],
+  },
+  {
+    check: "root-token-leases",
+    title: "leases that may be the root token's (I44)",
+    config: { ...REVOKE, tokenFile },
+    plant: ({ servers }) => (servers["openbao-0"]!.leases = 2),
+    found: /^leases in database\/ \(2\)$/,
+  },
+];

@@ -1,0 +1,70 @@
+import {
+  base64,
+  journalled,
+  raftFixture,
+  SECRET,
+  UNSEAL_KEY,
+} from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const keyHazards: readonly PlantedHazard[] = [
+  {
+    check: "key-secret-present",
+    title: "no key Secret (F25)",
+    plant: ({ kube }) => kube.drop(SECRET),
+    found: /no such Secret/,
+  },
+  {
+    check: "unseal-key-shape",
+    title: "a placeholder for a key (F25)",
+    plant: (fixture) => fixture.patch(SECRET, { data: { "unseal-key": base64("REPLACE_AFTER_INIT") } }),
+    found: /placeholder/,
+  },
+  {
+    check: "unseal-key-shape",
+    title: "the JSON of an init, cut short, for key and token (F25)",
+    config: { keySecret: { unsealKey: "init.json", rootToken: "init.json" } },
+    plant: (fixture) =>
+      fixture.patch(SECRET, { data: { "init.json": base64(`{\n  "keys": ["${UNSEAL_KEY}`) } }),
+    found: /^it is neither one value nor all that one `bao operator init` has printed$/,
+  },
+  {
+    check: "unseal-key-shape",
+    title: "a key in base64 twice (F25)",
+    plant: (fixture) => fixture.patch(SECRET, { data: { "unseal-key": base64(base64(UNSEAL_KEY)) } }),
+    found: /base64 twice/,
+  },
+  {
+    check: "seal-one-share",
+    title: "three shares, two needed, and one in the Secret",
+    plant: ({ servers }) => Object.assign(servers["openbao-0"]!.seal, { n: 3, t: 2 }),
+    found: /3 share\(s\), threshold 2/,
+  },
+  {
+    check: "unseal-key-shape",
+    title: "a key share that is there twice (F25)",
+    config: { keySecret: { unsealKey: ["unseal-key", "other-key"] } },
+    plant: (fixture) => fixture.patch(SECRET, { data: { "other-key": base64(UNSEAL_KEY) } }),
+    found: /"unseal-key" and "other-key" hold the same key share/,
+  },
+  {
+    check: "key-proven",
+    title: "a key that was changed after its proof (F26)",
+    plant: (fixture) => journalled(fixture, "key-proof", { store: "store", fingerprint: "of another key" }),
+    found: /another key/,
+  },
+  {
+    check: "key-secret-writers",
+    title: "a key Secret that Git writes (I49)",
+    plant: (fixture) =>
+      fixture.patch(SECRET, { metadata: { managedFields: [{ manager: "kustomize-controller" }] } }),
+    found: /written by kustomize-controller/,
+  },
+  {
+    check: "weak-seal",
+    title: "one share in a Secret",
+    fixture: raftFixture,
+    plant: () => undefined,
+    found: /one share/,
+  },
+];

@@ -1,0 +1,190 @@
+import {
+  BATCH,
+  NS,
+  openPolicy,
+  POLICIES,
+  raftFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { template } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const CNP = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
+const ZONE = "topology.kubernetes.io/zone";
+/** Servers that must lie in different zones, on nodes of these zones. */
+const zoned = (fixture: GateFixture, ...zones: readonly (string | undefined)[]) => {
+  zones.forEach((zone, n) => {
+    if (zone !== undefined)
+      fixture.patch(`/api/v1/nodes/node-${n}`, { metadata: { labels: { [ZONE]: zone } } });
+  });
+  const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: ZONE }] };
+  return fixture.patch(STATEFUL_SET, { spec: { template: { spec: { affinity: { podAntiAffinity } } } } });
+};
+const SLICE = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/openbao-active-x";
+const headless = (fixture: GateFixture, spec: object) =>
+  fixture.patch(`${NS}/services/openbao-internal`, { spec });
+const route = (title: string, path: string, found: RegExp, spec: object): PlantedHazard => ({
+  check: "plain-service-clients",
+  title: `${title} to the plain Service (I7)`,
+  plant: ({ kube }) =>
+    kube
+      .put(`/apis/${path}`, { spec })
+      // The chart's own changes with its values.
+      .put(`/apis/${path}-of-chart`, {
+        metadata: {
+          labels: { "app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": "openbao" },
+        },
+        spec,
+      }),
+  found,
+});
+const seeding = {
+  jobTemplate: {
+    spec: {
+      template: { spec: { containers: [{ env: [{ name: "BAO_ADDR", value: "http://openbao:8200" }] }] } },
+    },
+  },
+};
+
+export const networkHazards: readonly PlantedHazard[] = [
+  {
+    check: "nodes-for-replicas",
+    title: "a cordoned node (I42)",
+    plant: (fixture) => fixture.patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } }),
+    found: /2 of 3 nodes fit/,
+  },
+  {
+    check: "nodes-for-replicas",
+    title: "a taint that nothing tolerates (I42)",
+    plant: (fixture) =>
+      fixture.patch("/api/v1/nodes/node-1", { spec: { taints: [{ key: "gpu", effect: "NoSchedule" }] } }),
+    found: /2 of 3 nodes fit/,
+  },
+  {
+    check: "nodes-for-replicas",
+    title: "two zones for three servers that must lie in three (I42)",
+    plant: (fixture) => zoned(fixture, "a", "b", "b"),
+    found: /3 of 3 nodes fit, with 2 value\(s\) of topology\.kubernetes\.io\/zone/,
+  },
+  {
+    check: "nodes-for-replicas",
+    title: "a node whose zone nobody knows (I42)",
+    plant: (fixture) => zoned(fixture, "a", "b", undefined),
+    found: /2 value\(s\) of .*; without that label: node-2/,
+  },
+  {
+    check: "raft-ports",
+    title: "the rule for 8200 and 8201 gone after the move (F46)",
+    fixture: raftFixture,
+    plant: ({ kube }) => kube.drop(`${POLICIES}/openbao-raft`),
+    found: /ingress 8200 .*egress 8201/,
+  },
+  {
+    check: "raft-policy-alone",
+    title: "our policy left alone: no client gets in any more (F46)",
+    plant: (fixture) => openPolicy(fixture).kube.drop(`${POLICIES}/default-deny`),
+    found: /^NetworkPolicy openbao-raft alone restricts: ingress, egress$/,
+  },
+  {
+    check: "policy-labels",
+    title: "pods without a label by which the policy for Raft could select them (F46)",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, {
+        spec: { template: { metadata: { labels: { "app.kubernetes.io/name": null } } } },
+      }),
+    found: /^no app\.kubernetes\.io\/name$/,
+  },
+  {
+    check: "cilium-deny",
+    title: "a deny rule of Cilium (F44)",
+    plant: ({ kube }) =>
+      kube.put(`${CNP}/x`, {
+        spec: { endpointSelector: {}, ingressDeny: [{ toPorts: [{ ports: [{ port: "8201" }] }] }] },
+      }),
+    found: /CiliumNetworkPolicy x/,
+  },
+  {
+    check: "cilium-isolates",
+    title: "a stranger of our name with 8201 but not 8200 (H4)",
+    plant: (fixture) =>
+      openPolicy(fixture).kube.put(`${CNP}/openbao-raft`, {
+        spec: {
+          endpointSelector: {},
+          ingress: [
+            {
+              fromEndpoints: [{ matchLabels: { "app.kubernetes.io/name": "openbao" } }],
+              toPorts: [{ ports: [{ port: "8201", protocol: "TCP" }] }],
+            },
+          ],
+        },
+      }),
+    found: /^closed beside CiliumNetworkPolicy openbao-raft: ingress 8200/,
+  },
+  {
+    check: "headless-service",
+    title: "a headless Service that hides pods (F49)",
+    plant: (fixture) =>
+      fixture.patch(`${NS}/services/openbao-internal`, { spec: { publishNotReadyAddresses: false } }),
+    found: /hides pods/,
+  },
+  {
+    check: "headless-service",
+    title: "a Service with a cluster IP, which answers for any pod (F49)",
+    plant: (fixture) => headless(fixture, { clusterIP: "10.96.0.9" }),
+    found: /^it has a cluster IP$/,
+  },
+  {
+    check: "headless-service",
+    title: "a Service that is not there (F49)",
+    plant: ({ kube }) => kube.drop(`${NS}/services/openbao-internal`),
+    found: /^no Service "openbao-internal"$/,
+  },
+  {
+    check: "active-service",
+    title: "no pod behind the active Service (I9)",
+    fixture: raftFixture,
+    plant: ({ kube }) =>
+      kube.drop("/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/openbao-active-x"),
+    found: /0 behind openbao-active/,
+  },
+  {
+    check: "active-service",
+    title: "two pods behind the active Service (I9)",
+    fixture: raftFixture,
+    plant: (fixture) =>
+      fixture.patch(SLICE, {
+        endpoints: [{ targetRef: { name: "openbao-0" } }, { targetRef: { name: "openbao-1" } }],
+      }),
+    found: /^2 behind openbao-active$/,
+  },
+  {
+    check: "plain-service-clients",
+    title: "a store that names the plain Service (I7)",
+    plant: ({ kube }) =>
+      kube.put("/apis/external-secrets.io/v1/clustersecretstores/openbao", {
+        kind: "ClusterSecretStore",
+        spec: { provider: { vault: { server: "http://openbao.openbao.svc.cluster.local:8200" } } },
+      }),
+    found: /ClusterSecretStore openbao/,
+  },
+  route("an Ingress", "networking.k8s.io/v1/namespaces/openbao/ingresses/ui", /^Ingress ui$/, {
+    rules: [{ http: { paths: [{ backend: { service: { name: "openbao" } } }] } }],
+  }),
+  route("an HTTPRoute", "gateway.networking.k8s.io/v1/namespaces/openbao/httproutes/ui", /^HTTPRoute ui$/, {
+    rules: [{ backendRefs: [{ name: "openbao", port: 8200 }] }],
+  }),
+  {
+    check: "plain-service-clients",
+    title: "a CronJob that names the plain Service (I7)",
+    plant: ({ kube }) => kube.put(`${BATCH}/cronjobs/seed`, { spec: { suspend: true, ...seeding } }),
+    found: /^CronJob seed$/,
+  },
+  {
+    check: "host-network",
+    title: "pods on the host's network",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, template({ hostNetwork: true, dnsPolicy: "ClusterFirstWithHostNet" })),
+    found: /hostNetwork/,
+  },
+];

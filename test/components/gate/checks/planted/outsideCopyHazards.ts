@@ -1,0 +1,19 @@
+import { raftFixture } from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const outsideCopyHazards: readonly PlantedHazard[] = [
+  {
+    check: "backup-off-volume",
+    title: "a copy on the server's own volume, and none elsewhere (F38)",
+    plant: () => undefined,
+    found: /on the server's own volume, and nowhere else$/,
+  },
+  {
+    check: "snapshot-proved",
+    title: "stage land without a proved snapshot (F38)",
+    fixture: raftFixture,
+    config: { stage: "land" },
+    plant: () => undefined,
+    found: /^no snapshot was proved$/,
+  },
+];

@@ -1,0 +1,69 @@
+import { accessHazards } from "./accessHazards";
+import { admissionHazards } from "./admissionHazards";
+import { alertHazards } from "./alertHazards";
+import { argoHazards } from "./argoHazards";
+import { backupHazards } from "./backupHazards";
+import { baseHazards } from "./baseHazards";
+import { budgetHazards } from "./budgetHazards";
+import { carryHazards } from "./carryHazards";
+import { configHazards } from "./configHazards";
+import { deliveryHazards } from "./deliveryHazards";
+import { evictionHazards } from "./evictionHazards";
+import { fieldHazards } from "./fieldHazards";
+import { fluxHazards } from "./fluxHazards";
+import { fluxUpgradeHazards } from "./fluxUpgradeHazards";
+import { followerHazards } from "./followerHazards";
+import { hardenHazards } from "./hardenHazards";
+import { keyHazards } from "./keyHazards";
+import { networkHazards } from "./networkHazards";
+import { outsideCopyHazards } from "./outsideCopyHazards";
+import { raftHazards } from "./raftHazards";
+import { raftStartHazards } from "./raftStartHazards";
+import { raftWriteHazards } from "./raftWriteHazards";
+import { rehearsalHazards } from "./rehearsalHazards";
+import { rollbackHazards } from "./rollbackHazards";
+import { seLinuxHazards } from "./seLinuxHazards";
+import { shareHazards } from "./shareHazards";
+import { sourceHazards } from "./sourceHazards";
+import { storageHazards } from "./storageHazards";
+import { storeHazards } from "./storeHazards";
+import { targetHazards } from "./targetHazards";
+import { tokenHazards } from "./tokenHazards";
+import { versionHazards } from "./versionHazards";
+import type { PlantedHazard } from "./plantedHazard";
+
+/** At least one for each check; those for `components/gate/checks/xChecks.ts` are in `xHazards.ts`. */
+export const plantedHazards: readonly PlantedHazard[] = [
+  ...baseHazards,
+  ...sourceHazards,
+  ...carryHazards,
+  ...versionHazards,
+  ...configHazards,
+  ...keyHazards,
+  ...tokenHazards,
+  ...shareHazards,
+  ...backupHazards,
+  ...outsideCopyHazards,
+  ...storageHazards,
+  ...storeHazards,
+  ...seLinuxHazards,
+  ...networkHazards,
+  ...raftStartHazards,
+  ...followerHazards,
+  ...deliveryHazards,
+  ...fluxHazards,
+  ...fluxUpgradeHazards,
+  ...budgetHazards,
+  ...fieldHazards,
+  ...argoHazards,
+  ...evictionHazards,
+  ...raftHazards,
+  ...alertHazards,
+  ...hardenHazards,
+  ...accessHazards,
+  ...admissionHazards,
+  ...raftWriteHazards,
+  ...targetHazards,
+  ...rehearsalHazards,
+  ...rollbackHazards,
+];

@@ -1,0 +1,103 @@
+import { JOURNAL, journalOf, NS, raftFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { template } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+/** The server's container with a postStart hook, else as it is. */
+const hooked = (script: string) =>
+  template({
+    containers: [
+      {
+        name: "openbao",
+        image: "quay.io/openbao/openbao:2.4.0",
+        readinessProbe: {
+          httpGet: { path: "/v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204" },
+        },
+        lifecycle: { postStart: { exec: { command: ["/bin/sh", "-c", script] } } },
+      },
+    ],
+  });
+
+export const raftHazards: readonly PlantedHazard[] = [
+  {
+    check: "one-node",
+    title: "one node at the end, which no drain may take (I36)",
+    plant: () => undefined,
+    config: { replicas: 1 },
+    found: /^one node at the end, with a disruption budget that lets no server go$/,
+  },
+  {
+    check: "raft-leader",
+    title: "two voters, of which one does not stay up (F42)",
+    fixture: raftFixture,
+    plant: (fixture) => {
+      fixture.patch(STATEFUL_SET, { spec: { replicas: 2 } });
+      for (const kind of ["pods/openbao-2", "persistentvolumeclaims/data-openbao-2"])
+        fixture.kube.drop(`${NS}/${kind}`);
+      Object.assign(fixture.servers["openbao-0"]!, { isLeader: false, health: 429 });
+      fixture.servers["openbao-1"]!.up = false;
+    },
+    found: /^no server leads, so clients are not served; openbao-1 does not answer$/,
+  },
+  {
+    check: "hook-wait",
+    title: "a postStart hook of 24 rounds of 5 s",
+    plant: (fixture) => fixture.patch(STATEFUL_SET, hooked('while [ "$n" -lt 24 ]; do sleep 5; done')),
+    found: /24 rounds of 5 s: up to 120 s a follower, 4 min/,
+  },
+  {
+    check: "hook-wait",
+    title: "a postStart hook without a bound",
+    plant: (fixture) => fixture.patch(STATEFUL_SET, hooked("until bao status; do sleep 2; done")),
+    found: /a loop whose length is not known/,
+  },
+  {
+    check: "liveness-probe",
+    title: "a liveness probe (I8)",
+    plant: (fixture) =>
+      fixture.patch(
+        STATEFUL_SET,
+        template({
+          containers: [
+            { name: "openbao", image: "quay.io/openbao/openbao:2.4.0", livenessProbe: { httpGet: {} } },
+          ],
+        }),
+      ),
+    found: /a liveness probe/,
+  },
+  {
+    check: "raft-node-id",
+    title: "a Raft node without a pod (I15)",
+    fixture: raftFixture,
+    plant: ({ servers }) => {
+      for (const one of Object.values(servers))
+        one.peers = [...one.peers!, { ...one.peers![0]!, node_id: "x", voter: false, leader: false }];
+    },
+    found: /^x$/,
+  },
+  {
+    check: "raft-voters",
+    title: "two leaders in the configuration (F42)",
+    fixture: raftFixture,
+    plant: ({ servers }) => {
+      for (const one of Object.values(servers))
+        one.peers = one.peers!.map((peer) => ({ ...peer, leader: true }));
+    },
+    found: /3 leader/,
+  },
+  {
+    check: "replicas-landed",
+    title: "another replica count after the move has landed, which would cost the quorum (F43)",
+    fixture: raftFixture,
+    plant: (fixture) => {
+      fixture.kube.put(JOURNAL, journalOf(["resume", "done"]));
+      fixture.patch(STATEFUL_SET, { spec: { replicas: 5 } });
+    },
+    found: /^5 replicas$/,
+  },
+  {
+    check: "update-on-delete",
+    title: "rolling updates (I4)",
+    plant: (fixture) => fixture.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } }),
+    found: /RollingUpdate/,
+  },
+];

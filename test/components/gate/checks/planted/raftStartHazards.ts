@@ -1,0 +1,108 @@
+import { NS, RELEASE, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { server, template } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+/** The server has a listener with TLS, and its files from one Secret. */
+function withTls(fixture: GateFixture, certificateNames: string): void {
+  const files = { tls_cert_file: "tls.crt", tls_key_file: "tls.key", tls_client_ca_file: "ca.crt" };
+  const lines = Object.entries(files).map(([key, file]) => ` ${key} = "/openbao/tls/${file}"\n`);
+  const listener = `listener "tcp" {\n address = "[::]:8200"\n${lines.join("")}}\n`;
+  const config = `${listener}storage "file" {\n path = "/openbao/data"\n}\n`;
+  fixture.patch(RELEASE, server({ standalone: { config } }));
+  const openbao = {
+    ...{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" },
+    volumeMounts: [{ name: "tls", mountPath: "/openbao/tls" }],
+  };
+  const volumes = [{ name: "tls", secret: { secretName: "bao-tls" } }];
+  fixture.patch(STATEFUL_SET, template({ containers: [openbao], volumes }));
+  fixture.servers["openbao-0"]!.certificateNames = certificateNames;
+}
+
+export const raftStartHazards: readonly PlantedHazard[] = [
+  {
+    check: "raft-services",
+    title: "a cluster IP that each new Service would be given (F54)",
+    plant: (fixture) => fixture.patch(RELEASE, server({ service: { clusterIP: "10.0.0.9" } })),
+    found: /clusterIP is set/,
+  },
+  {
+    check: "raft-services",
+    title: "a quota with room for one load balancer (F54)",
+    plant: (fixture) => {
+      fixture.patch(RELEASE, server({ service: { type: "LoadBalancer" } }));
+      const status = { hard: { "services.loadbalancers": "2" }, used: { "services.loadbalancers": "1" } };
+      fixture.kube.put(`${NS}/resourcequotas/small`, { status });
+    },
+    found: /small: services\.loadbalancers, 1 left, 2 needed/,
+  },
+  {
+    check: "raft-services",
+    title: "a chart without the Service of the leader (F54)",
+    plant: (fixture) => fixture.patch(RELEASE, server({ service: { active: { enabled: false } } })),
+    found: /Service of the leader is off/,
+  },
+  {
+    check: "raft-services",
+    title: "a leader that gets no label for its Service (F54)",
+    plant: (fixture) =>
+      fixture.patch(RELEASE, server({ serviceAccount: { serviceDiscovery: { enabled: false } } })),
+    found: /its pod gets no label/,
+  },
+  {
+    check: "shared-claims",
+    title: "a claim that only one node can mount (I42)",
+    plant: (fixture) => {
+      fixture.patch(
+        STATEFUL_SET,
+        template({
+          containers: [
+            {
+              ...{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" },
+              volumeMounts: [{ name: "plugins", mountPath: "/plugins" }],
+            },
+          ],
+          volumes: [{ name: "plugins", persistentVolumeClaim: { claimName: "plugins" } }],
+        }),
+      );
+      const spec = { accessModes: ["ReadWriteOnce"] };
+      fixture.kube.put(`${NS}/persistentvolumeclaims/plugins`, { spec });
+    },
+    found: /^plugins$/,
+  },
+  {
+    check: "join-ca",
+    title: "a CA for retry_join that the server does not mount (F61)",
+    config: { tls: { caSecret: "bao-ca", caFile: "/openbao/tls/ca.crt" } },
+    plant: (fixture) => {
+      const config =
+        'listener "tcp" {\n address = "[::]:8200"\n tls_cert_file = "/c"\n tls_key_file = "/k"\n}\nstorage "file" {\n path = "/openbao/data"\n}\n';
+      fixture.servers["openbao-0"]!.certificateNames = "DNS:*.openbao-internal";
+      return fixture.patch(RELEASE, server({ standalone: { config } }));
+    },
+    found: /lies in no mount/,
+  },
+  {
+    check: "certificate-names",
+    title: "a certificate for openbao-0 alone (I53)",
+    config: { tls: { caSecret: "bao-tls" } },
+    plant: (fixture) =>
+      withTls(fixture, "DNS:openbao-0.openbao-internal, DNS:localhost, IP Address:127.0.0.1"),
+    found: /^no openbao-1\.openbao-internal, no openbao-2\.openbao-internal$/,
+  },
+  {
+    check: "service-account-token",
+    title: "a ServiceAccount without its token (F59)",
+    plant: (fixture) =>
+      fixture.patch(`${NS}/pods/openbao-0`, {
+        spec: { containers: [{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" }] },
+      }),
+    found: /no such mount/,
+  },
+  {
+    check: "service-account-token",
+    title: "a ServiceAccount's token that only root can read, for a server that is not root (F59)",
+    plant: (fixture) =>
+      fixture.patch(`${NS}/pods/openbao-0`, { spec: { securityContext: { runAsUser: 0, runAsGroup: 0 } } }),
+    found: /the token's file is root's/,
+  },
+];

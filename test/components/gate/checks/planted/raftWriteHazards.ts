@@ -1,0 +1,122 @@
+import { KubeError } from "../../../../../components/cluster/kubeClient";
+import { NS, raftFixture, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { refuse } from "./admissionHazards";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const INGRESS = "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/openbao";
+
+const OF_CHART = { "app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": "openbao" };
+
+/** The chart's Ingress and Service, as they are in the mode standalone. */
+export function withIngress(fixture: GateFixture, service: object = {}, metadata: object = {}): GateFixture {
+  const paths = [{ path: "/", backend: { service: { name: "openbao", port: { number: 8200 } } } }];
+  fixture.kube
+    .put(INGRESS, {
+      metadata: { labels: OF_CHART },
+      spec: { rules: [{ host: "bao.example.test", http: { paths } }] },
+    })
+    .put(`${NS}/services/openbao`, {
+      metadata,
+      spec: { ports: [{ port: 8200, nodePort: 31000 }], ...service },
+    });
+  return fixture;
+}
+
+/** An admission rule that refuses the writes for which `refuses` is true. */
+export function rule(
+  fixture: GateFixture,
+  path: RegExp | string,
+  refuses: (body: string) => boolean = () => true,
+): GateFixture {
+  for (const verb of ["create", "mergePatch"])
+    fixture.kube.answer(verb, path, (asked, _query, body) => {
+      if (!refuses(JSON.stringify(body))) return undefined;
+      throw new KubeError(`POST ${asked}: HTTP 422 Invalid denied by a policy`, 422, "Invalid");
+    });
+  return fixture;
+}
+
+/** This user's Role lacks one verb on one resource. */
+export function mayNot(fixture: GateFixture, verb: "create" | "patch", resource: string): GateFixture {
+  fixture.kube
+    .fail(verb === "create" ? verb : "mergePatch", new RegExp(`/${resource}(/|$)`), 403, "Forbidden")
+    .answer("create", /selfsubjectaccessreviews$/, (_path, _query, body) => {
+      const asked = (body as { spec: { resourceAttributes: Record<string, string> } }).spec
+        .resourceAttributes;
+      return { status: { allowed: asked["verb"] !== verb || asked["resource"] !== resource } };
+    });
+  return fixture;
+}
+
+export const raftWriteHazards: readonly PlantedHazard[] = [
+  {
+    check: "server-pod-admitted",
+    title: "Pod Security that came after the server's start, with one node at the end (F59)",
+    config: { replicas: 1 },
+    beside: ["one-node"],
+    plant: (fixture) => refuse(fixture, /^openbao-0$/, 'violates PodSecurity "restricted:latest"'),
+    found: /^Pod openbao-0: HTTP 403 Forbidden violates PodSecurity "restricted:latest"$/,
+  },
+  {
+    check: "server-pod-admitted",
+    title: "a policy that refuses the pod only as Raft will have it (F59)",
+    plant: (fixture) => rule(fixture, `${NS}/pods`, (body) => body.includes("BAO_RAFT_NODE_ID")),
+    found: /^Pod openbao-0: HTTP 422/,
+  },
+  {
+    check: "server-pod-admitted",
+    title: "a policy that came before the restarts of stage verify (F59)",
+    fixture: raftFixture,
+    plant: (fixture) => refuse(fixture, /^openbao-0$/, "denied"),
+    found: /^Pod openbao-0: /,
+  },
+  {
+    check: "raft-objects-admitted",
+    title: "a policy against a budget that allows no disruption (I36)",
+    plant: (fixture) => rule(fixture, /poddisruptionbudgets/, (body) => body.includes('"maxUnavailable":0')),
+    found: /^PodDisruptionBudget openbao: HTTP 422 Invalid denied by a policy$/,
+  },
+  {
+    check: "raft-objects-admitted",
+    title: "a policy that refuses the Ingress once it leads to the active Service (F54)",
+    plant: (fixture) =>
+      rule(withIngress(fixture), INGRESS, (body) => body.includes('"name":"openbao-active"')),
+    found: /^Ingress openbao: HTTP 422/,
+  },
+  {
+    check: "replica-objects-admitted",
+    title: "a policy that allows at most two replicas (F59)",
+    plant: (fixture) => rule(fixture, STATEFUL_SET, (body) => body.includes('"replicas":3')),
+    found: /^StatefulSet openbao: HTTP 422/,
+  },
+  {
+    check: "raft-objects-tried",
+    title: "a Role without the right for a dry run (F59)",
+    plant: (fixture) => mayNot(fixture, "create", "poddisruptionbudgets"),
+    found: /^may not create poddisruptionbudgets.policy$/,
+  },
+  {
+    check: "clients-served",
+    title: "an Ingress, and a Role that may not label the server's pod (I7)",
+    plant: (fixture) => mayNot(withIngress(fixture), "patch", "pods"),
+    found:
+      /^Ingress openbao will lead to the pod with the label openbao-active, and this user may not patch pods/,
+  },
+  {
+    check: "clients-served",
+    title: "a host name of external-dns that the standby Service would get, too (I7)",
+    plant: (fixture) =>
+      withIngress(
+        fixture,
+        {},
+        { annotations: { "external-dns.alpha.kubernetes.io/hostname": "bao.example.test" } },
+      ),
+    found: /^external-dns would send bao.example.test to Service openbao-standby, too/,
+  },
+  {
+    check: "added-load-balancers",
+    title: "a Service of type LoadBalancer, which the chart triples",
+    plant: (fixture) => withIngress(fixture, { type: "LoadBalancer" }),
+    found: /^the chart adds openbao-active and openbao-standby with type LoadBalancer/,
+  },
+];

@@ -1,0 +1,20 @@
+import { inProduction } from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const rehearsalHazards: readonly PlantedHazard[] = [
+  {
+    check: "rehearsal-evidence",
+    title: "a plan that nobody has rehearsed (F64)",
+    plant: (fixture) => inProduction(fixture, { fault: "no rehearsal is named" }),
+    found: /no rehearsal is named/,
+  },
+  {
+    check: "rehearsal-evidence",
+    title: "a cluster that nobody gave up, under a stack that calls itself the rehearsal (F64)",
+    plant: (fixture) =>
+      fixture.patch("/api/v1/namespaces/openbao", {
+        metadata: { labels: { "openbao-raft-migration/rehearsal": null } },
+      }),
+    found: /rehearsal\.throwAway is true, and namespace "openbao" does not say/,
+  },
+];

@@ -1,0 +1,29 @@
+import { PGP } from "../../../../support/pgp";
+import type { PlantedHazard } from "./plantedHazard";
+
+const shares = { pgpKeys: [PGP.alice, PGP.bob], needed: 2, file: "key-shares.txt" };
+
+export const shareHazards: readonly PlantedHazard[] = [
+  {
+    check: "share-pgp-keys",
+    title: "a PGP key that has expired",
+    config: { harden: { shares: { ...shares, pgpKeys: [PGP.alice, PGP.expired] } } },
+    plant: () => undefined,
+    found: /\[1\] is the key of Old <old@example.com>, which expired on 2020-01-02/,
+  },
+  {
+    check: "share-opener",
+    title: "key shares in place of a key that people have already",
+    config: { unseal: "people", harden: { shares } },
+    plant: () => undefined,
+    found: /people, with key shares/,
+  },
+  {
+    check: "share-opener",
+    title: "key shares for servers with auto-unseal",
+    config: { harden: { shares } },
+    plant: ({ servers }) =>
+      Object.assign(servers["openbao-0"]!.seal, { type: "transit", recovery_seal: true }),
+    found: /the servers themselves/,
+  },
+];

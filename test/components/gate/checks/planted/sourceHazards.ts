@@ -1,0 +1,104 @@
+import { NONE, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { raftFixture, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { server } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const sourceHazards: readonly PlantedHazard[] = [
+  {
+    check: "source-unsealed",
+    title: "a sealed source (F24)",
+    plant: ({ servers }) => (servers["openbao-0"]!.seal["sealed"] = true),
+    found: /openbao-0 is sealed/,
+  },
+  {
+    check: "source-unsealed",
+    title: "a source that does not answer",
+    plant: ({ servers }) => (servers["openbao-0"]!.up = false),
+    found: /connection refused/,
+    beside: [
+      "carry-fits-storage",
+      "seal-one-share",
+      "token-rights",
+      "values-match-store",
+      "version-source",
+      "version-target",
+    ],
+  },
+  {
+    check: "carry-fits-storage",
+    title: "a source on another storage (H2)",
+    plant: ({ servers }) => (servers["openbao-0"]!.seal["storage_type"] = "consul"),
+    found: /storage "consul"/,
+  },
+  {
+    check: "carry-fits-storage",
+    title: "carry none on file storage (H2)",
+    config: NONE,
+    plant: () => undefined,
+    found: /storage "file"/,
+  },
+  {
+    check: "carry-fits-storage",
+    title: "carry none on a source that has followers already (F51)",
+    config: NONE,
+    fixture: soleRaftFixture,
+    plant: (fixture) => fixture.patch(STATEFUL_SET, { spec: { replicas: 3 } }),
+    found: /3 replica\(s\)/,
+  },
+  {
+    check: "values-match-store",
+    title: "values flipped before the carry (I4, F56)",
+    plant: (fixture) => fixture.patch(RELEASE, server({ ha: { enabled: true, raft: { enabled: true } } })),
+    found: /raft values, storage "file"/,
+  },
+  {
+    check: "move-journalled",
+    title: "a landed move whose journal is lost (F5)",
+    fixture: raftFixture,
+    plant: (fixture) =>
+      fixture.patch(RELEASE, {
+        metadata: { annotations: { "openbao-raft-migration/paused": null } },
+        spec: { suspend: null },
+      }),
+    found: /Flux is not paused, and the journal has no move/,
+  },
+  {
+    check: "pod-revision",
+    title: "a change that waits for the next roll (I4)",
+    plant: (fixture) => fixture.patch(STATEFUL_SET, { status: { updateRevision: "rev-2" } }),
+    found: /openbao-0 is on rev-1, not rev-2/,
+  },
+  {
+    check: "replicas-numeric",
+    title: "a replica count in quotes (I35)",
+    plant: (fixture) => fixture.patch(RELEASE, server({ ha: { replicas: "1" } })),
+    found: /the text "1"/,
+  },
+  {
+    check: "replicas-numeric",
+    title: "an even replica count",
+    plant: (fixture) => fixture.patch(RELEASE, server({ ha: { replicas: 4 } })),
+    found: /4/,
+  },
+  {
+    check: "one-cluster",
+    title: "two cluster ids (I28)",
+    fixture: raftFixture,
+    plant: ({ servers }) => (servers["openbao-1"]!.seal["cluster_id"] = "other"),
+    found: /cluster ids/,
+  },
+  {
+    check: "one-cluster",
+    title: "two leaders under one cluster id (I28)",
+    fixture: raftFixture,
+    plant: ({ servers }) => Object.assign(servers["openbao-1"]!, { isLeader: true, health: 200 }),
+    found: /^leaders openbao-0, openbao-1$/,
+  },
+  {
+    check: "servers-unsealed",
+    title: "a sealed follower (I20)",
+    fixture: raftFixture,
+    plant: ({ servers }) => (servers["openbao-2"]!.seal["sealed"] = true),
+    found: /openbao-2 is sealed/,
+  },
+];

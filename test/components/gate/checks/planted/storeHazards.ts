@@ -1,0 +1,47 @@
+import { NONE } from "../../../../support/fixtures/carryFixtures";
+import { BATCH, NS } from "../../../../support/fixtures/gateFixture";
+import {
+  cronJobOf,
+  DATA_MOUNT,
+  onDataVolume,
+  standaloneOnRaft,
+  storeAt,
+} from "../../../../support/fixtures/storeFixtures";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const storeHazards: readonly PlantedHazard[] = [
+  {
+    check: "store-place",
+    title: "the store in a folder of the data volume (F37)",
+    plant: (fixture) => storeAt(fixture, "/openbao/data/file"),
+    found: /^the store \/openbao\/data\/file lies in the folder "file" of claim data-openbao-0$/,
+  },
+  {
+    check: "store-place",
+    title: "the init container of its remedy, which was not taken out again",
+    plant: (fixture) =>
+      storeAt(fixture, "/openbao/data", [DATA_MOUNT], { initContainers: [{ name: "move-store" }] }),
+    found: /move-store is still there/,
+  },
+  {
+    check: "standalone-on-raft",
+    title: "a server on Raft in mode standalone (I29)",
+    config: NONE,
+    fixture: standaloneOnRaft,
+    plant: () => undefined,
+    found: /^server\.standalone\.config has storage "raft"$/,
+    beside: ["server-config", "values-match-store"],
+  },
+  {
+    check: "volume-writers",
+    title: "a pod that can write to the data volume (F22)",
+    plant: ({ kube }) => kube.put(`${NS}/pods/browser`, { spec: onDataVolume(false) }),
+    found: /^pod browser$/,
+  },
+  {
+    check: "volume-users",
+    title: "a CronJob that packs the data volume (F30)",
+    plant: ({ kube }) => kube.put(`${BATCH}/cronjobs/nightly-tar`, cronJobOf(onDataVolume(true))),
+    found: /^CronJob nightly-tar has the files of volume data-openbao-0$/,
+  },
+];

@@ -1,0 +1,42 @@
+import {
+  JOURNAL,
+  journalOf,
+  NS,
+  raftFixture,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+/** After the landing somebody has applied the values of the standalone server. */
+export function oldValuesAgain(fixture: GateFixture): GateFixture {
+  fixture.kube
+    .put(JOURNAL, journalOf(["stop", "done"], ["resume", "done"]))
+    .put(`${NS}/configmaps/openbao-config`, {
+      data: { "extraconfig-from-values.hcl": 'storage "file" { path = "/openbao/data" }' },
+    });
+  return fixture;
+}
+
+export const targetHazards: readonly PlantedHazard[] = [
+  {
+    check: "stack-target",
+    title: "a stack whose state is of another cluster (F5)",
+    plant: (fixture) =>
+      (fixture.target = { context: "kind-rehearsal", namespace: "openbao", namespaceUid: "other" }),
+    found: /^this stack has worked on namespace "openbao" in context "kind-rehearsal" \(uid other\)/,
+  },
+  {
+    check: "stack-target",
+    title: "a production stack in the rehearsal's namespace (F66)",
+    plant: (fixture) => (fixture.rehearsal = { fault: "no rehearsal is named" }),
+    beside: ["rehearsal-evidence"],
+    found: /^namespace "openbao" is marked as a rehearsal's/,
+  },
+  {
+    check: "old-values-again",
+    title: "the values from before the move, applied after the landing (I1)",
+    fixture: raftFixture,
+    plant: oldValuesAgain,
+    found: /^somebody has applied the values from before the move again. openbao-0 still runs on Raft/,
+  },
+];

@@ -1,0 +1,69 @@
+import { TOKEN_PATHS } from "../../../../../components/gate/read/readOpenBao";
+import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes";
+import { SECRET } from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const RIGHTS = {
+  ...Object.fromEntries(Object.entries(TOKEN_PATHS).map(([path, wanted]) => [path, [...wanted]])),
+  ...Object.fromEntries(VOTE_PATHS.map((path) => [path, ["update"]])),
+};
+
+export const tokenHazards: readonly PlantedHazard[] = [
+  {
+    check: "root-token-shape",
+    title: "an empty token (F25)",
+    plant: (fixture) => fixture.patch(SECRET, { data: { "root-token": "" } }),
+    found: /is empty/,
+  },
+  {
+    check: "token-rights",
+    title: "a token that has ended (F27)",
+    plant: ({ servers }) => (servers["openbao-0"]!.token = "another"),
+    found: /sys\/mounts needs read, has nothing/,
+  },
+  {
+    check: "token-rights",
+    title: "a token with too few rights (F27)",
+    plant: ({ servers }) => (servers["openbao-0"]!.capabilities = { ...RIGHTS, "sys/audit": ["read"] }),
+    found: /^sys\/audit needs read\+sudo, has read$/,
+  },
+  {
+    check: "token-rights",
+    title: "a token that may not seal the trial's copy (F27)",
+    plant: ({ servers }) => (servers["openbao-0"]!.capabilities = { ...RIGHTS, "sys/seal": ["deny"] }),
+    found: /^sys\/seal needs update\+sudo, has deny$/,
+  },
+  {
+    check: "token-rights",
+    title: "a token that may not count the leases (F27)",
+    plant: ({ servers }) =>
+      (servers["openbao-0"]!.capabilities = { ...RIGHTS, "sys/leases/lookup/auth/token/": ["update"] }),
+    found: /^sys\/leases\/lookup\/auth\/token\/ needs list\+sudo, has update$/,
+  },
+  {
+    check: "token-lifetime",
+    title: "a token that ends in mid-run (F27)",
+    plant: ({ servers }) => (servers["openbao-0"]!.ttl = 7199),
+    found: /^it ends in 119 min$/,
+  },
+  {
+    check: "token-lifetime",
+    title: "a token that lasts two hours, and a copy that may take longer (F27)",
+    config: { copyTimeoutSeconds: 7200 },
+    plant: ({ servers }) => (servers["openbao-0"]!.ttl = 7200),
+    found: /^it ends in 2 h 0 min$/,
+  },
+  {
+    check: "token-lifetime",
+    title: "a token that may not look at itself (F27)",
+    plant: ({ servers }) => (servers["openbao-0"]!.ttl = "forbidden"),
+    found: /^lookup-self answered HTTP 403$/,
+  },
+  {
+    check: "root-token-shape",
+    title: "a token file that is not there (F25)",
+    config: { tokenFile: "/nowhere/token" },
+    plant: () => undefined,
+    found: /^the token file "\/nowhere\/token" does not exist/,
+  },
+];

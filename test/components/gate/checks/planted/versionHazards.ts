@@ -1,0 +1,160 @@
+import {
+  raftFixture,
+  RELEASE,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { server, template } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const runVersion = (fixture: GateFixture, version: string) => {
+  fixture.servers["openbao-0"]!.seal["version"] = version;
+  pulled(fixture, `openbao:${version}`);
+  return fixture.patch(
+    STATEFUL_SET,
+    template({ containers: [{ name: "openbao", image: `openbao:${version}` }] }),
+  );
+};
+/** Every node holds the image. */
+const pulled = (fixture: GateFixture, image: string) => {
+  for (const n of [0, 1, 2])
+    fixture.patch(`/api/v1/nodes/node-${n}`, {
+      status: { images: [{ names: [`docker.io/library/${image}`] }] },
+    });
+  return fixture;
+};
+const templateVersion = (fixture: GateFixture, version: string) =>
+  pulled(fixture, `openbao:${version}`).patch(
+    STATEFUL_SET,
+    template({ containers: [{ name: "openbao", image: `openbao:${version}` }] }),
+  );
+const SELF_INIT =
+  'listener "tcp" {\n tls_disable = true\n}\nstorage "file" {\n path = "/openbao/data"\n}\ninitialize "x" {}\n';
+/** A HelmRelease that somebody suspended, with another tag than the one that was applied. */
+const suspendedTag = (fixture: GateFixture, tag: string) =>
+  fixture.patch(RELEASE, { spec: { suspend: true, values: { server: { image: { tag } } } } });
+
+export const versionHazards: readonly PlantedHazard[] = [
+  {
+    check: "server-config",
+    title: "two storages in the config (I40)",
+    plant: (fixture) =>
+      fixture.patch(
+        RELEASE,
+        server({
+          standalone: {
+            config: 'listener "tcp" {\n tls_disable = true\n}\nstorage "file" {}\nstorage "inmem" {}\n',
+          },
+        }),
+      ),
+    found: /2 storage blocks/,
+  },
+  {
+    check: "server-config",
+    title: "a config that would initialise each new server (I27)",
+    plant: (fixture) =>
+      fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config: SELF_INIT } } } } }),
+    found: /an initialize stanza/,
+  },
+  {
+    check: "listener-tls",
+    title: "a listener with TLS (F61)",
+    plant: (fixture) =>
+      fixture.patch(
+        RELEASE,
+        server({
+          standalone: {
+            config:
+              'listener "tcp" {\n address = "[::]:8200"\n tls_cert_file = "/c"\n tls_key_file = "/k"\n tls_client_ca_file = "/a"\n}\nstorage "file" {\n path = "/openbao/data"\n}\n',
+          },
+        }),
+      ),
+    found: /TLS is on/,
+  },
+  {
+    check: "plaintext-listener",
+    title: "a listener without TLS (F61)",
+    fixture: raftFixture,
+    plant: () => undefined,
+    found: /has no TLS/,
+  },
+  {
+    check: "version-source",
+    title: "OpenBao 2.5.0 (I11)",
+    plant: (fixture) => runVersion(fixture, "2.5.0"),
+    found: /2\.5\.0/,
+  },
+  {
+    check: "version-source",
+    title: "OpenBao 2.7 (I12)",
+    plant: (fixture) => runVersion(fixture, "2.7.0"),
+    found: /2\.7\.0/,
+  },
+  {
+    check: "version-source",
+    title: "OpenBao 2.7 in suspended values (I12)",
+    plant: (fixture) => suspendedTag(fixture, "2.7.0"),
+    found: /server\.image\.tag 2\.7\.0 in the values, running 2\.4\.0/,
+    // version-target sees it too, but can be waived.
+    beside: ["version-target"],
+  },
+  {
+    check: "version-source",
+    title: "OpenBao 2.5.0 in suspended values (I11)",
+    plant: (fixture) => suspendedTag(fixture, "v2.5.0"),
+    found: /server\.image\.tag 2\.5\.0 in the values/,
+    beside: ["version-target"],
+  },
+  {
+    check: "version-source",
+    title: "OpenBao 2.7 in the template, which the Jobs have, while an old pod runs on (I12)",
+    plant: (fixture) => templateVersion(fixture, "2.7.1"),
+    found: /image tag 2\.7\.1 in the template, running 2\.4\.0/,
+    beside: ["version-target"],
+  },
+  {
+    check: "version-target",
+    title: "an image of another version in the template (I12)",
+    plant: (fixture) => templateVersion(fixture, "2.4.1"),
+    found: /image tag 2\.4\.1, running 2\.4\.0/,
+  },
+  {
+    check: "version-target",
+    title: "a tag in suspended values that does not run yet (I12)",
+    plant: (fixture) => suspendedTag(fixture, "2.4.3"),
+    found: /server\.image\.tag 2\.4\.3 in the values, running 2\.4\.0/,
+  },
+  {
+    check: "version-target",
+    title: "a tag in the values that names no version (I12)",
+    plant: (fixture) => suspendedTag(fixture, "latest"),
+    found: /server\.image\.tag "latest" in the values names no version/,
+    beside: ["version-pinned"],
+  },
+  {
+    check: "version-target",
+    title: "a pre-release of the version that runs (I12)",
+    plant: (fixture) => templateVersion(fixture, "2.4.0-rc1"),
+    found: /image tag 2\.4\.0-rc1, running 2\.4\.0/,
+  },
+  {
+    check: "version-pinned",
+    title: "a tag that moves on with each patch (I12)",
+    plant: (fixture) => suspendedTag(fixture, "2.4"),
+    found: /^server\.image\.tag 2\.4$/,
+    beside: ["version-target"],
+  },
+  {
+    check: "version-pinned",
+    title: "a range of charts without a tag (I12)",
+    plant: (fixture) => fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } } } }),
+    found: /chart openbao 0\.x, and no tag/,
+  },
+  {
+    check: "image-present",
+    title: "a node without the server's image (F39)",
+    plant: (fixture) =>
+      fixture.patch("/api/v1/nodes/node-1", { status: { images: [{ names: ["pause:3"] }] } }),
+    found: /^node-1$/,
+  },
+];

@@ -1,0 +1,302 @@
+import assert from "node:assert/strict";
+import { mock } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { parseConfig, type ConfigResult } from "../../../config";
+import type { MigrationConfig } from "../../../components/config/configSchema";
+import { fail } from "../../../components/gate/checks/check";
+import { checks } from "../../../components/gate/checks/checks";
+import { assertGate, runGate } from "../../../components/gate/gate";
+import { evaluate } from "../../../components/gate/evaluate";
+import { readClusterState } from "../../../components/gate/read/clusterState";
+import { keyFingerprint } from "../../../components/openbao/keys/proveKey";
+import { blocks, formatReport, reportJson } from "../../../components/gate/report";
+import {
+  configOf,
+  journalled,
+  openPolicy,
+  raftFixture,
+  RELEASE,
+  ROOT_TOKEN,
+  standaloneFixture,
+  STATEFUL_SET,
+  UNSEAL_KEY,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+
+const ok = (config: MigrationConfig): ConfigResult => ({ ok: true, config });
+
+async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}, among = checks) {
+  return fixture.gate(configOf(values), among);
+}
+
+/** What the cluster looks like after `pause`, `stop` and while the server is down. */
+function stopped(): GateFixture {
+  const fixture = openPolicy(standaloneFixture());
+  fixture.patch(RELEASE, {
+    metadata: { annotations: { "openbao-raft-migration/paused": "me" } },
+    spec: { suspend: true },
+  });
+  fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
+  fixture.kube.drop("/api/v1/namespaces/openbao/pods/openbao-0");
+  return fixture;
+}
+
+describe("gate", () => {
+  it("knows the proven key again, (F24)", async () => {
+    const fingerprint = keyFingerprint(UNSEAL_KEY, "store");
+    const fixture = journalled(standaloneFixture(), "key-proof", { store: "store", fingerprint });
+    const { report } = await gateOf(fixture, { stage: "cutover" });
+    const row = report.rows.find((one) => one.check.id === "key-proven");
+    assert.equal(row?.outcome, "PASS");
+  });
+
+  it("stops a cutover that goes on under another key than the proven one (F26)", async () => {
+    const fixture = journalled(stopped(), "key-proof", { store: "store", fingerprint: "another" });
+    const { report } = await gateOf(fixture, { stage: "cutover" });
+    assert.equal(report.rows.find((one) => one.check.id === "key-proven")?.outcome, "FAIL");
+    assert.equal(blocks(report), true);
+  });
+
+  it("changes nothing: it asks for rights, and for the time by a dry run", async () => {
+    const fixture = standaloneFixture();
+    await fixture.snapshot();
+    const stored = fixture.kube.writes.filter(
+      (write) => !write.path.endsWith("/selfsubjectaccessreviews") && write.query?.["dryRun"] !== "All",
+    );
+    assert.deepEqual(stored, []);
+    const posts = fixture.opened.flatMap((bao) => bao.requests.filter((one) => !/^(GET|LIST) /.test(one)));
+    assert.deepEqual(posts, ["POST /v1/sys/capabilities-self"]);
+  });
+
+  it("freezes what it saw, and keeps no secret in it", async () => {
+    const snapshot = await standaloneFixture().snapshot();
+    assert.throws(() => ((snapshot as { takenAt: string }).takenAt = "x"), TypeError);
+    assert.ok(
+      Object.isFrozen(snapshot.keySecret) &&
+        snapshot.keySecret.known &&
+        Object.isFrozen(snapshot.keySecret.value),
+    );
+    const text = JSON.stringify(snapshot);
+    for (const secret of [UNSEAL_KEY, ROOT_TOKEN]) {
+      assert.ok(!text.includes(secret) && !text.includes(Buffer.from(secret).toString("base64")));
+    }
+  });
+
+  it("takes a slow look for no skew of clocks (F60)", async () => {
+    const fixture = standaloneFixture();
+    let asked = 0;
+    fixture.kube.answer("create", /configmaps$/, () => {
+      asked = Date.now();
+      return { metadata: {} };
+    });
+    const kube = Object.create(fixture.kube) as typeof fixture.kube;
+    kube.find = () => new Promise<never>(() => undefined);
+    const { now: _now, ...access } = fixture.access;
+    const snapshot = await readClusterState(configOf(), { ...access, kube, groupTimeoutMs: 50 });
+    assert.ok(Date.parse(snapshot.takenAt) <= asked, `${snapshot.takenAt}, asked ${asked}`);
+  });
+
+  it("ends within its bound when nothing answers", async () => {
+    const fixture = standaloneFixture();
+    const { access } = fixture;
+    const never = new Promise<never>(() => undefined);
+    const kube = Object.create(fixture.kube) as typeof fixture.kube;
+    for (const verb of ["get", "find", "list", "create"] as const) kube[verb] = () => never;
+    const started = Date.now();
+    const gate = await runGate(ok(configOf()), { ...access, kube, groupTimeoutMs: 50 });
+    assert.ok(Date.now() - started < 1000);
+    assert.equal(blocks(gate.report), true);
+    assert.match(formatReport(gate.report), /no answer within 50 ms/);
+  });
+
+  it("ends as a whole within its bound, whatever waits for what, and says so (F11)", async () => {
+    const fixture = standaloneFixture();
+    const kube = Object.create(fixture.kube) as typeof fixture.kube;
+    for (const verb of ["get", "find", "list", "create"] as const)
+      kube[verb] = () => new Promise<never>(() => undefined);
+    const look = { ...fixture.access, kube, groupTimeoutMs: 400, lookTimeoutMs: 60 };
+    const snapshot = await readClusterState(configOf(), look);
+    assert.ok(snapshot.tookMs < 400, `${snapshot.tookMs} ms`);
+    assert.deepEqual(snapshot.servers, {});
+    const { report } = evaluate({ ok: true, config: configOf() }, configOf(), snapshot);
+    const row = report.rows.find((one) => one.check.id === "api-reachable")!;
+    assert.deepEqual(
+      [row.outcome, row.judgement.found],
+      ["UNKNOWN", "no answer before the look ended, after 60 ms"],
+    );
+  });
+
+  it("says one cause once when there is no kubeconfig, beside the faults of the config", async () => {
+    const raw = { stage: "cutovr", replicas: 2, namspace: "x", namespace: "vault" };
+    const result = parseConfig(raw);
+    const gate = await runGate(result, { why: 'context "x" is not there', openBao: () => assert.fail() });
+    assert.equal(gate.config.namespace, "vault");
+    const text = formatReport(gate.report);
+    for (const key of ["stage", "replicas", "namspace"])
+      assert.match(text, new RegExp(`^- openbao-migration:${key}: `, "m"));
+    assert.equal(text.split("not there").length, 2, text);
+    assert.match(text, /^Stopped: 4 problems/);
+  });
+
+  it("does not repeat a key that was put where the key's name belongs", () => {
+    const result = parseConfig({ stage: "backup", keySecret: { unsealKey: "canary/canary+canary=" } });
+    assert.ok(!result.ok);
+    assert.match(result.findings[0]!.found, /^a text of 21 characters, which is not shown/);
+    assert.doesNotMatch(JSON.stringify(result.findings), /canary/);
+  });
+
+  it("takes no token or key for the name of the Secret's key that holds it: a name is shown", () => {
+    for (const held of ["s.canaryCanaryCanary00000001", "0f".repeat(32)]) {
+      const result = parseConfig({ stage: "network", keySecret: { unsealKey: held } });
+      assert.ok(!result.ok);
+      assert.equal(JSON.stringify(result.findings).includes(held), false);
+    }
+    assert.equal(parseConfig({ stage: "network", keySecret: { unsealKey: "unseal-key.b64" } }).ok, true);
+  });
+
+  it("judges the cluster though the config is broken, and shows both together", async () => {
+    const fixture = standaloneFixture();
+    fixture.servers["openbao-0"]!.seal["sealed"] = true;
+    const raw = { stage: "moon", replicas: 4 };
+    const gate = await runGate(parseConfig(raw), fixture.access);
+    const text = formatReport(gate.report);
+    assert.match(text, /- openbao-migration:stage: "moon"/);
+    assert.match(
+      text,
+      /- source-unsealed: openbao-0 is sealed\n +Expected: .+\n +If you ignore it: .+\n +To fix it: .+\n/,
+    );
+  });
+
+  it("gives the same report in whatever order the checks come", async () => {
+    const fixture = standaloneFixture();
+    fixture.servers["openbao-0"]!.seal["version"] = "2.5.0";
+    const straight = await gateOf(fixture);
+    const turned = evaluate(ok(straight.config), straight.config, straight.snapshot, [...checks].reverse());
+    assert.equal(formatReport(turned.report), formatReport(straight.report));
+  });
+
+  it("shows a fault of a later stage, and lets the configured one through", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.drop("/api/v1/namespaces/openbao/services/openbao-internal");
+    const gate = await gateOf(fixture, { stage: "network" });
+    assert.equal(blocks(gate.report), false);
+    assert.match(
+      formatReport(gate.report),
+      /before the stage in brackets:\n- headless-service \(stage replicas\): /,
+    );
+    assert.equal(blocks((await gateOf(fixture, { stage: "replicas" })).report), true);
+  });
+
+  it("shows findings first, then how many checks of each stage passed; all of them when asked", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.drop("/api/v1/namespaces/openbao/services/openbao-internal");
+    const { report } = await gateOf(fixture, { stage: "replicas", backup: { file: "a.tar.gz" } });
+    const [text, all] = [formatReport(report), formatReport(report, true)];
+    assert.match(
+      text,
+      /^Stopped before stage replicas: 1 problem\. Nothing was changed\.\n\nFix these first:\n- /,
+    );
+    assert.match(text, /\nChecks that passed:\n  all stages +(\d+) of \1\n  network +(\d+) of \2\n/);
+    assert.match(text, /\n  replicas +10 of 11\n/);
+    assert.doesNotMatch(text, /source-unsealed/);
+    assert.match(all, /^PASS +source-unsealed +every /m);
+    for (const row of report.rows) assert.ok(all.includes(` ${row.check.id} `), row.check.id);
+  });
+
+  it("names the stage that the world shows", async () => {
+    assert.equal((await gateOf(standaloneFixture())).observed, "none");
+    assert.equal((await gateOf(openPolicy(standaloneFixture()))).observed, "network");
+    assert.equal((await gateOf(raftFixture())).observed, "replicas");
+  });
+
+  it("lets a cutover go on that was killed while the server was down", async () => {
+    const gate = await gateOf(stopped(), { stage: "cutover" });
+    assert.equal(blocks(gate.report), false, formatReport(gate.report));
+  });
+
+  it("lets a cutover go on that was killed before the first unseal on Raft", async () => {
+    const fixture = stopped();
+    const again = openPolicy(standaloneFixture());
+    fixture.kube.put(
+      "/api/v1/namespaces/openbao/pods/openbao-0",
+      again.kube.peek("/api/v1/namespaces/openbao/pods/openbao-0")!,
+    );
+    fixture.patch(STATEFUL_SET, { spec: { replicas: 1 } });
+    fixture.patch(RELEASE, {
+      spec: { values: { server: { ha: { enabled: true, replicas: 1, raft: { enabled: true } } } } },
+    });
+    Object.assign(fixture.servers["openbao-0"]!, { health: 503, isLeader: false });
+    Object.assign(fixture.servers["openbao-0"]!.seal, { storage_type: "raft", sealed: true });
+    const gate = await gateOf(fixture, { stage: "cutover" });
+    assert.equal(blocks(gate.report), false, formatReport(gate.report));
+  });
+
+  it("lets the replicas go on that were killed with a sealed follower", async () => {
+    const fixture = raftFixture();
+    fixture.servers["openbao-2"]!.up = false;
+    for (const server of Object.values(fixture.servers)) server.peers = server.peers!.slice(0, 2);
+    const gate = await gateOf(fixture, { stage: "replicas" });
+    assert.equal(gate.observed, "cutover");
+    assert.equal(blocks(gate.report), false, formatReport(gate.report));
+  });
+
+  it("stops in a RunError without a stack, and names nothing secret", async () => {
+    const fixture = standaloneFixture();
+    fixture.servers["openbao-0"]!.up = false;
+    const { report } = await gateOf(fixture);
+    await assert.rejects(assertGate(report), (error) => pulumi.RunError.isInstance(error));
+    const text = formatReport(report) + reportJson(report);
+    assert.ok(!text.includes(UNSEAL_KEY) && !text.includes(ROOT_TOKEN));
+  });
+
+  it("warns of the file that PULUMI_DEBUG_GRPC names, and goes on: the leak scan reads it", async () => {
+    const { report } = await gateOf(standaloneFixture());
+    const warnings: string[] = [];
+    mock.method(pulumi.log, "info", () => Promise.resolve());
+    mock.method(pulumi.log, "warn", (text: string) => Promise.resolve(void warnings.push(text)));
+    process.env["PULUMI_DEBUG_GRPC"] = "/tmp/messages.json";
+    try {
+      await assertGate(report);
+    } finally {
+      delete process.env["PULUMI_DEBUG_GRPC"];
+      mock.restoreAll();
+    }
+    assert.match(warnings.join(), /secret ones in plain text, into "\/tmp\/messages\.json". Unset it/);
+  });
+
+  it("gives machines the same verdicts as people", async () => {
+    const { report } = await gateOf(standaloneFixture());
+    const json = JSON.parse(reportJson(report)) as {
+      blocked: boolean;
+      checks: { id: string; outcome: string }[];
+    };
+    assert.equal(json.blocked, false);
+    assert.deepEqual(
+      json.checks.map((check) => check.id),
+      report.rows.map((row) => row.check.id),
+    );
+  });
+
+  it("shows one finding for one cause, with the remedy that the finding names", async () => {
+    const failing = (id: string, more = {}) => ({
+      ...checks[0]!,
+      id,
+      judge: () => fail(`found by ${id}`, "something else", `mend ${id}`),
+      ...more,
+    });
+    const among = [failing("cause", { explains: ["effect"] }), failing("effect"), failing("unrelated")];
+    const text = formatReport((await gateOf(standaloneFixture(), {}, among)).report);
+    assert.match(text, /2 problems[^]*To fix it: mend cause[^]*To fix it: mend unrelated/);
+    assert.doesNotMatch(text, /effect/);
+
+    const later = [failing("cause", { explains: "all", stage: "land" }), failing("effect")];
+    assert.match(formatReport((await gateOf(standaloneFixture(), {}, later)).report), /found by effect/);
+  });
+
+  it("takes a check that throws for unknown, and stops", async () => {
+    const broken = { ...checks[0]!, id: "broken", judge: () => assert.fail("secret text") };
+    const gate = await gateOf(standaloneFixture(), {}, [broken]);
+    assert.equal(blocks(gate.report), true);
+    assert.ok(!formatReport(gate.report).includes("secret text"));
+  });
+});

@@ -1,0 +1,171 @@
+import assert from "node:assert/strict";
+import type { KubeClient } from "../../../components/cluster/kubeClient";
+import { readLiveConfig } from "../../../components/stages/liveConfig";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  NS,
+  openPolicy,
+  POLICIES,
+  raftFixture,
+  RELEASE,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+
+const RAFT = 'storage "raft" {\n  path = "/openbao/data"\n}\n';
+const PAUSED = { metadata: { annotations: { "openbao-raft-migration/paused": "me" } } };
+const done = (step: string) => [[step, "act"] as const, [step, "done"] as const];
+
+/** One node on Raft, in the middle of the cutover. */
+function oneNode(): GateFixture {
+  const fixture = raftFixture();
+  fixture.patch(STATEFUL_SET, { spec: { replicas: 1 } });
+  for (const n of [1, 2]) {
+    fixture.kube.drop(`${NS}/pods/openbao-${n}`).drop(`${NS}/persistentvolumeclaims/data-openbao-${n}`);
+    delete fixture.servers[`openbao-${n}`];
+  }
+  return fixture;
+}
+
+async function rows(fixture: GateFixture, values: Record<string, unknown>) {
+  const { report } = await fixture.gate(configOf(values));
+  const row = (id: string) => {
+    const { outcome, judgement } = report.rows.find(({ check }) => check.id === id)!;
+    return `${outcome} ${judgement.found}`;
+  };
+  return row;
+}
+
+describe("the gate lets a run that died be followed by one that goes on (F1)", () => {
+  it("between roll and unseal-0, with the last stage asked for: that step unseals the server", async () => {
+    const fixture = oneNode();
+    Object.assign(fixture.servers["openbao-0"]!, { health: 503, isLeader: false });
+    fixture.servers["openbao-0"]!.seal["sealed"] = true;
+    fixture.kube.put(JOURNAL, journalOf(...["stop", "carry", "flip", "roll"].flatMap(done)));
+    const row = await rows(fixture, { stage: "verify" });
+    for (const check of ["servers-unsealed", "raft-node-id"]) assert.match(row(check), /^(NONE|PASS)/, check);
+  });
+
+  it("with the server down, on a volume that goes with its claim: the cutover has begun, waived or not", async () => {
+    const fixture = standaloneFixture()
+      .patch(STATEFUL_SET, { spec: { replicas: 0 } })
+      .patch(RELEASE, PAUSED);
+    fixture.patch("/api/v1/persistentvolumes/pv-data-0", {
+      spec: { persistentVolumeReclaimPolicy: "Delete" },
+    });
+    fixture.kube.drop(`${NS}/pods/openbao-0`);
+    delete fixture.servers["openbao-0"];
+    assert.match((await rows(fixture, { stage: "cutover" }))("reclaim-policy"), /^NONE the cutover/);
+  });
+
+  it("with the server down, whatever a later stage lacks: nothing keeps it down but what the cutover needs (I42)", async () => {
+    const paused = standaloneFixture().patch(RELEASE, PAUSED);
+    const drained = paused.patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } });
+    drained.kube.drop(`${NS}/services/openbao-internal`);
+    const later = async () => {
+      const row = await rows(drained, { stage: "verify" });
+      return ["nodes-for-replicas", "headless-service"].map((check) => row(check).split(" ")[0]);
+    };
+    assert.deepEqual(await later(), ["FAIL", "FAIL"], "it serves still");
+    drained.patch(STATEFUL_SET, { spec: { replicas: 0 } }).kube.drop(`${NS}/pods/openbao-0`);
+    delete drained.servers["openbao-0"];
+    assert.deepEqual(await later(), ["NONE", "LATER"]);
+  });
+
+  it("after the flip, where the values name no standalone config: the chart's default is rendered no more", async () => {
+    const fixture = oneNode();
+    fixture.kube.drop(`${NS}/pods/openbao-0`);
+    fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
+    delete fixture.servers["openbao-0"];
+    const release = fixture.kube.peek<{ spec: { values: { server: object } } }>(RELEASE)!;
+    const server = { ha: { enabled: true, replicas: 1, raft: { enabled: true, config: RAFT } } };
+    fixture.kube.put(RELEASE, { ...release, spec: { ...release.spec, values: { server } } });
+    fixture.kube.put(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": RAFT } });
+    assert.match((await rows(fixture, { stage: "cutover" }))("server-config"), /^NONE/);
+    const live = await readLiveConfig(
+      fixture.kube as unknown as KubeClient,
+      configOf({ stage: "replicas" }),
+      [],
+    );
+    assert.equal(live.raftConfig, RAFT);
+  });
+
+  it("after the landing with another Pulumi state: Git's Raft config counts, not the one of the cutover (I1)", async () => {
+    const fixture = raftFixture();
+    const changed = `${RAFT}\ntelemetry { disable_hostname = true }`;
+    fixture.patch(RELEASE, { spec: { values: { server: { ha: { raft: { config: changed } } } } } });
+    const read = (step: string) =>
+      readLiveConfig(fixture.kube as unknown as KubeClient, configOf({ stage: "verify" }), [
+        { step, beat: "act", time: "2026-11-24T08:00:00Z", holder: "me", observed: {} },
+      ]);
+    assert.equal((await read("resume")).raftConfig, changed);
+    assert.notEqual((await read("flip")).raftConfig, changed);
+  });
+
+  it("with a voter of two that was restarted and is sealed: its step unseals it", async () => {
+    const fixture = raftFixture();
+    fixture.patch(STATEFUL_SET, { spec: { replicas: 2 } });
+    fixture.kube.drop(`${NS}/pods/openbao-2`);
+    delete fixture.servers["openbao-2"];
+    Object.assign(fixture.servers["openbao-0"]!, { health: 429, isLeader: false });
+    Object.assign(fixture.servers["openbao-1"]!, { health: 503, isLeader: false });
+    fixture.servers["openbao-1"]!.seal["sealed"] = true;
+    fixture.kube.put(
+      JOURNAL,
+      journalOf(...["stop", "carry", "flip", "roll"].flatMap(done), ["follower-1", "act"]),
+    );
+    assert.match((await rows(fixture, { stage: "replicas" }))("token-rights"), /^NONE no leader/);
+  });
+
+  it("to stage network, which opens the ports again that somebody has closed", async () => {
+    const fixture = raftFixture();
+    fixture.kube.drop(`${POLICIES}/openbao-raft`);
+    assert.match((await rows(fixture, { stage: "network" }))("raft-ports"), /^NONE/);
+    assert.match((await rows(fixture, { stage: "verify" }))("raft-ports"), /^FAIL/);
+    assert.match((await rows(openPolicy(fixture), { stage: "verify" }))("raft-ports"), /^PASS/);
+  });
+});
+
+describe("the gate sends nobody to delete a volume that holds data (I33)", () => {
+  const scaledDown = (...entries: readonly (readonly [step: string, beat: string])[]) => {
+    const fixture = raftFixture();
+    fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
+    for (const n of [0, 1, 2]) fixture.kube.drop(`${NS}/pods/openbao-${n}`);
+    fixture.kube.put(JOURNAL, journalOf(...entries));
+    return fixture;
+  };
+  const leftovers = async (fixture: GateFixture, more = {}) =>
+    (await rows(fixture, { stage: "replicas", ...more }))("raft-leftovers");
+
+  it("of a follower that was there before its step came", async () =>
+    assert.match(
+      await leftovers(scaledDown(["follower-1", "found"], ["follower-2", "found"])),
+      /Delete none/,
+    ));
+
+  it("of a move that is being taken back: only the rollback's end leads on (F68)", async () => {
+    const entries = [
+      ...["follower-1", "follower-2", "rollback-begin", "rollback-stop", "rollback-swap"].flatMap(done),
+    ];
+    assert.match(await leftovers(scaledDown(...entries)), /^NONE a rollback has to end first/);
+  });
+
+  it("of a source with three nodes on Raft, in the middle of its cutover", async () => {
+    const fixture = scaledDown(["stop", "act"], ["stop", "done"]);
+    fixture.patch(RELEASE, PAUSED);
+    const reseed = { carry: "reseed", reseed: { jobs: [{ name: "vault-config" }], discard: ["secret/"] } };
+    assert.match(await leftovers(fixture, reseed), /^NONE the cutover is under way/);
+    assert.match((await rows(fixture, { stage: "replicas", ...reseed }))("raft-join"), /^NONE the cutover/);
+  });
+});
+
+describe("the gate of a rollback where the journal is lost (F67)", () => {
+  it("tells nobody to start the old storage: the move has landed, though it was paused anew since", async () => {
+    const row = await rows(raftFixture(), { stage: "verify", rollback: true });
+    assert.match(row("rollback-not-landed"), /^FAIL the move has landed, .* would be lost/);
+    assert.match(row("rollback-old-values"), /^NONE/);
+  });
+});

@@ -1,0 +1,149 @@
+import assert from "node:assert/strict";
+import { blocks, formatReport, reportJson } from "../../../components/gate/report";
+import { PAUSED_ANNOTATION } from "../../../components/release/helmRelease";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  raftFixture,
+  RELEASE,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+
+async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}) {
+  return fixture.gate(configOf(values));
+}
+
+describe("gate waivers", () => {
+  const waive = (check: string, expires = "2026-12-31") => ({
+    waivers: [{ check, reason: "agreed", expires }],
+  });
+  const webhookFixture = () =>
+    standaloneFixture().patch(STATEFUL_SET, { spec: { template: { spec: { hostNetwork: true } } } });
+  const quota = () => {
+    const fixture = standaloneFixture();
+    fixture.kube.put("/api/v1/namespaces/openbao/resourcequotas/q", {
+      status: { hard: { secrets: "1" }, used: { secrets: "1" } },
+    });
+    return fixture;
+  };
+
+  it("let a check through, and show its reason and date", async () => {
+    const { report } = await gateOf(quota(), waive("quota-room"));
+    assert.equal(blocks(report), false);
+    assert.match(
+      formatReport(report),
+      /Waived:\n- quota-room until 2026-12-31: q: secrets\. Reason: agreed\./,
+    );
+  });
+
+  it("hold on their last day, and not on the day after", async () => {
+    assert.equal(blocks((await gateOf(quota(), waive("quota-room", "2026-11-24"))).report), false);
+    const late = await gateOf(quota(), waive("quota-room", "2026-11-23"));
+    assert.equal(late.report.rows.find((row) => row.check.id === "quota-room")?.outcome, "FAIL");
+    assert.match(late.report.config[0]!.found, /expired 2026-11-23/);
+  });
+
+  it("are refused for a check that cannot be waived", async () => {
+    const fixture = standaloneFixture();
+    fixture.servers["openbao-0"]!.seal["sealed"] = true;
+    const { report } = await gateOf(fixture, waive("source-unsealed"));
+    assert.equal(report.rows.find((row) => row.check.id === "source-unsealed")?.outcome, "FAIL");
+    assert.match(report.config[0]!.expected, /cannot/);
+  });
+
+  it("keep no server down: one that is needless or has expired stops no cutover that is under way (F1)", async () => {
+    const fixture = standaloneFixture().patch(STATEFUL_SET, { spec: { replicas: 0 } });
+    const needless = await gateOf(fixture, waive("quota-room"));
+    assert.match(needless.report.config[0]!.found, /which passes/);
+    fixture.patch(RELEASE, {
+      metadata: { annotations: { [PAUSED_ANNOTATION]: "tester" } },
+      spec: { suspend: true },
+    });
+    // It serves still, as after a rollback that left Flux paused: nothing is urgent.
+    assert.match((await gateOf(fixture, waive("quota-room"))).report.config[0]!.found, /which passes/);
+    delete fixture.servers["openbao-0"];
+    fixture.kube.drop("/api/v1/namespaces/openbao/pods/openbao-0");
+    for (const expires of ["2026-12-31", "2026-11-23"])
+      assert.deepEqual((await gateOf(fixture, waive("quota-room", expires))).report.config, []);
+  });
+
+  it("never let a half-done rollback through (F67)", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.put(JOURNAL, journalOf(["rollback-begin", "act"], ["rollback-swap", "act"]));
+    const { report } = await gateOf(fixture, waive("rollback-finished"));
+    assert.equal(report.rows.find((row) => row.check.id === "rollback-finished")?.outcome, "FAIL");
+    assert.match(report.config[0]!.expected, /this one cannot/);
+  });
+
+  it("are an error when nothing needs them, when nobody knows the check, and when given twice", async () => {
+    assert.match(
+      (await gateOf(standaloneFixture(), waive("quota-room"))).report.config[0]!.found,
+      /which passes/,
+    );
+    assert.match(
+      (await gateOf(standaloneFixture(), waive("no-such"))).report.config[0]!.expected,
+      /id of a check/,
+    );
+    const one = waive("host-network").waivers[0]!;
+    const twice = await gateOf(webhookFixture(), { waivers: [one, one] });
+    assert.match(twice.report.config[0]!.found, /once more/);
+  });
+
+  it("end within 90 days", async () => {
+    assert.deepEqual((await gateOf(quota(), waive("quota-room", "2027-02-22"))).report.config, []);
+    const { config } = (await gateOf(quota(), waive("quota-room", "2027-02-23"))).report;
+    assert.deepEqual(config, [
+      {
+        key: "openbao-migration:waivers[0]",
+        found: 'check "quota-room", expires 2027-02-23',
+        expected: "a day at most 90 days ahead, so 2027-02-22 or before",
+        fix: "pulumi config set --path 'openbao-migration:waivers[0].expires' 2027-02-22",
+      },
+    ]);
+  });
+
+  it("are shown when nothing needs them, and on the way back too", async () => {
+    const line = /- quota-room until 2026-12-31: not used, (.*?)\. Reason: agreed/;
+    const done = (await gateOf(raftFixture(), waive("quota-room"))).report;
+    assert.equal(line.exec(formatReport(done))?.[1], "because the check's stage is done");
+    assert.match(reportJson(done), /"waivers":\[\{"check":"quota-room"/);
+    const back = (await gateOf(raftFixture(), { ...waive("quota-room"), rollback: true })).report;
+    assert.equal(line.exec(formatReport(back))?.[1], "because this run has no such check");
+  });
+
+  it("are no error any more once their stage is done", async () => {
+    assert.deepEqual((await gateOf(raftFixture(), waive("quota-room"))).report.config, []);
+  });
+});
+
+describe("a token that may not look at itself (F27)", () => {
+  const fixture = () => {
+    const made = standaloneFixture();
+    made.servers["openbao-0"]!.ttl = "forbidden";
+    return made;
+  };
+
+  it("is met from stage network on, with the rule that helps", async () => {
+    const { report } = await gateOf(fixture(), { stage: "network" });
+    assert.equal(blocks(report), true);
+    assert.match(
+      formatReport(report),
+      /token-lifetime: [^]*path "auth\/token\/lookup-self" \{ capabilities = \["read"\] \}/,
+    );
+  });
+
+  it("can be waived, and its rights cannot", async () => {
+    const waivers = [{ check: "token-lifetime", reason: "periodic", expires: "2026-12-31" }];
+    assert.equal(blocks((await gateOf(fixture(), { stage: "network", waivers })).report), false);
+    const ended = fixture();
+    ended.servers["openbao-0"]!.token = "another";
+    const refused = await gateOf(ended, {
+      stage: "network",
+      waivers: [{ ...waivers[0]!, check: "token-rights" }],
+    });
+    assert.equal(blocks(refused.report), true);
+  });
+});

@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+
+/** A migrate that has its lock, and is ended when it has copied `percent` of the entries. */
+function endedAt(percent: number, end: string): string {
+  return `
+mkdir -p $WORK/raft/raft
+echo '{"Value":"bG9jaw=="}' > $WORK/view/core/_migration
+(cd $WORK/view && find -L . -type f -name '_*') > $WORK/list
+head -n $(($(wc -l < $WORK/list) * ${percent} / 100)) $WORK/list | while read -r f; do echo "copied key: path=$f" >&2; done
+echo half > $WORK/raft/vault.db
+echo half > $WORK/raft/raft/raft.db
+${end}`;
+}
+
+describe("carry.sh when its migrate is ended in the middle", () => {
+  let script: JobScript;
+  beforeEach(() => {
+    script = new JobScript("carry.sh");
+    for (let n = 0; n < 95; n++) script.put(`logical/m1/_${n}`, `{"Value":"${n}"}`);
+  });
+
+  for (const [what, end] of [
+    ["SIGTERM, for which 2.5 gives 0 (F16)", "exit 0"],
+    ["SIGTERM, for which 2.6 gives 2 (F16)", "exit 2"],
+    ["SIGKILL (F17)", "kill -9 $$"],
+  ] as const)
+    it(`accepts no part of it, leaves no lock in the file storage, and carries all at the next try: ${what}`, () => {
+      for (const percent of [10, 50, 99]) {
+        const ended = script.run(endedAt(percent, end));
+        assert.deepEqual([ended.code, ended.result["copied"]], [30, percent], ended.output);
+        assert.deepEqual(
+          ["vault.db", "raft", "core/_migration"].filter((path) => script.has(path)),
+          [],
+        );
+      }
+      const again = script.run(COPYING_BAO);
+      assert.deepEqual([again.code, again.result["entries"]], [0, 100], again.output);
+      assert.equal(script.read("vault.db"), "store\n");
+    });
+});

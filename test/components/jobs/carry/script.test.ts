@@ -1,0 +1,286 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, existsSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { FENCE } from "../../../../components/jobs/stepJobs";
+import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+
+/** Waits until the file storage is hashed. */
+const HASHED = "for _ in $(seq 100); do [ -f $WORK/source.manifest ] && break; sleep 0.05; done";
+
+describe("carry.sh", () => {
+  let script: JobScript;
+  beforeEach(() => (script = new JobScript("carry.sh")));
+
+  const promoted = () => script.has("vault.db");
+  const incoming = () => script.has(".openbao-raft-migration/incoming");
+
+  it("puts the Raft store beside the fenced file storage, and says how many entries are proved", () => {
+    const run = script.succeeds(COPYING_BAO);
+    assert.equal(run.result["entries"], 5);
+    assert.equal(run.result["copied"], 5);
+    assert.equal(promoted() && script.has("raft/raft.db"), true);
+    assert.equal(script.read("logical/m1/_one"), '{"Value":"b25l"}');
+    assert.equal(script.read("core/_migration"), FENCE);
+  });
+
+  it("proves each of many entries, however long their list is (hazard F18)", () => {
+    for (let n = 0; n < 1500; n++)
+      script.put(`logical/m1/${"long-name".repeat(16)}/_${n}`, `{"Value":"${n}"}`);
+    const run = script.succeeds(COPYING_BAO);
+    assert.equal(run.result["entries"], 1505);
+  });
+
+  it("gives the same result when it runs twice, and copies nothing again", () => {
+    const first = script.run(COPYING_BAO);
+    const second = script.succeeds("exit 1");
+    assert.deepEqual(second.result, first.result);
+  });
+
+  it("prints no entry's name: the names of KV v1 secrets are plain", () => {
+    script.put("logical/m1/_canary-name", '{"Value":"eA=="}');
+    assert.doesNotMatch(script.run(COPYING_BAO).output, /canary-name/);
+  });
+
+  describe("where the trial has put the mount tables right", () => {
+    const OLD = ["core/_mounts", "core/_auth", "namespaces/n1/core/_mounts", "namespaces/n1/core/_auth"];
+    const NEW = ["core/mounts/_m1", "namespaces/n1/core/mounts/_m2", "namespaces/n1/core/auth/_a1"];
+    const KEEP = ".openbao-raft-migration";
+    beforeEach(() => {
+      script = new JobScript("carry.sh", {}, { TABLES: "repaired" });
+      for (const path of OLD) script.put(path, `{"Value":"${path}"}`);
+      for (const path of NEW) script.put(`${KEEP}/tables/${path}`, `{"Value":"${path}"}`);
+      const sums = execFileSync("sha256sum", OLD, { cwd: script.data, encoding: "utf8" });
+      script.put(`${KEEP}/tables.replaced`, `${sums.trimEnd().split("\n").sort().join("\n")}\n`);
+    });
+
+    it("carries those over in place of the store's own, and proves each", () => {
+      script.succeeds(`${COPYING_BAO}\n(cd $WORK/back && find . -type f) > $DATA/../carried`);
+      const carried = readFileSync(join(script.dir, "carried"), "utf8");
+      for (const path of NEW) assert.ok(carried.includes(`./${path}\n`), path);
+      for (const path of OLD) assert.ok(!carried.includes(`./${path}\n`), path);
+      assert.equal(script.read("core/_mounts"), '{"Value":"core/_mounts"}');
+    });
+
+    it("carries nothing where somebody has changed a mount since: the trial is made again", () => {
+      script.put("namespaces/n1/core/_mounts", '{"Value":"one more"}');
+      assert.deepEqual(script.run(COPYING_BAO).code, 27);
+      assert.equal(promoted(), false);
+    });
+  });
+
+  it("lets migrate read by the read-only mount alone: it deletes what it finds empty (hazard F20)", () => {
+    script.put("logical/m1/_empty", "");
+    cpSync(script.data, script.source, { recursive: true });
+    const { code } = script.run(`find -L $WORK/view -type f -size 0 -exec rm '{}' +\n${COPYING_BAO}`);
+    assert.equal(code, 21);
+    assert.equal(existsSync(join(script.source, "logical/m1/_empty")), false);
+    assert.equal(script.has("logical/m1/_empty"), true);
+  });
+
+  it("refuses Raft state that it did not make (hazard F19)", () => {
+    script.put("vault.db", "foreign");
+    assert.equal(script.run(COPYING_BAO).code, 20);
+    assert.equal(script.read("vault.db"), "foreign");
+  });
+
+  it("starts anew after a death between its own two renames", () => {
+    script.put(".openbao-raft-migration/promoting", "");
+    script.put("raft/raft.db", "half");
+    script.succeeds(COPYING_BAO);
+    assert.equal(script.read("raft/raft.db"), "log\n");
+  });
+
+  for (const [what, path] of [
+    ["zero-byte", "logical/m1/_empty"],
+    [".temp", "logical/m1/_x.temp"],
+  ] as const) {
+    it(`refuses a ${what} entry, which migrate drops without a word (hazard F20)`, () => {
+      script.put(path, what === "zero-byte" ? "" : "{}");
+      assert.equal(script.run(COPYING_BAO).code, 21);
+      assert.equal(promoted(), false);
+    });
+  }
+
+  it("refuses a volume without a keyring at its root (hazard I18)", () => {
+    rmSync(join(script.data, "core/_keyring"));
+    assert.equal(script.run(COPYING_BAO).code, 22);
+    assert.equal(promoted(), false);
+  });
+
+  it("refuses a source with another migration's lock (hazard F17)", () => {
+    script.put("core/_migration", '{"Value":"e30="}');
+    assert.equal(script.run(COPYING_BAO).code, 23);
+    assert.equal(promoted(), false);
+  });
+
+  it("takes no exit status 0 for success when the words are missing (finding 1, hazard F16)", () => {
+    const run = script.run(
+      `${COPYING_BAO.replace('echo "Success! All of the keys have been migrated."', "exit 0")}`,
+    );
+    assert.equal(run.code, 30);
+    assert.equal(promoted(), false);
+  });
+
+  it("takes no words of success for proof when an entry is missing (hazard F18)", () => {
+    const lossy = COPYING_BAO.replace("'{}' + ;;", "'{}' +; rm $WORK/back/logical/m1/_one ;;");
+    const run = script.run(lossy);
+    assert.equal(run.code, 32);
+    assert.equal(promoted(), false);
+    assert.equal(incoming(), false, "its copy waits on the volume, which may have no room for the way back");
+  });
+
+  it("takes no words of success for proof when an entry's bytes differ (hazard F18)", () => {
+    const flipping = COPYING_BAO.replace("'{}' + ;;", "'{}' +; echo other > $WORK/back/logical/m1/_one ;;");
+    assert.equal(script.run(flipping).code, 32);
+  });
+
+  it("puts nothing into place that the volume gives back with other bytes (hazard F18)", () => {
+    const cp = 'PATH=/usr/bin:/bin; cp "$@"; case "$*" in *incoming/vault.db) echo x >> "$2" ;; esac';
+    const run = script.run(COPYING_BAO, {}, { fakes: { cp } });
+    assert.deepEqual([run.code, run.result["problem"]], [33, "copy-to-volume-differs"], run.output);
+    assert.deepEqual([promoted(), incoming()], [false, false]);
+  });
+
+  for (const [words, why] of [
+    ["put failed due to value being too large; got 2000000 bytes, max: 1048576 bytes", "too large"],
+    ["write /scratch/raft/vault.db: no space left on device", "no space left"],
+    ["open /scratch/view/logical/u/app/_canary-name: permission denied", "permission denied"],
+    ["read /scratch/view/logical/u/app/_canary-name: input/output error", "input/output error"],
+    ["/scratch/view/logical/u/app/_canary-name: unexpected end of JSON input", "other"],
+  ] as const)
+    it(`says why migrate failed, and not on which entry: ${why}`, () => {
+      const log = "echo 'copied key: path=logical/u/app/canary-name' >&2";
+      const run = script.run(`${log}; echo 'Error migrating: error copying data: ${words}' >&2`);
+      assert.equal(run.code, 30);
+      assert.equal(run.result["why"], why);
+      assert.doesNotMatch(JSON.stringify(run.result) + run.output, /canary|scratch/);
+    });
+
+  it("keeps no copy of a file storage that somebody wrote to after it was hashed (hazard F22)", () => {
+    const late = `case "$*" in *back.hcl*) ${HASHED}
+      echo '{"Value":"bGF0ZQ=="}' > $DATA/logical/m1/_late ;; esac`;
+    const run = script.run(`${COPYING_BAO}\n${late}`);
+    assert.deepEqual([run.code, run.result], [36, { problem: "source-changed" }], run.output);
+    assert.equal(script.has("vault.db"), false);
+    assert.equal(script.run(COPYING_BAO).result["entries"], 6);
+  });
+
+  it("takes no list that its full work folder cut short for a change (hazard F33)", () => {
+    const df =
+      'case "$*" in */work) free=9 ;; *) free=9999 ;; esac; echo Filesystem; echo "tmpfs 9 9 $free 1% /"';
+    const late = `case "$*" in *back.hcl*) ${HASHED}; echo x > $DATA/logical/m1/_late ;; esac`;
+    const run = script.run(`${COPYING_BAO}\n${late}`, {}, { fakes: { df } });
+    assert.deepEqual([run.code, run.result["why"]], [34, "no space left"], run.output);
+  });
+
+  it("says that migrate was killed, as for memory, or that its work folder was full (hazard F33)", () => {
+    const killed = script.run("kill -9 $$");
+    assert.deepEqual([killed.code, killed.result["why"]], [30, "killed"], killed.output);
+    const df = 'echo Filesystem; echo "tmpfs 9 9 0 100% /scratch"';
+    // The log lies there, too, and has no room for the reason.
+    const full = script.run("exit 2", {}, { fakes: { df } });
+    assert.deepEqual([full.code, full.result["why"]], [30, "no space left"], full.output);
+    const back = script.run(`case "$*" in *back.hcl*) kill -9 $$ ;; esac${COPYING_BAO}`);
+    assert.deepEqual([back.code, back.result["why"]], [31, "killed"], back.output);
+  });
+
+  it("has all of its marker on the disk before the name that counts (hazard F18)", () => {
+    const noted = (name: string) => `echo ${name} "$@" >> $WORK/calls; PATH=/usr/bin:/bin; ${name} "$@"`;
+    script.succeeds(COPYING_BAO, {}, { fakes: { sync: noted("sync"), mv: noted("mv") } });
+    const calls = readFileSync(join(script.dir, "work/calls"), "utf8").trim().split("\n");
+    const moved = (name: string) => calls.findIndex((call) => call.startsWith("mv") && call.endsWith(name));
+    // By name: a sync of everything would wait for what other pods of the node have written.
+    const flushed = (name: string, before: number) =>
+      calls.slice(0, before).some((call) => call.startsWith("sync") && call.split(" ").includes(keep + name));
+    const keep = `${script.data}/.openbao-raft-migration/`;
+    for (const name of ["carried.partial", "carried.manifest", "carried.sum"])
+      assert.ok(flushed(name, moved("/carried")), name);
+    for (const name of ["incoming/vault.db", "incoming/raft/raft.db", "promoting"])
+      assert.ok(flushed(name, moved("/data/raft")), name);
+  });
+
+  it("carries anew what the file storage has taken since, while no server has run on the copy (hazard F68)", () => {
+    script.run(COPYING_BAO);
+    script.put("logical/m1/_late", '{"Value":"bA=="}');
+    const again = script.run(COPYING_BAO);
+    assert.deepEqual([again.code, again.result["entries"]], [0, 6], again.output);
+    assert.equal(script.run(COPYING_BAO).result["manifest"], again.result["manifest"]);
+  });
+
+  it("carries anew after a death between finding the copy old and removing it (hazard F68)", () => {
+    script.run(COPYING_BAO);
+    script.put("logical/m1/_late", '{"Value":"bA=="}');
+    script.put(".openbao-raft-migration/promoting", "");
+    rmSync(join(script.data, ".openbao-raft-migration/carried"));
+    assert.equal(script.run(COPYING_BAO).result["entries"], 6);
+  });
+
+  it("refuses when both were written to since: each holds what the other lacks (hazard F68)", () => {
+    script.run(COPYING_BAO);
+    script.put("logical/m1/_late", '{"Value":"bA=="}');
+    script.put("vault.db", "written by a server");
+    assert.equal(script.run(COPYING_BAO).code, 25);
+    assert.equal(script.read("vault.db"), "written by a server");
+  });
+
+  it("refuses to carry again over a Raft store on which a server has run (hazard F68)", () => {
+    script.run(COPYING_BAO);
+    script.put("vault.db", "written by a server");
+    assert.equal(script.run(COPYING_BAO).code, 26);
+  });
+});
+
+describe("fileCopy.sh", () => {
+  let script: JobScript;
+  beforeEach(() => (script = new JobScript("fileCopy.sh")));
+
+  it("leaves a checked copy beside the source, with the largest entry's size", () => {
+    script.put("logical/m1/_large", "x".repeat(5000));
+    const run = script.succeeds("exit 1");
+    assert.equal(run.result["entries"], 6);
+    assert.equal(run.result["largest"], 5000);
+    assert.equal(
+      script.read(".openbao-raft-migration/backup/logical/m1/_one"),
+      script.read("logical/m1/_one"),
+    );
+  });
+
+  it("gives the bytes above 2 GiB, where %d of busybox's awk ends (hazard F33)", () => {
+    const awk = 'PATH=/usr/bin:/bin; busybox awk "$@" || awk "$@"';
+    const stat = "echo 3221225472; echo 3221225473";
+    const { result, output } = script.run("exit 1", {}, { fakes: { awk, stat } });
+    assert.deepEqual([result["bytes"], result["largest"]], [6442450945, 3221225473], output);
+  });
+
+  it("refuses a line break in a name, which carry.sh could not prove while the server is down (hazard F20)", () => {
+    script.put("logical/m1/line\nbreak/_one", "{}");
+    const { code, result, output } = script.run("exit 1");
+    assert.deepEqual([code, result["problem"]], [26, "line-break-in-name"]);
+    assert.doesNotMatch(output, /break\//);
+  });
+
+  it("refuses the lock of a killed migrate, with which the server would not start again (hazard F17)", () => {
+    script.put("core/_migration", "{}");
+    const { code, result } = script.run("exit 1");
+    assert.deepEqual([code, result["problem"]], [21, "migration-lock"]);
+  });
+
+  for (const path of ["vault.db", "raft/raft.db"])
+    it(`refuses Raft state that nobody carried over, while the server serves: ${path} (hazard F19)`, () => {
+      script.put(path, "foreign");
+      const { code, result } = script.run("exit 1");
+      assert.deepEqual([code, result["problem"]], [20, "foreign-raft-state"]);
+      assert.equal(script.read(path), "foreign");
+      assert.equal(script.has(".openbao-raft-migration"), false);
+      script.put(".openbao-raft-migration/carried", "{}");
+      assert.equal(script.run("exit 1").code, 0);
+    });
+
+  it("counts damaged entries rather than passing them over (hazard F20)", () => {
+    script.put("logical/m1/_empty", "");
+    script.put("logical/m1/_x.temp", "{}");
+    const { result } = script.run("exit 1");
+    assert.deepEqual([result["zeroByte"], result["temp"]], [1, 1]);
+  });
+});

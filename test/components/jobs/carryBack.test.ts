@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { readdirSync } from "node:fs";
+import { COPYING_BAO, df, JobScript } from "../../support/jobScript";
+import { filesOf, keepStates, putState } from "../../support/killedJob";
+
+const KEEP = ".openbao-raft-migration";
+const ASIDE = `${KEEP}/rolled-back/t1`;
+const FILES = { aside: "t1", role: "first", source: "unknown" };
+const OPENED = ["core/leader/id", "core/raft/tls", "core/mounts/m1", "autopilot/non-voters"];
+const KEYS = ["core/keyring", "logical/m1/one", "logical/m2/new", "audit/a1/salt", "namespaces/n1/core/x"];
+
+/** A `bao operator migrate` from a Raft store with these keys. @param lost it logs these, too, and writes no file */
+function fromRaft(keys: readonly string[], lost: readonly string[] = []): string {
+  const put = (key: string) =>
+    `mkdir -p $WORK/files/${key.replace(/\/[^/]*$/, "")}; echo raft > $WORK/files/${key.replace(/([^/]*)$/, "_$1")}`;
+  const logged = [...keys, ...lost].map((key) => `echo "[INFO]  copied key: path=${key}" >&2`);
+  return [...keys.map(put), ...logged, 'echo "Success! All of the keys have been migrated."'].join("\n");
+}
+
+const RAFT = fromRaft([...KEYS, ...OPENED]);
+
+/** Carried over, served from Raft, and tried back. */
+function served(env: Record<string, string> = { KEEP_WRITES: "yes" }): JobScript {
+  const script = new JobScript("rollbackAside.sh", FILES, env);
+  script.put("audit/a0/_salt", '{"Value":"cw=="}');
+  script.put("audit/audit.log", "lines");
+  script.put("plugins/engine", "binary");
+  Object.assign(new JobScript("carry.sh"), { data: script.data }).succeeds(COPYING_BAO);
+  script.put("vault.db", "a server has run here");
+  script.put(`${KEEP}/file-tables/files/core/_mounts`, "joined");
+  const digest = createHash("sha256").update("raft\n").digest("hex");
+  script.put(`${KEEP}/file-tables/replaced`, `${digest}  core/mounts/_m1\n`);
+  return script;
+}
+
+const outsideOurs = (script: JobScript) =>
+  Object.fromEntries(Object.entries(filesOf(script.data)).filter(([path]) => !path.startsWith(KEEP)));
+
+describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
+  it("leaves Raft's entries as file storage, with joined tables, and others' files where they were", () => {
+    const script = served();
+    assert.equal(script.succeeds(RAFT).result["kept"], 6);
+    assert.deepEqual(outsideOurs(script), {
+      "audit/a1/_salt": "raft\n",
+      "audit/audit.log": "lines",
+      "core/_keyring": "raft\n",
+      "core/_mounts": "joined",
+      "logical/m1/_one": "raft\n",
+      "logical/m2/_new": "raft\n",
+      "namespaces/n1/core/_x": "raft\n",
+      "plugins/engine": "binary",
+    });
+  });
+
+  it("deletes nothing of Raft or of the old file storage, which stays fenced", () => {
+    const script = served();
+    script.succeeds(RAFT);
+    assert.equal(script.read(`${ASIDE}/vault.db`), "a server has run here");
+    assert.equal(script.read(`${ASIDE}/file-storage/logical/m1/deep/_two`), '{"Value":"dHdv"}');
+    assert.deepEqual(readdirSync(`${script.data}/${ASIDE}/file-storage`).sort(), [
+      "audit",
+      "core",
+      "logical",
+      "sys",
+    ]);
+    assert.ok(script.has(`${ASIDE}/file-storage/core/_migration`));
+  });
+
+  it("ends the same after a kill at any point, and no server could start on half of each store", function () {
+    this.timeout(180_000);
+    const script = served();
+    const { states, code } = keepStates(script, RAFT);
+    assert.ok(code === 0 && states.length > 10);
+    const whole = outsideOurs(script);
+    for (const state of states) {
+      putState(script, state);
+      const mayStart = script.has("core/_keyring") && !script.has("core/_migration");
+      if (mayStart) assert.deepEqual(outsideOurs(script), whole, state);
+      assert.equal(script.succeeds(RAFT).result["kept"], 6, state);
+      assert.deepEqual(outsideOurs(script), whole, state);
+      assert.equal(script.read(`${ASIDE}/file-storage/logical/m1/_one`), '{"Value":"b25l"}', state);
+    }
+  });
+
+  it("is ended by a rollback that discards the writes, once the exchange has begun", () => {
+    const script = served();
+    const killed = script.run(
+      RAFT,
+      {},
+      { fakes: { mv: 'case $1 in */outgoing/logical) exit 1 ;; esac; PATH=/usr/bin:/bin mv "$@"' } },
+    );
+    assert.notEqual(killed.code, 0);
+    const other = Object.assign(new JobScript("rollbackAside.sh", FILES), { data: script.data });
+    assert.equal(other.succeeds("exit 1").result["kept"], 6);
+    assert.equal(script.read("logical/m2/_new"), "raft\n");
+  });
+
+  it("takes the old file storage where no server has opened Raft", () => {
+    const script = served();
+    assert.equal(script.succeeds(fromRaft(KEYS)).result["kept"], undefined);
+    assert.deepEqual(
+      [script.read("logical/m1/_one"), script.has("core/_migration")],
+      ['{"Value":"b25l"}', false],
+    );
+  });
+
+  for (const [why, code, bao, fakes] of [
+    ["migrate has lost an entry", 21, fromRaft([...KEYS, ...OPENED], ["logical/m1/one.temp"]), {}],
+    [
+      "migrate has renamed an entry",
+      21,
+      `${fromRaft([...KEYS, ...OPENED], ["logical/d//c"])}\necho > $WORK/files/logical/_c`,
+      {},
+    ],
+    ["migrate has failed", 23, "echo broken >&2", {}],
+    ["a mount was made since the trial", 26, fromRaft([...KEYS, ...OPENED, "core/mounts/m2"]), {}],
+    ["the volume is full", 24, RAFT, { df: df(2000) }],
+    [
+      "the volume has other bytes than were written",
+      23,
+      RAFT,
+      { cp: 'PATH=/usr/bin:/bin cp "$@"; case $3 in */outgoing) echo x > "$3/logical/m1/_one" ;; esac' },
+    ],
+  ] as const)
+    it(`moves nothing where ${why}`, () => {
+      const script = served();
+      const before = filesOf(script.data);
+      const run = script.run(bao, {}, { fakes });
+      assert.equal(run.code, code, run.output);
+      assert.deepEqual(filesOf(script.data), before);
+      assert.doesNotMatch(run.output, /logical/);
+    });
+});

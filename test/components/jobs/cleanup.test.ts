@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { COPYING_BAO, JobScript } from "../../support/jobScript";
+
+const NO_BAO = "exit 1";
+
+describe("cleanup.sh", () => {
+  let carry: JobScript;
+  let script: JobScript;
+  beforeEach(() => {
+    script = new JobScript("cleanup.sh");
+    carry = new JobScript("carry.sh");
+    Object.assign(carry, { data: script.data });
+  });
+
+  it("removes the file storage and its copy, and leaves Raft's files and strangers as they are (hazard F38)", () => {
+    script.put("lost+found/x", "x");
+    assert.equal(carry.run(COPYING_BAO).code, 0);
+    script.put(".openbao-raft-migration/backup/core/_keyring", "copy");
+    script.put("vault.db", "live");
+    script.put("core/leader/_x", "x");
+    script.put("notes/mine", "stays");
+    const run = script.succeeds(NO_BAO);
+    assert.deepEqual([run.result["removed"], run.result["kept"]], [5, 0]);
+    assert.deepEqual(
+      ["logical", "sys", ".openbao-raft-migration/backup"].filter((path) => script.has(path)),
+      [],
+    );
+    // The fence stays, so that old values start no empty server that somebody could initialise.
+    assert.deepEqual(readdirSync(join(script.data, "core")), ["_migration"]);
+    assert.equal(readFileSync(join(script.data, "vault.db"), "utf8"), "live");
+    assert.equal(script.has("raft/raft.db") && script.has("notes/mine") && script.has("lost+found/x"), true);
+  });
+
+  it("keeps an entry whose bytes are not those that were carried over", () => {
+    carry.run(COPYING_BAO);
+    script.put("logical/m1/_one", "changed since");
+    const { result } = script.run(NO_BAO);
+    assert.deepEqual([result["removed"], result["kept"]], [4, 1]);
+    assert.equal(script.read("logical/m1/_one"), "changed since");
+  });
+
+  it("finishes what a killed run began", () => {
+    carry.run(COPYING_BAO);
+    rmSync(join(script.data, "sys"), { recursive: true });
+    const { code, result } = script.run(NO_BAO);
+    assert.deepEqual([code, result["removed"], result["kept"]], [0, 4, 0]);
+  });
+
+  it("refuses while no Raft store lies beside the file storage", () => {
+    assert.equal(script.run(NO_BAO).code, 28);
+    assert.equal(script.has("core/_keyring"), true);
+  });
+
+  it("refuses a store that was not carried over by this program", () => {
+    script.put("vault.db", "x");
+    script.put("raft/raft.db", "x");
+    assert.equal(script.run(NO_BAO).code, 29);
+    assert.equal(script.has("core/_keyring"), true);
+  });
+});

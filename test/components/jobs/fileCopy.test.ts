@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { chownSync, chmodSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { untouched } from "../../../rehearsal/claims/fileStorageClaim";
+import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScript";
+
+/** The file storage has a folder "audit", too; the last one lies among the secrets. */
+const FOREIGN: Readonly<Record<string, string>> = {
+  "audit/audit.log": "x".repeat(2_000_000),
+  "audit/empty.log": "",
+  "plugins/some-plugin": "binary",
+  "logical/m1/old.temp": "mine",
+};
+const DENIED = 'echo "sha256sum: $path: Permission denied" >&2';
+const CANARY = "logical/m1/_canary-name";
+
+/** A sha256sum that does `deed` in place of reading the canary, and ends badly as the real one. */
+function blind(deed: string): string {
+  return `${REAL}
+[ $# -gt 0 ] || exec sha256sum
+end=0
+for path; do
+  case $path in *canary-name*) ${deed}; end=1 ;; *) sha256sum "$path" || end=1 ;; esac
+done
+exit $end`;
+}
+
+describe("a data volume that is full (hazard F33)", () => {
+  it("is none where a copy of an earlier run lies, whole or half: the volume was large enough for it", () => {
+    const script = new JobScript("fileCopy.sh");
+    script.put("logical/big/_x", "x".repeat(20_000_000));
+    const size = "$(PATH=/usr/bin:/bin du -sk";
+    // Of the size that is asked for, to the KiB.
+    const disk = `total=$(( ${size} "$DATA/core" "$DATA/logical" "$DATA/sys" | PATH=/usr/bin:/bin awk '{ n += $1 } END { print n }') * 7 / 2 + 65600 ))`;
+    const sized = {
+      df: `${disk}\nused=${size} "$DATA" | PATH=/usr/bin:/bin cut -f1)\n${df(0).replace("9 9 0", "9 9 $((total - used))")}`,
+    };
+    script.succeeds("exit 1", {}, { fakes: sized });
+    assert.equal(script.run("exit 1", {}, { fakes: sized }).code, 0, "its run died before it was noted");
+    script.put(".openbao-raft-migration/backup.partial/logical/big/_x", "x".repeat(20_000_000));
+    assert.equal(script.run("exit 1", {}, { fakes: sized }).code, 0, "a run died in the middle of it");
+  });
+});
+
+describe("an entry that cannot be read (hazards I18, F20)", () => {
+  let script: JobScript;
+  beforeEach(() => {
+    script = new JobScript("fileCopy.sh");
+    script.put(CANARY, "{}");
+  });
+
+  const kept = () => script.has(".openbao-raft-migration/backup");
+
+  for (const [name, code] of [
+    ["fileCopy.sh", 25],
+    ["keyProof.sh", 28],
+    ["carry.sh", 28],
+    ["rollbackAside.sh", 25],
+  ] as const)
+    it(`is told by ${name} from a volume without file storage where the Job may not enter its folder`, function () {
+      // Only root can make a folder of somebody else.
+      if (process.getuid?.() !== 0) return this.skip();
+      const closed = new JobScript(name, { aside: "t1", role: "first", offset: "0" });
+      const folder = join(closed.data, "core");
+      for (const path of [closed.dir, closed.data]) chownSync(path, 65534, 65534);
+      chmodSync(folder, 0o700);
+      const run = closed.run("exit 1", {}, { uid: 65534 });
+      const result = { problem: "closed-folder", folder, owner: 0, readBy: 65534 };
+      assert.deepEqual([run.code, run.result], [code, result], run.output);
+    });
+
+  it("is counted in stage backup, where it costs no outage, and is not named", () => {
+    const run = script.run("exit 1", {}, { fakes: { sha256sum: blind(DENIED) } });
+    assert.deepEqual(
+      [run.code, run.result],
+      [25, { problem: "unreadable-entries", unreadable: 1 }],
+      run.output,
+    );
+    assert.equal(kept(), false);
+    assert.doesNotMatch(run.output, /canary/);
+  });
+
+  it("is counted when it is the keyring", () => {
+    const sha256sum = blind(DENIED).replace("*canary-name*", "*core/_keyring");
+    const run = script.run("exit 1", {}, { fakes: { sha256sum } });
+    assert.deepEqual([run.code, run.result["unreadable"]], [25, 1], run.output);
+  });
+
+  it("is counted when it is a whole folder, which find passes over", () => {
+    const find = `${REAL}; find "$@"; [ "$1" != logical ]`;
+    const run = script.run("exit 1", {}, { fakes: { find } });
+    assert.deepEqual([run.code, run.result["unreadable"]], [25, 1], run.output);
+  });
+
+  it("is none that the running server removed meanwhile, file or folder", () => {
+    const find = `${REAL}; find "$@"; end=$?
+case "$*" in logical*-print0) ;; logical*) [ -e $WORK/seen ] || { : > $WORK/seen; exit 1; } ;; esac
+exit $end`;
+    // Not seen in the manifests, and gone when it is looked at by itself.
+    const sha256sum = blind(`case $path in /*) rm -f "$path" ;; esac`);
+    const run = script.succeeds("exit 1", {}, { fakes: { find, sha256sum } });
+    assert.equal(run.result["entries"], 5);
+  });
+
+  for (const name of ["carry.sh", "rollbackAside.sh"] as const)
+    it(`is not named by ${name} either`, () => {
+      const other = new JobScript(name, { aside: "t1", role: "first" });
+      Object.assign(other, { data: script.data });
+      script.put(".openbao-raft-migration/carried.manifest", "x");
+      if (name === "rollbackAside.sh") script.put("vault.db", "x");
+      const run = other.run(COPYING_BAO, {}, { fakes: { sha256sum: blind(DENIED) } });
+      assert.notEqual(run.code, 0);
+      assert.doesNotMatch(JSON.stringify(run.result) + run.output, /canary/);
+    });
+});
+
+describe("files on the data volume that are not the file storage's (hazards F18, F20)", () => {
+  let script: JobScript;
+  beforeEach(() => {
+    script = new JobScript("fileCopy.sh");
+    script.put("audit/7c1e/_salt", '{"Value":"c2FsdA=="}');
+    for (const [path, text] of Object.entries(FOREIGN)) script.put(path, text);
+  });
+  afterEach(() => {
+    for (const [path, text] of Object.entries(FOREIGN)) assert.equal(script.read(path), text, path);
+  });
+
+  /** Another script on the same volume. */
+  function run(
+    name: ConstructorParameters<typeof JobScript>[0],
+    files: Readonly<Record<string, string>> = {},
+  ) {
+    const other = new JobScript(name, files);
+    Object.assign(other, { data: script.data });
+    const done = other.succeeds(COPYING_BAO);
+    return done.result;
+  }
+
+  it("are counted by the copy, and neither copied nor measured", () => {
+    const { result, output } = script.succeeds("exit 1");
+    const { entries, foreign, zeroByte, temp, moving } = result;
+    assert.deepEqual([entries, foreign, zeroByte, temp, moving], [6, 4, 0, 0, 0]);
+    assert.ok(Number(result["largest"]) < 100 && Number(result["bytes"]) < 1000, output);
+    for (const path of Object.keys(FOREIGN))
+      assert.throws(() => script.read(`.openbao-raft-migration/backup/${path}`), path);
+    assert.equal(script.read(".openbao-raft-migration/backup/logical/m1/_one"), '{"Value":"b25l"}');
+  });
+
+  it("do not raise the limit of an entry before the stop (hazard I13)", () =>
+    assert.ok(Number(run("keyProof.sh", { offset: "0" })["largest"]) < 100));
+
+  it("stop neither the carry nor the way back, and change no manifest", () => {
+    const carried = run("carry.sh");
+    assert.equal(carried["entries"], 6);
+    assert.equal(untouched(script.data, carried).holds, true);
+    script.put("audit/audit.log", FOREIGN["audit/audit.log"]!);
+    assert.deepEqual(run("carry.sh"), carried);
+    assert.equal(run("rollbackAside.sh", { aside: "t1", role: "first" })["manifest"], carried["manifest"]);
+  });
+
+  it("stay when the file storage is removed (hazard F38)", () => {
+    run("carry.sh");
+    assert.equal(run("cleanup.sh")["removed"], 6);
+  });
+
+  it("stop stage backup when one is a link that leads nowhere: migrate would stop at it", () => {
+    symlinkSync("/nowhere", join(script.data, "audit/current"));
+    assert.deepEqual(script.run("exit 1").result, { problem: "unreadable-entries", unreadable: 1 });
+  });
+});

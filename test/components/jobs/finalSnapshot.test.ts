@@ -1,0 +1,48 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import assert from "node:assert/strict";
+import { JobScript } from "../../support/jobScript";
+
+describe("finalSnapshot.sh", () => {
+  const KEEP = ".openbao-raft-migration";
+
+  for (const [what, mark, copied] of [
+    ["the store at the volume's root", undefined, "at the root"],
+    ["the store that a killed run of this migration has set aside", "this-migration 2\n", "set aside"],
+    ["the store at the root under the mark of another migration", "another-migration 2\n", "at the root"],
+  ] as const)
+    it(`serves ${what} (F68)`, () => {
+      const script = new JobScript("finalSnapshot.sh", {}, { MIGRATION: "this-migration" });
+      for (const [path, text] of [
+        ["", "at the root"],
+        [`${KEEP}/old-raft/`, "set aside"],
+      ] as const)
+        for (const name of ["vault.db", "raft/raft.db"]) script.put(`${path}${name}`, text);
+      if (mark !== undefined) writeFileSync(join(script.data, KEEP, "fresh"), mark);
+      const { code, output } = script.run("cat $WORK/data/vault.db $WORK/data/raft/raft.db");
+      assert.deepEqual([code, output], [0, copied + copied]);
+    });
+
+  for (const [when, moved, atRoot] of [
+    ["between its moves", ["vault.db"], ["raft/raft.db"]],
+    ["before its mark", ["vault.db", "raft/raft.db"], []],
+  ] as const)
+    it(`serves the whole old store where the Job that set it aside was killed ${when} (F1)`, () => {
+      const script = new JobScript("finalSnapshot.sh", {}, { MIGRATION: "this-migration" });
+      script.put(`${KEEP}/setting-aside`, "");
+      // What a server that was started since has made.
+      for (const name of moved) script.put(name, "empty");
+      for (const name of moved) script.put(`${KEEP}/old-raft/${name}`, "old");
+      for (const name of atRoot) script.put(name, "old");
+      const { code, output } = script.run("cat $WORK/data/vault.db $WORK/data/raft/raft.db");
+      assert.deepEqual([code, output], [0, "oldold"]);
+    });
+
+  it("ends a copy that nobody talks to: its runner has died, and it would revoke renewed leases (F1, F17)", () => {
+    const script = new JobScript("finalSnapshot.sh", {}, { MIGRATION: "this-migration" });
+    for (const name of ["vault.db", "raft/raft.db"]) script.put(name, "the store");
+    const run = script.run("exec /bin/sleep 20", {}, { fakes: { sleep: "exit 0" } });
+    assert.match(run.output, /nobody has asked this copy/);
+    assert.notEqual(run.code, 0);
+  });
+});

@@ -1,0 +1,176 @@
+import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
+import { KubeError } from "../../../components/cluster/kubeClient";
+import type { KubeObject } from "../../../components/cluster/kubeObject";
+import { runJob } from "../../../components/jobs/nodeJob";
+import { jobPassesDeadline } from "../../support/jobsEnd";
+import { StepFixture, JOBS, PODS } from "../../support/fixtures/stepContext";
+import { waits } from "../../support/fixtures/workloadObjects";
+
+const JOB = { name: "openbao-raft-carry", script: "carry.sh", timeoutSeconds: 3600 };
+const NAME = "openbao-raft-carry";
+
+describe("the result of a Job", () => {
+  let fixture: StepFixture;
+  beforeEach(() => (fixture = new StepFixture("carry")));
+
+  /** The container of a pod of the Job with this uid ends once the Job runs. */
+  function endsWhileTheJobRuns(
+    uid: string | undefined,
+    terminated: object | undefined,
+    sidecar: object = {},
+  ): void {
+    fixture.kube.onWrite(({ verb, path }) => {
+      if (verb !== "create" || path !== JOBS) return;
+      setTimeout(() => {
+        const own = fixture.kube.peek<KubeObject>(`${JOBS}/${NAME}`)?.metadata?.uid;
+        fixture.kube.put(`${PODS}/p`, {
+          metadata: { labels: { app: NAME, "controller-uid": uid ?? own ?? "" } },
+          status: {
+            containerStatuses: [
+              { name: "mesh", state: sidecar },
+              { name: "step", state: terminated ? { terminated } : { running: {} } },
+            ],
+          },
+        });
+      }, 20);
+    });
+  }
+
+  function jobEnds(type: string): void {
+    const job = fixture.kube.peek<KubeObject>(`${JOBS}/${NAME}`)!;
+    fixture.kube.put(`${JOBS}/${NAME}`, { ...job, status: { conditions: [{ type, status: "True" }] } });
+  }
+
+  it("is there when the script has ended with it: the Job says so two seconds later, inside the outage", async () => {
+    endsWhileTheJobRuns(undefined, { exitCode: 0, message: '{"entries":3}' });
+    assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 0, facts: { entries: 3 } });
+    assert.equal(fixture.kube.peek<{ status?: object }>(`${JOBS}/${NAME}`)?.status, undefined);
+  });
+
+  /** The script runs, as far as the kubelet has told, and its log says this. */
+  function saysInItsLog(log: string): void {
+    endsWhileTheJobRuns(undefined, undefined);
+    fixture.kube.answer("lines", `${PODS}/p/log`, () => log);
+  }
+
+  for (const [exitCode, facts] of [
+    [0, { entries: 3 }],
+    [21, { empty: 2 }],
+  ] as const)
+    it(`is there when the script's log has it, with exit code ${exitCode}: the kubelet says a second later that it has ended`, async () => {
+      saysInItsLog(`@total 3\n@copied 3\n@result ${exitCode} ${JSON.stringify(facts)}\n`);
+      assert.deepEqual(await runJob(fixture.context, JOB), { exitCode, facts });
+    });
+
+  it("comes with the progress of the copy, once a number, from the same log (hazard F23)", async () => {
+    saysInItsLog('@total 4\nof no concern\n@copied 3\n@copied 3\n@copied 4\n@result 0 {"entries":4}\n');
+    await runJob(fixture.context, JOB);
+    assert.deepEqual(fixture.said, ["3 of 4 keys copied, about 1 s left", "4 of 4 keys copied"]);
+  });
+
+  for (const [how, fails] of [
+    ["cut", true],
+    ["ended well, as by an API server that is replaced", false],
+  ] as const)
+    it(`is read on where the connection is ${how} in the middle of a long copy, and nothing is shown twice`, async () => {
+      endsWhileTheJobRuns(undefined, undefined);
+      let reads = 0;
+      fixture.kube.answer("lines", `${PODS}/p/log`, (path) => {
+        if (++reads === 2 && fails) throw new KubeError(`GET ${path}: no answer`, 0, "NoAnswer");
+        return `@copied 1\n@copied 2\n${reads < 3 ? "" : '@copied 3\n@result 0 {"entries":3}'}`;
+      });
+      assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 0, facts: { entries: 3 } });
+      assert.deepEqual(fixture.said, ["1 of ? keys copied", "2 of ? keys copied", "3 of ? keys copied"]);
+    });
+
+  for (const log of ["@copied 3\n", '@result 0 {"entri', "@result 0 \n"])
+    it(`is not in a log that ends too early: ${JSON.stringify(log)} (hazard F16)`, async () => {
+      saysInItsLog(log);
+      setTimeout(() => jobEnds("Complete"), 100);
+      await assert.rejects(runJob(fixture.context, JOB), /left no result/);
+    });
+
+  it("is none of a script that ran until the Job's deadline, and that is no lack of a place (hazard F16)", async () => {
+    endsWhileTheJobRuns(undefined, undefined);
+    setTimeout(() => fixture.kube.drop(`${PODS}/p`), 100);
+    setTimeout(() => jobPassesDeadline(fixture.kube, NAME), 150);
+    await assert.rejects(runJob(fixture.context, JOB), /left no result \(DeadlineExceeded/);
+  });
+
+  it("is a refusal of the script as well, with its facts", async () => {
+    endsWhileTheJobRuns(undefined, { exitCode: 21, message: '{"empty":2}' });
+    assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 21, facts: { empty: 2 } });
+  });
+
+  it("is none of a pod that an earlier Job of this name left behind (hazard F17)", async () => {
+    endsWhileTheJobRuns("of-an-earlier-job", { exitCode: 0, message: '{"entries":3}' });
+    const result = runJob(fixture.context, JOB).then(
+      () => "taken",
+      (error: Error) => error.message,
+    );
+    setTimeout(() => fixture.kube.drop(`${JOBS}/${NAME}`), 100);
+    assert.match(await result, /was deleted by somebody else while it ran/);
+  });
+
+  it("is none of such a pod once the Job has ended, either (hazard F17)", async () => {
+    endsWhileTheJobRuns("of-an-earlier-job", { exitCode: 0, message: '{"entries":3}' });
+    setTimeout(() => jobEnds("Complete"), 100);
+    await assert.rejects(runJob(fixture.context, JOB), /left no result/);
+  });
+
+  for (const early of [true, false])
+    it(`is that of the script, whatever container an injector put before it: ${early ? "pod" : "Job"} ended (hazard F16)`, async () => {
+      const sidecar = { terminated: { exitCode: 0, message: '{"entries":9}' } };
+      const own = early ? { exitCode: 0, message: '{"entries":3}' } : { exitCode: 137 };
+      endsWhileTheJobRuns(undefined, own, sidecar);
+      if (!early) setTimeout(() => jobEnds("Failed"), 100);
+      const { exitCode, facts } = await runJob(fixture.context, JOB);
+      assert.deepEqual([exitCode, facts["entries"]], early ? [0, 3] : [137, undefined]);
+    });
+
+  for (const [beside, left] of [
+    [[], true],
+    [[{ name: "collector" }], false],
+  ] as const)
+    it(`leaves ${left ? "a Job that ends by itself" : "no Job with a container that runs on: it would hold the volume"} (hazard F37)`, async () => {
+      endsWhileTheJobRuns(undefined, { exitCode: 0, message: "{}" });
+      const list = fixture.kube.list.bind(fixture.kube);
+      fixture.kube.list = async (path, query) =>
+        (await list(path, query)).map((one) => ({ ...one, spec: { containers: [{}, ...beside] } })) as never;
+      await runJob(fixture.context, JOB);
+      assert.equal(fixture.kube.peek(`${JOBS}/${NAME}`) !== undefined, left);
+    });
+
+  it("is none of a container that was killed: what ended it, the Job tells (hazard F16)", async () => {
+    endsWhileTheJobRuns(undefined, { exitCode: 0 });
+    setTimeout(() => jobEnds("Complete"), 100);
+    await assert.rejects(runJob(fixture.context, JOB), /its script did not get to its end/);
+  });
+});
+
+describe("a Job's pod whose volume does not attach (F37)", () => {
+  it("is told of while the server is down, with what holds it, and not only when the copy's hour is over", async () => {
+    const fixture = new StepFixture("carry");
+    fixture.kube.onWrite(({ verb, path }) => {
+      if (verb !== "create" || path !== JOBS) return;
+      const { uid } = fixture.kube.peek<KubeObject>(`${JOBS}/${JOB.name}`)!.metadata!;
+      const labels = { "controller-uid": uid! };
+      const metadata = { name: "p", namespace: "openbao", labels };
+      fixture.kube.put(`${PODS}/p`, { metadata, status: waits("ContainerCreating") });
+    });
+    // Half a minute goes by in a tenth of a second.
+    const wait = fixture.kube.waitFor.bind(fixture.kube);
+    fixture.kube.waitFor = (collection, which, done, options) =>
+      wait(collection, which, done, { ...options, timeoutSeconds: options.timeoutSeconds / 300 });
+    const run = runJob(fixture.context, JOB).catch((error: unknown) => error);
+    for (let looks = 0; looks < 50 && fixture.said.length === 0; looks++) await delay(100);
+    fixture.kube.drop(`${JOBS}/${JOB.name}`);
+    assert.match(String(await run), /was deleted/);
+    assert.equal(fixture.said.length, 1);
+    assert.match(
+      fixture.said[0]!,
+      /for the script of Job openbao-raft-carry to start; last seen: ContainerCreating \(kubectl -n openbao describe pod p says more\)$/,
+    );
+  });
+});

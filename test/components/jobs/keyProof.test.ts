@@ -1,0 +1,136 @@
+import { readFileSync, readdirSync, utimesSync } from "node:fs";
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { basename, join } from "node:path";
+import { JobScript, df } from "../../support/jobScript";
+import { type SealedStore, fileOf, sealedStore } from "../../support/fixtures/sealedStore";
+
+describe("a data volume that is full (hazard F33)", () => {
+  it("is found before the stop: file-copy measured it days ago", () => {
+    const script = new JobScript("keyProof.sh", { offset: "0" });
+    const [, times, over, margin] = /used \* (\d+) \/ (\d+) \+ (\d+)/
+      .exec(readFileSync("components/jobs/fileCopy.sh", "utf8"))!
+      .map(Number);
+    const stat = 'case "$*" in */core/*) echo 1000000 2000000 ;; esac';
+    // What file-copy asked for, without its copy: that is there.
+    const needed = 1_000_000 * (times! / over! - 1) + margin!;
+    const less = script.run("exit 1", {}, { fakes: { stat, df: df(needed - 1) } });
+    const expected = { problem: "no-space", freeKiB: needed - 1, neededKiB: needed };
+    assert.deepEqual([less.code, less.result], [24, expected], less.output);
+    assert.equal(script.run("exit 1", {}, { fakes: { stat, df: df(needed) } }).code, 0);
+    // A carry takes its own earlier copy away first.
+    script.put(".openbao-raft-migration/carried", "x");
+    assert.equal(script.run("exit 1", {}, { fakes: { stat, df: df(needed - 1) } }).code, 0);
+  });
+});
+
+describe("keyProof.sh", () => {
+  let script: JobScript;
+  beforeEach(() => (script = new JobScript("keyProof.sh", {}, { READ_SECONDS: "20" })));
+
+  function put(store: SealedStore): string {
+    const { storedKeys, keyring } = store.entries;
+    if (storedKeys !== undefined) script.put("core/hsm/_barrier-unseal-keys", fileOf(storedKeys));
+    script.put("core/_keyring", fileOf(keyring));
+    return `${storedKeys?.toString("base64") ?? ""}.${keyring.toString("base64")}`;
+  }
+
+  function slices(): string[] {
+    const found: string[] = [];
+    for (let offset = 0, total = 1; offset < total;) {
+      const { result, output } = script.succeeds("exit 1", { offset: String(offset) });
+      assert.equal(output, "", "nothing of the entries is in the log");
+      assert.ok(JSON.stringify(result).length < 4096, "a termination message takes 4096 bytes");
+      total = Number(result["total"]);
+      found.push(String(result["slice"]));
+      offset += found.at(-1)!.length;
+    }
+    return found;
+  }
+
+  it("gives both entries in one message", () => {
+    const text = put(sealedStore());
+    assert.deepEqual(slices(), [text]);
+    const { result } = script.run("exit 1", { offset: "0" });
+    assert.equal(result["digest"], createHash("sha256").update(text).digest("hex"));
+  });
+
+  it("gives the size of the largest file as it is now, with the first slice (hazard I13)", () => {
+    put(sealedStore());
+    script.put("logical/m1/_late", "x".repeat(2_000_000));
+    for (const path of ["raft/raft.db", "lost+found/x", ".openbao-raft-migration/backup/x"])
+      script.put(path, "x".repeat(3_000_000));
+    assert.equal(script.run("exit 1", { offset: "0" }).result["largest"], 2_000_000);
+    assert.equal(script.run("exit 1", { offset: "5" }).result["largest"], 0);
+  });
+
+  it("reads every entry while the server serves: the carry then has them in the node's memory (hazard F23)", () => {
+    put(sealedStore());
+    script.put("logical/m1/deep/_late", "{}");
+    const cat = `for one in "$@"; do echo "$one" >> "$DATA/../read"; done\nPATH=/usr/bin:/bin exec cat "$@"`;
+    assert.equal(script.run("exit 1", { offset: "0" }, { fakes: { cat } }).code, 0);
+    const read = script.read("../read").split("\n");
+    const entries = readdirSync(script.data, { recursive: true }).map(String);
+    for (const entry of entries.filter((path) => basename(path).startsWith("_")))
+      assert.ok(read.includes(join(script.data, entry)), `${entry} is not among ${read.join(", ")}`);
+  });
+
+  it("goes on without that after its time: a slow disk holds up no step (hazard F23)", () => {
+    const text = put(sealedStore());
+    const slow = new JobScript("keyProof.sh", {}, { READ_SECONDS: "1" });
+    Object.assign(slow, { data: script.data });
+    // Only the reading of all entries names a policy.
+    const cat = `case "$*" in *policy*) exec sleep 25 ;; esac\nPATH=/usr/bin:/bin exec cat "$@"`;
+    const started = performance.now();
+    const { code, result } = slow.run("exit 1", { offset: "0" }, { fakes: { cat } });
+    assert.deepEqual([code, result["slice"]], [0, text]);
+    assert.ok(performance.now() - started < 15_000);
+  });
+
+  it("gives a keyring of 60 terms in slices that make the whole", () => {
+    const text = put(sealedStore({ terms: 60 }));
+    const parts = slices();
+    assert.ok(parts.length > 2);
+    assert.equal(parts.join(""), text);
+  });
+
+  it("gives the keyring alone of a store without stored keys", () => {
+    const text = put(sealedStore({ legacy: true }));
+    assert.match(text, /^\./);
+    assert.equal(slices().join(""), text);
+  });
+
+  it("changes nothing on the volume", () => {
+    put(sealedStore());
+    const before = script.read("core/_keyring");
+    slices();
+    assert.equal(script.read("core/_keyring"), before);
+  });
+
+  it("finds what a crash has left since the copy: the carry would stop at it with the server down (hazard F20)", () => {
+    put(sealedStore());
+    script.put("logical/m1/_empty", "");
+    assert.deepEqual(script.run("exit 1", { offset: "0" }).result["zeroByte"], 1);
+    script.removeEntry("logical/m1/_empty");
+    script.put("logical/m1/_one.temp", "half");
+    // A running server writes each entry so, and renames it.
+    assert.equal(script.run("exit 1", { offset: "0" }).code, 0);
+    const hourAgo = new Date(Date.now() - 3_600_000);
+    utimesSync(join(script.data, "logical/m1/_one.temp"), hourAgo, hourAgo);
+    const run = script.run("exit 1", { offset: "0" });
+    assert.deepEqual([run.code, run.result["temp"]], [25, 1]);
+  });
+
+  it("asks for no room for a copy on the way back from a reseed, where none is made (hazard F67)", () => {
+    put(sealedStore());
+    const fakes = { df: "printf 'x\\nx x x 10 x\\n'" };
+    assert.equal(script.run("exit 1", { offset: "0" }, { fakes }).code, 24);
+    script.put(".openbao-raft-migration/fresh", "this-migration 0");
+    assert.equal(script.run("exit 1", { offset: "0" }, { fakes }).code, 0);
+  });
+
+  it("refuses a volume without a keyring (hazard I18)", () => {
+    script.removeEntry("core/_keyring");
+    assert.equal(script.run("exit 1", { offset: "0" }).code, 22);
+  });
+});

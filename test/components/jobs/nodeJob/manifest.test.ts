@@ -1,0 +1,135 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import type { V1Job, V1Secret, V1StatefulSet } from "@kubernetes/client-node";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { buildJob, startJob } from "../../../../components/jobs/nodeJob";
+import { carryJob, fileCopyJob, finalSnapshotJob, trialJob } from "../../../../components/jobs/stepJobs";
+import { readStepInput, STEP_INPUT, stepInput } from "../../../../components/run/stepInput";
+import { configOf } from "../../../support/fixtures/gateFixture";
+import { StepFixture, POD, STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { statefulSet } from "../../../support/fixtures/workloadObjects";
+
+describe("the pod of a Job", () => {
+  const set = statefulSet(1) as unknown as V1StatefulSet;
+  const job = buildJob(set, {
+    ...{ name: "openbao-raft-carry", script: "carry.sh", timeoutSeconds: 1 },
+    files: { "forth.hcl": 'path = "/scratch/raft"\n' },
+  });
+  const { metadata, spec } = job.spec!.template;
+
+  it("brings its script and files along: for a ConfigMap or Secret the kubelet may wait inside the outage (F23)", () => {
+    const volumes = spec!.volumes!.flatMap(({ name: _name, ...source }) => Object.keys(source));
+    assert.deepEqual([...new Set(volumes)].sort(), ["downwardAPI", "emptyDir", "persistentVolumeClaim"]);
+  });
+
+  it("lets the carry read its source by a mount that the kernel keeps from being written (F20)", () => {
+    const { volumeMounts } = buildJob(set, carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}))
+      .spec!.template.spec!.containers[0]!;
+    const ofData = volumeMounts!.filter(({ name }) => name === "data");
+    assert.deepEqual(ofData, [
+      { name: "data", mountPath: "/openbao/data" },
+      { name: "data", mountPath: "/openbao/source", readOnly: true },
+    ]);
+  });
+
+  it("gets no proxy of a service mesh, which would hold the volume when the script has ended (F37)", () => {
+    const { "sidecar.istio.io/inject": istio, "kuma.io/sidecar-injection": kuma } = metadata!.labels!;
+    const { "linkerd.io/inject": linkerd, "consul.hashicorp.com/connect-inject": consul } =
+      metadata!.annotations!;
+    assert.deepEqual([istio, kuma, linkerd, consul], ["false", "disabled", "disabled", "false"]);
+  });
+
+  it("is to a mesh as the server is where it may send an audit log to others, and only then", () => {
+    const inMesh = structuredClone(set);
+    const said = { "sidecar.istio.io/inject": "true" };
+    inMesh.spec!.template.metadata = { labels: { ...said, component: "server" }, annotations: { ...said } };
+    const { labels, annotations } = buildJob(
+      inMesh,
+      finalSnapshotJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}),
+    ).spec!.template.metadata!;
+    for (const words of [labels!, annotations!]) assert.equal(words["sidecar.istio.io/inject"], "true");
+    assert.deepEqual([labels!["component"], labels!["kuma.io/sidecar-injection"]], [undefined, undefined]);
+  });
+
+  it("asks Karpenter and the cluster autoscaler to leave it where it is (I41)", () => {
+    const { "karpenter.sh/do-not-disrupt": stays, "cluster-autoscaler.kubernetes.io/safe-to-evict": goes } =
+      metadata!.annotations!;
+    assert.deepEqual([stays, goes], ["true", "false"]);
+  });
+
+  it("must run on the node of a server that has the volume, and only prefers that of one that is gone (F37)", async () => {
+    const { kube, context } = new StepFixture("file-copy").noPod();
+    const placed = async () => {
+      const made = (await startJob(context, fileCopyJob(context.input, "earlier"))) as V1Job;
+      return made.spec!.template.spec!;
+    };
+    const on = (node: string) => ({
+      matchFields: [{ key: "metadata.name", operator: "In", values: [node] }],
+    });
+    assert.deepEqual((await placed()).affinity!.nodeAffinity, {
+      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference: on("earlier") }],
+    });
+    kube.put(POD, { spec: { nodeName: "now" } });
+    const { affinity, tolerations } = await placed();
+    assert.deepEqual(affinity!.nodeAffinity, {
+      requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [on("now")] },
+    });
+    assert.equal(tolerations!.at(-1)!.key, "node.kubernetes.io/unschedulable");
+  });
+
+  it("has the resources of the config in each container, since a quota asks all for them (F59)", async () => {
+    const jobResources = { requests: { cpu: "100m" }, limits: { memory: "2Gi" } };
+    const written = stepInput("carry", configOf({ jobResources, jobImage: "tools" }), "cutover");
+    const input = readStepInput({ [STEP_INPUT]: JSON.stringify(written) });
+    const { context } = new StepFixture("carry").statefulSet(1);
+    const made = (await startJob({ ...context, input }, carryJob(input, {}))) as V1Job;
+    const { initContainers = [], containers } = made.spec!.template.spec!;
+    assert.deepEqual(
+      [...initContainers, ...containers].map(({ resources }) => resources),
+      [jobResources, jobResources],
+    );
+  });
+
+  it("waits for people twice as long as one server may take them", () => {
+    const bounds = { podTimeoutSeconds: 1, copyTimeoutSeconds: 10, unsealTimeoutSeconds: 60 };
+    assert.equal(trialJob(bounds, { unsealMethod: "people" }).timeoutSeconds, 130);
+  });
+
+  it("has what may hold a credential in a Secret alone, which goes with the Job", async () => {
+    const { kube, context } = new StepFixture("final-snapshot");
+    const secretFiles = { "server.hcl": 'audit "http" { token = "canary" }' };
+    await startJob(context, { name: "j", script: "finalSnapshot.sh", timeoutSeconds: 1, secretFiles });
+    const made = kube.peek<V1Job & KubeObject>("/apis/batch/v1/namespaces/openbao/jobs/j")!;
+    assert.doesNotMatch(JSON.stringify(made), /canary/);
+    const secret = kube.peek<V1Secret>("/api/v1/namespaces/openbao/secrets/j")!;
+    assert.match(Buffer.from(secret.data!["server.hcl"]!, "base64").toString(), /canary/);
+    assert.equal(secret.metadata!.ownerReferences![0]!.uid, made.metadata!.uid);
+  });
+
+  it("takes its tools from the image that the config names, and bao from the server's", async () => {
+    const { kube, context } = new StepFixture("carry");
+    kube.put(STATEFUL_SET, set as unknown as Record<string, unknown>);
+    const input = { ...context.input, jobImage: "mirror/alpine:3" };
+    await startJob({ ...context, input }, { name: "j", script: "carry.sh", timeoutSeconds: 1 });
+    const made = kube.peek<V1Job & KubeObject>("/apis/batch/v1/namespaces/openbao/jobs/j")!;
+    const { initContainers = [], containers } = made.spec!.template.spec!;
+    const server = set.spec!.template.spec!.containers.find(({ name }) => name === "openbao")!;
+    assert.deepEqual([initContainers[0]!.image, containers[0]!.image], [server.image, "mirror/alpine:3"]);
+    assert.match(containers[0]!.env!.find(({ name }) => name === "PATH")!.value!, /^\/bao:/);
+    assert.deepEqual(spec!.initContainers, undefined);
+  });
+
+  it("has each of them under its own name, as it is", () => {
+    const items = spec!.volumes!.find(({ name }) => name === "job")!.downwardAPI!.items!;
+    const texts = items.map(({ path, fieldRef }) => {
+      const key = /^metadata\.annotations\['(.*)'\]$/.exec(fieldRef!.fieldPath)![1]!;
+      return [path, metadata!.annotations![key]];
+    });
+    assert.deepEqual(texts, [
+      ["carry.sh", readFileSync("components/jobs/carry.sh", "utf8")],
+      ["prelude.sh", readFileSync("components/jobs/prelude.sh", "utf8")],
+      ["bashTools.sh", readFileSync("components/jobs/bashTools.sh", "utf8")],
+      ["forth.hcl", 'path = "/scratch/raft"\n'],
+    ]);
+  });
+});

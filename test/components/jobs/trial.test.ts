@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import type { OpenBao } from "../../../components/openbao/openBaoClient";
+import { tryMove } from "../../../components/server/trialRun";
+import { JOBS, StepFixture, PODS } from "../../support/fixtures/stepContext";
+import { podOfJob } from "../../support/jobsEnd";
+
+const JOB = "openbao-raft-trial";
+
+const running = (name: string) => ({
+  metadata: { name, labels: { app: JOB, "job-name": JOB } },
+  status: { phase: "Running" },
+});
+
+it("a trial opens the copy in its own pod, though one of a killed run is still there (hazard F1)", async () => {
+  const fixture = await new StepFixture("trial").rendered("file").provenKey();
+  fixture.kube.put(`${JOBS}/${JOB}`, {}).put(`${PODS}/left`, running("left"));
+  fixture.kube.onWrite(({ verb, path }) => {
+    // Its pod takes its time to end.
+    if (verb === "remove" && path === `${JOBS}/${JOB}`)
+      setTimeout(() => fixture.kube.drop(`${PODS}/left`).drop(`${PODS}/own`), 300);
+    if (verb === "create" && path === JOBS) fixture.kube.put(`${PODS}/own`, running("own"));
+  });
+  const asked: string[] = [];
+  const bao = (pod: string): OpenBao => {
+    if (pod === "openbao-0") return fixture.context.bao(pod);
+    asked.push(pod);
+    // The trial ends, with the words of its Job.
+    const job = fixture.kube.peek(`${JOBS}/${JOB}`);
+    fixture.kube.put(`${JOBS}/${JOB}`, {
+      ...job,
+      status: { conditions: [{ type: "Failed", status: "True" }] },
+    });
+    podOfJob(fixture.kube, JOB, { exitCode: 28, message: '{"start":1,"said":"enough"}' });
+    throw new Error("no answer");
+  };
+  const options = { node: "node-1", quiet: [], read: () => Promise.resolve(undefined) };
+  await assert.rejects(tryMove({ ...fixture.context, bao }, options), /enough/);
+  assert.deepEqual(asked, ["own"]);
+});

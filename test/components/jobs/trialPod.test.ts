@@ -1,0 +1,204 @@
+import assert from "node:assert/strict";
+import type { V1Container, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
+import { buildJob } from "../../../components/jobs/nodeJob";
+import { trialJob } from "../../../components/jobs/stepJobs";
+import { portOfCopy, type TrialPod } from "../../../components/jobs/trialPod";
+import { trialConfig } from "../../../components/openbao/config/loopbackConfig";
+
+const SELECTOR = {
+  "app.kubernetes.io/name": "openbao",
+  "app.kubernetes.io/instance": "bao",
+  component: "server",
+};
+const BOUNDS = { podTimeoutSeconds: 1, copyTimeoutSeconds: 1, unsealTimeoutSeconds: 1 };
+
+const at = (name: string, more = {}) => ({ name, mountPath: `/${name}`, ...more });
+const names = (some: readonly { name: string }[] = []) => some.map(({ name }) => name);
+
+interface Server {
+  readonly server?: Partial<V1Container>;
+  readonly pod?: Partial<V1PodSpec>;
+  readonly labels?: Record<string, string>;
+  readonly annotations?: Record<string, string>;
+}
+
+function tried({ server, pod, labels, annotations = {} }: Server, more: Partial<TrialPod> = {}) {
+  const containers = [{ name: "openbao", image: "bao", ...server }, ...(pod?.containers ?? [])];
+  const set: V1StatefulSet = {
+    metadata: { name: "openbao" },
+    spec: {
+      selector: { matchLabels: SELECTOR },
+      volumeClaimTemplates: [{ metadata: { name: "data" } }, { metadata: { name: "audit" } }],
+      template: {
+        metadata: { labels: { ...SELECTOR, ...labels }, annotations },
+        spec: { ...pod, containers },
+      },
+    },
+  };
+  const trial = { autoUnseal: false, ...more };
+  const job = trialJob(BOUNDS, {
+    unsealMethod: trial.autoUnseal ? "itself" : "secret",
+    trial,
+    node: "node-1",
+  });
+  const { metadata, spec } = buildJob(set, job).spec!.template;
+  return { metadata: metadata!, spec: spec!, step: spec!.containers[0]!, port: portOfCopy(set, trial) };
+}
+
+describe("the trial's pod is the server's pod (I11)", () => {
+  it("has the server's variables, mounts, account and mesh with any seal, and fields that nobody has foreseen", () => {
+    const server = {
+      env: [{ name: "SSL_CERT_FILE", value: "/ca/tls.crt" }],
+      envFrom: [{ secretRef: { name: "cloud" } }],
+      volumeMounts: [at("ca"), at("home")],
+      workingDir: "/home",
+    };
+    const volumes = [
+      { name: "ca", secret: { secretName: "ca" } },
+      { name: "home", emptyDir: {} },
+    ];
+    const pod = { volumes, runtimeClassName: "kata", hostAliases: [{ ip: "10.0.0.9" }] };
+    const annotations = { "linkerd.io/inject": "enabled", "iam.amazonaws.com/role": "bao" };
+    const { step, spec, metadata } = tried({ server, pod, annotations, labels: { team: "a" } });
+    assert.deepEqual([step.env![0], step.envFrom, step.workingDir], [server.env[0], server.envFrom, "/home"]);
+    assert.deepEqual([step.volumeMounts!.slice(-2), spec.volumes!.slice(-2)], [server.volumeMounts, volumes]);
+    assert.deepEqual([spec.runtimeClassName, spec.hostAliases], ["kata", pod.hostAliases]);
+    assert.deepEqual({ ...metadata.annotations, ...annotations }, metadata.annotations);
+    assert.deepEqual([metadata.labels!["team"], spec.automountServiceAccountToken], ["a", undefined]);
+  });
+
+  it("lets plugins start: it has their settings, and writes where the server can", () => {
+    const source = 'plugin_directory = "/plugins"\nplugin_auto_download = true\n';
+    const options = { path: "/raft", nodeId: "a", address: "a:8201", maxEntryBytes: 1, rawStorage: false };
+    assert.ok(trialConfig(source, options).includes(source));
+    assert.equal(tried({}).step.securityContext!.readOnlyRootFilesystem, false);
+  });
+
+  it("gives the server's name to who asks for the pod's, and the script's container for the server's", () => {
+    const limit = (containerName: string) => ({
+      resourceFieldRef: { containerName, resource: "limits.memory" },
+    });
+    const env = [
+      { name: "HOSTNAME", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } },
+      { name: "GOMEMLIMIT", valueFrom: limit("openbao") },
+    ];
+    assert.deepEqual(tried({ server: { env } }).step.env!.slice(0, 2), [
+      { name: "HOSTNAME", value: "openbao-0" },
+      { name: "GOMEMLIMIT", valueFrom: limit("step") },
+    ]);
+  });
+
+  it("has no hook, probe, port or start script of the server, nor its size", () => {
+    const exec = { exec: { command: ["unseal"] } };
+    const server = {
+      ...{ args: ["serve"], lifecycle: { postStart: exec }, livenessProbe: exec, readinessProbe: exec },
+      ports: [{ containerPort: 8200, hostPort: 8200 }],
+      resources: { requests: { cpu: "2" }, limits: { memory: "1Gi", "example.com/tpm": "1" } },
+    };
+    const { step } = tried({ server }, { autoUnseal: true });
+    assert.doesNotMatch(JSON.stringify(step), /unseal|serve"|8200/);
+    assert.deepEqual(step.resources, { limits: { "example.com/tpm": "1" } });
+  });
+
+  it("keeps the labels that NetworkPolicies go by, unless a Service or the server's anti-affinity does, too", () => {
+    const ofChart = (...given: Parameters<typeof tried>) =>
+      Object.keys(SELECTOR).filter((name) => name in tried(...given).metadata.labels!);
+    const [name = "", instance = ""] = Object.keys(SELECTOR);
+    assert.deepEqual(ofChart({}, { services: [SELECTOR, {}] }), [name, instance]);
+    assert.deepEqual(ofChart({}, { services: [{ [name]: "openbao" }] }), [instance]);
+    const labelSelector = { matchExpressions: [{ key: instance, operator: "Exists" }] };
+    const apart = {
+      requiredDuringSchedulingIgnoredDuringExecution: [{ labelSelector, topologyKey: "host" }],
+    };
+    const pod = { affinity: { podAntiAffinity: apart } };
+    assert.deepEqual(
+      [ofChart({ pod }), Object.keys(tried({ pod }).spec.affinity!)],
+      [[name], ["nodeAffinity"]],
+    );
+  });
+
+  it("has no annotation by which others scrape it, back it up, publish it or give it the server's address", () => {
+    const annotations = Object.fromEntries(
+      [
+        ...["prometheus.io/scrape", "pre.hook.backup.velero.io/command", "cni.projectcalico.org/ipAddrs"],
+        ...["external-dns.alpha.kubernetes.io/hostname", "consul.hashicorp.com/connect-inject"],
+        ...["descheduler.alpha.kubernetes.io/evict", "container.apparmor.security.beta.kubernetes.io/logs"],
+      ].map((name) => [name, "theirs"]),
+    );
+    assert.ok(!Object.values(tried({ annotations }).metadata.annotations!).includes("theirs"));
+  });
+
+  it("is on the node's network for an auto-unseal alone, at a port that the server does not have", () => {
+    const seen = [true, false].map((autoUnseal) => tried({ pod: { hostNetwork: true } }, { autoUnseal }));
+    assert.deepEqual(
+      seen.map(({ spec, port }) => [spec.hostNetwork, port]),
+      [
+        [true, 18_200],
+        [false, 8200],
+      ],
+    );
+  });
+});
+
+describe("the server's sidecars and init containers in the trial (I11)", () => {
+  const server = { volumeMounts: ["data", "audit", "plugins", "token", "host"].map((name) => at(name)) };
+  const pod = {
+    securityContext: { runAsUser: 0 },
+    volumes: [
+      ...["plugins", "token", "work"].map((name) => ({ name, emptyDir: {} })),
+      { name: "host", hostPath: { path: "/keys" } },
+    ],
+    initContainers: [
+      { name: "chown", volumeMounts: [at("data")] },
+      { name: "register" },
+      { name: "fetch", volumeMounts: [at("work")] },
+      { name: "step", volumeMounts: [at("work"), at("plugins"), at("data"), at("host")] },
+      { name: "agent", restartPolicy: "Always", volumeMounts: [at("token")] },
+    ],
+    containers: [
+      { name: "unsealer", env: [{ name: "BAO_ADDR", value: "http://127.0.0.1:8200" }] },
+      { name: "backup", volumeMounts: [at("data"), at("audit")] },
+      { name: "proxy", args: ["--listen=:8300"], ports: [{ containerPort: 8300, hostPort: 8300 }] },
+    ],
+  };
+  const running = ({ spec }: ReturnType<typeof tried>) =>
+    names([...spec.initContainers!, ...spec.containers.slice(1)]);
+
+  it("are those that fill a folder of the server, and none that would unseal, back up or register", () => {
+    const found = tried({ server, pod });
+    assert.deepEqual([running(found), found.port], [["fetch", "server-step"], 8200]);
+  });
+
+  it("are also those whose port or folder the seal names; the copy then hides from them at another port", () => {
+    const env = [{ name: "TRANSIT_ADDR", value: "http://localhost:8300" }];
+    const config = 'seal "transit" { token = "file:///token/bao" }';
+    const found = tried({ server: { ...server, env }, pod }, { autoUnseal: true, config });
+    assert.deepEqual([running(found), found.port], [["fetch", "server-step", "agent", "proxy"], 18_200]);
+    assert.equal(found.spec.containers[1]!.ports, undefined);
+  });
+
+  it("write to nothing that outlives the pod, even if the user names them", () => {
+    const containers = names([...pod.initContainers, ...pod.containers]);
+    const { spec } = tried({ server, pod }, { containers });
+    const lasting = names(spec.volumes!.filter((one) => one.persistentVolumeClaim ?? one.hostPath));
+    const written = [...spec.initContainers!, ...spec.containers].flatMap(({ name, volumeMounts = [] }) =>
+      volumeMounts
+        .filter((one) => lasting.includes(one.name) && !one.readOnly)
+        .map((one) => name + one.mountPath),
+    );
+    assert.deepEqual([lasting, written], [["data", "host"], ["step/openbao/data"]]);
+    assert.equal(new Set(names(spec.volumes)).size, spec.volumes!.length);
+  });
+
+  it("keep the user of the server's pod, which may be root, while the script does not", () => {
+    const { spec } = tried({ server, pod });
+    const users = [spec, spec.initContainers![0]!].map(({ securityContext: own }) => [
+      own!.runAsUser,
+      own!.runAsNonRoot,
+    ]);
+    assert.deepEqual(users, [
+      [100, true],
+      [0, false],
+    ]);
+  });
+});

@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { archiveProblem } from "../../../components/openbao/backupArchive";
+import { tempFolder } from "../../support/tempFolder";
+
+const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
+const NAMES = ["core/_keyring", "logical/1/_grüße und", `logical/1/${"x".repeat(200)}/_y`];
+const MANIFEST = NAMES.map((name) => `${sha256(name)}  ${name}\n`).join("");
+
+describe("a backup file is compared with the copy's manifest (hazard I18)", () => {
+  const top = tempFolder("archive");
+
+  function packed(change: (backup: string) => void = () => undefined): string {
+    const folder = mkdtempSync(join(top, "one-"));
+    for (const name of NAMES) {
+      mkdirSync(dirname(join(folder, "backup", name)), { recursive: true });
+      writeFileSync(join(folder, "backup", name), name);
+    }
+    writeFileSync(join(folder, "backup.manifest"), MANIFEST);
+    change(join(folder, "backup"));
+    execFileSync("tar", ["-czf", "b.tar.gz", "backup.manifest", "backup"], { cwd: folder });
+    return join(folder, "b.tar.gz");
+  }
+  const problemOf = async (file: string) => String(await archiveProblem(file, sha256(MANIFEST)));
+
+  it("and passes with long names, and names that are not ASCII", async () =>
+    assert.equal(await archiveProblem(packed(), sha256(MANIFEST)), undefined));
+
+  for (const [title, change, words] of [
+    ["a changed entry", (at: string) => writeFileSync(join(at, NAMES[0]!), "other"), /an entry differs/],
+    ["a missing entry", (at: string) => rmSync(join(at, NAMES[1]!)), /2 entries, expected 3/],
+    ["another manifest", (at: string) => writeFileSync(`${at}.manifest`, ""), /list of entries/],
+  ] as const)
+    it(`and fails with ${title}`, async () => assert.match(await problemOf(packed(change)), words));
+
+  it("and fails wherever it is cut off", async () => {
+    const file = packed();
+    const whole = readFileSync(file);
+    for (const length of [0, 20, whole.length >> 1, whole.length - 1]) {
+      writeFileSync(file, whole.subarray(0, length));
+      assert.match(await problemOf(file), /cut off|list of entries/);
+    }
+  });
+});

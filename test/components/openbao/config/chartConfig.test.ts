@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { parse, stringify } from "yaml";
+import type { KubeClient } from "../../../../components/cluster/kubeClient";
+import { serverConfigView } from "../../../../components/gate/read/readServerConfig";
+import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
+import { readLiveConfig } from "../../../../components/stages/liveConfig";
+import { chartConfig } from "../../../../components/openbao/config/chartConfig";
+import { configOf } from "../../../support/fixtures/gateFixture";
+
+const NAMES = { release: "openbao", namespace: "openbao", replicas: 3 };
+const HCL = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
+const MAP = { ui: true, storage: { file: { path: "/d" } }, listener: { tcp: { tls_disable: 1 } } };
+/** The same as the API server gives it back. */
+const SORTED = { listener: MAP.listener, storage: MAP.storage, ui: true };
+
+type Values = { server: { standalone: { config?: unknown }; ha?: { config: unknown } } };
+const valuesOf = (config: unknown, ...ha: unknown[]): Values => ({
+  server: { standalone: { config }, ...(ha.length > 0 && { ha: { config: ha[0] } }) },
+});
+const releaseOf = (values: Values) => ({
+  apiVersion: "helm.toolkit.fluxcd.io/v2",
+  kind: "HelmRelease",
+  metadata: { name: "openbao" },
+  spec: { values },
+});
+
+const noObject = () => Promise.resolve(undefined);
+
+async function live(values: Values): Promise<unknown> {
+  const kube = { get: () => Promise.resolve(releaseOf(values)), find: noObject } as unknown as KubeClient;
+  return (await readLiveConfig(kube, configOf({ performanceMultiplier: 5 }), [])).raftConfig;
+}
+
+function landed(values: Values): unknown {
+  const text = helmReleaseEdit(stringify(releaseOf(values)), { file: "release.yaml", ...NAMES });
+  const release = parse(text) as { spec: { values: { server: { ha: { raft: { config: unknown } } } } } };
+  return release.spec.values.server.ha.raft.config;
+}
+
+describe("the server config in the form that the chart takes", () => {
+  it("is text for a map: the chart fails to render a map beside the default server.ha.config", async () => {
+    const text = await live(valuesOf(SORTED));
+    assert.equal(typeof text, "string");
+    assert.deepEqual(Object.keys(JSON.parse(String(text)) as object), [
+      "listener",
+      "service_registration",
+      "storage",
+      "ui",
+    ]);
+  });
+
+  it("is the same in Git, whose keys stand in another order than the API server's", async () => {
+    assert.equal(landed(valuesOf(MAP)), await live(valuesOf(SORTED)));
+  });
+
+  for (const [title, ha] of [
+    ["a map", {}],
+    ["null, which takes the default away", null],
+  ]) {
+    it(`is a map beside a server.ha.config that is ${String(title)}, on both sides`, async () => {
+      const map = (await live(valuesOf(SORTED, ha))) as { storage: object };
+      assert.deepEqual(Object.keys(map.storage), ["raft"]);
+      assert.deepEqual(landed(valuesOf(MAP, ha)), map);
+      assert.deepEqual(chartConfig(JSON.stringify(SORTED), valuesOf("", ha), NAMES), map);
+    });
+  }
+
+  it("is the same in Git, where a user wrote the chart's default out that the live values leave out (F69)", async () => {
+    // The chart renders an empty line before the text, and none at its end.
+    const map = { data: { "extraconfig-from-values.hcl": `\n${HCL.trimEnd()}` } };
+    const get = (path: string) =>
+      Promise.resolve(path.endsWith("/configmaps/openbao-config") ? map : releaseOf(valuesOf(undefined)));
+    const kube = { get, find: noObject } as unknown as KubeClient;
+    const { raftConfig } = await readLiveConfig(kube, configOf({ performanceMultiplier: 5 }), []);
+    assert.equal(raftConfig, landed(valuesOf(HCL)));
+  });
+
+  const refused: [string, Values, RegExp][] = [
+    ["a template in a map", valuesOf({ ...MAP, plugin_directory: "{{ x }}" }), /a map with "\{\{" in it/],
+    ["HCL beside a map in server.ha.config", valuesOf(HCL, {}), /HCL text, but server\.ha\.config/],
+  ];
+  for (const [title, values, message] of refused) {
+    it(`refuses ${title}, and the gate sees it before anything is stopped`, async () => {
+      await assert.rejects(live(values), message);
+      assert.notEqual(serverConfigView(releaseOf(values), undefined, NAMES)?.fault, undefined);
+    });
+  }
+});

@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { hardenedFile } from "../../../../components/checkout/hardenedFile";
+import { editedValues, hardenedValues } from "../../../../components/openbao/config/hardenedValues";
+import { sealStanza } from "../../../../components/openbao/config/sealStanza";
+import { HELM_RELEASE_FILE, PLATFORM_TREE, releaseText } from "../../../../rehearsal/source/platformFiles";
+import { SEAL_NEEDS, STATIC, TRANSIT } from "../../../../rehearsal/source/sealValues";
+
+const DESCRIBED = { release: "openbao", namespace: "openbao" };
+const LANDED = releaseText(readFileSync(join(PLATFORM_TREE, HELM_RELEASE_FILE), "utf8"), { storage: "raft" });
+const wanted = (text: string, kind: keyof typeof SEAL_NEEDS) => ({
+  seal: sealStanza(text),
+  extra: { server: SEAL_NEEDS[kind] },
+  keySecret: "openbao-unseal",
+});
+type Values = {
+  server: { ha: { raft: { config: string } }; volumes: { name: string }[] } & Record<string, unknown>;
+};
+const valuesOf = (text: string) => (parse(text) as { spec: { values: Values } }).spec.values;
+
+describe("the values with another seal in the old key's place", () => {
+  it("get the stanza and what it needs, and lose the unseal hook and the mounted key", () => {
+    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
+    const { server } = valuesOf(edited);
+    assert.match(server.ha.raft.config, /service_registration "kubernetes" \{\}\n\nseal "static" \{/);
+    assert.deepEqual(
+      server.volumes.map(({ name }) => name),
+      ["tmp", "seal"],
+    );
+    assert.equal(server["postStart"], undefined);
+    assert.doesNotMatch(edited, /openbao-unseal|unseal-keys/);
+    // What is not concerned stays, with its comments.
+    assert.match(edited, /# Pinned: the chart's own version is newer/);
+  });
+
+  it("are the same in Git and in the live release, and a second look finds nothing to do", () => {
+    const how = wanted(TRANSIT, "transit");
+    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, how);
+    const live = valuesOf(LANDED);
+    assert.deepEqual(editedValues(live, hardenedValues(live, how)), valuesOf(edited));
+    assert.equal(hardenedFile(edited, "hr.yaml", DESCRIBED, how), edited);
+  });
+
+  it("lose only the hook and the key where people open the servers from then on", () => {
+    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, { extra: {}, keySecret: "openbao-unseal" });
+    assert.equal(valuesOf(edited).server.ha.raft.config, valuesOf(LANDED).server.ha.raft.config);
+    assert.equal(valuesOf(edited).server["postStart"], undefined);
+    assert.doesNotMatch(edited, /openbao-unseal|unseal-keys/);
+  });
+
+  it("refuse another seal in the config, and a config that is elsewhere", () => {
+    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
+    assert.throws(
+      () => hardenedFile(edited, "hr.yaml", DESCRIBED, wanted(TRANSIT, "transit")),
+      /another seal stanza \(type static\)/,
+    );
+    assert.throws(() => hardenedValues({ server: {} }, wanted(STATIC, "static")), /not in these values/);
+  });
+});
+
+describe("the seal stanza of the config", () => {
+  it("is one block, without a credential in it", () => {
+    assert.equal(sealStanza(TRANSIT).type, "transit");
+    for (const wrong of ["", "ui = true", `${STATIC}${TRANSIT}`, 'seal "shamir" {}', `${STATIC}ui = true`])
+      assert.throws(() => sealStanza(wrong), /expected one block|unexpected|seal/i, wrong);
+    assert.throws(() => sealStanza('seal "transit" {\n  token = "s.abcdefgh"\n}\n'), /holds a credential/);
+  });
+});

@@ -1,0 +1,21 @@
+// Two inventories of 100,000 entries and their comparison, in a process of its own: its heap is bounded from outside.
+import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { packInventory, unpackInventory } from "../../../../components/openbao/inventory/inventoryChunks";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+
+const ENTRIES = 100_000;
+
+async function main(): Promise<void> {
+  const content = modelContent();
+  for (let n = 0; n < ENTRIES; n++) content.kv1[`service-${n}`] = { password: `value-of-${n}` };
+  const model = new ModelOpenBao(content);
+  const hmacKey = Buffer.alloc(32, 1);
+  // As steps do: the first one comes from where it was stored.
+  const before = unpackInventory(packInventory(await takeInventory(model, "token", { hmacKey })));
+  const after = await takeInventory(model, "token", { hmacKey, before });
+  const { equal, verdict } = compareInventory(before, after, { volatile: [] });
+  console.log(JSON.stringify({ equal, verdict, peakMiB: Math.round(process.resourceUsage().maxRSS / 1024) }));
+}
+
+void main();

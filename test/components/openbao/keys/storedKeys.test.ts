@@ -1,0 +1,146 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { stringify } from "yaml";
+import { keysIn, manifestOf, sameGeneration } from "../../../../components/checkout/sopsSecret";
+import {
+  NoKey,
+  readKeySecret,
+  readRootToken,
+  readUnsealKey,
+} from "../../../../components/openbao/keys/keySecret";
+import { keepCopy, provenSink, removeToken } from "../../../../components/openbao/keys/keySecretWriter";
+import { readTokenFile } from "../../../../components/openbao/keys/tokenFile";
+import { FakeKube } from "../../../support/fakes/fakeKube";
+import { gateFindings } from "../../../support/gateRow";
+import { hexOf, initOutputs, KEY, SHARES } from "../../../support/fixtures/initOutputs";
+import { ROOT_TOKEN, SECRET, standaloneFixture } from "../../../support/fixtures/gateFixture";
+import { tempFolder } from "../../../support/tempFolder";
+import { rejection } from "../../../support/refuses";
+
+const PLAIN = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
+const WHOLE = { name: "openbao-unseal", unsealKey: "init", rootToken: "init" };
+
+const dataOf = (texts: Record<string, string | Buffer>) =>
+  Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, Buffer.from(text).toString("base64")]));
+const holding = (texts: Record<string, string | Buffer>) =>
+  new FakeKube().put(SECRET, { data: dataOf(texts) });
+
+describe("keys as people store them (F25)", () => {
+  for (const [form, text] of Object.entries(initOutputs(SHARES, ROOT_TOKEN))) {
+    it(`are read from ${form}`, async () => {
+      const { unsealKey, shares, rootToken } = await readKeySecret(holding({ init: text }), "openbao", WHOLE);
+      assert.deepEqual([unsealKey, shares?.map(hexOf), rootToken], [KEY, SHARES.map(hexOf), ROOT_TOKEN]);
+    });
+
+    it(`stay in ${form} when the token is taken out`, async () => {
+      const kube = holding({ init: text });
+      await removeToken(kube, "openbao", WHOLE);
+      assert.equal((await readUnsealKey(kube, "openbao", WHOLE)).unsealKey, KEY);
+      await assert.rejects(readRootToken(kube, "openbao", WHOLE), /key "init" .* holds no token$/);
+    });
+  }
+
+  it("are read from the output of an init with one key", async () => {
+    for (const text of Object.values(initOutputs([Buffer.from(KEY, "hex").toString("base64")], ROOT_TOKEN))) {
+      const { unsealKey, shares } = await readKeySecret(holding({ init: text }), "openbao", WHOLE);
+      assert.deepEqual([hexOf(unsealKey), shares], [KEY, undefined]);
+    }
+  });
+
+  it("are read from a list of key shares", async () => {
+    for (const list of [`${SHARES.join("\n")}\n`, SHARES.join(","), JSON.stringify(SHARES, null, 2)])
+      assert.equal((await readUnsealKey(holding({ "unseal-key": list }), "openbao", PLAIN)).unsealKey, KEY);
+  });
+
+  it("are taken with a line break, spaces, a byte-order mark, colours or the quotes of jq around them", async () => {
+    for (const form of ["@\n", "@\r\n", "  @ \n\n", "\ufeff@", "\x1b[0m@\x1b[0m\r\n", '"@"\n']) {
+      const kube = holding({
+        "unseal-key": form.replace("@", KEY),
+        "root-token": form.replace("@", ROOT_TOKEN),
+      });
+      const { unsealKey, rootToken } = await readKeySecret(kube, "openbao", PLAIN);
+      assert.deepEqual([unsealKey, rootToken], [KEY, ROOT_TOKEN], JSON.stringify(form));
+    }
+  });
+
+  it("are refused where two inits stand in one text, or one is cut short, by words that repeat nothing of it", async () => {
+    const { text, JSON: json } = initOutputs(SHARES, ROOT_TOKEN);
+    for (const init of [text + text, json + json, json.slice(0, 120)]) {
+      const error = await rejection(readKeySecret(holding({ init }), "openbao", WHOLE));
+      assert.ok(error instanceof NoKey);
+      assert.equal(
+        error.message,
+        'key "init" of Secret "openbao-unseal" is neither one value nor all that one `bao operator init` has printed',
+      );
+    }
+  });
+
+  it("give their token to tokenFile, too", () => {
+    const folder = tempFolder("token");
+    const login = stringify({ auth: { client_token: ROOT_TOKEN } });
+    for (const text of [...Object.values(initOutputs(SHARES, ROOT_TOKEN)), login, ` ${ROOT_TOKEN}\r\n\r\n`]) {
+      writeFileSync(join(folder, "token"), text);
+      assert.equal(readTokenFile(join(folder, "token")), ROOT_TOKEN);
+    }
+  });
+
+  it("are copied byte for byte", async () => {
+    const init = initOutputs(SHARES, ROOT_TOKEN)["JSON in UTF-16"];
+    const kube = holding({ init });
+    const copy = await keepCopy(kube, "openbao", WHOLE);
+    const kept = kube.peek<{ data: object }>(SECRET.replace("openbao-unseal", copy!.name));
+    assert.deepEqual(kept?.data, dataOf({ init }));
+  });
+
+  it("of a new store are both kept where one key of the Secret is for both, in the cluster and in Git", async () => {
+    const made = { unsealKey: KEY, rootToken: ROOT_TOKEN };
+    const kube = holding({ init: "REPLACE_AFTER_INIT\n" });
+    await (
+      await provenSink(kube, "openbao", WHOLE)
+    )(made);
+    const live = await readKeySecret(kube, "openbao", WHOLE);
+    assert.deepEqual([hexOf(live.unsealKey), live.rootToken], [KEY, ROOT_TOKEN]);
+    assert.equal(sameGeneration(keysIn(manifestOf(undefined, WHOLE, "openbao", live), WHOLE)!, made), true);
+  });
+
+  it("in Git are the same keys in another spelling, and not with another token", () => {
+    const stringData = {
+      "unseal-key": `${Buffer.from(KEY, "hex").toString("base64")}\n`,
+      "root-token": "s.a\n",
+    };
+    const copy = keysIn({ stringData }, PLAIN)!;
+    assert.equal(sameGeneration(copy, { unsealKey: KEY, rootToken: "s.a" }), true);
+    assert.equal(sameGeneration(copy, { unsealKey: KEY, rootToken: "s.b" }), false);
+  });
+
+  describe("in the first preview", () => {
+    function fixtureWith(texts: Record<string, string>, threshold = 2) {
+      const fixture = standaloneFixture();
+      fixture.kube.put(SECRET, { data: dataOf(texts) });
+      Object.assign(fixture.servers["openbao-0"]!.seal, { n: 3, t: threshold });
+      return fixture;
+    }
+    const init = initOutputs(SHARES, ROOT_TOKEN).JSON;
+
+    it("give no finding as the JSON of an init, nor with a line break", async () => {
+      assert.equal(await gateFindings(fixtureWith({ init }), { keySecret: WHOLE }), "");
+      const lines = { "unseal-key": `${KEY}\n`, "root-token": `${ROOT_TOKEN}\n` };
+      assert.equal(await gateFindings(fixtureWith(lines, 1)), "");
+    });
+
+    it("are counted against the threshold", async () => {
+      const found = await gateFindings(fixtureWith({ init }, 4), { keySecret: WHOLE });
+      assert.match(found, /seal-one-share.*\n.*a threshold of at most 3,/);
+    });
+
+    it("give one finding with the commands to type, where the config does not name their key", async () => {
+      const found = await gateFindings(fixtureWith({ "init.json": init }));
+      assert.deepEqual(found.match(/^- [\w-]+/gm), ["- key-secret-present"]);
+      assert.match(
+        found,
+        /--plaintext --path \S+unsealKey init\.json; .*--plaintext --path \S+rootToken init\.json$/,
+      );
+    });
+  });
+});

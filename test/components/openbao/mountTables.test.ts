@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { repairMountTables } from "../../../components/openbao/mountTables";
+import type { OpenBao, OpenBaoReply } from "../../../components/openbao/openBaoClient";
+
+const CHILDREN = { "a/": { id: "aaa", uuid: "u-a" }, "a/b/": { id: "bbb", uuid: "u-b" } };
+const mountIn = (namespace: string) => JSON.stringify({ path: "kv/", namespace_id: namespace });
+
+/** A server's raw storage, with two namespaces, the second in the first. */
+function serverWith(entries: Record<string, string>): { bao: OpenBao; storage: Map<string, string> } {
+  const storage = new Map(Object.entries(entries));
+  const namespaces = (parent: string): OpenBaoReply => {
+    const inside = Object.entries(CHILDREN).filter(
+      ([path]) => path.startsWith(parent) && /^[^/]+\/$/.test(path.slice(parent.length)),
+    );
+    const info = Object.fromEntries(inside.map(([path, about]) => [path.slice(parent.length), about]));
+    return inside.length === 0
+      ? { status: 404, body: {} }
+      : { status: 200, body: { data: { key_info: info } } };
+  };
+  const request: OpenBao["request"] = (method, path, call = {}) => {
+    if (path === "/v1/sys/namespaces") return Promise.resolve(namespaces(call.namespace ?? ""));
+    const key = path.replace("/v1/sys/raw/", "").replace(/\?.*$/, "");
+    if (method === "LIST") {
+      const below = [...storage.keys()]
+        .filter((one) => one.startsWith(key))
+        .map((one) => one.slice(key.length));
+      const keys = [...new Set(below.map((one) => one.replace(/\/.*$/, "/")))];
+      return Promise.resolve({ status: keys.length === 0 ? 404 : 200, body: { data: { keys } } });
+    }
+    if (method === "DELETE") storage.delete(key);
+    if (method === "PUT") {
+      const { value, encoding } = call.body as { value: string; encoding: BufferEncoding };
+      storage.set(key, Buffer.from(value, encoding).toString());
+    }
+    const value = Buffer.from(storage.get(key) ?? "").toString("base64");
+    return Promise.resolve(
+      method === "GET" ? { status: 200, body: { data: { value } } } : { status: 204, body: {} },
+    );
+  };
+  return { bao: { where: "copy", close: () => undefined, request }, storage };
+}
+
+describe("the mount tables of a store that OpenBao 2.6 has opened on Raft for the first time (openbao#3921)", () => {
+  it("are put where each namespace looks for them, and its old tables go", async () => {
+    const { bao, storage } = serverWith({
+      "core/mounts/m-root": mountIn("root"),
+      "core/mounts/m-a": mountIn("aaa"),
+      "core/auth/m-b": mountIn("bbb"),
+      "namespaces/u-a/core/mounts": "old table",
+      "namespaces/u-b/core/auth": "old table",
+    });
+    assert.equal(await repairMountTables(bao, "token"), 4);
+    assert.deepEqual(Object.fromEntries(storage), {
+      "core/mounts/m-root": mountIn("root"),
+      "namespaces/u-a/core/mounts/m-a": mountIn("aaa"),
+      "namespaces/u-b/core/auth/m-b": mountIn("bbb"),
+    });
+  });
+
+  it("are left alone where the server has put them there itself", async () => {
+    const sound = { "core/mounts/m-root": mountIn("root"), "namespaces/u-a/core/mounts/m-a": mountIn("aaa") };
+    const { bao, storage } = serverWith(sound);
+    assert.equal(await repairMountTables(bao, "token"), 0);
+    assert.deepEqual(Object.fromEntries(storage), sound);
+  });
+});

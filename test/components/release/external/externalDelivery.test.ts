@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { externalFacts } from "../../../../components/release/external/externalFacts";
+import { RIGHTS } from "../../../../components/gate/rights/rights";
+import { ARGO_RIGHTS } from "../../../../components/gate/rights/optionalRights";
+import { CLUSTER_READS, LABEL_RIGHTS } from "../../../../docs/generate/gateReads";
+import { rightName } from "../../../../components/cluster/right";
+import type { Step } from "../../../../components/run/step";
+import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
+import { carry } from "../../../../components/steps/cutover/carry";
+import { flip } from "../../../../components/steps/cutover/flip";
+import { stop } from "../../../../components/steps/cutover/stop";
+import { askReplicas } from "../../../../components/steps/replicas/askReplicas";
+import { resume } from "../../../../components/steps/land/resume";
+import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
+import { APPLICATION, application, ExternalFixture } from "../../../support/fixtures/externalFixture";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { recordingRights } from "../../../support/usedRights";
+import { jobsMade } from "../../../support/jobsEnd";
+
+describe("delivery by another tool", () => {
+  it("stops the server after its values say Raft, and moves the data; no later step moves it twice", async () => {
+    const fixture = (await new ExternalFixture("stop").paused()).applied();
+    await fixture.provenKey();
+    await fixture.done("file-copy");
+    await fixture.tried();
+    await fixture.done("ask-raft-values");
+    fixture.kube.onWrite(({ path }) => {
+      if (
+        path.endsWith("/scale") &&
+        fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas === 0
+      )
+        fixture.noPod();
+    });
+    assert.equal((await fixture.runAs(stop)).result, "done");
+    assert.equal((await fixture.runAs(carry)).result, "done");
+    const carried = jobsMade(fixture, "openbao-raft-carry");
+    fixture.onRaft();
+    assert.equal((await fixture.runAs(flip)).result, "done");
+    assert.deepEqual([carried, jobsMade(fixture, "openbao-raft-carry")], [1, 1]);
+    assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
+  });
+
+  it("moves the data of a server that the guard keeps down since it was restarted (F40)", async () => {
+    const fixture = (await new ExternalFixture("carry").paused()).applied();
+    fixture.servers["openbao-0"]!.up = false;
+    fixture.kube.onWrite(({ path }) => void (path.endsWith("/scale") && fixture.noPod()));
+    assert.equal((await fixture.runAs(carry)).result, "done");
+  });
+
+  for (const step of [askRaftValues, askReplicas, rollbackAskValues, resume] as readonly Step[]) {
+    it(`asks in the gate for the rights that step ${step.id} uses (F59)`, async () => {
+      const fixture = (await new ExternalFixture(step.id).paused()).applied();
+      fixture.kube.put(APPLICATION, application({ automated: {} }));
+      if (step !== askRaftValues) fixture.onRaft();
+      for (const done of ["land-git", "ask-raft-values"]) if (step.id !== done) await fixture.done(done);
+      const used = new Set<string>();
+      const ctx = { ...fixture.with({ step: step.id }), kube: recordingRights(fixture.kube, used) };
+      await step.act(ctx).catch(() => undefined);
+      const granted = [
+        ...RIGHTS,
+        ...externalFacts.rights,
+        ...externalFacts.reads,
+        ...ARGO_RIGHTS,
+        ...CLUSTER_READS,
+        ...LABEL_RIGHTS,
+      ].map(rightName);
+      assert.deepEqual([...used].filter((right) => !granted.includes(right)).sort(), []);
+    });
+  }
+});

@@ -1,0 +1,128 @@
+import assert from "node:assert/strict";
+import { OUR_MANAGERS, ownersOf } from "../../../../components/cluster/fieldOwners";
+import { OWNED_VALUES } from "../../../../components/openbao/config/targetValues";
+import { OWNERS_ANNOTATION } from "../../../../components/release/flux/fieldConflicts";
+import { VALUES_ANNOTATION } from "../../../../components/release/values/originalValues";
+import { pause } from "../../../../components/steps/cutover/pause";
+import { roll } from "../../../../components/steps/cutover/roll";
+import { managedBy } from "../../../support/fakes/fakeFields";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
+import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
+import { refuses } from "../../../support/refuses";
+
+const T0 = "2026-11-24T07:00:00Z";
+const OLD = { server: { standalone: { enabled: true, config: "x" }, ha: { replicas: 1 } } };
+const STANDALONE = ["spec", "values", "server", "standalone", "enabled"];
+const FROM_GIT = [STANDALONE, ["spec", "values", "server", "ha", "replicas"]];
+const LAYER = { server: { standalone: { enabled: false }, ha: { enabled: true, raft: { enabled: true } } } };
+
+/** A HelmRelease from Git, as kustomize-controller applies it. */
+function fixtureOf(): StepFixture {
+  const fixture = new StepFixture("pause");
+  const release = ownedRelease({ values: OLD });
+  const managedFields = [managedBy("kustomize-controller", "Apply", T0, FROM_GIT)];
+  fixture.kube.put(RELEASE, { ...release, metadata: { ...release.metadata, managedFields } });
+  fixture.kube.put(OWNER, { metadata: { name: "apps" }, spec: {} });
+  return fixture;
+}
+const writeValues = (fixture: StepFixture, values: object, fieldManager: string) =>
+  fixture.kube.mergePatch(RELEASE, { spec: { values } }, { fieldManager });
+const annotations = (fixture: StepFixture) =>
+  fixture.kube.peek<{ metadata: { annotations: Record<string, string> } }>(RELEASE)!.metadata.annotations;
+
+async function stopped(): Promise<StepFixture> {
+  const fixture = fixtureOf();
+  await fixture.runAs(pause);
+  return fixture.stopped();
+}
+
+async function refusedByName(fixture: StepFixture, words: RegExp): Promise<void> {
+  fixture.kube.writes.length = 0;
+  await refuses(fixture.runAs(roll), "F53", words);
+  assert.deepEqual(fixture.kube.writes, []);
+}
+
+/** The step's guards let it through: it waits for the pod, which nobody starts here. */
+const goesOn = (fixture: StepFixture) => assert.rejects(fixture.runAs(roll), /waited 1 s for pod openbao-0/);
+
+describe("the fields that are taken by force (hazard F53)", () => {
+  it("are recorded with their owners of before the pause, and those owners are no conflict", async () => {
+    const fixture = await stopped();
+    assert.deepEqual(JSON.parse(annotations(fixture)[OWNERS_ANNOTATION]!), {
+      [FROM_GIT[0]!.join(".")]: [`kustomize-controller (Apply, ${T0})`],
+      [FROM_GIT[1]!.join(".")]: [`kustomize-controller (Apply, ${T0})`],
+    });
+    await goesOn(fixture);
+    await writeValues(fixture, LAYER, OUR_MANAGERS.values);
+    await goesOn(fixture);
+  });
+
+  it("stop the next step when somebody writes one before the layer: by field, manager and time", async () => {
+    const fixture = await stopped();
+    await writeValues(fixture, { server: { ha: { replicas: 2 } } }, "argocd-controller");
+    const [{ time } = { time: "" }] = ownersOf(fixture.kube.peek(RELEASE), FROM_GIT[1]!);
+    await refusedByName(
+      fixture,
+      new RegExp(
+        `spec\\.values\\.server\\.ha\\.replicas by argocd-controller \\(Update, ${time}\\).*Nothing was overwritten`,
+      ),
+    );
+  });
+
+  it("stop it when somebody takes one back after the layer", async () => {
+    const fixture = await stopped();
+    await writeValues(fixture, LAYER, OUR_MANAGERS.values);
+    await writeValues(fixture, { server: { standalone: { enabled: true } } }, "kubectl-edit");
+    await refusedByName(fixture, /spec\.values\.server\.standalone\.enabled by kubectl-edit \(Update, /);
+  });
+
+  it("do not stop it when somebody writes another field, though that moves the time of their entry", async () => {
+    const fixture = fixtureOf();
+    const managedFields = [managedBy("kubectl-edit", "Update", T0, FROM_GIT)];
+    fixture.kube.patch(RELEASE, { metadata: { managedFields } });
+    await fixture.runAs(pause);
+    fixture.stopped();
+    await writeValues(fixture, { server: { logLevel: "debug" } }, "kubectl-edit");
+    await goesOn(fixture);
+  });
+
+  it("go on once a person lets what is there count, by removing the record", async () => {
+    const fixture = await stopped();
+    await writeValues(fixture, { server: { ha: { replicas: 2 } } }, "kubectl-edit");
+    await refusedByName(fixture, new RegExp(`remove the annotation ${OWNERS_ANNOTATION}`));
+    await fixture.kube.mergePatch(RELEASE, { metadata: { annotations: { [OWNERS_ANNOTATION]: null } } });
+    await goesOn(fixture);
+  });
+
+  it("name who resumed the HelmRelease, and when", async () => {
+    const fixture = await stopped();
+    await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false } }, { fieldManager: "kubectl-patch" });
+    await refusedByName(
+      fixture,
+      /resumed helmreleases\/openbao \(kubectl-patch \(Update, 20.*Z\)\) during the migration/,
+    );
+  });
+
+  it("tell that a removed field has no owner, and who wrote last", async () => {
+    const fixture = await stopped();
+    await fixture.kube.mergePatch(RELEASE, { spec: { suspend: null } }, { fieldManager: "flux" });
+    await refusedByName(
+      fixture,
+      /\(the field was removed; the last other writer was kustomize-controller \(Apply, /,
+    );
+  });
+});
+
+describe("a pause that somebody ended before the stop, and that is made again (hazard F53)", () => {
+  it("records values and owners anew: the way back is what they set, not what was there at first", async () => {
+    const fixture = fixtureOf();
+    await fixture.runAs(pause);
+    const spec = { suspend: false, values: { server: { ha: { replicas: 5 } } } };
+    await fixture.kube.mergePatch(RELEASE, { spec }, { fieldManager: "kubectl-edit" });
+    await fixture.runAs(pause);
+    const kept = JSON.parse(annotations(fixture)[VALUES_ANNOTATION]!) as Record<string, unknown>;
+    assert.equal(kept["server.ha.replicas"], 5);
+    assert.ok(OWNED_VALUES.some((path) => path.join(".") === "server.ha.replicas"));
+    await goesOn(fixture.stopped());
+  });
+});

@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { readFluxAccount } from "../../../../components/gate/read/readFluxAccount";
+import { fluxNeeds, missingNeeds } from "../../../../components/release/flux/fluxNeeds";
+import { FakeKube } from "../../../support/fakes/fakeKube";
+
+const DEPENDENCY = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/openbao/helmreleases/storage";
+const CHARTS = "/apis/source.toolkit.fluxcd.io/v1/namespaces/openbao";
+
+const AT = { namespace: "openbao", release: "openbao" };
+
+const of = async (kube: FakeKube, release: object) => fluxNeeds(kube, release, "openbao");
+const object = (status: object) => ({ metadata: { generation: 2 }, status });
+const condition = (type: string, status: string) => ({ type, status });
+
+describe("what Flux needs before an upgrade, judged as its helm-controller does (F54)", () => {
+  const dependent = (more: object = {}) => ({ spec: { dependsOn: [{ name: "storage", ...more }] } });
+
+  it("is a dependency that is Ready in its newest generation", async () => {
+    const ready = [condition("Ready", "True")];
+    for (const [observedGeneration, state] of [
+      [2, "ready"],
+      [1, "not ready"],
+    ] as const) {
+      const kube = new FakeKube().put(DEPENDENCY, object({ observedGeneration, conditions: ready }));
+      assert.deepEqual(await of(kube, dependent()), [{ object: "HelmRelease openbao/storage", state }]);
+    }
+  });
+
+  it("leaves a dependency with an expression of its own to Flux", async () => {
+    const kube = new FakeKube().put(DEPENDENCY, object({}));
+    const [need] = await of(kube, dependent({ readyExpr: "dep.spec.suspend" }));
+    assert.equal(need?.state, "ready");
+  });
+
+  it("takes no object for missing that this user may not read", async () => {
+    const needs = await of(new FakeKube().fail("get", DEPENDENCY, 403, "Forbidden"), dependent());
+    assert.deepEqual([needs[0]?.state, missingNeeds(needs)], ["unseen", undefined]);
+  });
+
+  it("is a chart that was fetched once: a source that cannot be reached now has it still", async () => {
+    const chart = { spec: { chartRef: { kind: "OCIRepository", name: "bao" } } };
+    const status = { observedGeneration: 2, conditions: [condition("Ready", "False")] };
+    const state = async (more: object) => {
+      const kube = new FakeKube().put(`${CHARTS}/ocirepositories/bao`, object({ ...status, ...more }));
+      return (await of(kube, chart))[0]?.state;
+    };
+    assert.equal(await state({ artifact: { revision: "0.29.2@sha256:ab" } }), "ready");
+    assert.equal(await state({}), "not ready");
+    assert.equal(await state({ artifact: {}, conditions: [condition("Stalled", "True")] }), "not ready");
+  });
+});
+
+describe("the account by which Flux applies the release (F59)", () => {
+  const release = { spec: { serviceAccountName: "tenant" } };
+
+  it("is one of the HelmRelease's namespace, with rights in OpenBao's", async () => {
+    const kube = new FakeKube().answer(
+      "create",
+      /namespaces\/openbao\/localsubjectaccessreviews$/,
+      (_path, _query, body) => {
+        const { user } = (body as { spec: { user: string } }).spec;
+        return { status: { allowed: user === "system:serviceaccount:flux-system:tenant" } };
+      },
+    );
+    const elsewhere = { ...AT, helmRelease: { namespace: "flux-system" } };
+    const account = await readFluxAccount(kube, release, elsewhere, undefined);
+    assert.deepEqual(account, { name: "flux-system/tenant", lacks: [] });
+  });
+
+  it("needs none of the rights on pods where it may escalate and bind", async () => {
+    const kube = new FakeKube().answer("create", /localsubjectaccessreviews$/, (_path, _query, body) => {
+      const { resource } = (body as { spec: { resourceAttributes: { resource: string } } }).spec
+        .resourceAttributes;
+      return { status: { allowed: resource !== "pods" } };
+    });
+    const account = await readFluxAccount(kube, release, AT, undefined);
+    assert.deepEqual(account, { name: "openbao/tenant", lacks: [] });
+  });
+
+  it("is not asked about where Flux applies the release by its own", async () => {
+    const kube = new FakeKube().fail("get", /helm-controller$/, 403, "Forbidden");
+    assert.equal(await readFluxAccount(kube, { spec: {} }, AT, undefined), undefined);
+    assert.deepEqual(kube.writes, []);
+  });
+});

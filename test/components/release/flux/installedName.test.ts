@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { installedName } from "../../../../components/release/flux/installedName";
+import { gateRow } from "../../../support/gateRow";
+import { RELEASE, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
+
+describe("the StatefulSet of a HelmRelease", () => {
+  const cases: [spec: object, place: string, why: string | undefined][] = [
+    [{}, "openbao/openbao", undefined],
+    [{ targetNamespace: "openbao", releaseName: "openbao" }, "openbao/openbao", undefined],
+    [{ targetNamespace: "x" }, "x/x-openbao", "targetNamespace x and no releaseName"],
+    [{ targetNamespace: "x", releaseName: "openbao" }, "x/openbao", "targetNamespace x"],
+    [{ releaseName: "bao" }, "openbao/bao-openbao", "releaseName bao"],
+    [{ values: { fullnameOverride: "bao" } }, "openbao/bao", "fullnameOverride bao"],
+    [{ values: { nameOverride: "vault" } }, "openbao/openbao-vault", 'a name without "vault"'],
+  ];
+  for (const [spec, place, why] of cases) {
+    it(`is ${place} for ${JSON.stringify(spec)}`, () => {
+      const found = installedName({ metadata: { name: "openbao", namespace: "openbao" }, spec });
+      assert.equal(`${found.namespace}/${found.statefulSet}`, place);
+      assert.equal(found.why, why);
+    });
+  }
+
+  it("is named by the gate where it is missing, with the cause (F41)", async () => {
+    const fixture = standaloneFixture().patch(RELEASE, { spec: { targetNamespace: "x" } });
+    fixture.kube.drop(STATEFUL_SET);
+    const { found } = await gateRow(fixture, "stateful-set-exists");
+    assert.match(found, /targetNamespace x and no releaseName.* StatefulSet x-openbao in namespace x$/);
+  });
+});

@@ -1,0 +1,100 @@
+import assert from "node:assert/strict";
+import { askedValues, type HelmRelease } from "../../../../components/release/helmRelease";
+import { pathParts, withValuesFrom } from "../../../../components/release/flux/valuesFrom";
+import { FakeKube } from "../../../support/fakes/fakeKube";
+
+const HOME = "/api/v1/namespaces/flux-system";
+
+interface Given {
+  readonly from: readonly object[];
+  readonly own?: object;
+  readonly maps?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  readonly secrets?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+async function merged({ from, own = {}, maps = {}, secrets = {} }: Given): Promise<HelmRelease> {
+  const kube = new FakeKube();
+  for (const [name, data] of Object.entries(maps)) kube.put(`${HOME}/configmaps/${name}`, { data });
+  for (const [name, data] of Object.entries(secrets)) {
+    const encoded = Object.entries(data).map(([key, text]) => [key, Buffer.from(text).toString("base64")]);
+    kube.put(`${HOME}/secrets/${name}`, { data: Object.fromEntries(encoded) as object });
+  }
+  const release = { spec: { values: own as Record<string, unknown>, valuesFrom: from } };
+  return withValuesFrom(kube, release, "flux-system");
+}
+
+const map = (name: string, more: object = {}) => ({ kind: "ConfigMap", name, ...more });
+const secret = (name: string, more: object = {}) => ({ kind: "Secret", name, ...more });
+
+/** The cases of fluxcd/pkg's own test of ChartValuesFromReferences. */
+describe("the values that Flux gives Helm (hazard I40)", () => {
+  it("are each object's over those of the one before, and spec.values over all", async () => {
+    const release = await merged({
+      from: [map("values"), secret("values")],
+      own: { other: "values" },
+      maps: { values: { "values.yaml": "flat: value\nnested:\n  configuration: value\n" } },
+      secrets: { values: { "values.yaml": "flat:\n  nested: value\nnested: value\n" } },
+    });
+    assert.deepEqual(askedValues(release), { flat: { nested: "value" }, nested: "value", other: "values" });
+    assert.deepEqual(release.merged?.referred, { flat: { nested: "value" }, nested: "value" });
+    assert.deepEqual(release.spec?.values, { other: "values" });
+  });
+
+  it("have a targetPath over spec.values, though another object follows", async () => {
+    const configuration = ["list", "item", "option"];
+    const release = await merged({
+      from: [secret("values", { valuesKey: "key", targetPath: "nested.configuration[0]" }), map("values")],
+      own: { nested: { configuration } },
+      maps: { values: { "values.yaml": "flat: value\nnested:\n  configuration: [one, two, three]\n" } },
+      secrets: { values: { key: "value" } },
+    });
+    assert.deepEqual(askedValues(release), {
+      flat: "value",
+      nested: { configuration: ["value", "item", "option"] },
+    });
+    assert.deepEqual(release.spec?.values, { nested: { configuration } });
+    assert.deepEqual(release.merged?.placed, [{ by: "Secret/values", path: ["nested", "configuration", 0] }]);
+  });
+
+  it("have the type that Helm's --set gives a text", async () => {
+    const typed = async (text: string, more: object = {}) => {
+      const from = [secret("one", { valuesKey: "x", targetPath: "a.b", ...more })];
+      return askedValues(await merged({ from, secrets: { one: { x: text } } }))["a"];
+    };
+    assert.deepEqual(await typed("3"), { b: 3 });
+    assert.deepEqual(await typed('"3"'), { b: "3" });
+    assert.deepEqual(await typed("true"), { b: true });
+    assert.deepEqual(await typed("true", { literal: true }), { b: "true" });
+  });
+
+  it("lack an object that is not there; only one that is not optional is told", async () => {
+    const release = await merged({
+      from: [map("gone", { optional: true }), map("gone"), map("there", { valuesKey: "x" }), map("text")],
+      maps: { there: {}, text: { "values.yaml": "s.canary" } },
+    });
+    assert.deepEqual(askedValues(release), {});
+    assert.deepEqual(release.merged?.unread, [
+      "ConfigMap/gone (missing)",
+      "ConfigMap/there (no key x)",
+      "ConfigMap/text (no map of values)",
+    ]);
+  });
+
+  it("lack a Secret that this user may not read, and say so", async () => {
+    const kube = new FakeKube().fail("get", `${HOME}/secrets/values`, 403, "Forbidden");
+    const release = await withValuesFrom(kube, { spec: { valuesFrom: [secret("values")] } }, "flux-system");
+    assert.deepEqual(release.merged?.unread, ["Secret/values (you may not read it)"]);
+  });
+
+  it("are those of the HelmRelease alone where it names no object", async () => {
+    const release: HelmRelease = { spec: { values: { a: 1 } } };
+    assert.equal(await withValuesFrom(new FakeKube(), release, "flux-system"), release);
+  });
+
+  it("reach nothing but themselves, whatever a path names", async () => {
+    const from = [secret("one", { valuesKey: "x", targetPath: "__proto__.reached" })];
+    await merged({ from, secrets: { one: { x: "yes" } } });
+    assert.equal(({} as { reached?: unknown }).reached, undefined);
+    assert.deepEqual(pathParts("nodeSelector.kubernetes\\.io/role"), ["nodeSelector", "kubernetes.io/role"]);
+  });
+});

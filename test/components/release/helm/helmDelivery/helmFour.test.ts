@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { OUR_MANAGERS } from "../../../../../components/cluster/fieldOwners";
+import type { KubeObject } from "../../../../../components/cluster/kubeObject";
+import { helmDelivery } from "../../../../../components/release/helm/helmDelivery";
+import { flip } from "../../../../../components/steps/cutover/flip";
+import { managedBy } from "../../../../support/fakes/fakeFields";
+import { FakeHelm } from "../../../../support/fakes/fakeHelm";
+import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture";
+
+const STATEFUL_SET = "/apis/apps/v1/namespaces/openbao/statefulsets/openbao";
+const TIME = "2026-11-24T08:00:00Z";
+
+describe("a release that Helm 4 has made (hazard F54)", () => {
+  let helm: FakeHelm;
+  beforeEach(() => (helm = new FakeHelm()));
+  afterEach(() => helm.remove());
+
+  for (const [applyMethod, version, forced] of [
+    ["ssa", "v4.2.4", true],
+    ["ssa", "v3.19.5", false],
+    ["csa", "v4.2.4", false],
+    [undefined, "v4.2.4", false],
+  ] as const) {
+    it(`is upgraded ${forced ? "over" : "without a word of"} field conflicts: ${applyMethod ?? "nothing"} recorded, ${version} on PATH`, async () => {
+      helm.answers({ version });
+      const revision = { revision: 4, values: STANDALONE, ...(applyMethod && { applyMethod }) };
+      const fixture = (await new HelmFixture("flip", [revision]).carried()).applying(helm, "raft");
+      assert.equal((await fixture.runAs(flip)).result, "done");
+      const upgrade = helm.calls.find(({ args }) => args[0] === "upgrade")!;
+      assert.equal(upgrade.args.includes("--force-conflicts"), forced);
+    });
+  }
+
+  it("can be given another replica count after the move, without --force-conflicts", async () => {
+    const fixture = await new HelmFixture("resume").carried();
+    const replicas = [["spec", "replicas"]];
+    const ours = { ...managedBy(OUR_MANAGERS.calls, "Update", TIME, replicas), subresource: "scale" };
+    const managedFields = [managedBy("helm", "Apply", TIME, replicas), ours];
+    fixture.kube.patch(STATEFUL_SET, { metadata: { managedFields } });
+    const context = fixture.context;
+    await helmDelivery.resume(context, await fixture.readRelease(), {});
+    const left = fixture.kube.peek<KubeObject>(STATEFUL_SET)?.metadata?.managedFields ?? [];
+    assert.deepEqual(
+      left.map(({ manager }) => manager),
+      ["helm"],
+    );
+  });
+});

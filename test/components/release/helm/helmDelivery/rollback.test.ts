@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { raftLayer } from "../../../../../components/release/values/raftLayer";
+import { pauseAll, waitUntilIdle } from "../../../../../components/release/pause/pausing";
+import { rollbackValues } from "../../../../../components/steps/rollback/rollbackValues";
+import { FakeHelm } from "../../../../support/fakes/fakeHelm";
+import { revisionPath } from "../../../../support/fixtures/helmRelease";
+import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture";
+
+const RAFT = { server: { ...STANDALONE.server, ...raftLayer('storage "raft" {}', "helm").server } };
+
+describe("a rollback with Helm after an upgrade that was cut off", () => {
+  let helm: FakeHelm;
+  beforeEach(() => (helm = new FakeHelm()));
+  afterEach(() => helm.remove());
+
+  it("upgrades again where the ConfigMap came, and Helm's record still says Raft (F54)", async () => {
+    const fixture = await new HelmFixture("rollback-values").carried();
+    fixture.has({ revision: 5, values: RAFT, ours: true });
+    fixture.has({ revision: 6, values: STANDALONE, status: "failed", ours: true });
+    fixture.kube.drop(revisionPath(4));
+    fixture.statefulSet(1).rendered("file");
+    await fixture.done("rollback-swap");
+    const upgrades = () => helm.calls.filter(({ args }) => args[0] === "upgrade").length;
+    await fixture.runAs(rollbackValues).catch(() => undefined);
+    assert.equal(upgrades(), 1);
+  });
+
+  it("begins though Helm was killed: nobody else ends its revision, and the server may be down (F54)", async () => {
+    const fixture = await new HelmFixture("rollback-begin").carried();
+    fixture.has({ revision: 5, values: RAFT, status: "pending-upgrade", ours: true });
+    await pauseAll(fixture.context);
+    await waitUntilIdle(fixture.context);
+    const labels = fixture.kube.peek<{ metadata: { labels: Record<string, string> } }>(revisionPath(5))!;
+    assert.equal(labels.metadata.labels["status"], "failed");
+  });
+});

@@ -1,0 +1,255 @@
+import assert from "node:assert/strict";
+import { parse } from "yaml";
+import {
+  HELD_SECRET,
+  heldPath,
+  layerPath,
+  REVISION_ANNOTATION,
+} from "../../../../../components/release/helm/heldRelease";
+import { plainRelease } from "../../../../../components/release/helm/helmName";
+import { helmRecord, helmRevisions } from "../../../../../components/release/helm/helmRecord";
+import { armFailpoint, FAILPOINT } from "../../../../../components/cluster/failpoint";
+import { raftLayer } from "../../../../../components/release/values/raftLayer";
+import { VALUES_ANNOTATION } from "../../../../../components/release/values/originalValues";
+import { PAUSED_ANNOTATION, wantedReplicas, wantsRaft } from "../../../../../components/release/helmRelease";
+import { applyReplicas } from "../../../../../components/steps/replicas/applyReplicas";
+import { flip } from "../../../../../components/steps/cutover/flip";
+import { runHelm } from "../../../../../components/release/helm/runHelm";
+import { pause } from "../../../../../components/steps/cutover/pause";
+import { resume } from "../../../../../components/steps/land/resume";
+import { rollbackValues } from "../../../../../components/steps/rollback/rollbackValues";
+import { runPhases } from "../../../../../components/steps/runStep";
+import { HELM_RIGHTS } from "../../../../../components/release/helm/helmRights";
+import { rightName } from "../../../../../components/cluster/right";
+import { RIGHTS } from "../../../../../components/gate/rights/rights";
+import { reaches } from "../../../../../components/config/configSchema";
+import { recordingRights } from "../../../../support/usedRights";
+import { FakeHelm } from "../../../../support/fakes/fakeHelm";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
+import { HelmFixture, NAME, SECRET_VALUE, STANDALONE } from "../../../../support/fixtures/helmFixture";
+import { rejection } from "../../../../support/refuses";
+
+describe("delivery by Helm itself", () => {
+  let helm: FakeHelm;
+  beforeEach(() => (helm = new FakeHelm()));
+  afterEach(() => helm.remove());
+
+  it("is paused by a Secret that holds the newest revision and the old values, and nothing of Helm's is written", async () => {
+    const fixture = new HelmFixture("pause");
+    await fixture.runAs(pause);
+    const annotations = fixture.kube.peek<{ metadata: { annotations: Record<string, string> } }>(
+      heldPath("openbao"),
+    )!.metadata.annotations;
+    assert.equal(annotations[PAUSED_ANNOTATION], "tester");
+    assert.equal(annotations[REVISION_ANNOTATION], "4");
+    assert.deepEqual(JSON.parse(annotations[VALUES_ANNOTATION]!), { "server.standalone.enabled": true });
+    assert.deepEqual(helm.calls, []);
+    assert.equal((await fixture.runAs(pause)).result, "already-done");
+  });
+
+  it("flips with the recorded chart and the user's values plus the layer, the values on standard input alone", async () => {
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    assert.equal((await fixture.runAs(flip)).result, "done");
+    const [call, ...more] = helm.calls;
+    assert.deepEqual(more, []);
+    assert.deepEqual(call!.args.slice(0, 2), ["upgrade", "openbao"]);
+    assert.ok(call!.args.includes("--reset-values") && !call!.args.includes("--wait"));
+    assert.ok(call!.args.includes("openbao-raft-migration=v5"), call!.args.join(" "));
+    assert.deepEqual(parse(call!.stdin), {
+      server: {
+        extraEnvironmentVars: { TOKEN: SECRET_VALUE },
+        standalone: { enabled: false, config: 'storage "file" {}' },
+        ha: {
+          enabled: true,
+          replicas: 1,
+          raft: { enabled: true, setNodeId: true, config: 'storage "raft" {}' },
+        },
+      },
+    });
+    assert.ok(!call!.args.join(" ").includes(SECRET_VALUE));
+    assert.deepEqual(Object.keys(call!.chart).sort(), [
+      "Chart.yaml",
+      "README.md",
+      "templates/configmap.yaml",
+      "values.yaml",
+    ]);
+    assert.equal(parse(call!.chart["Chart.yaml"]!).version, "0.29.2");
+    assert.equal(call!.chart["templates/configmap.yaml"], "kind: ConfigMap\n");
+  });
+
+  it("holds before Helm is called where the runner's temporary folder cannot be written, and puts no value there (F65)", async () => {
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    const before = process.env["TMPDIR"];
+    process.env["TMPDIR"] = "/dev/null/none";
+    try {
+      await assert.rejects(fixture.runAs(flip), /\/dev\/null\/none\/openbao-raft-chart/);
+      assert.equal(helm.calls.length, 0);
+    } finally {
+      if (before === undefined) delete process.env["TMPDIR"];
+      else process.env["TMPDIR"] = before;
+    }
+    assert.equal((await fixture.runAs(flip)).result, "done");
+    assert.ok(!JSON.stringify(helm.calls[0]!.chart).includes(SECRET_VALUE));
+  });
+
+  it("is not sent elsewhere by Helm's own variables (I3)", async () => {
+    process.env["HELM_KUBECONTEXT"] = "another-cluster";
+    try {
+      const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+      await fixture.runAs(flip);
+      assert.deepEqual(helm.calls[0]!.env, { HELM_DRIVER: "secret" });
+    } finally {
+      delete process.env["HELM_KUBECONTEXT"];
+    }
+  });
+
+  it("ends by one plain run more after an upgrade whose end was not seen (F2)", async () => {
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    armFailpoint("flip", { [FAILPOINT]: "flip:1:after:lost" });
+    await assert.rejects(fixture.runAs(flip), /helm upgrade openbao: failpoint lost.*\[F54\]/);
+    armFailpoint("none", {});
+    assert.equal(helm.calls.length, 1);
+    assert.match((await fixture.runAs(flip)).result, /done/);
+  });
+
+  it("refuses where Helm refuses, without Helm's words, which may quote a rendered value (F54)", async () => {
+    const stderr = `Error: UPGRADE FAILED: cannot unmarshal "${SECRET_VALUE}" into Go struct field`;
+    helm.answers({ code: 1, stderr });
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    const error = await rejection(fixture.runAs(flip));
+    assert.match(error.message, /helm upgrade ended with 1\..*\[F54\]/);
+    assert.ok(!error.message.includes(SECRET_VALUE) && !error.message.includes("UPGRADE FAILED"));
+  });
+
+  it("ends a Helm that does not stop, and waits for no plugin that holds its pipes (F54)", async () => {
+    // As a credential plugin of the kubeconfig does, the sleep inherits standard error.
+    helm.runs("trap '' TERM; sleep 20 & sleep 20");
+    const started = Date.now();
+    await assert.rejects(runHelm(["version"], undefined, 200, 200), /helm version ended with SIGKILL/);
+    assert.ok(Date.now() - started < 10_000, `${Date.now() - started} ms`);
+  });
+
+  it("refuses a chart with subcharts, which Helm does not record (F54)", async () => {
+    const fixture = new HelmFixture("pause", [{ revision: 1, values: STANDALONE, dependencies: ["common"] }]);
+    await assert.rejects(fixture.runAs(pause), /subcharts \(common\).*\[F54\]/);
+    assert.deepEqual(helm.calls, []);
+  });
+
+  it("marks a revision failed that a killed run of this program left pending, and upgrades again (F54)", async () => {
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    fixture.has({ revision: 5, status: "pending-upgrade", ours: true });
+    assert.equal((await fixture.runAs(flip)).result, "done");
+    const [fourth, fifth] = await helmRevisions(fixture.kube, plainRelease(NAME));
+    assert.deepEqual([fourth!.status, fifth!.status], ["deployed", "failed"]);
+    assert.deepEqual(helmRecord(fourth!).config, STANDALONE);
+    assert.ok(helm.calls[0]!.args.includes("openbao-raft-migration=v6"));
+  });
+
+  it("lets a pending revision of somebody else be, and refuses (F54)", async () => {
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    // It was there when the release was paused, as far as the revision tells: only its state is wrong.
+    await fixture.kube.mergePatch(heldPath("openbao"), {
+      metadata: { annotations: { [REVISION_ANNOTATION]: "5" } },
+    });
+    fixture.has({ revision: 5, status: "pending-upgrade" });
+    await assert.rejects(fixture.runAs(flip), /revision 5 is pending-upgrade.*\[F54\]/);
+    assert.deepEqual(helm.calls, []);
+    assert.equal((await helmRevisions(fixture.kube, plainRelease(NAME))).at(-1)!.status, "pending-upgrade");
+  });
+
+  for (const [what, labels] of [
+    ["by hand", {}],
+    // Helm hands the labels of a revision on to the next one.
+    ["by hand over one of ours", { ours: true }],
+  ] as const) {
+    it(`holds when somebody upgraded the release in mid-cutover ${what} (F53)`, async () => {
+      const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+      const foreign = releaseSecret({ revision: 6, values: STANDALONE, ...labels });
+      if ("ours" in labels) foreign.metadata!.labels!["openbao-raft-migration"] = "v5";
+      fixture.kube.put(revisionPath(6), foreign);
+      await assert.rejects(
+        fixture.runAs(flip),
+        /somebody else upgraded.*revision 6.*annotate secret .*revision=6 \[F53\]/,
+      );
+      assert.deepEqual(helm.calls, []);
+      // A person has looked, and lets it stand.
+      await fixture.kube.mergePatch(heldPath("openbao"), {
+        metadata: { annotations: { [REVISION_ANNOTATION]: "6" } },
+      });
+      assert.equal((await fixture.runAs(flip)).result, "done");
+    });
+  }
+
+  it("holds when the Secret of the pause is gone in mid-cutover (F53)", async () => {
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    fixture.kube.drop(heldPath("openbao"));
+    await assert.rejects(fixture.runAs(flip), /\[(F53|I4)\]/);
+    assert.deepEqual(helm.calls, []);
+  });
+
+  it("asks for one replica at the flip and for all by the second layer, which starts no other", async () => {
+    const fixture = await new HelmFixture("apply-replicas").carried();
+    assert.equal(wantedReplicas(await fixture.readRelease()), 1);
+    fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
+    assert.equal(wantedReplicas(await fixture.readRelease()), 3);
+    fixture.statefulSet(2).rendered("raft");
+    await assert.rejects(fixture.runAs(applyReplicas), /has 2 replicas, expected 3 \[I35\]/);
+    assert.deepEqual(helm.calls, []);
+  });
+
+  it("layers count while the release is held, and not after it: a later upgrade of the user's is theirs", async () => {
+    const fixture = await new HelmFixture("resume").carried();
+    assert.equal(wantsRaft(await fixture.readRelease()), true);
+    fixture.kube.drop(heldPath("openbao"));
+    assert.equal(wantsRaft(await fixture.readRelease()), false);
+  });
+
+  it("gives the release back by removing the Secret, and waits until it is deployed", async () => {
+    const fixture = await new HelmFixture("resume").carried();
+    fixture.statefulSet(3);
+    await fixture.done("land-git");
+    await fixture.runAs(resume);
+    assert.equal(fixture.kube.peek(`/api/v1/namespaces/openbao/secrets/${HELD_SECRET}`), undefined);
+    assert.deepEqual(helm.calls, []);
+  });
+
+  it("goes back to the values of before, whatever the layers said, and takes the layers away (I1)", async () => {
+    const fixture = (await new HelmFixture("rollback-values").carried()).applying(helm, "file");
+    fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
+    const raft = { server: { ...STANDALONE.server, ...raftLayer('storage "raft" {}', "helm").server } };
+    fixture.has({ revision: 5, values: raft, ours: true });
+    fixture.kube.drop(revisionPath(4));
+    fixture.statefulSet(1);
+    await fixture.done("rollback-swap");
+    assert.equal((await fixture.runAs(rollbackValues)).result, "done");
+    const asked = parse(helm.calls[0]!.stdin) as { server: Record<string, unknown> };
+    assert.deepEqual(asked.server["standalone"], { enabled: true });
+    assert.equal(asked.server["ha"], undefined);
+    for (const layer of ["raft", "replicas"] as const)
+      assert.equal(fixture.kube.peek(layerPath("openbao", layer)), undefined);
+  });
+
+  for (const [step, stage, make] of [
+    [pause, "cutover", (fixture: HelmFixture) => Promise.resolve(fixture)],
+    [flip, "cutover", (fixture: HelmFixture) => fixture.carried()],
+    [applyReplicas, "replicas", (fixture: HelmFixture) => fixture.carried()],
+    [resume, "land", (fixture: HelmFixture) => fixture.carried()],
+    [rollbackValues, "land", (fixture: HelmFixture) => fixture.carried()],
+  ] as const) {
+    it(`asks in the gate for the rights that step ${step.id} uses (F59)`, async () => {
+      const fixture = (await make(new HelmFixture(step.id))).applying(helm, "raft");
+      if (step !== flip) fixture.statefulSet(step === applyReplicas ? 3 : 1);
+      fixture.has({ revision: 5, status: "pending-upgrade", ours: true });
+      if (step === applyReplicas) fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
+      for (const done of ["land-git", "rollback-swap"]) await fixture.done(done);
+      const used = new Set<string>();
+      const kube = recordingRights(fixture.kube, used);
+      await runPhases(step, { ...fixture.with({ step: step.id }), kube }).catch(() => undefined);
+      const granted = [...RIGHTS, ...HELM_RIGHTS]
+        .filter((right) => reaches(stage, right.stage))
+        .map(rightName);
+      assert.deepEqual([...used].filter((right) => !granted.includes(right)).sort(), []);
+      assert.ok(used.has("list secrets"));
+    });
+  }
+});

@@ -1,0 +1,109 @@
+import assert from "node:assert/strict";
+import { networkPolicyObject } from "../../../../components/cluster/raftPolicyObjects";
+import { selectorTakes } from "../../../../components/cluster/selector";
+import { readRoutes } from "../../../../components/gate/read/readRoutes";
+import { appliedByHelm } from "../../../../components/release/helm/appliedByHelm";
+import { locateRelease, renderedName } from "../../../../components/release/locateRelease";
+import { readRelease } from "../../../../components/release/releaseReader";
+import { upgradeArgs } from "../../../../components/release/helm/runHelm";
+import { readDelivery } from "../../../../components/release/seenDelivery";
+import { unusualLabels } from "../../../../components/stages/restrictedDirections";
+import { FakeKube } from "../../../support/fakes/fakeKube";
+import { releaseSecret } from "../../../support/fixtures/helmRelease";
+import { standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
+
+const NS = "openbao";
+const SETS = `/apis/apps/v1/namespaces/${NS}/statefulsets`;
+const RELEASES = `/apis/helm.toolkit.fluxcd.io/v2/namespaces/${NS}/helmreleases`;
+
+/** Helm's own release "vault", whose StatefulSet has the name that the chart makes of it. */
+function byHelm(statefulSet: string, values: object = {}): FakeKube {
+  const secret = releaseSecret({ revision: 1, values });
+  const labels = { ...secret.metadata!.labels, name: "vault" };
+  return new FakeKube()
+    .put(`/api/v1/namespaces/${NS}/secrets/sh.helm.release.v1.vault.v1`, {
+      ...secret,
+      metadata: { ...secret.metadata, labels },
+    })
+    .put(`${SETS}/${statefulSet}`, {
+      metadata: { annotations: { "meta.helm.sh/release-name": "vault" } },
+    });
+}
+
+describe("a release and a StatefulSet of different names", () => {
+  const cases: [values: object, statefulSet: string][] = [
+    [{}, "vault-openbao"],
+    [{ fullnameOverride: "bao" }, "bao"],
+    [{ nameOverride: "secrets" }, "vault-secrets"],
+  ];
+  for (const [values, statefulSet] of cases)
+    for (const release of ["vault", statefulSet])
+      it(`are both found for ${JSON.stringify(values)} and release ${release}`, async () => {
+        const kube = byHelm(statefulSet, values);
+        const named = await renderedName(kube, { namespace: NS, release, delivery: "helm" });
+        const helmRelease = await locateRelease(kube, named);
+        const name = { ...named, helmRelease };
+        assert.deepEqual([name.release, helmRelease?.name], [statefulSet, "vault"]);
+        assert.equal((await appliedByHelm(kube, name, await readRelease(kube, name)))?.revision, 1);
+        assert.deepEqual(upgradeArgs(name, "/chart", []).slice(0, 2), ["upgrade", "vault"]);
+      });
+
+  it("are found by the HelmRelease, too", async () => {
+    const flux = { "helm.toolkit.fluxcd.io/name": "vault", "helm.toolkit.fluxcd.io/namespace": NS };
+    const kube = new FakeKube()
+      .put(`${RELEASES}/vault`, { metadata: { name: "vault", namespace: NS }, spec: { values: {} } })
+      .put(`${SETS}/vault-openbao`, { metadata: { labels: flux } });
+    const named = await renderedName(kube, { namespace: NS, release: "vault" });
+    assert.equal(named.release, "vault-openbao");
+    assert.deepEqual(await locateRelease(kube, named), { namespace: NS, name: "vault" });
+  });
+
+  it("are found where another tool applies the chart, with Helm's record if there is one", async () => {
+    const kube = byHelm("vault-openbao").put(`/api/v1/namespaces/${NS}/configmaps/vault-openbao-config`, {});
+    const named = await renderedName(kube, { namespace: NS, release: "vault", delivery: "external" });
+    assert.equal(named.release, "vault-openbao");
+    const name = { namespace: NS, release: named.release, delivery: "external" as const };
+    const release = await readRelease(kube, name);
+    assert.equal((await appliedByHelm(kube, name, release))?.revision, 1);
+  });
+
+  for (const delivery of ["flux", "external"] as const)
+    it(`are found by Helm's record where the config says delivery ${delivery}`, async () => {
+      const kube = byHelm("bao", { fullnameOverride: "bao" });
+      const { release } = await renderedName(kube, { namespace: NS, release: "vault", delivery });
+      assert.equal(release, "bao");
+      const seen = await readDelivery(kube, { namespace: NS, release, delivery });
+      assert.deepEqual(seen, { helm: "revision 1, deployed" });
+    });
+
+  it("do not make the chart's own Ingress a stranger's, nor another release's the chart's", async () => {
+    const of = (instance: string) => ({
+      metadata: {
+        labels: { "app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": instance },
+      },
+      spec: { defaultBackend: { service: { name: "vault-openbao" } } },
+    });
+    const ingresses = `/apis/networking.k8s.io/v1/namespaces/${NS}/ingresses`;
+    const kube = new FakeKube()
+      .put(`${SETS}/vault-openbao`, { metadata: of("vault").metadata })
+      .put(`${ingresses}/own`, of("vault"))
+      .put(`${ingresses}/other`, of("vault-openbao"));
+    const routes = await readRoutes(kube, { namespace: NS, release: "vault-openbao" });
+    assert.deepEqual(routes, [{ name: "Ingress other", server: "http://vault-openbao" }]);
+  });
+
+  it("leave a name alone that leads nowhere: the gate says what is missing", async () => {
+    const name = { namespace: NS, release: "vault" };
+    assert.equal(await renderedName(new FakeKube(), name), name);
+  });
+
+  it("have pods that the policy for Raft selects by their own labels, and the usual ones need none", async () => {
+    const fixture = standaloneFixture();
+    assert.deepEqual(unusualLabels(await fixture.snapshot(), "openbao"), {});
+    const labels = { "app.kubernetes.io/name": "secrets", "app.kubernetes.io/instance": "vault" };
+    fixture.patch(STATEFUL_SET, { spec: { template: { metadata: { labels } } } });
+    const { podLabels } = unusualLabels(await fixture.snapshot(), "openbao");
+    const { spec } = networkPolicyObject({ namespace: NS, release: "openbao", podLabels }, ["Ingress"]);
+    assert.equal(selectorTakes(spec["podSelector"] as object, { ...labels, component: "server" }), true);
+  });
+});

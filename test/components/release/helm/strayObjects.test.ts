@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { removeStrayObjects } from "../../../../components/release/helm/strayObjects";
+import { HelmFixture, STANDALONE } from "../../../support/fixtures/helmFixture";
+import { RAFT_VALUES } from "../../../support/fixtures/stepContext";
+
+const SERVICES = "/api/v1/namespaces/openbao/services";
+const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
+const service = (name: string) => `apiVersion: v1\nkind: Service\nmetadata:\n  name: ${name}\n`;
+const OF_RAFT = [
+  `${service("openbao")}spec:\n  selector: { component: server, openbao-active: "true" }\n`,
+  ...["openbao-active", "openbao-standby"].map(service),
+  "apiVersion: policy/v1\nkind: PodDisruptionBudget\nmetadata:\n  name: openbao\n",
+].join("---\n");
+
+/** An upgrade to Raft has failed, and the next one has brought the old values back. */
+async function afterFailedUpgrade(values: object = RAFT_VALUES) {
+  const fixture = new HelmFixture("rollback-resume", [
+    { revision: 5, status: "failed", values, manifest: OF_RAFT },
+    {
+      revision: 6,
+      values: STANDALONE,
+      manifest: `${service("openbao")}spec:\n  selector: { component: server }\n`,
+    },
+  ]);
+  const ofHelm = { metadata: { annotations: { "meta.helm.sh/release-name": "openbao" } } };
+  fixture.kube
+    .put(`${SERVICES}/openbao`, ofHelm)
+    .put(`${SERVICES}/openbao-active`, ofHelm)
+    .put(BUDGET, ofHelm);
+  fixture.kube.put(`${SERVICES}/openbao-standby`, { metadata: { labels: { made: "by hand" } } });
+  const context = fixture.context;
+  const release = await fixture.readRelease();
+  const removed = () => fixture.kube.writes.filter(({ verb }) => verb === "remove").map(({ path }) => path);
+  return { kube: fixture.kube, context, release, said: fixture.said, removed };
+}
+
+describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
+  it("are removed by the rollback, unless the release still has them or Helm has not made them", async () => {
+    const { context, release, removed } = await afterFailedUpgrade();
+    await removeStrayObjects(context, release);
+    await removeStrayObjects(context, release);
+    assert.deepEqual(removed(), [`${SERVICES}/openbao-active`, BUDGET]);
+  });
+
+  it("include fields, such as the label by which the UI's Service looks for a leader", async () => {
+    const { kube, context, release } = await afterFailedUpgrade();
+    await removeStrayObjects(context, release);
+    const patches = kube.writes
+      .filter(({ verb }) => verb === "mergePatch")
+      .map(({ path, body }) => [path, body]);
+    assert.deepEqual(patches, [[`${SERVICES}/openbao`, { spec: { selector: { "openbao-active": null } } }]]);
+  });
+
+  it("do not include those of a failed upgrade of the user's own", async () => {
+    const { context, release, removed } = await afterFailedUpgrade(STANDALONE);
+    await removeStrayObjects(context, release);
+    assert.deepEqual(removed(), []);
+  });
+
+  it("are named with the command where this user may not remove them", async () => {
+    const { kube, context, release, said } = await afterFailedUpgrade();
+    kube.fail("remove", BUDGET, 403);
+    await removeStrayObjects(context, release);
+    assert.match(
+      said.at(-1)!,
+      /\nkubectl -n openbao delete --ignore-not-found poddisruptionbudget\/openbao$/,
+    );
+  });
+
+  it("stay once the run has lost its Lease (F9)", async () => {
+    const { context, release, removed } = await afterFailedUpgrade();
+    const fence = { ...context.fence, assertHeld: () => Promise.reject(new Error("lost")) };
+    await assert.rejects(removeStrayObjects({ ...context, fence }, release), /lost/);
+    assert.deepEqual(removed(), []);
+  });
+});

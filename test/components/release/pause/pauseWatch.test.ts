@@ -1,0 +1,314 @@
+import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
+import { readJournal } from "../../../../components/cluster/journal";
+import { OWNER_RIGHTS } from "../../../../components/gate/rights/ownerRights";
+import { rightName } from "../../../../components/cluster/right";
+import { applyRelease } from "../../../../components/release/applyRelease";
+import { whilePaused } from "../../../../components/release/pause/pauseWatch";
+import { runPhases } from "../../../../components/steps/runStep";
+import { APPLYING_ANNOTATION } from "../../../../components/release/helmRelease";
+import { KubeError } from "../../../../components/cluster/kubeClient";
+import { pause } from "../../../../components/steps/cutover/pause";
+import { heldPath } from "../../../../components/release/helm/heldRelease";
+import type { Step } from "../../../../components/run/step";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
+import { RELEASE, SCALE, StepFixture, RAFT_VALUES } from "../../../support/fixtures/stepContext";
+import {
+  CRON_JOB,
+  forAnswer,
+  forPod,
+  pausedFixture,
+  resumeAs,
+  stepOf,
+} from "../../../support/fixtures/pausedFixture";
+import { recordingRights } from "../../../support/usedRights";
+import { refuses } from "../../../support/refuses";
+import { managedBy } from "../../../support/fakes/fakeFields";
+import { HelmFixture } from "../../../support/fixtures/helmFixture";
+
+describe("somebody ends the pause while a step is at work (hazard F53)", () => {
+  let fixture: StepFixture;
+  beforeEach(async () => (fixture = await pausedFixture()));
+
+  for (const [name, path] of [
+    ["the HelmRelease", RELEASE],
+    ["the Kustomization", OWNER],
+  ] as const) {
+    for (const beat of ["act", "verify"] as const) {
+      for (const [what, wait] of [
+        ["for an object", forPod],
+        ["for an answer of a server", forAnswer],
+      ] as const) {
+        it(`ends the wait ${what} in ${beat} at once: ${name} is resumed`, async () => {
+          const step = stepOf(beat, async (ctx) => {
+            setImmediate(() => void resumeAs(fixture, path));
+            await wait(ctx);
+          });
+          await refuses(
+            fixture.run(step),
+            "F53",
+            new RegExp(`resumed ${path.split("/").slice(-2).join("/")}`),
+          );
+          const beats = (await readJournal(fixture.kube, "openbao")).map(
+            (entry) => `${entry.step} ${entry.beat}`,
+          );
+          assert.equal(beats.includes("pause done") && !beats.includes("some done"), true, beats.join());
+          assert.equal(fixture.kube.peek<{ spec: { suspend: boolean } }>(path)!.spec.suspend, false);
+        });
+      }
+    }
+  }
+
+  it("holds before the next act that cannot be taken back, with no watch and no time between", async () => {
+    const step = stepOf("act", async (ctx) => {
+      await resumeAs(fixture, CRON_JOB);
+      await ctx.fence.assertHeld();
+      await ctx.kube.mergePatch(SCALE, { spec: { replicas: 3 } });
+    });
+    await refuses(fixture.run(step), "F53", /resumed cronjobs\/vault-backup/);
+    assert.deepEqual(fixture.kube.writesTo(SCALE), []);
+  });
+
+  it("is seen by a look where nothing is watched: a CronJob in the middle of a wait", async () => {
+    const work = whilePaused(
+      fixture.context,
+      async (ctx) => {
+        await resumeAs(fixture, CRON_JOB);
+        await forPod(ctx);
+      },
+      20,
+    );
+    await refuses(work, "F53", /resumed cronjobs\/vault-backup/);
+  });
+
+  it("is seen when the HelmRelease is deleted", async () => {
+    const step = stepOf("act", async (ctx) => {
+      setImmediate(() => fixture.kube.drop(RELEASE));
+      await forPod(ctx);
+    });
+    await refuses(
+      fixture.run(step),
+      "F53",
+      /helmreleases\/openbao.*somebody deleted it during the migration/,
+    );
+  });
+
+  it("lists and watches the Kustomization, for which the gate asks beforehand (F59)", async () => {
+    const used = new Set<string>();
+    const step = stepOf("act", async (ctx) => {
+      setImmediate(() => void fixture.pod0("rev-1"));
+      await forPod(ctx);
+    });
+    await runPhases(step, { ...fixture.context, kube: recordingRights(fixture.kube, used) });
+    const watches = (names: Iterable<string>) =>
+      [...names].filter((name) => /^(list|watch) kustomizations/.test(name)).sort();
+    assert.deepEqual(watches(OWNER_RIGHTS.map(rightName)), watches(used));
+    assert.equal(watches(used).length, 2);
+  });
+
+  it("leaves a paused cluster alone: the work goes on, and nothing is left that waits", async () => {
+    const step = stepOf("act", async (ctx) => {
+      setImmediate(() => void fixture.pod0("rev-1"));
+      await forPod(ctx);
+      await fixture.kube.mergePatch(RELEASE, { metadata: { annotations: { mine: "kept" } } });
+    });
+    assert.equal((await fixture.run(step)).result, "done");
+  });
+});
+
+describe("somebody ends the pause while Flux is let to apply the values once (hazard F53)", () => {
+  const opened = (fixture: StepFixture, act: () => unknown) => {
+    fixture.kube.onWrite(({ path, body }) => {
+      if (path === RELEASE && JSON.stringify(body).includes('"suspend":false'))
+        setImmediate(() => void act());
+    });
+    const step = stepOf("act", (ctx) => applyRelease(ctx, () => Promise.resolve("not yet")));
+    return fixture.run(step);
+  };
+  const release = (fixture: StepFixture) =>
+    fixture.kube.peek<{ metadata: { annotations: Record<string, string> }; spec: { suspend: boolean } }>(
+      RELEASE,
+    )!;
+
+  it("closes what this program opened, and nothing else", async () => {
+    const fixture = await pausedFixture();
+    await refuses(
+      opened(fixture, () =>
+        fixture.kube.put(OWNER, { metadata: { name: "apps" }, spec: { suspend: false } }),
+      ),
+      "F53",
+      /resumed kustomizations\/apps/,
+    );
+    assert.equal(release(fixture).spec.suspend, true);
+    assert.equal(release(fixture).metadata.annotations[APPLYING_ANNOTATION], undefined);
+    assert.equal(fixture.kube.peek<{ spec: { suspend: boolean } }>(OWNER)!.spec.suspend, false);
+  });
+
+  it("never suspends a HelmRelease again that somebody has taken over: our mark is gone", async () => {
+    const fixture = await pausedFixture();
+    await refuses(
+      opened(fixture, () =>
+        fixture.kube.mergePatch(RELEASE, { metadata: { annotations: { [APPLYING_ANNOTATION]: null } } }),
+      ),
+      "F53",
+      /resumed helmreleases\/openbao/,
+    );
+    assert.equal(release(fixture).spec.suspend, false);
+  });
+});
+
+describe("the watch over the pause, at its edges (hazard F53)", () => {
+  it("stays ended though somebody suspends it again: what was written in between is not known", async () => {
+    const fixture = await pausedFixture();
+    const step = stepOf("act", async (ctx) => {
+      await resumeAs(fixture, OWNER);
+      await ctx.fence.assertHeld().catch(() => undefined);
+      await fixture.kube.mergePatch(OWNER, { spec: { suspend: true } });
+      await ctx.fence.assertHeld();
+      await ctx.kube.mergePatch(SCALE, { spec: { replicas: 3 } });
+    });
+    await refuses(fixture.run(step), "F53", /resumed kustomizations\/apps/);
+    assert.deepEqual(fixture.kube.writesTo(SCALE), []);
+  });
+
+  it("never stands in for the Lease: a fence that is lost ends the step before its act (F10)", async () => {
+    const fixture = await pausedFixture();
+    const fence = {
+      ...fixture.context.fence,
+      assertHeld: () => Promise.reject(new Error("the Lease is lost")),
+    };
+    const work = whilePaused({ ...fixture.context, fence }, (ctx) => ctx.fence.assertHeld());
+    await assert.rejects(work, /the Lease is lost/);
+  });
+
+  it("is seen by a look where the watch cannot be had, which is said and ends nothing", async () => {
+    const fixture = await pausedFixture();
+    const said: string[] = [];
+    const kube = Object.create(fixture.kube) as typeof fixture.kube;
+    kube.waitFor = () => Promise.reject(new KubeError("no right to watch", 403, "Forbidden"));
+    const work = whilePaused(
+      { ...fixture.context, kube, log: (line) => void said.push(line) },
+      async () => {
+        setImmediate(() => void resumeAs(fixture, OWNER));
+        await forAnswer();
+      },
+      20,
+    );
+    await refuses(work, "F53", /resumed kustomizations\/apps/);
+    assert.match(said.join(), /cannot watch.*no right to watch/);
+  });
+
+  it("is seen by the watch after one that ended by its time", async () => {
+    const fixture = await pausedFixture();
+    const kube = Object.create(fixture.kube) as typeof fixture.kube;
+    let ends = 2;
+    kube.waitFor = (...wanted) =>
+      ends-- > 0 ? Promise.reject(new KubeError("waited", 0, "Timeout")) : fixture.kube.waitFor(...wanted);
+    const work = whilePaused({ ...fixture.context, kube }, async () => {
+      setImmediate(() => void resumeAs(fixture, OWNER));
+      await forAnswer();
+    });
+    await refuses(work, "F53", /resumed kustomizations\/apps/);
+  });
+
+  it("is not said of an API server that fails in a look: that tells nothing", async () => {
+    const fixture = await pausedFixture();
+    let failing = 3;
+    fixture.kube.answer("get", /cronjobs$/, (path) => {
+      if (failing-- > 0) throw new KubeError(`${path}: HTTP 503`, 503, "Down");
+      return undefined;
+    });
+    const work = whilePaused(
+      fixture.context,
+      async (ctx) => {
+        setTimeout(() => void fixture.pod0("rev-1"), 100);
+        await forPod(ctx);
+        return failing;
+      },
+      20,
+    );
+    assert.ok((await work) <= 0);
+  });
+
+  it("sees a value that somebody writes in the middle of a wait, by field and writer (I1)", async () => {
+    const fixture = new StepFixture("pause");
+    Object.assign(fixture.context.input, { podTimeoutSeconds: 4 });
+    const { metadata, ...release } = ownedRelease({ values: RAFT_VALUES });
+    const field = ["spec", "values", "server", "ha", "enabled"];
+    const managedFields = [managedBy("kustomize-controller", "Apply", "2026-11-24T10:00:00Z", [field])];
+    fixture.kube.put(RELEASE, { ...release, metadata: { ...metadata, managedFields } });
+    fixture.kube.put(OWNER, { metadata: { name: "apps" }, spec: {} });
+    await fixture.run(pause);
+    const values = { server: { standalone: { enabled: true } } };
+    const step = stepOf("act", async () => {
+      setImmediate(() => {
+        void fixture.kube.mergePatch(RELEASE, { spec: { values } }, { fieldManager: "kubectl-edit" });
+      });
+      await forAnswer();
+    });
+    await refuses(
+      fixture.run(step),
+      "F53",
+      /spec\.values\.server\.standalone\.enabled by kubectl-edit \(Update/,
+    );
+  });
+
+  it("sees with delivery helm that the Secret of the pause is removed, and takes the Secret for no HelmRelease", async () => {
+    const helm = new HelmFixture("pause");
+    await helm.runAs(pause);
+    const looks = () => helm.kube.reads.filter((path) => path.endsWith("/cronjobs")).length;
+    const before = looks();
+    await whilePaused(helm.context, () => delay(50));
+    assert.equal(looks() - before, 1);
+    const work = whilePaused(helm.context, async () => {
+      setImmediate(() => helm.kube.drop(heldPath("openbao")));
+      await forAnswer();
+    });
+    await refuses(work, "F53", /openbao-raft-migration-release/);
+  });
+
+  it("ends with the work: no look and no watch comes after it", async () => {
+    const fixture = await pausedFixture();
+    await whilePaused(fixture.context, () => delay(50), 5);
+    // What was under way at the end may still be answered.
+    await delay(20);
+    const reads = fixture.kube.reads.length;
+    await resumeAs(fixture, OWNER);
+    await delay(60);
+    assert.deepEqual(fixture.kube.reads.slice(reads), []);
+  });
+
+  it("is not asked of a step that does not need it", async () => {
+    const fixture = await pausedFixture();
+    await resumeAs(fixture, OWNER);
+    const { needsPause: _none, ...step } = stepOf("act", () => Promise.resolve());
+    assert.equal((await fixture.run(step)).result, "done");
+  });
+
+  it("holds what comes between the last look and the end: the step is not done", async () => {
+    const fixture = await pausedFixture();
+    for (const beat of ["act", "verify"] as const) {
+      const step = stepOf(beat, async (ctx) => {
+        await resumeAs(fixture, CRON_JOB);
+        // Seen by this look, whose refusal the step itself overhears.
+        if (beat === "verify") await ctx.fence.assertHeld().catch(() => undefined);
+      });
+      await refuses(fixture.run(step), "F53", /resumed cronjobs\/vault-backup/);
+      await fixture.kube.mergePatch(CRON_JOB, { spec: { suspend: true } });
+    }
+  });
+
+  it("holds before the act of a pause that ended since the step looked", async () => {
+    const fixture = await pausedFixture();
+    let acted = false;
+    const step: Step = {
+      ...stepOf("act", () => Promise.resolve((acted = true))),
+      observe: async () => {
+        await resumeAs(fixture, CRON_JOB);
+        return { state: "todo", observed: {} };
+      },
+    };
+    await refuses(fixture.run(step), "F53", /resumed cronjobs\/vault-backup/);
+    assert.equal(acted, false);
+  });
+});

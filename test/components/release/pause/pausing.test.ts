@@ -1,0 +1,557 @@
+import assert from "node:assert/strict";
+import { JOURNAL_NAME } from "../../../../components/cluster/journal";
+import { applyReplicas } from "../../../../components/steps/replicas/applyReplicas";
+import { flip } from "../../../../components/steps/cutover/flip";
+import { pause } from "../../../../components/steps/cutover/pause";
+import { resume } from "../../../../components/steps/land/resume";
+import { roll } from "../../../../components/steps/cutover/roll";
+import {
+  APPLYING_ANNOTATION,
+  PAUSED_ANNOTATION,
+  UPGRADE_ANNOTATION,
+  type HelmRelease,
+} from "../../../../components/release/helmRelease";
+import { VALUES_ANNOTATION, valuesRecord } from "../../../../components/release/values/originalValues";
+import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin";
+import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
+import { RELEASE, RAFT_VALUES, StepFixture, JOBS } from "../../../support/fixtures/stepContext";
+import { refuses } from "../../../support/refuses";
+import { noServer, annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
+import { CRON_JOB, stepOf } from "../../../support/fixtures/pausedFixture";
+
+/** What the policy helm-release-remediation-retries of devantler-tech/platform writes, at every write. */
+const FORCED = { retries: 3, remediateLastFailure: true };
+const RELEASE_READY = [{ type: "Ready", status: "True" }];
+const UPGRADING = [...RELEASE_READY, { type: "Reconciling", status: "True", reason: "Progressing" }];
+const SEED_JOB = `${JOBS}/vault-seed`;
+const BUSY = [{ type: "Reconciling", status: "True", reason: "Progressing", observedGeneration: 1 }];
+const READY = [{ type: "Ready", status: "True", observedGeneration: 99 }];
+const JOURNAL = `/api/v1/namespaces/openbao/configmaps/${JOURNAL_NAME}`;
+const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
+const UPGRADE = { crds: "Skip", remediation: { retries: 5, strategy: "rollback" } };
+
+interface Paused {
+  metadata: { annotations?: Record<string, string> };
+  spec: { suspend?: boolean; upgrade?: Record<string, unknown> };
+}
+
+interface Before {
+  readonly release?: object;
+  readonly annotations?: Record<string, string>;
+  readonly owner?: object;
+  readonly ownerAnnotations?: Record<string, string>;
+  readonly job?: object;
+}
+
+/** The three writers as the user has them before the pause. */
+function fixtureOf(before: Before = {}): StepFixture {
+  const fixture = new StepFixture("pause");
+  fixture.kube.put(RELEASE, ownedRelease({ upgrade: UPGRADE, ...before.release }, before.annotations));
+  fixture.kube.put(OWNER, {
+    metadata: { name: "apps", generation: 1, annotations: before.ownerAnnotations ?? {} },
+    spec: { interval: "1m", timeout: "1s", ...before.owner },
+    // As kustomize-controller leaves it: all of this generation is applied.
+    status: { conditions: READY },
+  });
+  fixture.kube.put(CRON_JOB, { metadata: { name: "vault-backup" }, spec: { suspend: false, ...before.job } });
+  return fixture;
+}
+
+const peek = (fixture: StepFixture, path: string) => fixture.kube.peek<Paused>(path)!;
+
+/** Spec and annotations of all three writers, without what Flux's "reconcile now" leaves. */
+function asFound(fixture: StepFixture): unknown {
+  return [RELEASE, OWNER, CRON_JOB].map((path) => {
+    const { metadata, spec } = peek(fixture, path);
+    const { ["reconcile.fluxcd.io/requestedAt"]: _asked, ...annotations } = metadata.annotations ?? {};
+    return JSON.parse(JSON.stringify({ spec, annotations })) as unknown;
+  });
+}
+
+/** The move has been made by hand and landed, and Flux is resumed. */
+async function landAndResume(fixture: StepFixture): Promise<void> {
+  fixture.onRaft().statefulSet(3);
+  // What Git says is not looked at here.
+  const git = { checkout: ".", branch: "openbao-raft", replicasVariable: "openbao_replicas", push: false };
+  Object.assign(fixture.context.input, { git });
+  await fixture.done("land-git");
+  await fixture.runAs(resume);
+}
+
+/** @param conditions what kustomize-controller has said of the owner; it has said nothing when absent. */
+function ownedFixture(spec: object = {}, conditions?: readonly object[]): StepFixture {
+  const fixture = new StepFixture("pause");
+  fixture.kube.put(RELEASE, ownedRelease());
+  putOwner(fixture, { spec: { timeout: "100ms", ...spec } }, conditions);
+  return fixture;
+}
+
+function putOwner(fixture: StepFixture, owner: object, conditions: readonly object[] | undefined): void {
+  fixture.kube.put(OWNER, {
+    metadata: { name: "apps", generation: 1 },
+    ...owner,
+    ...(conditions && { status: { conditions } }),
+  });
+}
+
+/** kustomize-controller applies the parent, whose Git says `suspend: false` for the owner, or for what `path` names. */
+async function parentRuns(fixture: StepFixture, path = OWNER): Promise<void> {
+  if (peek(fixture, path).metadata.annotations?.[RECONCILE] === "disabled") return;
+  await fixture.kube.mergePatch(path, { spec: { suspend: false } });
+}
+
+/** Its waits are short. */
+function idleFixture(): StepFixture {
+  const fixture = ownedFixture();
+  Object.assign(fixture.context.input, { podTimeoutSeconds: 0.2 });
+  return fixture;
+}
+
+/** As helm-controller writes it: a run says Reconciling at once, and which generation it saw at its end. */
+const setReleaseStatus = (fixture: StepFixture, conditions: readonly object[], observedGeneration: number) =>
+  fixture.kube.patch(RELEASE, { status: { conditions, observedGeneration } });
+
+const putJob = (fixture: StepFixture, status: object) =>
+  fixture.kube.put(SEED_JOB, { metadata: { name: "vault-seed" }, spec: {}, status });
+
+interface Cluster {
+  readonly fixture: StepFixture;
+  /** Whether the policy acts on the HelmRelease. */
+  policy: boolean;
+}
+
+function clusterOf(upgrade: object | undefined): Cluster {
+  const cluster = { fixture: fixtureOf({ release: { upgrade } }), policy: true };
+  const { kube } = cluster.fixture;
+  kube.onWrite(({ path }) => {
+    if (path !== RELEASE || !cluster.policy) return;
+    const { spec, ...rest } = kube.peek<HelmRelease>(RELEASE)!;
+    kube.put(RELEASE, { ...rest, spec: { ...spec, upgrade: { ...spec?.upgrade, remediation: FORCED } } });
+  });
+  return cluster;
+}
+
+const upgradeOf = ({ fixture }: Cluster) => fixture.kube.peek<HelmRelease>(RELEASE)!.spec?.upgrade;
+
+async function refusesToPause(cluster: Cluster): Promise<void> {
+  await refuses(
+    cluster.fixture.runAs(pause),
+    "F54",
+    /"retries":3,"remediateLastFailure":true.*Kyverno.*run pulumi up again/,
+  );
+}
+
+describe("pausing every writer (hazards I1, I38)", () => {
+  it("suspends the Kustomization before the HelmRelease, and the CronJobs too, with Flux's remediation off", async () => {
+    const fixture = fixtureOf();
+    await fixture.runAs(pause);
+    const paths = fixture.kube.writesBesideJournal().map(({ path }) => path);
+    // The first asks Flux to reconcile it once, before anything is paused.
+    assert.deepEqual(paths, [RELEASE, OWNER, RELEASE, CRON_JOB]);
+    for (const path of paths) assert.equal(peek(fixture, path).spec.suspend, true, path);
+    assert.deepEqual(peek(fixture, RELEASE).spec.upgrade, {
+      crds: "Skip",
+      disableWait: true,
+      remediation: { retries: 0, strategy: "rollback", remediateLastFailure: false },
+    });
+    assert.equal(peek(fixture, RELEASE).metadata.annotations?.[RECONCILE], "disabled");
+  });
+
+  it("goes on where a killed run stopped: a HelmRelease that is paused alone is not enough", async () => {
+    const fixture = fixtureOf();
+    await fixture.runAs(pause);
+    fixture.kube.put(CRON_JOB, { metadata: { name: "vault-backup" }, spec: { suspend: false } });
+    assert.equal((await fixture.runAs(pause)).result, "done");
+    assert.equal(peek(fixture, CRON_JOB).spec.suspend, true);
+  });
+
+  it("writes nothing when all is paused", async () => {
+    const fixture = fixtureOf();
+    await fixture.runAs(pause);
+    fixture.kube.writes.length = 0;
+    assert.equal((await fixture.runAs(pause)).result, "already-done");
+    assert.deepEqual(fixture.kube.writes, []);
+  });
+});
+
+describe("resuming puts back exactly what was there", () => {
+  const cases: Record<string, Before> = {
+    "nothing was set": {},
+    "suspend: false was written out": { release: { suspend: false }, owner: { suspend: false } },
+    "the user's HelmRelease was suspended": { release: { suspend: true } },
+    "the user's Kustomization was suspended": { owner: { suspend: true } },
+    "the user's CronJob was suspended": { job: { suspend: true } },
+    "the user had told kustomize-controller to leave the HelmRelease alone": {
+      annotations: { [RECONCILE]: "disabled", mine: "kept" },
+    },
+    "the user had told the Kustomization's parent to leave it alone": {
+      ownerAnnotations: { [RECONCILE]: "disabled", mine: "kept" },
+    },
+    "the user's Kustomization was suspended, and another value stood there": {
+      owner: { suspend: true },
+      ownerAnnotations: { [RECONCILE]: "ssa" },
+    },
+    "the user had no spec.upgrade": { release: { upgrade: undefined } },
+  };
+  for (const [title, before] of Object.entries(cases)) {
+    it(title, async () => {
+      const fixture = fixtureOf(before);
+      const found = asFound(fixture);
+      await fixture.runAs(pause);
+      assert.notDeepEqual(asFound(fixture), found);
+      await landAndResume(fixture);
+      assert.deepEqual(asFound(fixture), found);
+    });
+  }
+
+  it("also after a run that died in the middle of pausing, and a second one that went on", async () => {
+    const fixture = fixtureOf({ annotations: { [RECONCILE]: "ssa" }, owner: { suspend: false } });
+    const found = asFound(fixture);
+    let writes = 0;
+    fixture.kube.onWrite(({ path }) => {
+      if (!path.includes("configmaps") && ++writes === 2) throw new Error("killed");
+    });
+    await assert.rejects(fixture.runAs(pause), /killed/);
+    await fixture.runAs(pause);
+    await landAndResume(fixture);
+    assert.deepEqual(asFound(fixture), found);
+  });
+
+  it("refuses to put an outdated spec.upgrade over one that was changed meanwhile (hazard F53)", async () => {
+    const fixture = fixtureOf();
+    await fixture.runAs(pause);
+    await fixture.kube.mergePatch(RELEASE, { spec: { upgrade: { remediation: { retries: 9 } } } });
+    await refuses(landAndResume(fixture), "F53", /spec\.upgrade.*"retries":9.*run pulumi up again/s);
+    assert.deepEqual(peek(fixture, RELEASE).spec.upgrade?.["remediation"], {
+      retries: 9,
+      strategy: "rollback",
+      remediateLastFailure: false,
+    });
+    await fixture.kube.mergePatch(RELEASE, { metadata: { annotations: { [UPGRADE_ANNOTATION]: null } } });
+    await fixture.runAs(resume);
+    assert.equal(peek(fixture, RELEASE).spec.suspend, undefined);
+    assert.equal((peek(fixture, RELEASE).spec.upgrade?.["remediation"] as { retries: number }).retries, 9);
+  });
+
+  it("does nothing to a HelmRelease that somebody suspends after landing", async () => {
+    const fixture = fixtureOf();
+    await fixture.runAs(pause);
+    await landAndResume(fixture);
+    await fixture.kube.mergePatch(RELEASE, { spec: { suspend: true } });
+    fixture.kube.writes.length = 0;
+    assert.equal((await fixture.runAs(resume)).result, "already-done");
+    assert.deepEqual(fixture.kube.writes, []);
+  });
+});
+
+describe("somebody resumes Flux in the middle (hazard F53)", () => {
+  const resumed: Record<string, (fixture: StepFixture) => Promise<unknown>> = {
+    "helmreleases/openbao": (fixture) => fixture.kube.mergePatch(RELEASE, { spec: { suspend: false } }),
+    "kustomizations/apps": (fixture) => fixture.kube.mergePatch(OWNER, { spec: { suspend: null } }),
+    "cronjobs/vault-backup": (fixture) => fixture.kube.mergePatch(CRON_JOB, { spec: { suspend: false } }),
+  };
+
+  async function stopped(before: Before = {}): Promise<StepFixture> {
+    const fixture = fixtureOf(before);
+    await fixture.runAs(pause);
+    await fixture.kube.mergePatch(RELEASE, { spec: { values: RAFT_VALUES } });
+    return fixture.stopped();
+  }
+
+  for (const [name, act] of Object.entries(resumed)) {
+    it(`is refused by name, and nothing is flipped back: ${name}`, async () => {
+      const fixture = await stopped();
+      await act(fixture);
+      fixture.kube.writes.length = 0;
+      await refuses(
+        fixture.runAs(pause),
+        "F53",
+        new RegExp(`resumed ${name} during the migration.*run pulumi up again`),
+      );
+      await refuses(fixture.runAs(roll), "F53", new RegExp(`resumed ${name} during the migration`));
+      assert.deepEqual(fixture.kube.writes, []);
+    });
+  }
+
+  it("is refused after a pause that was killed at its end, and found done by the next run", async () => {
+    const fixture = await stopped();
+    const journal = fixture.kube.peek<{ data: Record<string, string> }>(JOURNAL)!;
+    const data = Object.fromEntries(
+      Object.entries(journal.data).map(([key, text]) =>
+        key.endsWith(".pause.done") ? [key, text.replace('"beat":"done"', '"beat":"found"')] : [key, text],
+      ),
+    );
+    assert.notDeepEqual(data, journal.data);
+    fixture.kube.put(JOURNAL, { ...journal, data });
+    await resumed["helmreleases/openbao"]!(fixture);
+    fixture.kube.writes.length = 0;
+    await refuses(fixture.runAs(pause), "F53", /resumed helmreleases\/openbao during the migration/);
+    assert.deepEqual(fixture.kube.writes, []);
+  });
+
+  it("is refused for a Kustomization that the user had suspended before us", async () => {
+    const fixture = await stopped({ owner: { suspend: true } });
+    await fixture.kube.mergePatch(OWNER, { spec: { suspend: false } });
+    await refuses(fixture.runAs(roll), "F53", /kustomizations\/apps/);
+  });
+
+  it("is seen after the act, too", async () => {
+    const fixture = await stopped();
+    const step = {
+      ...stepOf("act", () => resumed["helmreleases/openbao"]!(fixture)),
+      verify: () => Promise.reject(new Error("not reached")),
+    };
+    await refuses(fixture.runAs(step), "F53", /helmreleases\/openbao/);
+  });
+
+  it("is not what step resume began: killed in between, with Pulumi's state lost, every step goes on (F5)", async () => {
+    const fixture = await stopped();
+    fixture.onRaft().statefulSet(3);
+    await fixture.done("land-git");
+    await fixture.done("apply-replicas");
+    const values = { server: { ha: { ...RAFT_VALUES.server.ha, replicas: 3 } } };
+    await fixture.kube.mergePatch(RELEASE, { spec: { values } });
+    await fixture.wrote("resume", "act");
+    await resumed["helmreleases/openbao"]!(fixture);
+    fixture.kube.writes.length = 0;
+    for (const step of [pause, flip, applyReplicas])
+      assert.equal((await fixture.runAs(step)).result, "already-done", step.id);
+    assert.deepEqual(fixture.kube.writesBesideJournal(), [], "nothing is paused again");
+    await fixture.runAs(resume);
+    assert.equal(peek(fixture, OWNER).spec.suspend, undefined);
+    assert.equal(peek(fixture, CRON_JOB).spec.suspend, false);
+  });
+
+  it("goes on once it is suspended again, and still knows what was there at first", async () => {
+    const fixture = await stopped({ annotations: { [RECONCILE]: "ssa" } });
+    // As an editor of the whole object would: our marks are gone with it.
+    await fixture.kube.mergePatch(RELEASE, {
+      metadata: { annotations: { [PAUSED_ANNOTATION]: null, [RECONCILE]: null } },
+      spec: { suspend: true },
+    });
+    await fixture.runAs(pause);
+    await landAndResume(fixture);
+    const { metadata, spec } = peek(fixture, RELEASE);
+    assert.equal(metadata.annotations?.[RECONCILE], "ssa");
+    assert.equal(spec.suspend, undefined);
+    assert.deepEqual(spec.upgrade, UPGRADE);
+  });
+
+  it("is not what a run of ours left that was killed while it let Flux apply the values once", async () => {
+    const fixture = await stopped();
+    await fixture.kube.mergePatch(RELEASE, {
+      metadata: { annotations: { [APPLYING_ANNOTATION]: "tester" } },
+      spec: { suspend: false },
+    });
+    await fixture.runAs(pause);
+    assert.equal(peek(fixture, RELEASE).spec.suspend, true);
+    assert.equal(peek(fixture, RELEASE).metadata.annotations?.[APPLYING_ANNOTATION], undefined);
+  });
+
+  it("before the stop does no harm: it is paused again, with what is there now", async () => {
+    const fixture = fixtureOf();
+    await fixture.runAs(pause);
+    await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false, upgrade: { timeout: "1m" } } });
+    await fixture.runAs(pause);
+    assert.equal(peek(fixture, RELEASE).spec.suspend, true);
+    const kept = peek(fixture, RELEASE).metadata.annotations?.[UPGRADE_ANNOTATION] ?? "";
+    assert.equal((JSON.parse(kept) as { timeout: string }).timeout, "1m");
+  });
+});
+
+describe("a parent whose Git says suspend: false for the owner (hazards I38, F53)", () => {
+  for (const suspend of [undefined, false, true]) {
+    it(`does not un-suspend it in the outage: suspend was ${suspend ?? "absent"} before`, async () => {
+      const fixture = ownedFixture({ suspend });
+      await fixture.runAs(pause);
+      await parentRuns(fixture);
+      assert.equal(peek(fixture, OWNER).spec.suspend, true);
+    });
+  }
+
+  it("is kept away by a second run, too, where an older version of this program paused without it", async () => {
+    const fixture = ownedFixture();
+    await fixture.runAs(pause);
+    await fixture.kube.mergePatch(OWNER, { metadata: { annotations: { [RECONCILE]: null } } });
+    await fixture.runAs(pause);
+    await parentRuns(fixture);
+    assert.equal(peek(fixture, OWNER).spec.suspend, true);
+  });
+
+  for (const killedAt of [1, 2, 3, 4]) {
+    it(`takes it over again though the resuming was killed at its write ${killedAt}`, async () => {
+      const fixture = ownedFixture({}, READY);
+      await fixture.runAs(pause);
+      fixture.onRaft().statefulSet(3);
+      await fixture.done("land-git");
+      let writes = 0;
+      fixture.kube.onWrite(({ path }) => {
+        if (!path.includes("configmaps") && ++writes === killedAt) throw new Error("killed");
+      });
+      await assert.rejects(fixture.runAs(resume), /killed/);
+      await fixture.runAs(resume);
+      const { metadata, spec } = peek(fixture, OWNER);
+      assert.deepEqual(metadata.annotations, {});
+      assert.equal(spec.suspend, undefined);
+      assert.equal(peek(fixture, RELEASE).spec.suspend, undefined);
+    });
+  }
+});
+
+describe("a run of the owner that began before it was suspended (hazards I1, I38)", () => {
+  it("is waited for before the HelmRelease is touched, in bounds, and by name", async () => {
+    const fixture = ownedFixture({}, BUSY);
+    await assert.rejects(
+      fixture.runAs(pause),
+      /waited 1\.1 s for Kustomization apps to finish the run.*run pulumi up again/,
+    );
+    assert.equal(peek(fixture, OWNER).spec.suspend, true);
+    assert.equal(peek(fixture, RELEASE).spec.suspend, undefined);
+  });
+
+  it("is over when it says so: what it wrote last counts as the old values", async () => {
+    const fixture = ownedFixture({}, BUSY);
+    fixture.kube.onWrite(({ path }) => {
+      if (path !== OWNER) return;
+      setImmediate(() => {
+        const release = fixture.kube.peek<Record<string, unknown>>(RELEASE)!;
+        const values = { server: { standalone: { enabled: "as the last run says" } } };
+        fixture.kube.put(RELEASE, { ...release, spec: { values } });
+        putOwner(fixture, fixture.kube.peek(OWNER)!, READY);
+      });
+    });
+    assert.equal((await fixture.runAs(pause)).result, "done");
+    assert.match(
+      peek(fixture, RELEASE).metadata.annotations?.[VALUES_ANNOTATION] ?? "",
+      /as the last run says/,
+    );
+  });
+
+  it("makes a second run wait, too", async () => {
+    const fixture = ownedFixture();
+    await fixture.runAs(pause);
+    putOwner(fixture, fixture.kube.peek(OWNER)!, BUSY);
+    await assert.rejects(fixture.runAs(pause), /Kustomization apps to finish the run/);
+  });
+
+  const idle: Record<string, readonly object[] | undefined> = {
+    "no controller has said anything": undefined,
+    "it is ready": READY,
+    "its last run failed, and would be tried again": [
+      { type: "Ready", status: "False", reason: "HealthCheckFailed" },
+      { type: "Reconciling", status: "True", reason: "ProgressingWithRetry" },
+    ],
+  };
+  for (const [title, conditions] of Object.entries(idle)) {
+    it(`there is none: ${title}`, async () => {
+      assert.equal((await ownedFixture({}, conditions).runAs(pause)).result, "done");
+    });
+  }
+});
+
+describe("a CronJob that another Kustomization applies, whose Git says suspend: false (hazards I38, F53)", () => {
+  it("stays suspended while that one runs, and is left to it again at the end", async () => {
+    const fixture = ownedFixture({}, READY);
+    fixture.kube.put(CRON_JOB, { metadata: { name: "vault-backup" }, spec: { suspend: false } });
+    await fixture.runAs(pause);
+    await parentRuns(fixture, CRON_JOB);
+    assert.equal(peek(fixture, CRON_JOB).spec.suspend, true);
+    await landAndResume(fixture);
+    const { metadata, spec } = peek(fixture, CRON_JOB);
+    assert.deepEqual([metadata.annotations, spec.suspend], [{}, false]);
+  });
+});
+
+describe("the pause is over once nobody is at work any more (hazards I1, F22)", () => {
+  it("waits for an upgrade of the HelmRelease that began before it, in bounds, and a second run does, too", async () => {
+    const fixture = idleFixture();
+    setReleaseStatus(fixture, UPGRADING, 1);
+    for (let runs = 0; runs < 2; runs += 1)
+      await assert.rejects(
+        fixture.runAs(pause),
+        /waited 0\.2 s for Flux's helm-controller to finish its work on the suspended HelmRelease/,
+      );
+    // The run has ended, and the next one has not seen the suspension yet.
+    setReleaseStatus(fixture, RELEASE_READY, 1);
+    await assert.rejects(fixture.runAs(pause), /to finish its work on the suspended HelmRelease/);
+    setReleaseStatus(fixture, RELEASE_READY, 2);
+    assert.equal((await fixture.runAs(pause)).result, "already-done");
+  });
+
+  it("does not wait for what a suspended HelmRelease says of its last run: nobody takes that back (hazard I1)", async () => {
+    // A flip whose chart could not be had, or a helm-controller that was killed in the middle of it.
+    const fixture = new StepFixture("rollback-begin").release(RAFT_VALUES, true).rendered("file");
+    await noServer(annotated(fixture, valuesRecord({ spec: { values: OLD_VALUES } }))).wrote("flip", "act");
+    setReleaseStatus(fixture, UPGRADING, 99);
+    assert.equal((await fixture.run(rollbackBegin)).result, "done");
+    assert.equal((await fixture.runAs(pause)).result, "already-done");
+  });
+
+  it("does not hold where helm-controller runs no more: the stopped server would wait for it (hazard I1)", async () => {
+    const fixture = idleFixture();
+    const seen = { observedGeneration: 1, conditions: RELEASE_READY };
+    const metadata = { ...ownedRelease().metadata, generation: 1 };
+    fixture.kube.put(RELEASE, { ...ownedRelease(), metadata, status: seen });
+    for (let runs = 0; runs < 2; runs += 1) await assert.rejects(fixture.runAs(pause), /\(does it run\?\)/);
+  });
+
+  it("goes on when that upgrade ends", async () => {
+    const fixture = idleFixture();
+    setReleaseStatus(fixture, UPGRADING, 1);
+    Object.assign(fixture.context.input, { podTimeoutSeconds: 4 });
+    setTimeout(() => setReleaseStatus(fixture, RELEASE_READY, 2), 50);
+    assert.equal((await fixture.runAs(pause)).result, "done");
+  });
+
+  it("waits for a Job that still runs, by its name, and for none that has ended", async () => {
+    const fixture = idleFixture();
+    putJob(fixture, { active: 1 });
+    await assert.rejects(
+      fixture.runAs(pause),
+      /waited 0\.2 s for Job vault-seed to end, because it may write/,
+    );
+    const later = idleFixture();
+    putJob(later, { succeeded: 1 });
+    assert.equal((await later.runAs(pause)).result, "done");
+  });
+});
+
+describe("an admission webhook that turns Flux's remediation on again (hazard F54)", () => {
+  it("is refused by step pause, while the server serves, as often as it is run", async () => {
+    const cluster = clusterOf({ remediation: FORCED });
+    await refusesToPause(cluster);
+    await refusesToPause(cluster);
+  });
+
+  for (const upgrade of [{ remediation: FORCED }, { crds: "Skip", remediation: FORCED }]) {
+    it(`is told no paused form as the user's own, once it lets go: ${JSON.stringify(upgrade)}`, async () => {
+      const cluster = clusterOf(upgrade);
+      await refusesToPause(cluster);
+      await refusesToPause(cluster);
+      cluster.policy = false;
+      assert.equal((await cluster.fixture.runAs(pause)).result, "done");
+      assert.deepEqual(upgradeOf(cluster)?.["remediation"], { retries: 0, remediateLastFailure: false });
+      await landAndResume(cluster.fixture);
+      assert.deepEqual(upgradeOf(cluster), upgrade);
+    });
+  }
+
+  it("leaves no disableWait behind where the HelmRelease said nothing of upgrades", async () => {
+    const cluster = clusterOf(undefined);
+    await refusesToPause(cluster);
+    cluster.policy = false;
+    await cluster.fixture.runAs(pause);
+    await landAndResume(cluster.fixture);
+    assert.deepEqual(upgradeOf(cluster), { remediation: FORCED });
+  });
+
+  it("is no change by somebody else for step resume, where it acts again after the pause", async () => {
+    const cluster = clusterOf({ remediation: FORCED });
+    cluster.policy = false;
+    await cluster.fixture.runAs(pause);
+    cluster.policy = true;
+    await cluster.fixture.kube.mergePatch(RELEASE, { metadata: { annotations: { any: "write" } } });
+    await landAndResume(cluster.fixture);
+    assert.deepEqual(upgradeOf(cluster), { remediation: FORCED });
+  });
+});

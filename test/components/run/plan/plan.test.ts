@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { DATA_PATHS } from "../../../../components/config/dataPath";
+import { outageSteps, preStopSteps } from "../../../../components/run/plan";
+import { PLAN_TEXT, planText } from "../../../support/planText";
+
+describe("the plan of steps", () => {
+  it("has the steps of plan.txt on every data path", () => {
+    const text = readFileSync(PLAN_TEXT, "utf8");
+    assert.equal(
+      planText(),
+      text,
+      "if the change is wanted, run: node --import tsx test/support/planText.ts",
+    );
+  });
+
+  it("names the steps that step stop repeats, and those that its process goes on with", () => {
+    const around = Object.values(DATA_PATHS).map((path) =>
+      [preStopSteps(path), outageSteps(path)].map((steps) => steps.map(({ id }) => id).join(" ")),
+    );
+    assert.deepEqual(Object.keys(DATA_PATHS), ["migrate", "restore", "restore-file", "reseed", "none"]);
+    assert.deepEqual(around, [
+      ["inventory-cutover key-proof-cutover trial-cutover", "carry flip roll unseal-0"],
+      ["inventory-cutover", ""],
+      ["", ""],
+      ["inventory-cutover reseed-check", ""],
+      ["inventory-cutover", ""],
+    ]);
+  });
+});

@@ -1,0 +1,192 @@
+import assert from "node:assert/strict";
+import type { StepContext } from "../../../components/run/step";
+import { openCopy } from "../../../components/server/copyServer";
+import { joinPod } from "../../../components/server/joining";
+import { unsealPod } from "../../../components/server/unseal/giveKey";
+import {
+  answeredStatus,
+  openStatus,
+  untilActive,
+  waitForPod,
+  waitForRunning,
+} from "../../../components/server/serverState";
+import { STEP_KEY, StepFixture, POD } from "../../support/fixtures/stepContext";
+
+const WORDS = "Error initializing storage of type raft: mkdir /openbao/data/raft: permission denied";
+const ENDED = { terminated: { exitCode: 1, reason: "Error" } };
+
+/** openbao-0 crashes, and its log is this. */
+function crashing(log: string, status: object = { state: {}, lastState: ENDED }): StepFixture {
+  const fixture = new StepFixture("roll");
+  fixture.servers["openbao-0"]!.up = false;
+  fixture.kube.put(POD, {
+    metadata: { name: "openbao-0", namespace: "openbao" },
+    spec: { nodeName: "node-1", containers: [{ name: "proxy" }, { name: "openbao" }] },
+    status: { phase: "Pending", containerStatuses: [{ name: "openbao", ...status }] },
+  });
+  fixture.kube.answer("text", `${POD}/log`, (_path, { container, previous }) =>
+    container === "openbao" && previous === undefined ? log : `${container} ${previous}`,
+  );
+  return fixture;
+}
+
+async function toldBy(fixture: StepFixture, wait: (ctx: StepContext) => Promise<unknown>): Promise<string> {
+  const error: unknown = await wait(fixture.context).then(
+    () => undefined,
+    (thrown: unknown) => thrown,
+  );
+  assert.ok(error instanceof Error);
+  return error.message;
+}
+
+const answer = (ctx: StepContext) => answeredStatus(ctx, "openbao-0");
+
+describe("a server that does not come up says why itself", () => {
+  const waits: Record<string, (ctx: StepContext) => Promise<unknown>> = {
+    "for an answer": answer,
+    "for its hook": (ctx) => openStatus(ctx, "openbao-0"),
+    "until it is active": (ctx) => untilActive(ctx, "openbao-0"),
+    "until it runs": (ctx) => waitForRunning(ctx, "openbao-0"),
+    "until it has joined": (ctx) => joinPod(ctx, "openbao-0"),
+    "until it takes its key": (ctx) => unsealPod(ctx, "openbao-0", { key: { unsealKey: STEP_KEY } }),
+    "for a copy": (ctx) => openCopy(ctx, "openbao-0", () => ctx.keys()),
+  };
+  for (const [title, wait] of Object.entries(waits))
+    it(`in a wait ${title}`, async () => {
+      const message = await toldBy(crashing(`==> OpenBao\n${WORDS}\n`), wait);
+      assert.match(
+        message,
+        /^waited 1 s for .*The server in openbao-0 ended with exit code 1\. The end of its log: /s,
+      );
+      assert.ok(message.endsWith(WORDS), message);
+    });
+
+  it("of a panic by its cause, and not by the trace after it", async () => {
+    const log = "panic: runtime error: nil\n\ngoroutine 1 [running]:\nmain.main()\n\t/main.go:1 +0x1\n";
+    assert.match(await toldBy(crashing(log), answer), /The end of its log: panic: runtime error: nil$/);
+  });
+
+  for (const line of [
+    'Error parsing Seal configuration: Put "http://kms.kms.svc:6443/v1/transit/encrypt/unseal": dial tcp 10.96.0.7:6443: connect: connection refused',
+    'Error configuring seal "transit": Put "http://kms.kms.svc:6443/v1/transit/encrypt/unseal": EOF',
+  ])
+    it(`of a seal's key that is out of reach with what to do (F24): ${line.slice(0, 25)}`, async () => {
+      const more = "2026-12-22T07:44:58.094Z [INFO]  proxy environment\n".repeat(4);
+      const fixture = crashing(`${line}\n${more}`);
+      Object.assign(fixture.servers["openbao-0"]!.seal, { type: "transit", recovery_seal: true });
+      await fixture.done("key-proof", { opener: "itself" });
+      const joins = await toldBy(fixture, (ctx) => joinPod(ctx, "openbao-0"));
+      assert.ok(
+        joins.includes(`The end of its log: ${line}. It could not get its seal's key. The store is sound`),
+        joins,
+      );
+      assert.doesNotMatch(joins, /wrong key|Secret/);
+    });
+
+  it("of a join by what the first server answered, and not by followers that do not exist yet (F49)", async () => {
+    const asked = (n: number, why: string) =>
+      `failed to get raft challenge: leader_addr=http://openbao-${n}.x:8200 error=${why}`;
+    const log = `${asked(0, "proxyconnect")}\n${asked(2, "no such host")}\n`;
+    assert.match(await toldBy(crashing(log), answer), /proxyconnect$/);
+    const running = crashing(log, { state: { running: {} } });
+    assert.match(
+      await toldBy(running, (ctx) => joinPod(ctx, "openbao-0")),
+      /The server says: .*proxyconnect$/,
+    );
+  });
+
+  it("from the log before, where it runs again", async () => {
+    const again = { state: { running: {} }, lastState: ENDED };
+    assert.match(await toldBy(crashing(WORDS, again), answer), /The end of its log: openbao true$/);
+  });
+
+  it("without a key, a token, or a line of the config that may hold a credential", async () => {
+    const secrets = [STEP_KEY, Buffer.alloc(32, 7).toString("base64"), `s.${"aB3".repeat(8)}`];
+    const told = await toldBy(crashing(`${secrets.join(" ")}\n  token = "canary"\nend\n`), answer);
+    assert.match(
+      told,
+      /The end of its log: \.\.\. \.\.\. \.\.\. \| \(a line that may hold a credential\) \| end$/,
+    );
+  });
+
+  it("and one that is silent because it waits for its seal's key is told apart (F24)", async () => {
+    const fixture = crashing(WORDS, { state: { running: {} } });
+    await fixture.done("key-proof", { opener: "itself" });
+    assert.match(await toldBy(fixture, answer), /gives none until it has reached its seal's key$/);
+  });
+
+  it("and one that has not ended is only waited for", async () => {
+    const message = await toldBy(crashing(WORDS, { state: { running: {} } }), answer);
+    assert.match(message, /last seen: no answer$/);
+  });
+});
+
+describe("a pod that does not come, or does not stay, is explained by Kubernetes' warnings", () => {
+  const EVENTS = "/api/v1/namespaces/openbao/events";
+  const OWN = { kind: "Pod", name: "openbao-0", uid: "uid-0" };
+  const placed = (ctx: StepContext) => waitForPod(ctx, "openbao-0");
+  let count = 0;
+  const warn = (fixture: StepFixture, involvedObject: object, reason: string, message: string) =>
+    fixture.kube.put(`${EVENTS}/e${++count}`, {
+      ...{ type: "Warning", involvedObject, reason, message },
+      lastTimestamp: new Date(count * 1000).toISOString(),
+    });
+  const withPod = (spec: object, status: object) => {
+    const fixture = new StepFixture("roll");
+    fixture.servers["openbao-0"]!.up = false;
+    fixture.kube.put(POD, { metadata: { name: "openbao-0", uid: "uid-0" }, spec, status });
+    return fixture;
+  };
+
+  it("an absent one by the StatefulSet's newest FailedCreate", async () => {
+    const fixture = new StepFixture("roll").noPod();
+    warn(fixture, { kind: "StatefulSet", name: "openbao" }, "FailedCreate", "exceeded quota");
+    warn(fixture, { kind: "StatefulSet", name: "openbao" }, "FailedCreate", "violates PodSecurity");
+    warn(fixture, { kind: "StatefulSet", name: "other" }, "FailedCreate", "not ours");
+    assert.match(
+      await toldBy(fixture, placed),
+      /last seen: absent\. Kubernetes warns: StatefulSet openbao: FailedCreate: violates PodSecurity$/,
+    );
+  });
+
+  it("one without a node by its own and its claim's, and not by those of an earlier pod of its name", async () => {
+    const fixture = withPod({ volumes: [{ persistentVolumeClaim: { claimName: "data-openbao-0" } }] }, {});
+    warn(fixture, { ...OWN, uid: "earlier" }, "FailedMount", "stale");
+    warn(fixture, { kind: "PersistentVolumeClaim", name: "data-openbao-0" }, "ProvisioningFailed", "no room");
+    warn(fixture, OWN, "FailedScheduling", "unbound");
+    assert.match(
+      await toldBy(fixture, placed),
+      /warns: PersistentVolumeClaim data-openbao-0: ProvisioningFailed: no room \| Pod openbao-0: FailedScheduling: unbound$/,
+    );
+  });
+
+  it("one that runs by its failed hook, and not by what it has got over or by being sealed", async () => {
+    const fixture = withPod({ nodeName: "node-1" }, { phase: "Running" });
+    const container = { ...OWN, fieldPath: "spec.containers{openbao}" };
+    warn(fixture, OWN, "FailedScheduling", "unbound");
+    warn(fixture, OWN, "FailedMount", "late");
+    warn(fixture, container, "Unhealthy", "Readiness probe failed: Sealed true");
+    warn(fixture, container, "FailedPostStartHook", `hook failed: bao operator unseal ${STEP_KEY}`);
+    assert.match(
+      await toldBy(fixture, answer),
+      /warns: Pod openbao-0: FailedPostStartHook: hook failed: bao operator unseal \.\.\.$/,
+    );
+  });
+
+  it("an init container that fails is named", async () => {
+    const fixture = withPod(
+      { nodeName: "node-1", containers: [{ name: "openbao" }] },
+      { phase: "Pending", initContainerStatuses: [{ name: "plugins", lastState: ENDED }] },
+    );
+    assert.match(await toldBy(fixture, answer), /Container plugins ended with exit code 1$/);
+  });
+
+  it("a user who may not list events is told of that right", async () => {
+    const fixture = new StepFixture("roll").noPod();
+    fixture.kube.fail("*", EVENTS, 403);
+    assert.match(
+      await toldBy(fixture, placed),
+      /absent\. .*lacks the right "list events" in namespace openbao$/,
+    );
+  });
+});

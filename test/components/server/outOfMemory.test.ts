@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { compareStep } from "../../../components/steps/inventorySteps";
+import { runPhases } from "../../../components/steps/runStep";
+import type { StepContext } from "../../../components/run/step";
+import { comparing } from "../../support/comparing";
+import type { FakeKube } from "../../support/fakes/fakeKube";
+import { intercepted } from "../../support/fakes/fakeOpenBao";
+
+const POD = "/api/v1/namespaces/openbao/pods/openbao-0";
+
+/** The server's container as the kubelet tells of it, after so many restarts. */
+function container(restartCount: number, reason: string) {
+  return {
+    metadata: { name: "openbao-0", namespace: "openbao", uid: "uid-0" },
+    spec: { containers: [{ name: "openbao", resources: { limits: { memory: "512Mi" } } }] },
+    status: {
+      phase: "Running",
+      containerStatuses: [{ name: "openbao", restartCount, lastState: { terminated: { reason } } }],
+    },
+  };
+}
+
+/** At the second read of the content the server ends, and is sealed from then on. */
+function ending(ctx: StepContext, reason: string): StepContext {
+  const kube = ctx.kube as FakeKube;
+  // An earlier end is none of this reading.
+  kube.put(POD, container(3, "OOMKilled"));
+  let reads = 0;
+  const bao = intercepted(ctx, ({ path }) => {
+    if (!path.startsWith("/v1/secret/") || ++reads < 2) return undefined;
+    kube.put(POD, container(4, reason));
+    return { status: 503, body: { errors: ["Vault is sealed"] } };
+  });
+  return { ...ctx, bao };
+}
+
+describe("a server whose memory does not hold all that is read (hazard F23)", () => {
+  it("is named with its limit and the remedy, and no other node is read after it", async () => {
+    const { context, said } = await comparing();
+    const killed = ending(context, "OOMKilled");
+    await assert.rejects(
+      runPhases(compareStep("compare-verify"), killed),
+      /^Error: openbao-0: its server was killed for memory \(OOMKilled, limit 512Mi\).*Raise server\.resources\.limits\.memory.*run again$/,
+    );
+    assert.equal(said.filter((line) => line.includes("read again from the next one")).length, 0);
+  });
+
+  it("is not taken for one that ended for another reason", async () => {
+    const { context } = await comparing();
+    const failed = ending(context, "Error");
+    await assert.rejects(runPhases(compareStep("compare-verify"), failed), /4 times the active node changed/);
+  });
+});

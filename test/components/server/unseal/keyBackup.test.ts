@@ -1,0 +1,113 @@
+import assert from "node:assert/strict";
+import { keyBackupName } from "../../../../components/openbao/keys/keySecretWriter";
+import { keepKeys } from "../../../../components/server/unseal/keyBackup";
+import type { Step } from "../../../../components/run/step";
+import { init } from "../../../../components/steps/cutover/init";
+import { restore } from "../../../../components/steps/cutover/restore";
+import { setAside } from "../../../../components/steps/cutover/setAside";
+import { EmptyStoreFixture, keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
+import { KEY_SECRET, SECRETS } from "../../../support/fixtures/stepContext";
+import { refuses } from "../../../support/refuses";
+
+describe("the only keys of the old store, while an init that nobody paused may write over them (platform#1982)", () => {
+  let empty: EmptyStoreFixture;
+
+  /** Step set-aside has run on a stopped server, which is started again on the empty volume. */
+  async function aside(path: "restore" | "reseed"): Promise<string> {
+    empty = await new EmptyStoreFixture(path).ready();
+    empty.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
+    empty.stopped();
+    await empty.snapshotted();
+    await run(setAside);
+    empty.statefulSet(1).pod0("rev-1");
+    return String((await empty.context.journal.done("set-aside"))?.observed["keyCopy"]);
+  }
+
+  const run = (step: Step) => empty.runAs(step);
+
+  const writtenOver = (key = "theirs") => empty.kube.put(KEY_SECRET, keySecretOf(key, key));
+
+  /** As the command of the refusal does. */
+  const putBack = (copy: string) =>
+    empty.kube.mergePatch(KEY_SECRET, {
+      data: empty.kube.peek<{ data: object }>(`${SECRETS}/${copy}`)!.data,
+    });
+
+  async function refusesWith(step: Step, copy: string): Promise<void> {
+    const error = await refuses(run(step), "F26");
+    assert.ok(error.message.includes(`get secret ${copy} -o jsonpath='data: {.data}' | kubectl`));
+    assert.equal(empty.server.inits, 0);
+  }
+
+  for (const path of ["restore", "reseed"] as const)
+    it(`lie in an immutable Secret before the old store is set aside (${path})`, async () => {
+      const copy = await aside(path);
+      assert.equal(empty.stored("unseal-key", copy), empty.stored("unseal-key"));
+      assert.equal(empty.kube.peek<{ immutable: boolean }>(`${SECRETS}/${copy}`)?.immutable, true);
+      const made = empty.kube.writes
+        .filter(({ verb }) => verb === "create")
+        .map(({ path: at }) => at.split("/").at(-1));
+      assert.ok(made.indexOf("secrets") >= 0 && made.indexOf("secrets") < made.indexOf("jobs"), String(made));
+    });
+
+  it("are copied once, and other keys of a later try to another place", async () => {
+    const copy = await aside("restore");
+    assert.equal(await keepKeys(empty.context), copy);
+    writtenOver();
+    const other = await keepKeys(empty.context);
+    assert.notEqual(other, copy);
+    assert.equal(empty.stored("unseal-key", other), "theirs");
+    assert.notEqual(empty.stored("unseal-key", copy), "theirs");
+  });
+
+  it("have a copy of their own in each reseed after a rollback: they may have been changed in between (F26)", async () => {
+    const first = await aside("reseed");
+    await empty.done("rollback-resume");
+    writtenOver("rekeyed");
+    const second = await keepKeys(empty.context);
+    assert.equal(second, `${first}-try-2`);
+    assert.equal(empty.stored("unseal-key", second), "rekeyed");
+  });
+
+  for (const path of ["restore", "reseed"] as const)
+    it(`are put back by a command that writes over others, which are copied first (F26, ${path})`, async () => {
+      const copy = await aside(path);
+      writtenOver();
+      const why = await (path === "reseed" ? keepKeys(empty.context) : run(restore)).then(String, String);
+      const besides = / are in "(openbao-unseal-kept-[0-9a-f]+)" besides/.exec(why)?.[1];
+      assert.equal(empty.stored("unseal-key", besides), "theirs");
+      assert.ok(why.includes(`get secret ${copy} `));
+    });
+
+  it("are asked for before the old store is set aside, where the key Secret holds others by then (F26)", async () => {
+    empty = await new EmptyStoreFixture("restore").ready();
+    empty.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
+    empty.stopped();
+    const right = await keepKeys(empty.context);
+    await empty.snapshotted({ keyCopy: right });
+    writtenOver();
+    await refusesWith(setAside, right!);
+    assert.equal(empty.kube.writes.filter(({ path }) => path.endsWith("/jobs")).length, 0);
+    await putBack(right!);
+    assert.equal((await run(setAside)).observed["keyCopy"], right);
+  });
+
+  for (const key of ["theirs", "REPLACE_AFTER_INIT"])
+    it(`are put back from their copy when the key Secret holds ${key}: restore names it, and goes on (F26)`, async () => {
+      const copy = await aside("restore");
+      writtenOver(key);
+      await refusesWith(restore, copy);
+      await putBack(copy);
+      assert.equal((await run(restore)).observed["clusterId"], "source");
+    });
+
+  it("are put back before a reseed keeps them: it never takes another's keys for the old ones (F26)", async () => {
+    const copy = await aside("reseed");
+    assert.equal(copy, keyBackupName(empty.context.input.keySecret));
+    writtenOver();
+    await refusesWith(init, copy);
+    await putBack(copy);
+    await run(init);
+    assert.equal(empty.stored("unseal-key"), "made-key-1");
+  });
+});

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { DATA_PATHS } from "../../../../components/config/dataPath";
+import { keyFingerprint } from "../../../../components/openbao/keys/proveKey";
+import { provenKey } from "../../../../components/server/unseal/provenKey";
+import { runPhases } from "../../../../components/steps/runStep";
+import { follower } from "../../../../components/steps/replicas/follower";
+import { unseal } from "../../../../components/steps/cutover/unseal";
+import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
+
+const NS = "/api/v1/namespaces/openbao";
+
+describe("a key that was changed after its proof (hazard F26)", () => {
+  const other = "0d".repeat(32);
+
+  it("is not given to openbao-0", async () => {
+    const fixture = await new StepFixture("unseal-0")
+      .onRaft({ sealed: true })
+      .release({}, true)
+      .provenKey(other);
+    await assert.rejects(fixture.run(unseal), /\[F26\]/);
+  });
+
+  it("is not given to a follower, which it would wedge", async () => {
+    const fixture = await new StepFixture("follower-1")
+      .onRaft()
+      .release({}, true)
+      .statefulSet(2)
+      .provenKey(other);
+    fixture.servers["openbao-1"] = {
+      ...fixture.servers["openbao-0"]!,
+      seal: { ...fixture.servers["openbao-0"]!.seal },
+    };
+    fixture.servers["openbao-0"]!.peers = [];
+    fixture.servers["openbao-1"].seal["sealed"] = true;
+    fixture.kube.put(`${NS}/pods/openbao-1`, {
+      metadata: {},
+      spec: { nodeName: "node-2" },
+      status: { phase: "Running" },
+    });
+    await assert.rejects(fixture.run(follower), /\[F26\]/);
+  });
+
+  for (const [path, step] of [
+    ["migrate", "key-proof"],
+    ["none", "snapshot"],
+  ] as const)
+    it(`starts no follower, whose own hook would give it (carry: ${path})`, async () => {
+      const fixture = pausedOnRaft("follower-1");
+      fixture.servers["openbao-0"]!.peers = [];
+      await fixture.done("inventory-cutover");
+      await fixture.done(step, { store: "store", fingerprint: keyFingerprint(other, "store"), nodeId: "a" });
+      const { context } = fixture;
+      await assert.rejects(
+        runPhases(follower, { ...context, input: { ...context.input, path: DATA_PATHS[path] } }),
+        /If the store was rekeyed since then, .* --replicas=2\) and unseal it, then run again \[F26\]$/,
+      );
+      assert.ok(!fixture.kube.writes.some(({ path }) => path.endsWith("/scale")));
+    });
+
+  it("is let through when a store of an earlier version has no proof in its journal", async () => {
+    await provenKey(new StepFixture("unseal-0").context);
+  });
+});
+
+describe("the key proof of file storage, on the data paths that have none (F24)", () => {
+  it("of an earlier try with migrate does not stop the new keys of a reseed (F26)", async () => {
+    const fixture = await pausedOnRaft("unseal-0").provenKey("0d".repeat(32));
+    await provenKey(fixture.on("reseed"));
+    await assert.rejects(provenKey(fixture.context), /\[F26\]/);
+  });
+});

@@ -1,0 +1,250 @@
+import assert from "node:assert/strict";
+import { KubeError } from "../../../../components/cluster/kubeClient";
+import { NoKey, readUnsealKey } from "../../../../components/openbao/keys/keySecret";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import {
+  inventoryKey,
+  loadInventory,
+  saveInventory,
+} from "../../../../components/openbao/inventory/inventoryStore";
+import { keyFingerprint } from "../../../../components/openbao/keys/proveKey";
+import { runPhases } from "../../../../components/steps/runStep";
+import type { StepContext } from "../../../../components/run/step";
+import { holdsProvenKey } from "../../../../components/server/unseal/provenKey";
+import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
+import { answeredStatus } from "../../../../components/server/serverState";
+import { keyProof } from "../../../../components/steps/backup/keyProof";
+import { trial } from "../../../../components/steps/backup/trial";
+import { served } from "../../../support/comparing";
+import { provesKeys } from "../../../support/keyProofJobs";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { sealedStore } from "../../../support/fixtures/sealedStore";
+import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
+import { STEP_KEY, StepFixture, POD } from "../../../support/fixtures/stepContext";
+
+const SECRET = "/api/v1/namespaces/openbao/secrets/openbao-unseal";
+const NAMES = ["a", "b", "c"];
+const KEY_SECRET = { name: "openbao-unseal", unsealKey: NAMES, rootToken: "root-token" };
+
+/** `key Secret` holds these shares, by the names a, b and c. */
+function sharing(fixture: StepFixture, shares = keyShares()): StepContext {
+  const data = Object.fromEntries(
+    NAMES.map((name, at) => [name, Buffer.from(shares[at]!).toString("base64")]),
+  );
+  fixture.kube.put(SECRET, { data });
+  return {
+    ...fixture.context,
+    input: { ...fixture.context.input, keySecret: KEY_SECRET },
+    keys: () => readUnsealKey(fixture.kube, "openbao", KEY_SECRET),
+  };
+}
+
+/** Opens openbao-0, and keeps what the run says. */
+async function open(ctx: StepContext, server: SharedServer, during = () => {}): Promise<string[]> {
+  const said: string[] = [];
+  const own = { ...ctx, bao: () => server, log: (line: string) => void said.push(line) };
+  const opened = ensureUnsealed(own, "openbao-0", await answeredStatus(own, "openbao-0"));
+  during();
+  await opened;
+  return said;
+}
+
+describe("several key shares in the key Secret", () => {
+  it("are given one after another until the server opens, and no more of them", async () => {
+    const server = new SharedServer();
+    await open(sharing(new StepFixture("unseal-0")), server);
+    assert.deepEqual([server.sealed, server.given], [false, keyShares().slice(0, 2)]);
+  });
+
+  it("go on where a run that died has given one", async () => {
+    const server = new SharedServer();
+    server.give(keyShares()[0]!);
+    await open(sharing(new StepFixture("unseal-0")), server);
+    assert.equal(server.sealed, false);
+  });
+
+  it("are too few where the config names one and two are needed (F24)", () =>
+    assert.rejects(
+      open(new StepFixture("unseal-0").context, new SharedServer()),
+      /needs 2 key shares.*names 1/,
+    ));
+
+  it("are told by their names where one is there twice, and where they are not of one key (F25)", async () => {
+    const [first, second] = keyShares() as [string, string];
+    const fixture = new StepFixture("unseal-0");
+    const fault = (shares: string[]) =>
+      sharing(fixture, shares)
+        .keys()
+        .then(
+          () => assert.fail("a key"),
+          (error: Error) => {
+            assert.equal(error instanceof NoKey, true);
+            for (const share of shares) assert.equal(error.message.includes(share), false);
+            return error.message;
+          },
+        );
+    assert.match(await fault([first, second, first]), /"a" and "c" hold the same key share/);
+    assert.match(await fault([first, second, "0102"]), /"a" and "c" differ in length/);
+    assert.match(
+      await fault([first, "not a key", second]),
+      /"b" of Secret "openbao-unseal" is neither one value/,
+    );
+  });
+
+  it("are proven on the store as the key that they make, whichever of them are named", async () => {
+    const fixture = new StepFixture("key-proof");
+    fixture.servers["openbao-0"]!.seal["t"] = 2;
+    provesKeys(fixture, sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") }));
+    const { observed } = await runPhases(keyProof, sharing(fixture));
+    assert.equal(observed["fingerprint"], keyFingerprint(STEP_KEY, String(observed["store"])));
+    assert.equal(await holdsProvenKey(sharing(fixture, keyShares(STEP_KEY, [9, 8, 3]))), true);
+    assert.equal(await holdsProvenKey(sharing(fixture, keyShares("aa".repeat(32)))), false);
+  });
+
+  for (const [needed, said] of [
+    [2, /key "b" of Secret "openbao-unseal" does not open/],
+    [3, /together, the key shares in "a", "b", "c" of Secret "openbao-unseal" do not open/],
+    [4, /needs 4 key shares, but the config names 3/],
+  ] as const)
+    it(`are refused while the server still serves, where one of three is wrong and ${needed} are needed (F24)`, async () => {
+      const fixture = new StepFixture("key-proof");
+      fixture.servers["openbao-0"]!.seal["t"] = needed;
+      provesKeys(fixture, sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") }));
+      const [first, , third] = keyShares() as [string, string, string];
+      const wrong = keyShares("aa".repeat(32), [7])[0]!;
+      await assert.rejects(runPhases(keyProof, sharing(fixture, [first, wrong, third])), said);
+    });
+});
+
+describe("key shares that people hold", () => {
+  const held = (step = "unseal-0", seconds = 20): StepContext => {
+    const { context } = new StepFixture(step);
+    const input = { ...context.input, unseal: "people" as const, unsealTimeoutSeconds: seconds };
+    return { ...context, input, keys: () => assert.fail("no key of the Secret is read") };
+  };
+
+  it("are asked for with the command to type, and counted; nothing is given by this program", async () => {
+    const server = new SharedServer();
+    const [first, second] = keyShares() as [string, string];
+    const said = await open(held(), server, () => {
+      setTimeout(() => server.give(first), 1200);
+      setTimeout(() => server.give(second), 2600);
+    });
+    assert.match(
+      said[0]!,
+      /^openbao-0 is sealed .*0 of 2 key shares.*kubectl -n openbao exec -it openbao-0 -c openbao -- bao operator unseal$/,
+    );
+    assert.match(said[1]!, /1 of 2 key shares are in/);
+    assert.equal(said.length, 3, said.join("\n"));
+    assert.equal(server.given.length, 2);
+  });
+
+  it("begin again where one was wrong, and the run says so", async () => {
+    const server = new SharedServer();
+    const [first, second] = keyShares() as [string, string];
+    const wrong = keyShares("aa".repeat(32), [9])[0]!;
+    const said = await open(held(), server, () => {
+      setTimeout(() => server.give(first), 100);
+      setTimeout(() => server.give(wrong), 1800);
+      setTimeout(() => [first, second].forEach((share) => server.give(share)), 9500);
+    });
+    assert.ok(
+      said.some((line) => /0 of 2 key shares are in\. .*at least one of them was wrong/.test(line)),
+      said.join("\n"),
+    );
+  });
+
+  it("are told to be needed again where the first of them came before the run had looked", async () => {
+    const progress = [2, 2, 1];
+    const request = () => {
+      const sealed = progress.length > 0;
+      const body = { initialized: true, sealed, type: "shamir", storage_type: "raft", t: 3, n: 5 };
+      return Promise.resolve({ status: 200, body: { ...body, progress: progress.shift() } });
+    };
+    const ctx = held();
+    ctx.kube.config.loadFromClusterAndUser(
+      { name: "c", server: "https://k8s.example:6443", skipTLSVerify: false },
+      { name: "u" },
+    );
+    const said = await open(ctx, Object.assign(new SharedServer(), { request }));
+    assert.match(
+      said[0]!,
+      /2 of 3 .* with this cluster \(k8s\.example:6443\) as the current context: kubectl /,
+    );
+    assert.match(said[1]!, /1 of 3 .*all of them are needed again/);
+  });
+
+  it("end the wait at its bound with the exit code of a timeout, and with what to run", () =>
+    assert.rejects(open(held("unseal-0", 0.1), new SharedServer()), (error: unknown) => {
+      assert.equal(error instanceof KubeError && error.reason, "Timeout");
+      assert.match(String(error), /the store is sound: run `pulumi up` again/);
+      return true;
+    }));
+
+  it("are proved by the trial: step key-proof notes who opens the store, and reads no key", async () => {
+    const fixture = new StepFixture("key-proof");
+    provesKeys(fixture, sealedStore());
+    const ctx = { ...held(), input: { ...held().input, step: "key-proof" } };
+    const own = { ...ctx, kube: fixture.kube, journal: fixture.context.journal, bao: fixture.context.bao };
+    const { observed } = await runPhases(keyProof, own);
+    assert.deepEqual([observed["opener"], observed["fingerprint"]], ["people", undefined]);
+    assert.equal(await holdsProvenKey(own), true);
+    assert.equal(await holdsProvenKey(fixture.context), false);
+  });
+
+  it("are not asked for by the trial of stage cutover while the last one tells the same: the secrets are read live", async () => {
+    const fixture = new StepFixture("trial-cutover");
+    const model = new ModelOpenBao(modelContent());
+    const hmacKey = await inventoryKey(fixture.kube, "openbao");
+    const names = await takeInventory(model, "token", { hmacKey, namesOnly: true });
+    await saveInventory(fixture.kube, "openbao", "cutover", names);
+    const same = { opener: "people", store: "s", mounts: "m", version: "2.5.5" };
+    await fixture.done("trial", { ...same, repaired: 2 });
+    await fixture.done("key-proof-cutover", same);
+    const input = { ...fixture.context.input, unseal: "people" as const };
+    const context = { ...fixture.context, input, bao: served(fixture.context, model) };
+    const { result, observed } = await runPhases(trial, context);
+    assert.deepEqual([result, observed["repaired"]], ["done", 2]);
+    const whole = await takeInventory(model, "token", { hmacKey });
+    const saved = await loadInventory(fixture.kube, "openbao", "cutover");
+    assert.notEqual(names.digest, whole.digest);
+    assert.equal(saved?.digest, whole.digest);
+  });
+});
+
+describe("a server with auto-unseal", () => {
+  const seal = { type: "transit", recovery_seal: true };
+
+  it("is waited for, and given nothing", async () => {
+    const server = new SharedServer([], seal);
+    const said = await open(new StepFixture("unseal-0").context, server, () => {
+      setTimeout(() => (server.sealed = false), 300);
+    });
+    assert.deepEqual([server.given, said], [[], []]);
+  });
+
+  it("that does not reach its key ends the wait with a sound store, and with its own words", () => {
+    const { kube, context } = new StepFixture("unseal-0");
+    const path = POD;
+    kube.put(path, { ...kube.peek(path), spec: { containers: [{ name: "openbao" }] } });
+    kube.answer(
+      "text",
+      `${path}/log`,
+      () => "[WARN]  failed to unseal core: error=connection refused\n[INFO] x\n",
+    );
+    return assert.rejects(
+      open(context, new SharedServer([], seal)),
+      /unseal itself by its transit seal \(the store is sound: .* The server says: .*connection refused$/,
+    );
+  });
+
+  it("that is asked for a key by nobody has its seal noted by step key-proof", async () => {
+    const fixture = new StepFixture("key-proof");
+    Object.assign(fixture.servers["openbao-0"]!.seal, seal);
+    provesKeys(fixture, sealedStore());
+    const ctx = { ...fixture.context, keys: () => assert.fail("there is no unseal key") };
+    const { observed } = await runPhases(keyProof, ctx);
+    assert.deepEqual([observed["opener"], observed["seal"]], ["itself", "transit"]);
+    assert.equal(await holdsProvenKey(ctx), true);
+  });
+});

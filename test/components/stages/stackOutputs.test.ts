@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { mock } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
+import { stepsOf } from "../../../components/run/plan";
+import { readEvidence } from "../../../components/stages/stackOutputs";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  raftFixture,
+  standaloneFixture,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+
+describe("a stage that Pulumi's state has as passed", () => {
+  const errors: string[] = [];
+  beforeEach(() => {
+    errors.length = 0;
+    mock.method(pulumi.log, "error", (text: string) => Promise.resolve(void errors.push(text)));
+  });
+  afterEach(() => mock.restoreAll());
+
+  async function evidenceIn(fixture: GateFixture, stage: string, journalled: readonly string[] = []) {
+    const config = configOf({ stage });
+    const steps = stepsOf(config).filter((step) => journalled.includes(step.stage));
+    if (steps.length > 0)
+      fixture.kube.put(JOURNAL, {
+        metadata: { uid: "run-1" },
+        ...journalOf(...steps.map(({ id }) => [id, "done"] as const)),
+      });
+    const gate = await fixture.gate(config);
+    return readEvidence({ ...gate, kube: fixture.kube }, config.stage);
+  }
+
+  it("fails the run where the cluster has no journal and nothing was moved (F5)", async () => {
+    assert.equal(await evidenceIn(standaloneFixture(), "network"), undefined);
+    assert.equal(errors.length, 1);
+    assert.match(errors[0]!, /^Stage network is NOT done.*pulumi destroy.*\[F5\]$/);
+  });
+
+  it("fails the run where the cluster's journal ends at an earlier stage (F5)", async () => {
+    await evidenceIn(standaloneFixture(), "cutover", ["network", "backup"]);
+    assert.match(errors.join(), /^Stage cutover is NOT done.*lacks step pause and \d+ more/);
+  });
+
+  it("fails the run where Raft serves, but the journal has nothing of the later stage that is asked for", async () => {
+    await evidenceIn(raftFixture(), "verify");
+    assert.match(errors.join(), /lacks step compare-verify/);
+  });
+
+  it("passes where the servers show the stage, and the journal was removed since", async () => {
+    assert.equal(await evidenceIn(raftFixture(), "replicas"), undefined);
+    assert.deepEqual(errors, []);
+  });
+
+  it("gives what the journal proves", async () => {
+    const evidence = await evidenceIn(standaloneFixture(), "backup", ["network", "backup"]);
+    assert.deepEqual(evidence, { format: 1, runId: "run-1", stages: {} });
+    assert.deepEqual(errors, []);
+  });
+});

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { backupFile } from "../../../../components/steps/backup/backupFile";
+import { runPhases } from "../../../../components/steps/runStep";
+import { pausedOnRaft, StepFixture } from "../../../support/fixtures/stepContext";
+import { refuses } from "../../../support/refuses";
+import { tempFolder } from "../../../support/tempFolder";
+
+describe("step backup-file", () => {
+  const folder = tempFolder("backup");
+
+  it("says that it writes nothing once the data is on Raft", async () => {
+    const fixture = pausedOnRaft("backup-file");
+    const { result } = await runPhases(backupFile, fixture.with({ file: join(folder, "b") }));
+    assert.deepEqual([result, readdirSync(folder)], ["already-done", []]);
+    assert.match(fixture.said.join(), /no file is written/);
+  });
+
+  it("is refused without a checked copy (hazard I18)", () =>
+    refuses(runPhases(backupFile, new StepFixture("backup-file").with({ file: join(folder, "b") })), "I18"));
+});

@@ -1,0 +1,161 @@
+import assert from "node:assert/strict";
+import { readJournal } from "../../../../components/cluster/journal";
+import { readKeySecret } from "../../../../components/openbao/keys/keySecret";
+import { provenKey } from "../../../../components/server/unseal/provenKey";
+import { buildJob } from "../../../../components/jobs/nodeJob";
+import { runPhases } from "../../../../components/steps/runStep";
+import type { StepContext } from "../../../../components/run/step";
+import { keyProof } from "../../../../components/steps/backup/keyProof";
+import { keyProofJob } from "../../../../components/jobs/stepJobs";
+import { podOfJob } from "../../../support/jobsEnd";
+import { provesKeys } from "../../../support/keyProofJobs";
+import { sealedStore } from "../../../support/fixtures/sealedStore";
+import { STEP_KEY, StepFixture, JOBS, STATEFUL_SET, KEY_SECRET } from "../../../support/fixtures/stepContext";
+import { refuses } from "../../../support/refuses";
+import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
+
+const JOB = `${JOBS}/openbao-raft-key-proof`;
+
+describe("step key-proof (hazard F24)", () => {
+  const held = () => sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") });
+
+  it("proves the held key, and records a fingerprint and no key", async () => {
+    const fixture = new StepFixture("key-proof");
+    provesKeys(fixture, held());
+    const { result, observed } = await fixture.run(keyProof);
+    assert.equal(result, "done");
+    assert.match(String(observed["fingerprint"]), /^[0-9a-f]{32}$/);
+    assert.ok(!JSON.stringify(await readJournal(fixture.kube, "openbao")).includes(STEP_KEY));
+    assert.equal(fixture.kube.peek(JOB), undefined, "the Job's message goes with the Job");
+  });
+
+  it("puts a long keyring together from slices", async () => {
+    const fixture = new StepFixture("key-proof");
+    const count = provesKeys(fixture, held(), 200);
+    await fixture.run(keyProof);
+    assert.ok(count.seen > 2, `${count.seen} slices`);
+    // Of the first slice's Job, for the limit of an entry (hazard I13).
+    assert.equal((await fixture.context.journal.done("key-proof"))?.observed["largest"], 2_000_000);
+  });
+
+  it("refuses a key of another store while the server still serves, and removes the Job", async () => {
+    const fixture = new StepFixture("key-proof");
+    provesKeys(fixture, sealedStore());
+    const error = await refuses(fixture.run(keyProof), "F24");
+    assert.match(
+      error.message,
+      /does not open this store.*openbao-0 before that, because you could not unseal it/,
+    );
+    assert.ok(!error.message.includes(STEP_KEY));
+    assert.equal(fixture.kube.peek(JOB), undefined);
+    assert.equal(await fixture.context.journal.done("key-proof"), undefined);
+  });
+
+  it("finds itself done with the proven key, and proves anew when the key was changed (hazard F26)", async () => {
+    const fixture = await new StepFixture("key-proof").provenKey();
+    const count = provesKeys(fixture, held());
+    assert.equal((await fixture.run(keyProof)).result, "already-done");
+    assert.equal(count.seen, 0);
+    await fixture.provenKey("0d".repeat(32));
+    assert.equal((await fixture.run(keyProof)).result, "done");
+  });
+
+  it("proves the key once more before the stop: a rekey may lie between the stages", async () => {
+    const fixture = await new StepFixture("key-proof-cutover").provenKey();
+    const count = provesKeys(fixture, sealedStore());
+    await assert.rejects(fixture.run(keyProof), /does not open this store/);
+    assert.equal(count.seen, 1);
+  });
+
+  it("stops when the entries change while they are read, after three tries", async () => {
+    const fixture = new StepFixture("key-proof");
+    provesKeys(fixture, sealedStore());
+    // Each Job's message has another digest than the one before.
+    let turn = 0;
+    fixture.kube.onWrite(({ verb, path }) => {
+      if (verb !== "create" || path !== JOBS) return;
+      podOfJob(fixture.kube, "openbao-raft-key-proof", { exitCode: 0, message: changed(turn++) });
+    });
+    await assert.rejects(fixture.run(keyProof), /changed its keyring during each of three reads/);
+  });
+
+  it("is waited for as any pod, not as a copy, and reads ahead for less than that (hazard F23)", () => {
+    const job = keyProofJob({ podTimeoutSeconds: 300, copyTimeoutSeconds: 3600 }, 0);
+    assert.deepEqual([job.timeoutSeconds, job.env], [300, { READ_SECONDS: "150" }]);
+  });
+
+  it("mounts the data read-only, without the rights of the server", () => {
+    const fixture = new StepFixture("key-proof");
+    const set = fixture.kube.peek(STATEFUL_SET)!;
+    const spec = buildJob(set as never, {
+      name: "j",
+      script: "keyProof.sh",
+      readOnly: true,
+      timeoutSeconds: 1,
+    }).spec!.template.spec!;
+    assert.equal(spec.containers[0]!.volumeMounts!.find((one) => one.name === "data")!.readOnly, true);
+    assert.equal(spec.automountServiceAccountToken, false);
+  });
+
+  describe("the key Secret's copy (hazard F26)", () => {
+    const SECRETS = "/api/v1/namespaces/openbao/secrets";
+
+    /** The keys come from the Secret, as in a real run. */
+    function withSecret(fixture: StepFixture): StepContext {
+      fixture.kube.put(KEY_SECRET, keySecretOf(STEP_KEY, "test-token"));
+      const { input } = fixture.context;
+      return { ...fixture.context, keys: () => readKeySecret(fixture.kube, "openbao", input.keySecret) };
+    }
+
+    it("lies beside it once the key is proven, and puts back what Git's placeholder has taken (platform#1979)", async () => {
+      const fixture = new StepFixture("key-proof");
+      provesKeys(fixture, held());
+      const ctx = withSecret(fixture);
+      const copy = String((await runPhases(keyProof, ctx)).observed["keyCopy"]);
+      const kept = fixture.kube.peek<{ immutable: boolean; data: object }>(`${SECRETS}/${copy}`)!;
+      assert.equal(kept.immutable, true);
+      await provenKey(ctx);
+
+      fixture.kube.put(KEY_SECRET, keySecretOf("REPLACE_AFTER_INIT", "REPLACE_AFTER_INIT"));
+      await assert.rejects(provenKey(ctx), (error: Error) =>
+        error.message.includes(
+          `from its copy: kubectl -n openbao get secret ${copy} -o jsonpath='data: {.data}' |`,
+        ),
+      );
+      fixture.kube.put(KEY_SECRET, { data: kept.data });
+      await provenKey(ctx);
+    });
+
+    it("stays when the release is uninstalled with the key Secret: it is no object of Helm's or Flux's (F54)", async () => {
+      const fixture = new StepFixture("key-proof");
+      provesKeys(fixture, held());
+      const ctx = withSecret(fixture);
+      await fixture.kube.mergePatch(KEY_SECRET, {
+        metadata: {
+          labels: { "app.kubernetes.io/managed-by": "Helm", "kustomize.toolkit.fluxcd.io/name": "infra" },
+          annotations: { "meta.helm.sh/release-name": "openbao" },
+          ownerReferences: [{ kind: "HelmRelease", name: "openbao" }],
+        },
+      });
+      const copy = String((await runPhases(keyProof, ctx)).observed["keyCopy"]);
+      const { metadata } = fixture.kube.peek<{ metadata: object }>(`${SECRETS}/${copy}`)!;
+      assert.doesNotMatch(JSON.stringify(metadata), /helm|flux|owner/i);
+    });
+
+    it("is of no other keys than the proven ones: a Secret that was written meanwhile stops the step", async () => {
+      const fixture = new StepFixture("key-proof");
+      provesKeys(fixture, held());
+      const ctx = withSecret(fixture);
+      fixture.kube.onWrite(({ verb, path }) => {
+        if (verb === "create" && path === JOBS)
+          fixture.kube.put(KEY_SECRET, keySecretOf("0d".repeat(32), "theirs"));
+      });
+      await assert.rejects(runPhases(keyProof, ctx), /was changed while its key was tested.*\[F26\]$/);
+      assert.equal(await ctx.journal.done("key-proof"), undefined);
+    });
+  });
+});
+
+function changed(turn: number): string {
+  return JSON.stringify({ total: 1000, digest: `digest ${turn}`, slice: "A".repeat(300) });
+}

@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
+import { runPhases } from "../../../../components/steps/runStep";
+import { reseedCheck } from "../../../../components/steps/backup/reseedCheck";
+import { StepFixture } from "../../../support/fixtures/stepContext";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { refuses } from "../../../support/refuses";
+
+describe("a reseed gives up nothing that nobody has named (I48)", () => {
+  async function inventoried(): Promise<StepFixture> {
+    const one = new StepFixture("reseed-check");
+    const hmacKey = Buffer.alloc(32);
+    const inventory = await takeInventory(new ModelOpenBao(modelContent()), "t", { hmacKey });
+    await saveInventory(one.kube, "openbao", "cutover", inventory);
+    one.kube.writes.length = 0;
+    return one;
+  }
+
+  it("refuses, names mounts with counts, and no entry's name", async () => {
+    const one = await inventoried();
+    const context = one.on("reseed", { reseed: { jobs: [], discard: ["old/"] } });
+    const error = await refuses(runPhases(reseedCheck, context), "I48");
+    assert.match(error.message, /secret\/ \(kv2, 2\)/);
+    assert.doesNotMatch(error.message, /app/);
+  });
+
+  it("lets it pass when each path is made anew or given up by name", async () => {
+    const one = await inventoried();
+    const jobs = [{ kind: "CronJob" as const, name: "vault-config", rebuilds: ["secret/", "sys/"] }];
+    const context = one.on("reseed", { reseed: { jobs, discard: ["old/", "transit/", "cloud/"] } });
+    const { observed } = await runPhases(reseedCheck, context);
+    assert.equal(observed["uncovered"], 0);
+  });
+
+  it("refuses for a mount whose content no reader here knows: making the mount anew does not fill it", async () => {
+    const one = await inventoried();
+    const context = one.on("reseed", { reseed: { jobs: [], discard: ["secret", "sys", "old", "transit"] } });
+    await assert.rejects(runPhases(reseedCheck, context), /cloud\/ \(unread, 1\).*\[I48\]/);
+  });
+});

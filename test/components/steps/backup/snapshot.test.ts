@@ -1,0 +1,206 @@
+import assert from "node:assert/strict";
+import { rmSync, utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { randomBytes } from "node:crypto";
+import { JOURNAL_NAME } from "../../../../components/cluster/journal";
+import { runPhases } from "../../../../components/steps/runStep";
+import type { StepContext } from "../../../../components/run/step";
+import { snapshot } from "../../../../components/steps/backup/snapshot";
+import { provenKey } from "../../../../components/server/unseal/provenKey";
+import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
+import { StepFixture } from "../../../support/fixtures/stepContext";
+import { refuses, refusesToAct } from "../../../support/refuses";
+import { tempFolder } from "../../../support/tempFolder";
+
+/** @param taken when, in milliseconds since 1970 */
+function writeSnapshot(file: string, taken: number): void {
+  const parts = snapshotParts();
+  for (const member of parts.members) member.modified = Math.floor(taken / 1000);
+  writeFileSync(file, packed(parts));
+}
+
+describe("step snapshot of a file at hand that gives way to a newer one (F30)", () => {
+  let folder = "";
+  let fixture: StepFixture;
+  beforeEach(() => {
+    folder = tempFolder("snapshot-newer");
+    fixture = new StepFixture("snapshot").onRaft();
+  });
+
+  /** Lays a snapshot of its own content there, and runs the step with a config that names it. */
+  function run(name: string) {
+    const file = join(folder, name);
+    writeSnapshot(file, Date.now());
+    const context = fixture.on("restore-file", { snapshot: { file, from: "file", maxAgeHours: 24 } });
+    const keys = () =>
+      Promise.resolve({ unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "test-token" });
+    return runPhases(snapshot, { ...context, keys });
+  }
+
+  for (const next of ["newer.snap", "first.snap"])
+    it(`reads the newer one at ${next}: what is restored is what the config names`, async () => {
+      const first = await run("first.snap");
+      const newer = await run(next);
+      assert.equal(newer.result, "done");
+      assert.equal(newer.observed["file"], join(folder, next));
+      assert.notEqual(newer.observed["sha256"], first.observed["sha256"]);
+      const noted = await fixture.context.journal.done("snapshot");
+      assert.equal(noted?.observed["sha256"], newer.observed["sha256"]);
+    });
+});
+
+describe("step snapshot of a source, and a file that lies at its place already (F30)", () => {
+  let folder = "";
+  let file = "";
+  let fixture: StepFixture;
+  beforeEach(() => {
+    folder = tempFolder("snapshot-there");
+    file = join(folder, "a.snap");
+    writeSnapshot(file, Date.now());
+    fixture = new StepFixture("snapshot").onRaft();
+    delete fixture.servers["openbao-0"]!.peers;
+  });
+
+  function run(unsealKey = SNAPSHOT_KEY.toString("base64")) {
+    const context = fixture.on("none", { snapshot: { file, from: "source", maxAgeHours: 24 } });
+    const keys = () => Promise.resolve({ unsealKey, rootToken: "test-token" });
+    return runPhases(snapshot, { ...context, keys });
+  }
+
+  const peers = () => {
+    const peer = { node_id: "openbao-0", address: "openbao-0:8201", leader: true, voter: true };
+    fixture.servers["openbao-0"]!.peers = [peer];
+  };
+  /** A run of this step noted that it acts, and died. */
+  const acted = () => fixture.wrote("snapshot", "act", { file, clock: new Date().toISOString() });
+  const written = (secondsAgo: number) => {
+    const at = Date.now() / 1000 - secondsAgo;
+    utimesSync(file, at, at);
+  };
+
+  async function refused(): Promise<void> {
+    await refuses(run(), "F30", /Move the file away/);
+  }
+
+  it(
+    "is refused though it is whole, recent and opened by the stored key: no run of this step wrote it",
+    refused,
+  );
+
+  it("is refused when it is older than the last run of this step", async () => {
+    written(60);
+    await acted();
+    await refused();
+  });
+
+  it("is taken when a run wrote it and was killed before it could say so, and again when that run was killed, too", async () => {
+    await acted();
+    written(0);
+    // The server does not say who its peers are: this run ends before its note, too.
+    await assert.rejects(run(), /Raft configuration/);
+    written(60);
+    peers();
+    assert.equal((await run()).result, "done");
+  });
+
+  it("is refused when a restore from a file has read it: it is no snapshot of this source", async () => {
+    await fixture.wrote("snapshot", "act", { file, from: "file", clock: new Date().toISOString() });
+    await fixture.done("snapshot", { file });
+    await refused();
+  });
+
+  it("stays where the source was rekeyed since: its old key is not asked back over the new one (F26)", async () => {
+    await acted();
+    written(0);
+    peers();
+    assert.equal((await run()).result, "done");
+    await assert.rejects(
+      run("0d".repeat(32)),
+      /leave the Secret as it is: move ".*a\.snap" away, then run again \[F26\]$/,
+    );
+  });
+
+  it("is taken so, too, where the journal is ahead of this machine's clock (F60)", async () => {
+    const time = new Date(Date.now() + 600_000).toISOString();
+    const ahead = { time, holder: "another", step: "inventory-backup", beat: "done", observed: {} };
+    fixture.kube.put(`/api/v1/namespaces/openbao/configmaps/${JOURNAL_NAME}`, {
+      data: { [`${time.replaceAll(":", "")}.0.inventory-backup.done`]: JSON.stringify(ahead) },
+    });
+    await acted();
+    written(0);
+    await assert.rejects(run(), /Raft configuration/);
+  });
+});
+
+describe("step snapshot refuses before it writes", () => {
+  it("snapshot: file storage has none (H2)", () => {
+    const fixture = new StepFixture("snapshot");
+    const file = { file: "/nowhere/x.snap", from: "source" as const, maxAgeHours: 24 };
+    return refusesToAct(snapshot, fixture, "H2", "none", { snapshot: file });
+  });
+});
+
+describe("step snapshot with a file at hand", () => {
+  const folder = tempFolder("snapshot-step");
+  const file = join(folder, "one.snap");
+
+  function context(fixture: StepFixture, key: string, maxAgeHours: number): StepContext {
+    const ctx = fixture.on("restore-file", { snapshot: { file, from: "file", maxAgeHours } });
+    return { ...ctx, keys: () => Promise.resolve({ unsealKey: key, rootToken: "t" }) };
+  }
+
+  /** The step reads the file in its act, so it has written to the journal, and nowhere else. */
+  async function refusesFile(fixture: StepFixture, key: string, maxAgeHours: number, hazard: string) {
+    await refuses(runPhases(snapshot, context(fixture, key, maxAgeHours)), hazard);
+    for (const { path } of fixture.kube.writes) assert.match(path, /\/configmaps(\/[\w-]+-journal)?$/);
+  }
+
+  it("takes one that is whole, recent and opened by the stored key", async () => {
+    writeFileSync(file, packed(snapshotParts()));
+    const fixture = new StepFixture("snapshot");
+    const { observed } = await runPhases(snapshot, context(fixture, SNAPSHOT_KEY.toString("base64"), 8760));
+    assert.equal(observed["keyProved"], true);
+    assert.equal(observed["stateBytes"], 4096);
+    await provenKey(context(fixture, SNAPSHOT_KEY.toString("base64"), 8760));
+    const other = context(fixture, randomBytes(32).toString("base64"), 8760);
+    await assert.rejects(provenKey(other), /\[F26\]$/);
+  });
+
+  it("refuses one of another cluster (F29)", () => {
+    writeFileSync(file, packed(snapshotParts()));
+    const fixture = new StepFixture("snapshot");
+    return refusesFile(fixture, randomBytes(32).toString("base64"), 8760, "F29");
+  });
+
+  it("refuses one that is too old (F30)", () => {
+    writeSnapshot(file, 1_600_000_000_000);
+    const fixture = new StepFixture("snapshot");
+    return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 24, "F30");
+  });
+
+  it("takes one that was recent when the old store was set aside: nobody has written since (F30)", async () => {
+    const hoursAgo = (hours: number) => Date.now() - hours * 3_600_000;
+    writeSnapshot(file, hoursAgo(40));
+    const fixture = new StepFixture("snapshot");
+    const time = new Date(hoursAgo(20)).toISOString();
+    const aside = { time, holder: "tester", step: "set-aside", beat: "done", observed: {} };
+    fixture.kube.put(`/api/v1/namespaces/openbao/configmaps/${JOURNAL_NAME}`, {
+      data: { [`${time.replaceAll(":", "")}.0.set-aside.done`]: JSON.stringify(aside) },
+    });
+    const key = SNAPSHOT_KEY.toString("base64");
+    await refusesFile(fixture, key, 10, "F30");
+    assert.equal((await runPhases(snapshot, context(fixture, key, 24))).result, "done");
+  });
+
+  it("refuses one that is cut off (F28)", () => {
+    writeFileSync(file, packed(snapshotParts()).subarray(0, 900));
+    const fixture = new StepFixture("snapshot");
+    return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 8760, "F28");
+  });
+
+  it("refuses one that is not there (F28)", () => {
+    rmSync(file);
+    const fixture = new StepFixture("snapshot");
+    return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 24, "F28");
+  });
+});

@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { V1Job } from "@kubernetes/client-node";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import {
+  inventoryKey,
+  loadInventory,
+  saveInventory,
+} from "../../../../components/openbao/inventory/inventoryStore";
+import { OpenBaoUnreachable, type OpenBao } from "../../../../components/openbao/openBaoClient";
+import type { StepContext } from "../../../../components/run/step";
+import { trial } from "../../../../components/steps/backup/trial";
+import { runMigrateJob } from "../../../../components/steps/cutover/runMigrateJob";
+import { served } from "../../../support/comparing";
+import { JOBS, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { jobsEnd } from "../../../support/jobsEnd";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { tempFolder } from "../../../support/tempFolder";
+
+const NS = "/api/v1/namespaces/openbao";
+const JOB = `${JOBS}/openbao-raft-trial`;
+const POD = `${NS}/pods/trial`;
+
+const inMemory = (job: V1Job) => JSON.stringify(job.spec?.template.spec?.volumes).includes('"Memory"');
+
+/** A server whose content is listed, and Jobs whose copies have the content of `raft` or `file`. */
+async function listed() {
+  const fixture = await new StepFixture("trial").rendered("file").provenKey();
+  await fixture.done("file-copy", { entries: 10, bytes: 1000 });
+  const { kube, said } = fixture;
+  const [live, raft, file] = [modelContent(), modelContent(), modelContent()];
+  const hmacKey = await inventoryKey(kube, "openbao");
+  const before = await takeInventory(new ModelOpenBao(live), "token", { hmacKey, namesOnly: true });
+  await saveInventory(kube, "openbao", "backup", before);
+  const jobs: V1Job[] = [];
+  /** How a Job ends. */
+  const ends = {
+    log: (_job: V1Job) => "@start 1\n@open 1\n@start 2\n@open 2\n@result 0 {}",
+    status: () => ({}),
+  };
+  kube.answer("lines", /\/log$/, () => ends.log(jobs.at(-1)!));
+  kube.onWrite(({ verb, path, body }) => {
+    if (verb === "remove" && path === JOB) kube.drop(POD);
+    if (verb !== "create" || path !== JOBS) return;
+    jobs.push(body as V1Job);
+    const labels = {
+      app: "openbao-raft-trial",
+      "controller-uid": kube.peek<KubeObject>(JOB)?.metadata?.uid ?? "",
+    };
+    const containerStatuses = [{ name: "step", state: { running: {} } }];
+    kube.put(POD, {
+      metadata: { labels },
+      status: { phase: "Running", containerStatuses, ...ends.status() },
+    });
+  });
+  const copy = (): OpenBao => {
+    const model = new ModelOpenBao(JSON.stringify(jobs.at(-1)).includes('"value":"file"') ? file : raft);
+    const own = served(fixture.context, model)("openbao-0");
+    // As on a cluster, the Job may end the server before it has answered this.
+    const request: OpenBao["request"] = (method, path, call) =>
+      path === "/v1/sys/seal"
+        ? Promise.reject(new OpenBaoUnreachable("socket hang up"))
+        : method === "PUT"
+          ? Promise.resolve({ status: 200, body: { sealed: false } })
+          : own.request(method, path, call);
+    return { ...own, request };
+  };
+  const run = async (input: Partial<StepContext["input"]> = {}) => {
+    const context: StepContext = {
+      ...fixture.with(input),
+      bao: (pod) => (pod === "trial" ? copy() : served(fixture.context, new ModelOpenBao(live))(pod)),
+    };
+    return trial.verify(context, await trial.act(context));
+  };
+  return { fixture, kube, live, raft, file, before, jobs, said, ends, run };
+}
+
+describe("what differs on the trial's copy (F23)", () => {
+  it("takes one copy where nothing does", async () => {
+    const { jobs, run } = await listed();
+    await run();
+    assert.equal(jobs.length, 1);
+  });
+
+  it("is no fault of the move where a copy that stays on file storage differs in the same way", async () => {
+    const { raft, file, kube, before, run } = await listed();
+    for (const copy of [raft, file]) copy.policies["default"] = "as a server that is shut in shows it";
+    assert.equal((await run())["shutIn"], 1);
+    const policies = ({ entries }: typeof before) => entries.filter(({ kind }) => kind === "policy");
+    assert.deepEqual(policies((await loadInventory(kube, "openbao", "backup"))!), policies(before));
+  });
+
+  it("is none where an administrator has changed it since it was listed, and the inventory has the change", async () => {
+    const { live, raft, kube, jobs, run } = await listed();
+    for (const store of [live, raft]) delete store.policies["default"];
+    await run();
+    const { entries } = (await loadInventory(kube, "openbao", "backup"))!;
+    assert.deepEqual([jobs.length, entries.some(({ name }) => name.endsWith("acl/default"))], [1, false]);
+  });
+
+  it("is refused by its id where only the move explains it, with its name in the file, until it is accepted", async () => {
+    const { raft, run } = await listed();
+    delete raft.policies["default"];
+    const folder = tempFolder("names");
+    const namesFile = join(folder, "names");
+    const { message } = (await run({ namesFile }).catch((error: unknown) => error)) as Error;
+    const [, id = ""] = /policy entry (\S{8}): absent after.*inventory\.accepted/.exec(message) ?? [];
+    assert.ok(
+      readFileSync(namesFile, "utf8").includes(`lost ${id}: policy "sys/policies/acl/default"`),
+      message,
+    );
+    assert.doesNotMatch(message, /acl\/default/);
+    await run({ accepted: [id] });
+  });
+});
+
+describe("a trial under a memory limit (F59)", () => {
+  const KILLED = '@result 30 {"problem":"migrate-failed","why":"killed"}';
+
+  it("runs again on the node's disk, where the carry then begins", async () => {
+    const { fixture, jobs, ends, run } = await listed();
+    const whole = ends.log;
+    ends.log = (job) => (inMemory(job) ? KILLED : whole(job));
+    const facts = await run();
+    assert.deepEqual(jobs.map(inMemory), [true, false]);
+    await fixture.done("trial-cutover", facts);
+    await runMigrateJob(jobsEnd(fixture, 0, { entries: 10 }).context);
+    assert.deepEqual(jobs.slice(2).map(inMemory), [false]);
+  });
+
+  it("names the config key where that is not enough", async () => {
+    const { jobs, ends, run } = await listed();
+    ends.log = () => KILLED;
+    await assert.rejects(run(), /more memory than its limit.*jobResources\.limits\.memory/);
+    assert.equal(jobs.length, 2);
+  });
+});
+
+describe("the server's pod in the trial (I11)", () => {
+  async function withInit() {
+    const found = await listed();
+    const volumeMounts = [{ name: "plugins", mountPath: "/plugins" }];
+    const spec = {
+      initContainers: [{ name: "fetch", volumeMounts }],
+      containers: [{ name: "openbao", volumeMounts }],
+      volumes: [{ name: "plugins", emptyDir: {} }],
+    };
+    const template = { metadata: { labels: { team: "a", cost: "b" } }, spec };
+    found.kube.put(STATEFUL_SET, { spec: { replicas: 1, template } });
+    return found;
+  }
+
+  it("has no label by which a Service of the namespace would select it", async () => {
+    const { kube, jobs, run } = await withInit();
+    kube.put(`${NS}/services/own`, { spec: { selector: { team: "a" } } });
+    await run();
+    const { team, cost } = jobs[0]!.spec!.template.metadata!.labels!;
+    assert.deepEqual([team, cost], [undefined, "b"]);
+  });
+
+  it("runs again without an init container that fails there, and says so", async () => {
+    const { ends, jobs, said, run } = await withInit();
+    const initContainerStatuses = [{ name: "fetch", state: { terminated: { exitCode: 3 } } }];
+    ends.status = () =>
+      jobs.length > 1 ? {} : { phase: "Failed", initContainerStatuses, containerStatuses: [] };
+    await run();
+    assert.deepEqual(
+      jobs.map(({ spec }) => spec!.template.spec!.initContainers!.length),
+      [1, 0],
+    );
+    assert.match(said.join(), /"fetch" ended with exit code 3/);
+  });
+});

@@ -1,0 +1,147 @@
+import assert from "node:assert/strict";
+import { APPLYING_ANNOTATION, type HelmRelease } from "../../../../components/release/helmRelease";
+import { runPhases } from "../../../../components/steps/runStep";
+import { flip } from "../../../../components/steps/cutover/flip";
+import { stop } from "../../../../components/steps/cutover/stop";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
+import { valuesRecord } from "../../../../components/release/values/originalValues";
+import {
+  JOBS,
+  RELEASE,
+  RAFT_VALUES,
+  StepFixture,
+  SCALE,
+  POD,
+  STATEFUL_SET,
+} from "../../../support/fixtures/stepContext";
+import { obeyed } from "../../../support/fixtures/obeyedFixture";
+import { annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
+import { fixtures } from "../../../support/fixtures/stepFixtures";
+import { guardOf } from "../../../support/jobsEnd";
+
+/** What was written, in words and in order. */
+function told(fixture: StepFixture): string[] {
+  return fixture.kube.writes.flatMap(({ verb, path, body }) => {
+    if (path === SCALE) return [`scale to ${(body as { spec: { replicas: number } }).spec.replicas}`];
+    if (verb === "create" && path === JOBS) return ["guard"];
+    if (verb === "mergePatch" && path === POD) return ["label"];
+    const { values, suspend } = (path === RELEASE && (body as HelmRelease).spec) || {};
+    return [...(values ? ["values"] : []), ...(suspend === false ? ["Flux applies them"] : [])];
+  });
+}
+
+const FAILED = { type: "Ready", status: "False", reason: "UpgradeFailed" };
+
+function upgradeFails(fixture: StepFixture, meanwhile = () => {}) {
+  fixture.kube.onWrite(({ path }) => {
+    const release = fixture.kube.peek<HelmRelease & object>(RELEASE)!;
+    if (path !== RELEASE || release.spec?.suspend === true) return;
+    meanwhile();
+    const observedGeneration = release.metadata?.generation ?? 0;
+    fixture.kube.put(RELEASE, { ...release, status: { observedGeneration, conditions: [FAILED] } });
+  });
+}
+
+/** The StatefulSet has its template for Raft, and replaces its pods by itself. */
+function rolledOver(fixture: StepFixture) {
+  const containers = [{ name: "openbao", env: [{ name: "BAO_RAFT_NODE_ID" }] }];
+  const spec = { updateStrategy: { type: "RollingUpdate" }, template: { spec: { containers } } };
+  fixture.kube.patch(STATEFUL_SET, { spec });
+}
+
+describe("the values for Raft, which step stop has applied while the server still serves", () => {
+  it("come after the label of the active Service and the guard of the volume, and before the stop", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    await runPhases(stop, obeyed(fixture));
+    assert.deepEqual(told(fixture), ["label", "guard", "values", "Flux applies them", "scale to 0"]);
+    assert.equal(guardOf(fixture), "raft");
+    const { server } = fixture.kube.peek<HelmRelease>(RELEASE)!.spec!.values as typeof RAFT_VALUES;
+    assert.match(
+      JSON.stringify(server.ha),
+      /"replicas":1.*storage \\"raft\\"|storage \\"raft\\".*"replicas":1/,
+    );
+  });
+
+  it("are not applied twice where a run died before the stop (hazard F1)", async () => {
+    const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
+      .release(RAFT_VALUES, true)
+      .rendered("raft");
+    await runPhases(stop, obeyed(fixture));
+    assert.deepEqual(told(fixture), ["label", "scale to 0"]);
+  });
+
+  it("leave the release paused where a run died while Flux applied them (hazard F54)", async () => {
+    const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
+      .release(RAFT_VALUES, true)
+      .rendered("raft");
+    const open = { metadata: { annotations: { [APPLYING_ANNOTATION]: "tester" } }, spec: { suspend: false } };
+    await fixture.kube.mergePatch(RELEASE, open);
+    await runPhases(stop, obeyed(fixture));
+    const { metadata, spec } = fixture.kube.peek<HelmRelease>(RELEASE)!;
+    assert.deepEqual([spec?.suspend, metadata?.annotations?.[APPLYING_ANNOTATION]], [true, undefined]);
+  });
+
+  it("cost clients nothing where Flux refuses them: the server still serves (hazard F54)", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    const context = obeyed(fixture);
+    upgradeFails(fixture);
+    await assert.rejects(
+      runPhases(stop, context),
+      /Clients are still served.*could not upgrade the release.*\[F54\]/,
+    );
+    assert.ok(!told(fixture).includes("scale to 0"));
+  });
+
+  it("lead on to the stop where the failed upgrade has replaced the pod already (hazard F54)", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    const context = obeyed(fixture);
+    upgradeFails(fixture, () => rolledOver(fixture));
+    await runPhases(stop, context);
+    assert.equal(told(fixture).at(-1), "scale to 0");
+    assert.match(fixture.said.join("\n"), /could not upgrade the release[^]*The server is down/);
+  });
+
+  it("are not applied again before the start on Raft, where that upgrade would fail once more (hazard F54)", async () => {
+    const fixture = await new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").carriedOver();
+    rolledOver(fixture);
+    fixture.kube.put(RELEASE, { ...fixture.kube.peek(RELEASE), status: { conditions: [FAILED] } });
+    await fixture.done("carry", {
+      generation: fixture.kube.peek<HelmRelease>(STATEFUL_SET)!.metadata!.generation,
+    });
+    await runPhases(flip, obeyed(fixture));
+    assert.deepEqual(
+      told(fixture).filter((one) => one !== "values"),
+      ["scale to 1"],
+    );
+  });
+
+  it("are not applied where the API server would refuse the server's next pod (hazard F59)", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    const context = obeyed(fixture);
+    fixture.kube.fail("create", /\/pods$/, 403, "violates PodSecurity");
+    await assert.rejects(runPhases(stop, context), /was not stopped.*Pod openbao-0.*violates PodSecurity/);
+    assert.deepEqual(told(fixture), []);
+    await runPhases(stop, { ...context, input: { ...context.input, nextPodWaived: true } });
+    assert.equal(told(fixture).at(-1), "scale to 0");
+  });
+
+  it("are applied for a user who may not label the pod, who is told the command", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    fixture.kube.fail("mergePatch", POD, 403);
+    await runPhases(stop, obeyed(fixture));
+    assert.equal(told(fixture).at(-1), "scale to 0");
+    assert.match(fixture.said.join("\n"), /kubectl -n openbao label pod openbao-0 openbao-active=true/);
+  });
+
+  it("are taken back with the guard by a rollback of a server that was never stopped", async () => {
+    const fixture = new StepFixture("rollback-values")
+      .release(RAFT_VALUES, true)
+      .statefulSet(1)
+      .rendered("raft");
+    annotated(fixture, valuesRecord({ spec: { values: OLD_VALUES } }));
+    await fixture.wrote("rollback-begin", "act");
+    await runPhases(rollbackValues, obeyed(fixture));
+    assert.equal(guardOf(fixture), "none");
+    assert.deepEqual(told(fixture).slice(0, 3), ["values", "Flux applies them", "guard"]);
+  });
+});

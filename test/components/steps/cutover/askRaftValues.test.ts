@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
+import { resume } from "../../../../components/steps/land/resume";
+import { heldPath } from "../../../../components/release/helm/heldRelease";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import {
+  ExternalFixture,
+  APPLICATION,
+  application,
+  appliesWhenAsked,
+} from "../../../support/fixtures/externalFixture";
+import { jobsMade, guardOf } from "../../../support/jobsEnd";
+
+describe("delivery by another tool", () => {
+  it("sets the guard, shows the values, and goes on once they are applied; the server still runs (F56)", async () => {
+    const fixture = await new ExternalFixture("ask-raft-values").paused();
+    appliesWhenAsked(fixture, () => fixture.applied());
+    const ctx = fixture.with({ step: "ask-raft-values" });
+    await askRaftValues.act(ctx);
+    assert.equal(guardOf(fixture), "raft");
+    assert.match(fixture.said.join("\n"), /server:\n {2}standalone:\n {4}enabled: false\n {2}ha:/);
+    assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
+    assert.deepEqual(await askRaftValues.verify(ctx), { rendered: "raft" });
+  });
+
+  it("ends in time where nobody applies them, with nothing changed but the guard, and can run again", async () => {
+    const fixture = await new ExternalFixture("ask-raft-values").paused();
+    await assert.rejects(fixture.runAs(askRaftValues), /take your time.*still says file storage/);
+    fixture.applied();
+    assert.equal((await fixture.runAs(askRaftValues)).result, "done");
+    assert.equal((await fixture.runAs(askRaftValues)).result, "already-done");
+  });
+
+  for (const [what, change, words] of [
+    [
+      "values that were taken back",
+      (w: ExternalFixture) => void w.applied().rendered("file"),
+      /still says file/,
+    ],
+    [
+      "three nodes at once (H5)",
+      (w: ExternalFixture) => void w.applied(3),
+      /has 3 replicas: set server.ha.replicas to 1/,
+    ],
+  ] as const) {
+    it(`does not go on with ${what}`, async () => {
+      const fixture = await new ExternalFixture("ask-raft-values").paused();
+      change(fixture);
+      await assert.rejects(fixture.runAs(askRaftValues), words);
+    });
+  }
+
+  it("refuses to ask where the values would stop the server at once (F56)", async () => {
+    const fixture = (await new ExternalFixture("ask-raft-values").paused()).strategy("RollingUpdate");
+    await assert.rejects(fixture.runAs(askRaftValues), /updateStrategy RollingUpdate.*\[F56\]/);
+    assert.equal(jobsMade(fixture, "openbao-raft-guard"), 0);
+  });
+
+  it("pauses Argo CD's automatic sync, and gives it back as it was when it has landed", async () => {
+    const fixture = await new ExternalFixture("ask-raft-values").paused();
+    const automated = { prune: true, selfHeal: true };
+    fixture.kube.put(APPLICATION, application({ automated, syncOptions: ["a=b"] }));
+    const policy = () => fixture.kube.peek<{ spec: { syncPolicy: object } }>(APPLICATION)!.spec.syncPolicy;
+    await fixture.applied().runAs(askRaftValues);
+    assert.deepEqual(policy(), { syncOptions: ["a=b"] });
+    fixture.onRaft().statefulSet(3);
+    await fixture.done("land-git");
+    // Argo CD takes the wish to look again off.
+    fixture.kube.onWrite(({ path, body }) => {
+      if (path !== APPLICATION || !JSON.stringify(body).includes("argocd.argoproj.io/refresh")) return;
+      const { metadata, ...rest } = fixture.kube.peek<ReturnType<typeof application>>(APPLICATION)!;
+      fixture.kube.put(APPLICATION, { ...rest, metadata: { ...metadata, annotations: {} } });
+    });
+    assert.equal((await fixture.runAs(resume)).result, "done");
+    assert.deepEqual(policy(), { automated, syncOptions: ["a=b"] });
+    assert.equal(fixture.kube.peek(heldPath("openbao")), undefined);
+  });
+
+  it("names the ApplicationSet that switches the automatic sync on again, while the server serves (F53)", async () => {
+    const fixture = await new ExternalFixture("ask-raft-values").paused();
+    const owner = { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] };
+    const original = application({ automated: {} }, owner);
+    fixture.kube.put(APPLICATION, original);
+    fixture.kube.onWrite(({ path, body }) => {
+      if (path === APPLICATION && JSON.stringify(body).includes('"automated":null'))
+        setTimeout(() => fixture.kube.put(APPLICATION, original), 20);
+    });
+    await assert.rejects(
+      fixture.applied().runAs(askRaftValues),
+      /ApplicationSet argocd\/platform switches.*ignoreApplicationDifferences.*\[F53\]/,
+    );
+    assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
+  });
+});

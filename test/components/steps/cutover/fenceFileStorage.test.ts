@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { fenceFileStorage } from "../../../../components/steps/cutover/fenceFileStorage";
+import { JOBS, RAFT_VALUES, StepFixture } from "../../../support/fixtures/stepContext";
+import { jobsEnd } from "../../../support/jobsEnd";
+
+describe("step fence-file-storage (hazards I1, F68)", () => {
+  it("fences the file storage of a move that an earlier version has landed, once", async () => {
+    const fixture = await new StepFixture("fence-file-storage").release(RAFT_VALUES).onRaft().done("resume");
+    jobsEnd(fixture, 0, {});
+    assert.equal((await fixture.run(fenceFileStorage)).result, "done");
+    assert.match(JSON.stringify(fixture.kube.peek(`${JOBS}/openbao-raft-guard`)), /"GUARD","value":"file"/);
+    assert.equal((await fixture.run(fenceFileStorage)).result, "already-done");
+  });
+
+  it("never fences a file storage that serves", async () => {
+    const fixture = new StepFixture("fence-file-storage");
+    await assert.rejects(fixture.run(fenceFileStorage), /does not run on Raft/);
+    assert.deepEqual(fixture.kube.writes, []);
+  });
+});

@@ -1,0 +1,129 @@
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { V1Job } from "@kubernetes/client-node";
+import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import type { OpenBaoStream } from "../../../../../components/openbao/openBaoClient";
+import { provenKey } from "../../../../../components/server/unseal/provenKey";
+import { runPhases } from "../../../../../components/steps/runStep";
+import type { Step, StepContext } from "../../../../../components/run/step";
+import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";
+import { setAside } from "../../../../../components/steps/cutover/setAside";
+import { JOBS, RAFT_VALUES, StepFixture } from "../../../../support/fixtures/stepContext";
+import { jobsEnd } from "../../../../support/jobsEnd";
+import { RaftModel } from "../../../../support/fakes/raftModel";
+import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../../support/fixtures/snapshotFile";
+import { tempFolder } from "../../../../support/tempFolder";
+
+const COPY = "openbao-raft-final-snapshot";
+const ASIDE = "openbao-raft-set-aside";
+const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };
+
+describe("an old Raft server that was started by hand after its last snapshot (hazard F68)", () => {
+  let folder = "";
+  let fixture: StepFixture;
+  let jobs: string[] = [];
+  beforeEach(async () => {
+    folder = tempFolder("snapshot-again");
+    fixture = jobsEnd(new StepFixture("set-aside"), 0, {}).release(RAFT_VALUES, true).rendered("raft");
+    fixture.stopped();
+    await fixture.done("snapshot", { nodeId: "openbao-0", address: "openbao-0:8201" });
+    jobs = [];
+    fixture.kube.onWrite(({ verb, path, body }) => {
+      if (verb !== "create" || path !== JOBS) return;
+      const name = (body as V1Job).metadata?.name ?? "";
+      jobs.push(name);
+      if (name === COPY) copyRuns();
+    });
+    await run(finalSnapshot);
+    jobs = [];
+  });
+
+  function copyRuns(): void {
+    const pod = { metadata: { labels: { app: COPY } }, status: { phase: "Running" } };
+    fixture.kube.put(`/api/v1/namespaces/openbao/pods/${COPY}-x`, pod);
+  }
+
+  function run(step: Step) {
+    const server = new RaftModel();
+    server.store = { key: KEYS.unsealKey, token: KEYS.rootToken, clusterId: "source" };
+    server.stream = (_method: string, _path: string, { sink }: OpenBaoStream) =>
+      new Promise((resolve) => sink!.end(packed(snapshotParts()), () => resolve(200)));
+    const snapshot = { file: join(folder, "source.snap"), from: "source", maxAgeHours: 24 };
+    const input = { ...fixture.context.input, step: step.id, path: DATA_PATHS.restore, snapshot };
+    return runPhases(step, {
+      ...fixture.context,
+      input: input as StepContext["input"],
+      bao: () => server,
+      keys: () => Promise.resolve(KEYS),
+      token: () => Promise.resolve(KEYS.rootToken),
+    });
+  }
+
+  const newest = async () => (await fixture.context.journal.done("final-snapshot"))?.observed["file"];
+
+  it("is not supposed where nothing was scaled since", async () => {
+    assert.equal((await run(finalSnapshot)).result, "already-done");
+    await run(setAside);
+    assert.deepEqual(jobs, [ASIDE]);
+  });
+
+  it("is stopped again: set-aside takes what it took into a new snapshot, which restore finds as the newest", async () => {
+    const before = await newest();
+    fixture.statefulSet(1).statefulSet(0);
+    await run(setAside);
+    assert.deepEqual(jobs, [COPY, ASIDE]);
+    assert.notEqual(await newest(), before);
+  });
+
+  it("leaves one whole file each time, and no piece of a run that was killed in the middle of one (F28, H1)", async () => {
+    writeFileSync(join(folder, "source.snap.final-2026-12-19T192524197Z.partial"), "a piece of the store");
+    fixture.statefulSet(1).statefulSet(0);
+    await run(setAside);
+    const names = readdirSync(folder);
+    assert.equal(names.length, 2);
+    assert.ok(
+      names.every((name) => /^source\.snap\.final-[-\w]+$/.test(name)),
+      names.join(),
+    );
+  });
+
+  it("has its key noted with the snapshot: another one opens no follower (F26)", async () => {
+    const { input } = fixture.context;
+    const restored: StepContext = { ...fixture.context, input: { ...input, path: DATA_PATHS.restore } };
+    await provenKey({ ...restored, keys: () => Promise.resolve(KEYS) });
+    await assert.rejects(provenKey(restored), /\[F26\]$/);
+  });
+
+  it("is stopped again: final-snapshot is not done, though its file is there", async () => {
+    fixture.statefulSet(1).statefulSet(0);
+    assert.equal((await run(finalSnapshot)).result, "done");
+    assert.deepEqual(jobs, [COPY]);
+  });
+
+  it("is not the only reason: one that lies on another machine is taken again, before the store is set aside (F28)", async () => {
+    const before = await newest();
+    rmSync(String(before));
+    await run(setAside);
+    assert.deepEqual(jobs, [COPY, ASIDE]);
+    assert.equal(existsSync(String(await newest())), true);
+  });
+
+  it("still runs: both steps say how it is stopped, and that what it has taken goes over (F22)", async () => {
+    fixture.statefulSet(1).pod0("rev-1");
+    for (const step of [finalSnapshot, setAside])
+      await assert.rejects(
+        run(step),
+        /--replicas=0, and run again: what clients have written is moved, too \[F22\]$/,
+      );
+  });
+
+  it("starts while the snapshot is taken again: its store is not set aside (F22)", async () => {
+    fixture.statefulSet(1).statefulSet(0);
+    fixture.kube.onWrite(({ verb, path }) => {
+      if (verb === "create" && path === JOBS) fixture.statefulSet(1);
+    });
+    await assert.rejects(run(setAside), /\[F22\]$/);
+    assert.deepEqual(jobs, [COPY]);
+  });
+});

@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { flip } from "../../../../components/steps/cutover/flip";
+import { APPLYING_ANNOTATION, type HelmRelease } from "../../../../components/release/helmRelease";
+import { runPhases } from "../../../../components/steps/runStep";
+import { isPaused } from "../../../../components/release/pause/pauseRecord";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { KubeError } from "../../../../components/cluster/kubeClient";
+import { StepFixture, RAFT_VALUES, RELEASE, pausedOnRaft } from "../../../support/fixtures/stepContext";
+import { refusesToAct } from "../../../support/refuses";
+import { jobsEnd } from "../../../support/jobsEnd";
+import { carried, scalings } from "../../../support/fixtures/stepFixtures";
+
+describe("step flip refuses before it writes", () => {
+  it("flip: the HelmRelease does not ask for Raft yet (hazard I4)", () =>
+    refusesToAct(flip, new StepFixture("flip").release({}, true).stopped().rendered("file"), "I4"));
+
+  it("flip: the store was not set aside; a server would start on the old one (F40)", () => {
+    const fixture = pausedOnRaft("flip").stopped();
+    fixture.serverConfig('storage "raft" { path = "/openbao/data" }');
+    return refusesToAct(flip, fixture, "F40", "restore");
+  });
+});
+
+describe("a flip that died while Flux was let to apply the values once, on a path that starts empty (F53)", () => {
+  it("holds the HelmRelease again before it starts the server", async () => {
+    const fixture = new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").stopped();
+    await fixture.done("set-aside");
+    await fixture.kube.mergePatch(RELEASE, {
+      metadata: { annotations: { [APPLYING_ANNOTATION]: "a dead run" } },
+      spec: { suspend: false, values: { server: { ha: { replicas: 1 } } } },
+    });
+    assert.equal((await runPhases(flip, fixture.on("reseed"))).result, "done");
+    const after = fixture.kube.peek<HelmRelease>(RELEASE)!;
+    assert.equal(isPaused(after), true);
+    assert.equal(after.metadata?.annotations?.[APPLYING_ANNOTATION], undefined);
+  });
+});
+
+describe("a StatefulSet that somebody has scaled down", () => {
+  it("to 0 after Flux applied the values: step flip starts it, for Flux sees no change (F1)", async () => {
+    const fixture = await new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").carriedOver();
+    jobsEnd(fixture, 0, { entries: 5 });
+    const release = fixture.kube.peek<HelmRelease>(RELEASE)!;
+    const conditions = [{ type: "Ready", status: "True" }];
+    fixture.kube.put(RELEASE, { ...release, status: { observedGeneration: 99, conditions } });
+    const counts = scalings(fixture);
+    await fixture.run(flip);
+    assert.equal(counts.at(-1), 1);
+  });
+});
+
+describe("step flip where Flux cannot apply the values (F54)", () => {
+  it("refuses by Helm's reason, without its message, which may quote a value", async () => {
+    const fixture = await carried();
+    fixture.kube.onWrite(({ body }) => {
+      if ((body as { spec?: { suspend?: boolean } }).spec?.suspend !== false) return;
+      const release = fixture.kube.peek<KubeObject>(RELEASE)!;
+      const failed = { type: "Ready", status: "False", reason: "UpgradeFailed", message: "canary" };
+      fixture.kube.put(RELEASE, { ...release, status: { observedGeneration: 99, conditions: [failed] } });
+    });
+    await assert.rejects(
+      fixture.run(flip),
+      /^Refused: Flux could not upgrade the release: UpgradeFailed\. kubectl -n openbao describe helmrelease openbao says why\..*\[F54\]$/,
+    );
+  });
+
+  it("goes on where only the chart's own test failed: the server is sealed, or just starts", async () => {
+    const fixture = await carried();
+    fixture.kube.onWrite(({ body }) => {
+      if ((body as { spec?: { suspend?: boolean } }).spec?.suspend !== false) return;
+      fixture.statefulSet(1).rendered("raft");
+      const release = fixture.kube.peek<KubeObject>(RELEASE)!;
+      const failed = { type: "Ready", status: "False", reason: "TestFailed", message: "canary" };
+      fixture.kube.put(RELEASE, { ...release, status: { observedGeneration: 99, conditions: [failed] } });
+    });
+    assert.equal((await fixture.run(flip)).result, "done");
+  });
+
+  it("holds the HelmRelease again though the API server fails for a moment just then (F12, F53)", async () => {
+    const fixture = await carried();
+    let failures = 0;
+    fixture.kube.answer("mergePatch", RELEASE, (_path, _query, body) => {
+      const { spec } = body as { spec?: { suspend?: boolean } };
+      if (spec?.suspend === false) fixture.statefulSet(1).rendered("raft");
+      if (spec?.suspend === true && failures++ === 0) throw new KubeError("etcd leader changed", 503, "");
+      return undefined;
+    });
+    fixture.kube.patch(RELEASE, { status: { observedGeneration: 99 } });
+    assert.equal((await fixture.run(flip)).result, "done");
+    assert.equal(fixture.kube.peek<HelmRelease>(RELEASE)!.spec?.suspend, true);
+  });
+});

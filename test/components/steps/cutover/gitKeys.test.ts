@@ -1,0 +1,281 @@
+import assert from "node:assert/strict";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { PathName } from "../../../../components/config/dataPath";
+import { runPhases } from "../../../../components/steps/runStep";
+import { Refused, type StepContext } from "../../../../components/run/step";
+import { gitKeys } from "../../../../components/steps/cutover/gitKeys";
+import { filesWith, forms } from "../../../../rehearsal/claims/leaks/leakScan";
+import { base64, EmptyStoreFixture } from "../../../support/fixtures/emptyStoreFixture";
+import { KEY_SECRET } from "../../../support/fixtures/stepContext";
+import { FakeSops, RULES, type SopsFault } from "../../../support/fakes/fakeSops";
+import { gitIn } from "../../../support/fixtures/gitTemplate";
+import { LandingCheckout, putHook } from "../../../support/fixtures/landingCheckout";
+import { rejection } from "../../../support/refuses";
+import { keepEnvironment } from "../../../support/keptEnvironment";
+
+const FILE = "k8s/openbao/unseal.sops.yaml";
+const NEW_KEY = "canary-key-0123456789abcdef0123456789ab";
+const NEW_TOKEN = "canary-token-s.0123456789abcdef";
+const KEYS = { "unseal-key": base64(NEW_KEY), "root-token": base64(NEW_TOKEN) };
+const OLD = { "unseal-key": base64("old-key-of-the-store-before"), "root-token": base64("old-token-before") };
+const ESCROW = "/api/v1/namespaces/openbao/secrets/openbao-unseal-before-reseed";
+
+describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazards H6, I49), with a fake sops", () => {
+  let sops: FakeSops;
+  let made: LandingCheckout;
+  let empty: EmptyStoreFixture;
+  let push: boolean;
+  keepEnvironment("SOPS_AGE_RECIPIENTS");
+
+  beforeEach(async () => {
+    push = false;
+    sops = new FakeSops();
+    made = await LandingCheckout.make();
+    empty = await new EmptyStoreFixture("reseed", "git-keys").ready();
+    empty.kube.put(KEY_SECRET, { data: KEYS }).put(ESCROW, { data: OLD });
+    put(".sops.yaml", RULES);
+  });
+  afterEach(() => sops.remove());
+
+  function put(file: string, text: string): void {
+    writeFileSync(join(made.plan.checkout, file), text);
+    made.git("add", "--", file);
+    made.commitAll();
+  }
+
+  function context(path: PathName = "reseed"): StepContext {
+    const { checkout, branch, helmRelease, replicasVariable } = made.plan;
+    const git = { checkout, branch, helmRelease, replicasVariable, push, keySecret: FILE };
+    return empty.on(path, { git });
+  }
+  const run = (path?: PathName) => runPhases(gitKeys, context(path));
+  const live = (data: object) => empty.kube.put(KEY_SECRET, { data });
+
+  async function refuses(words: RegExp, path?: PathName): Promise<void> {
+    const head = made.git("for-each-ref", "--format=%(refname) %(objectname)");
+    const error = await rejection(run(path));
+    assert.equal(error instanceof Refused, true, String(error));
+    assert.match(String(error), words);
+    for (const secret of [NEW_KEY, NEW_TOKEN]) assert.equal(String(error).includes(secret), false);
+    assert.equal(made.git("status", "--porcelain"), "");
+    assert.deepEqual(made.git("log", "--all", "--format=%s", "--", FILE), "", head);
+  }
+
+  it("writes the new keys as one commit of its own, reads them back, and finds itself done afterwards", async () => {
+    const { result, observed } = await run();
+    assert.equal(result, "done");
+    assert.deepEqual([observed["compared"], observed["recipients"], observed["file"]], [true, 1, FILE]);
+    assert.equal(
+      made.git("log", "--format=%s", "main..openbao-raft"),
+      "feat(openbao): keep the new unseal key, encrypted by SOPS",
+    );
+    assert.equal(made.git("status", "--porcelain"), "");
+    assert.equal((await run()).result, "already-done");
+    assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "1");
+  });
+
+  it("writes nothing once its Lease is lost (F9, F10)", async () => {
+    let looks = 0;
+    const assertHeld = () =>
+      ++looks === 1 ? Promise.resolve() : Promise.reject(new Error("lost the Lease"));
+    const asked = context();
+    await assert.rejects(runPhases(gitKeys, { ...asked, fence: { ...asked.fence, assertHeld } }), /lost/);
+    assert.equal(made.git("log", "--all", "--format=%s", "--", FILE), "");
+  });
+
+  it("gives the keys to sops on standard input alone: they are in no argument, environment, file or log", async () => {
+    await run();
+    const secrets = [NEW_KEY, NEW_TOKEN].flatMap(forms);
+    const said = [JSON.stringify(sops.calls()), JSON.stringify(empty.kube.writes), ...empty.said].join("\n");
+    assert.ok(sops.calls().length >= 2);
+    for (const secret of secrets) assert.equal(said.includes(secret), false, secret);
+    // The whole checkout with Git's own folder: objects, index, what a draft would have left.
+    assert.deepEqual(filesWith(secrets, [made.dir]), []);
+  });
+
+  it("shows encryption neither the user's identity nor recipients from the environment", async () => {
+    process.env["SOPS_AGE_RECIPIENTS"] = "age1somebodyelse";
+    await run();
+    const encrypting = sops.calls().filter(({ argv }) => argv.includes("encrypt"));
+    assert.equal(encrypting.length, 1);
+    assert.equal(encrypting[0]!.environ.includes("SOPS_"), false);
+    assert.deepEqual(encrypting[0]!.argv.slice(0, 2), ["--config", join(made.plan.checkout, ".sops.yaml")]);
+  });
+
+  it("writes over a copy of the store before, and keeps what else is in it", async () => {
+    live(OLD);
+    await run();
+    live(KEYS);
+    const { observed } = await run();
+    assert.equal(observed["compared"], true);
+    assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "2");
+  });
+
+  it("refuses a copy of a third generation by name, before anything", async () => {
+    live({ "unseal-key": base64("a-third-key-of-nobody"), "root-token": base64("a-third-token") });
+    await run();
+    live(KEYS);
+    await assert.rejects(run(), /unseal\.sops\.yaml" in Git has other keys than Secret "openbao-unseal"/);
+    assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "1");
+  });
+
+  it("without an identity says that the content was not compared, and knows its own file again", async () => {
+    sops.holdIdentity(false);
+    const { observed } = await run();
+    assert.equal(observed["compared"], false);
+    assert.equal((await run()).result, "already-done");
+    assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "1");
+  });
+
+  it("killed between its file and the commit: the next run commits what the journal announced", async () => {
+    await run();
+    const text = readFileSync(join(made.plan.checkout, FILE), "utf8");
+    made.git("reset", "--quiet", "--hard", "HEAD~1");
+    mkdirSync(join(made.plan.checkout, "k8s/openbao"), { recursive: true });
+    writeFileSync(join(made.plan.checkout, FILE), text);
+    sops.holdIdentity(false);
+    await run();
+    assert.equal(made.git("show", `HEAD:${FILE}`), text.trim());
+  });
+
+  it("commits no copy that a killed run left of the keys before these", async () => {
+    const keysOf = (digit: string) => ({ ...KEYS, "unseal-key": base64(digit.repeat(64)) });
+    sops.holdIdentity(false);
+    live(keysOf("a"));
+    await run();
+    const text = readFileSync(join(made.plan.checkout, FILE), "utf8");
+    made.git("reset", "--quiet", "--hard", "HEAD~1");
+    mkdirSync(join(made.plan.checkout, "k8s/openbao"), { recursive: true });
+    writeFileSync(join(made.plan.checkout, FILE), text);
+    live(keysOf("b"));
+    await run();
+    sops.holdIdentity(true);
+    assert.equal((await run("migrate")).observed["compared"], true);
+  });
+
+  it("does not take somebody's own uncommitted file for its own", async () => {
+    await run();
+    writeFileSync(join(made.plan.checkout, FILE), "kind: Secret # mine\n");
+    live({ "unseal-key": base64("again-new-keys-here"), "root-token": base64("again") });
+    empty.kube.put(ESCROW, { data: KEYS });
+    await assert.rejects(run(), /changes that are not committed \(k8s\/openbao\/unseal\.sops\.yaml\)/);
+    assert.equal(readFileSync(join(made.plan.checkout, FILE), "utf8"), "kind: Secret # mine\n");
+  });
+
+  const faults: [SopsFault, RegExp][] = [
+    ["leaves-open", /key "unseal-key" not encrypted, key "root-token" not encrypted, a key in the open/],
+    ["stranger", /a recipient that \.sops\.yaml does not name \(age1stranger/],
+    ["no-mac", /no authentication code/],
+    ["encrypts-all", /encrypted_regex: \^\(data\|stringData\)\$/],
+    ["quotes-input", /its words repeat the input and are left out/],
+  ];
+  for (const [fault, words] of faults) {
+    it(`writes nothing when sops ${fault}`, async () => {
+      sops.misbehave(fault);
+      await refuses(words);
+    });
+  }
+
+  it("refuses without rules in the checkout, whatever lies above it", async () => {
+    made.git("rm", "--quiet", ".sops.yaml");
+    made.commitAll();
+    writeFileSync(join(made.dir, ".sops.yaml"), RULES);
+    await refuses(/no \.sops\.yaml in its folder, or in one above/);
+  });
+
+  it("refuses a path that git ignores: what lies there is in no commit, and is left alone", async () => {
+    put(".gitignore", "unseal.sops.yaml\n");
+    const path = join(made.plan.checkout, FILE);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, "mine\n");
+    await refuses(/git ignores this file/);
+    assert.equal(readFileSync(path, "utf8"), "mine\n");
+  });
+
+  it("refuses a folder that is a link: it could lead out of the checkout", async () => {
+    symlinkSync(made.dir, join(made.plan.checkout, "k8s/openbao"));
+    made.git("add", "k8s/openbao");
+    made.commitAll();
+    await refuses(/this is no folder\. Through a link/);
+  });
+
+  it("says which program is missing", async () => {
+    const { PATH } = process.env;
+    process.env["PATH"] = "/usr/bin:/bin";
+    try {
+      await refuses(/sops: it is not on PATH.* Install sops 3\.10 or newer/);
+    } finally {
+      process.env["PATH"] = PATH;
+    }
+  });
+
+  describe("which a runner's clone may take with it: git.push", () => {
+    const origin = () => join(made.dir, "origin.git");
+    const there = () => gitIn(origin())("for-each-ref", "--format=%(objectname)", "refs/heads/openbao-raft");
+    const here = () => made.git("rev-parse", "openbao-raft");
+
+    beforeEach(() => {
+      push = true;
+      made.git("clone", "--quiet", "--bare", ".", origin());
+      made.git("remote", "add", "origin", origin());
+    });
+
+    it("set to false, says that the new keys are committed in this clone only, and pushes nothing", async () => {
+      push = false;
+      await run();
+      assert.match(empty.said.join("\n"), /committed in this clone only\. Push branch openbao-raft/);
+      assert.equal(there(), "");
+    });
+
+    for (const held of [true, false])
+      it(`pushes what a run that died after its commit has left, ${held ? "with" : "without"} an identity`, async () => {
+        sops.holdIdentity(held);
+        let looks = 0;
+        const assertHeld = () => (++looks < 3 ? Promise.resolve() : Promise.reject(new Error("died")));
+        const dying = context();
+        await assert.rejects(runPhases(gitKeys, { ...dying, fence: { ...dying.fence, assertHeld } }), /died/);
+        assert.deepEqual([there(), made.git("rev-list", "--count", "main..openbao-raft")], ["", "1"]);
+        assert.equal((await run()).result, "done");
+        assert.deepEqual([there(), made.git("rev-list", "--count", "main..openbao-raft")], [here(), "1"]);
+        assert.equal((await run()).result, "already-done");
+      });
+
+    it("holds with the remote's words where it takes no push", async () => {
+      putHook(origin(), "pre-receive", "echo protected >&2\nexit 1");
+      await assert.rejects(run(), /origin did not take branch openbao-raft \(.*protected/);
+    });
+
+    it("goes on from the pushed branch in another clone, which has none of that name", async () => {
+      await run();
+      made.git("switch", "--quiet", "main");
+      made.git("branch", "--quiet", "-D", "openbao-raft");
+      await run();
+      assert.deepEqual([here(), made.git("rev-list", "--count", "main..openbao-raft")], [there(), "1"]);
+    });
+  });
+
+  describe("where the keys stay valid (carry migrate)", () => {
+    it("only compares: an equal copy is done, and nothing is written", async () => {
+      await run();
+      const head = made.git("rev-parse", "openbao-raft");
+      const { result, observed } = await run("migrate");
+      assert.deepEqual([result, observed["compared"]], ["already-done", true]);
+      assert.equal(made.git("rev-parse", "openbao-raft"), head);
+    });
+
+    it("refuses a missing copy and one of another generation, by name", async () => {
+      await refuses(/Git has no file "k8s\/openbao\/unseal\.sops\.yaml"/, "migrate");
+      await run();
+      live(OLD);
+      await assert.rejects(run("migrate"), /in Git has other keys than Secret/);
+    });
+
+    it("refuses a copy whose key lies in the open", async () => {
+      const text = JSON.stringify({ kind: "Secret", metadata: { name: "openbao-unseal" }, data: KEYS });
+      mkdirSync(join(made.plan.checkout, "k8s/openbao"));
+      put(FILE, text);
+      await assert.rejects(run("migrate"), /key "unseal-key" not encrypted/);
+    });
+  });
+});

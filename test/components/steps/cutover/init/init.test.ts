@@ -1,0 +1,208 @@
+import assert from "node:assert/strict";
+import { KubeError } from "../../../../../components/cluster/kubeClient";
+import type { KubeObject } from "../../../../../components/cluster/kubeObject";
+import { provenKey } from "../../../../../components/server/unseal/provenKey";
+import { runPhases } from "../../../../../components/steps/runStep";
+import { init } from "../../../../../components/steps/cutover/init";
+import { provenSink } from "../../../../../components/openbao/keys/keySecretWriter";
+import {
+  base64,
+  CLAIM,
+  EmptyStoreFixture,
+  keySecretOf,
+  THEIRS,
+} from "../../../../support/fixtures/emptyStoreFixture";
+import { KEY_SECRET, SCALE } from "../../../../support/fixtures/stepContext";
+import { FakeKube } from "../../../../support/fakes/fakeKube";
+import { refuses } from "../../../../support/refuses";
+
+const ESCROW = "openbao-unseal-before-reseed";
+
+describe("step init of a reseed: once, whatever happens", () => {
+  let empty: EmptyStoreFixture;
+  beforeEach(async () => (empty = await new EmptyStoreFixture("reseed").ready()));
+
+  const run = () => empty.run(init);
+  const secrets = () =>
+    empty.kube.writes.filter(
+      ({ path, query }) => path.includes("/secrets") && query?.["dryRun"] === undefined,
+    );
+
+  it("puts the new keys into the key Secret, and keeps the old ones in an immutable one of their own", async () => {
+    const old = empty.stored("unseal-key");
+    await run();
+    assert.equal(empty.stored("unseal-key"), "made-key-1");
+    assert.equal(empty.stored("root-token"), "made-token-1");
+    assert.equal(empty.stored("unseal-key", ESCROW), old);
+    const escrow = empty.kube.peek(`/api/v1/namespaces/openbao/secrets/${ESCROW}`) as object;
+    assert.equal((escrow as { immutable?: boolean }).immutable, true);
+    assert.equal(empty.server.sealed, false);
+    assert.equal(empty.claim?.["state"], "kept");
+  });
+
+  it("keeps the new keys in another immutable one, and Flux off the key Secret: Git has the old ones (I49, F26)", async () => {
+    const { observed } = await run();
+    const copy = String(observed["keyCopy"]);
+    assert.match(copy, /^openbao-unseal-kept-[0-9a-f]{12}$/);
+    assert.deepEqual(
+      [empty.stored("unseal-key", copy), empty.stored("root-token", copy)],
+      ["made-key-1", "made-token-1"],
+    );
+    const { metadata } = empty.kube.peek<KubeObject>(KEY_SECRET)!;
+    assert.equal(metadata?.annotations?.["kustomize.toolkit.fluxcd.io/reconcile"], "disabled");
+  });
+
+  it("notes which key is the new one: a follower is given no old one that Git has put back (F26)", async () => {
+    const old = empty.kube.peek<KubeObject & { data: object }>(KEY_SECRET)!.data;
+    await run();
+    await provenKey(empty.context);
+    await empty.kube.mergePatch(KEY_SECRET, { data: old });
+    await assert.rejects(provenKey(empty.context), /\[F26\]$/);
+  });
+
+  it("finds itself done when it runs again: one init, one write of keys", async () => {
+    await run();
+    const writes = secrets().length;
+    assert.equal((await run()).result, "already-done");
+    assert.equal(empty.server.inits, 1);
+    assert.equal(secrets().length, writes);
+  });
+
+  it("starts a server that was left stopped on its empty store, once (F1)", async () => {
+    await empty.kube.mergePatch(SCALE, {
+      spec: { replicas: 0 },
+    });
+    await run();
+    assert.equal(empty.stored("unseal-key"), "made-key-1");
+    assert.equal(empty.wipes, 0);
+  });
+
+  it("proves that the Secret can be written before it calls init (I29)", async () => {
+    empty.kube.answer("mergePatch", KEY_SECRET, (path, query) => {
+      if (query["dryRun"] === undefined) return undefined;
+      throw new Error(`${path}: forbidden`);
+    });
+    await assert.rejects(run(), /forbidden/);
+    assert.equal(empty.server.inits, 0);
+  });
+
+  it("keeps the old keys before it makes room (O3): no time at which they are nowhere", async () => {
+    empty.kube.fail("create", /secrets$/, 403);
+    await assert.rejects(run());
+    assert.notEqual(empty.stored("unseal-key"), "REPLACE_AFTER_INIT");
+    assert.equal(empty.server.inits, 0);
+  });
+
+  it("another Secret of that name holds other keys: refused, nothing is written over (F26)", async () => {
+    empty.kube.put(`/api/v1/namespaces/openbao/secrets/${ESCROW}`, keySecretOf("x", "y"));
+    await refuses(run(), "F26", /has other keys/);
+    assert.equal(empty.server.inits, 0);
+  });
+
+  it("the reply of the write is lost: what is stored counts (F13)", async () => {
+    let lost = false;
+    empty.kube.onWrite(({ path, query, body }) => {
+      const keys = (body as { data?: Record<string, string> } | undefined)?.data;
+      const wrote = path === KEY_SECRET && query?.["dryRun"] === undefined;
+      if (!wrote || lost || keys?.["unseal-key"] !== base64("made-key-1")) return;
+      lost = true;
+      throw new KubeError("reset", 0, "Reset");
+    });
+    await run();
+    assert.equal(empty.stored("unseal-key"), "made-key-1");
+    assert.equal(empty.server.inits, 1);
+  });
+
+  it("somebody fills the Secret after the init: not written over, the keys go beside it (I2, F26)", async () => {
+    empty.server.after.push((name) => {
+      if (name !== "PUT /v1/sys/init") return;
+      empty.kube.put(KEY_SECRET, keySecretOf("theirs", "theirs"));
+    });
+    await refuses(run(), "F26", /They are in Secret "openbao-unseal-init-/);
+    assert.equal(empty.stored("unseal-key"), "theirs");
+    const saved = empty.kube.writes
+      .filter(({ verb, path }) => verb === "create" && path.endsWith("/secrets"))
+      .map(({ body }) => body as { metadata: { name: string } })
+      .at(-1)!;
+    assert.equal(empty.stored("unseal-key", saved.metadata.name), "made-key-1");
+  });
+
+  it("a vault-config Job initialises the empty server first: refused (F57)", async () => {
+    empty.server.store = THEIRS;
+    const keys = empty.secretVersion;
+    await refuses(run(), "F57");
+    assert.equal(empty.server.inits, 0);
+    assert.equal(empty.secretVersion, keys, "the key Secret is as it was");
+  });
+
+  it("it does so after the look, and writes its keys over the stored ones: refused all the same (F57)", async () => {
+    empty.kube.onWrite(({ path }) => {
+      if (!path.endsWith("-journal") || empty.server.store !== undefined) return;
+      empty.server.store = THEIRS;
+      const data = { "unseal-key": base64("theirs"), "root-token": base64("theirs") };
+      empty.kube.put(KEY_SECRET, { data });
+    });
+    await refuses(run(), "F57", /vault-config/);
+    assert.equal(empty.server.inits, 0);
+    assert.equal(empty.server.sealed, true, "nobody opens a stranger's store");
+  });
+
+  it("two runs from two backends: one init (F8)", async () => {
+    const other = { ...empty.context, fence: { ...empty.context.fence, holder: "other" } };
+    await Promise.allSettled([run(), runPhases(init, other)]);
+    const asked = empty.server.requests.filter((request) => request === "PUT /v1/sys/init");
+    assert.deepEqual([asked.length, empty.server.inits], [1, 1]);
+    assert.equal(empty.stored("unseal-key"), "made-key-1");
+  });
+
+  it("lost Pulumi state and a lost journal entry: the claim and the store tell (F5)", async () => {
+    await run();
+    empty.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
+    await empty.ready();
+    await run();
+    assert.equal(empty.server.inits, 1);
+    assert.equal(empty.kube.peek<{ data: { state: string } }>(CLAIM)?.data.state, "kept");
+  });
+});
+
+describe("the place for new keys (hazards I2, F25)", () => {
+  const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
+  const keys = { unsealKey: "new-key", rootToken: "new-token" };
+
+  it("is refused when it holds either key, whatever the other is", async () => {
+    for (const data of [
+      { "unseal-key": base64("old"), "root-token": base64("REPLACE_AFTER_INIT") },
+      { "unseal-key": base64(""), "root-token": base64("old") },
+    ]) {
+      const kube = new FakeKube().put(KEY_SECRET, { data });
+      await assert.rejects(provenSink(kube, "openbao", REF), /already has a key/);
+      assert.deepEqual(kube.writes, []);
+    }
+  });
+
+  it("is made when it is not there, and filled when it holds placeholders", async () => {
+    const placeholder = base64("REPLACE_AFTER_INIT");
+    for (const kube of [
+      new FakeKube(),
+      new FakeKube().put(KEY_SECRET, { data: { "unseal-key": placeholder, "root-token": placeholder } }),
+    ]) {
+      await (
+        await provenSink(kube, "openbao", REF)
+      )(keys);
+      assert.equal(
+        kube.peek<{ data: Record<string, string> }>(KEY_SECRET)?.data["unseal-key"],
+        base64("new-key"),
+      );
+    }
+  });
+
+  it("gives no key to a dry run", async () => {
+    const kube = new FakeKube();
+    await provenSink(kube, "openbao", REF);
+    assert.equal(kube.peek(KEY_SECRET), undefined);
+    assert.equal(
+      kube.writes.every(({ query }) => query?.["dryRun"] === "All"),
+      true,
+    );
+  });
+});

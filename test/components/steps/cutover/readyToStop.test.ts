@@ -1,0 +1,118 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { V1Job, V1StatefulSet } from "@kubernetes/client-node";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { keyFacts } from "../../../../components/server/snapshotFile";
+import { stop } from "../../../../components/steps/cutover/stop";
+import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { jobsEnd } from "../../../support/jobsEnd";
+import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
+import { tempFolder } from "../../../support/tempFolder";
+
+const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };
+
+describe("what a restore needs is looked at while the old server serves", () => {
+  const folder = tempFolder("ready-to-stop");
+  let jobVolumes: (string | undefined)[] = [];
+
+  interface Case {
+    readonly path?: "restore" | "restore-file" | "reseed";
+    readonly file?: string;
+    readonly seconds?: number;
+    readonly listener?: string;
+    readonly key?: string;
+    readonly tools?: number;
+    /** Where the Raft store lies; its volume is mounted at /openbao/data. */
+    readonly store?: string;
+  }
+
+  /** Runs the stop. @returns why not, and whether the server was stopped */
+  async function stopping(one: Case): Promise<{ why: string; stopped: boolean }> {
+    jobVolumes = [];
+    const { path = "restore", file = join(folder, "source.snap"), seconds = 1, tools = 0 } = one;
+    const bytes = packed(snapshotParts());
+    writeFileSync(join(folder, "source.snap"), bytes);
+    const fixture = jobsEnd(new StepFixture("stop"), tools, { tool: "find" })
+      .onRaft()
+      .release(RAFT_VALUES, true);
+    const text = `listener "tcp" { address = "[::]:8200" ${one.listener ?? ""} }
+storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
+    const set = fixture.kube.peek<V1StatefulSet & KubeObject>(STATEFUL_SET)!;
+    set.spec!.template.spec!.containers[0]!.volumeMounts = [{ name: "data", mountPath: "/openbao/data" }];
+    fixture.kube.put(STATEFUL_SET, { ...set });
+    fixture.serverConfig(text);
+    const sha256 = createHash("sha256").update(bytes).digest("hex");
+    const proof = { ...keyFacts(KEYS.unsealKey, sha256), keyCopy: "openbao-unseal-kept-1" };
+    await fixture.done("snapshot", { file, sha256, seconds, nodeId: "openbao-0", ...proof });
+    let stopped = false;
+    fixture.kube.onWrite(({ path, body }) => {
+      stopped ||= path.endsWith("/scale");
+      if (path !== JOBS) return;
+      const { volumes = [] } = (body as V1Job).spec?.template.spec ?? {};
+      jobVolumes.push(...volumes.map((volume) => volume.persistentVolumeClaim?.claimName));
+    });
+    const snapshot = { file, from: path === "restore" ? "source" : "file", maxAgeHours: 24 } as const;
+    const keys = () => Promise.resolve({ ...KEYS, unsealKey: one.key ?? KEYS.unsealKey });
+    const why = await stop.act({ ...fixture.on(path, { snapshot }), keys }).then(
+      () => "",
+      (error: unknown) => String(error),
+    );
+    return { why, stopped };
+  }
+
+  for (const path of ["restore", "restore-file", "reseed"] as const)
+    it(`and where all of it is there the server is stopped (carry: ${path})`, async () =>
+      assert.deepEqual(await stopping({ path }), { why: "", stopped: true }));
+
+  it("and no Job asks for its volume, which it may have to itself (ReadWriteOncePod, F37)", async () => {
+    await stopping({ path: "reseed" });
+    assert.deepEqual(new Set(jobVolumes), new Set([undefined]));
+  });
+
+  const refused: [title: string, one: Case, says: RegExp][] = [
+    [
+      "a key that was changed since stage backup (F26)",
+      { key: "0d".repeat(32) },
+      /from its copy: kubectl -n openbao get secret openbao-unseal-kept-1 .*move ".*source\.snap" away and run stage backup.*\[F26\]$/,
+    ],
+    [
+      "the same before a snapshot at hand is restored, which the new key does not open (F26)",
+      { path: "restore-file", key: "0d".repeat(32) },
+      /rekeyed since then, .*name a snapshot of the new keys.*\[F26\]$/,
+    ],
+    ["an image without a tool of the Jobs (I18)", { tools: 29 }, /lacks the tool.*find.*\[I18\]$/],
+    [
+      "a Raft store in a folder of its volume, which would be neither copied nor set aside (I18)",
+      { store: "/openbao/data/store" },
+      /is in "\/openbao\/data\/store", but must be at the root of the data volume, "\/openbao\/data".*carry to none.*\[I18\]$/,
+    ],
+    ["the same before a reseed (I18)", { tools: 29, path: "reseed" }, /\[I18\]$/],
+    [
+      "a folder that takes no snapshot (F65)",
+      { file: "/nowhere/source.snap" },
+      /no file can be written in the folder "\/nowhere".*\[F65\]$/,
+    ],
+    [
+      "a snapshot at hand that lies on another machine (F28)",
+      { path: "restore-file", file: "/nowhere/source.snap" },
+      /there is no snapshot at "\/nowhere\/source\.snap" on this machine\..*\[F28\]$/,
+    ],
+    [
+      "a snapshot that takes longer to send than the listener waits (F14)",
+      { seconds: 40 },
+      /took 40 s to download.* after 30 s.*http_read_timeout = "3m".* edit configmap openbao-config .*delete pod openbao-0.*\[F14\]$/,
+    ],
+  ];
+  for (const [title, one, says] of refused)
+    it(`${title} stops the run, and no server`, async () => {
+      const { why, stopped } = await stopping(one);
+      assert.match(why, says);
+      assert.equal(stopped, false);
+    });
+
+  for (const timeout of ['"1m20s"', "80"])
+    it(`a listener that waits for ${timeout} takes that snapshot (F14)`, async () =>
+      assert.equal((await stopping({ seconds: 40, listener: `http_read_timeout = ${timeout}` })).why, ""));
+});

@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import { stop } from "../../../../../components/steps/cutover/stop";
+import { runPhases, runWithNext } from "../../../../../components/steps/runStep";
+import { JOBS, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
+import { podOfJob } from "../../../../support/jobsEnd";
+import { obeyed } from "../../../../support/fixtures/obeyedFixture";
+import { fixtures } from "../../../../support/fixtures/stepFixtures";
+
+/** A source that is ready for the stop. Its next server starts on Raft, with that seal status. */
+async function cutover(seal = {}) {
+  const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+  const context = obeyed(fixture, DATA_PATHS.migrate);
+  fixture.kube.onWrite(({ path }) => {
+    if (path === SCALE) fixture.onRaft({ sealed: true, ...seal });
+  });
+  const contextOf = (step: string, withNext = true) => ({
+    ...context,
+    input: { ...context.input, step, withNext },
+  });
+  const before = (await context.journal.entries()).length;
+  const begun: string[] = [];
+  return {
+    fixture,
+    begun,
+    contextOf,
+    run: (withNext = true) =>
+      runWithNext(
+        stop,
+        "stop",
+        (id) => contextOf(id, withNext),
+        ({ id }) => begun.push(id),
+      ),
+    ends: async () =>
+      (await context.journal.entries())
+        .slice(before)
+        .filter(({ beat }) => beat !== "act")
+        .map(({ step, beat }) => `${step} ${beat}`),
+    scaled: () =>
+      fixture.kube.writesTo(SCALE).map(({ body }) => (body as { spec: { replicas: number } }).spec.replicas),
+  };
+}
+
+describe("the process of step stop, which goes on while clients wait", () => {
+  it("ends with an unsealed server on Raft, and the journal names each step", async () => {
+    const { fixture, run, ends, scaled } = await cutover();
+    await run();
+    assert.deepEqual(await ends(), ["stop done", "carry done", "flip done", "roll found", "unseal-0 done"]);
+    assert.deepEqual(scaled(), [0, 1]);
+    assert.equal(fixture.servers["openbao-0"]!.seal["sealed"], false);
+  });
+
+  it("leaves nothing to do for a second run, or for the steps' own processes", async () => {
+    const { fixture, run, contextOf } = await cutover();
+    await run();
+    fixture.kube.writes.length = 0;
+    for (const step of [stop, ...stop.next!(DATA_PATHS.migrate)])
+      assert.equal((await runPhases(step, contextOf(step.id))).result, "already-done", step.id);
+    assert.deepEqual(fixture.kube.writes, []);
+  });
+
+  it("only stops the server when it is run by hand", async () => {
+    const { run, ends } = await cutover();
+    await run(false);
+    assert.deepEqual(await ends(), ["stop done"]);
+  });
+
+  it("starts nothing if the data was not carried over, and names the step that refused", async () => {
+    const { fixture, run, ends, scaled, begun } = await cutover();
+    fixture.kube.onWrite(({ path }) => {
+      if (path === JOBS && begun.length > 0)
+        podOfJob(fixture.kube, "openbao-raft-carry", { exitCode: 32, message: "{}" });
+    });
+    await assert.rejects(run(), /differs from the file storage/);
+    assert.deepEqual(await ends(), ["stop done", "carry refused"]);
+    assert.deepEqual([scaled(), begun], [[0], ["carry"]]);
+  });
+
+  it("leaves flip to its own process if the values are not there yet", async () => {
+    const { fixture, run, ends } = await cutover();
+    // As a run of the first released version leaves it, if it dies while the server stops.
+    fixture.statefulSet(0);
+    fixture.kube.onWrite(() => void fixture.noPod());
+    await run();
+    assert.deepEqual(await ends(), ["stop done", "carry done"]);
+  });
+
+  it("gives no key to a server that has started on an empty store", async () => {
+    const { run, begun } = await cutover({ initialized: false });
+    await run();
+    assert.deepEqual(begun, ["carry", "flip", "roll"]);
+  });
+});

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import { Journal } from "../../../../../components/cluster/journal";
+import { contentOf } from "../../../../../components/openbao/inventory/coverage";
+import { loadInventory } from "../../../../../components/openbao/inventory/inventoryStore";
+import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
+import { runPhases } from "../../../../../components/steps/runStep";
+import { stop } from "../../../../../components/steps/cutover/stop";
+import { comparing } from "../../../../support/comparing";
+import { jobsEnd } from "../../../../support/jobsEnd";
+import { STEP_KEY, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
+
+const PROOF = { store: "store", fingerprint: keyFingerprint(STEP_KEY, "store"), largest: 5 };
+
+/** The looks before the stop are done, by the fixture's Lease holder; `holder` then runs the stop, on a full volume. */
+async function stopBy(holder: string): Promise<{ error: unknown; stopped: boolean }> {
+  const fixture = await new StepFixture("stop").release({}, true).rendered("raft").done("file-copy");
+  await fixture.done("key-proof-cutover", PROOF);
+  await fixture.done("trial-cutover");
+  await new Journal(fixture.kube, "openbao", holder).append({
+    step: "inventory-cutover",
+    beat: "done",
+    observed: {},
+  });
+  jobsEnd(fixture, 24, { freeKiB: 5 });
+  let stopped = false;
+  fixture.kube.onWrite(({ path }) => {
+    if (!path.endsWith("/scale")) return;
+    stopped = true;
+    fixture.stopped();
+  });
+  const fence = { ...fixture.context.fence, holder };
+  let error: unknown;
+  await runPhases(stop, { ...fixture.context, fence }).catch((caught: unknown) => (error = caught));
+  return { error, stopped };
+}
+
+describe("the last looks before the stop", () => {
+  it("are done once more where an earlier run did them: what they find stops nothing (hazards F24 and F33)", async () => {
+    const { error, stopped } = await stopBy("a later run");
+    assert.match(String(error), /the volume no longer has room.*The server keeps running.*\[F33\]$/);
+    assert.equal(stopped, false);
+  });
+
+  it("are not done twice in one run: each costs the clients nothing, and the user a minute", async () => {
+    const { holder } = new StepFixture("stop").context.fence;
+    assert.deepEqual(await stopBy(holder), { error: undefined, stopped: true });
+  });
+
+  it("are left out where an earlier run died while it stopped the server, which answers none (hazard F1)", async () => {
+    const fixture = await new StepFixture("stop").release({}, true).done("file-copy");
+    await fixture.done("key-proof-cutover", PROOF);
+    await fixture.done("inventory-cutover");
+    fixture.statefulSet(0).servers["openbao-0"]!.up = false;
+    const fence = { ...fixture.context.fence, holder: "a later run" };
+    const writes = fixture.kube.writes.length;
+    await stop.act({ ...fixture.context, fence });
+    assert.equal(fixture.kube.writes.length, writes);
+  });
+
+  it("of a reseed find what clients have written since, which no Job makes anew (hazard I48)", async () => {
+    const { context } = await comparing((content) => (content.kv1["app/new"] = { n: 1 }));
+    const before = await loadInventory(context.kube, "openbao", "cutover");
+    const reseed = { jobs: [], discard: contentOf(before!).map(({ name }) => name) };
+    const fixture = {
+      ...context,
+      input: { ...context.input, step: "stop", path: DATA_PATHS.reseed, reseed },
+    };
+    const earlier = new Journal(context.kube, "openbao", "an earlier run");
+    for (const step of ["inventory-cutover", "reseed-check"])
+      await earlier.append({ step, beat: "done", observed: {} });
+    await assert.rejects(stop.act(fixture), /no Job creates again: old\/ \(kv1, 1\)\. .*\[I48\]$/);
+  });
+
+  it("take minutes: a key that was written over in them stops the run, and no server (hazard F26)", async () => {
+    const fixture = await new StepFixture("stop").release({}, true).provenKey("0d".repeat(32));
+    await assert.rejects(stop.act(fixture.context), /somebody has changed the unseal key.*\[F26\]$/);
+    assert.deepEqual(fixture.kube.writesTo(SCALE), []);
+  });
+});

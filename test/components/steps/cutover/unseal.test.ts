@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { unseal } from "../../../../components/steps/cutover/unseal";
+import { runPhases } from "../../../../components/steps/runStep";
+import { refusesToAct } from "../../../support/refuses";
+import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
+import type { FakePeer } from "../../../support/fakes/fakeOpenBao";
+
+function peer(ordinal: number, address = `openbao-${ordinal}.openbao-internal:8201`): FakePeer {
+  return { node_id: `${ordinal}f0e8c1a-1111-4111-8111-111111111111`, address, leader: false, voter: true };
+}
+
+describe("step unseal refuses before it writes", () => {
+  it("unseal: the store is empty (hazard I2)", () =>
+    refusesToAct(unseal, new StepFixture("unseal-0").onRaft({ initialized: false, sealed: true }), "I2"));
+
+  it("unseal: the server still runs on file storage (hazard I2)", () =>
+    refusesToAct(unseal, new StepFixture("unseal-0"), "I2"));
+});
+
+describe("Raft nodes with random ids, by the chart's default setNodeId: false (I15)", () => {
+  const restored = async (address?: string) => {
+    const fixture = await pausedOnRaft("unseal-0").done("restore");
+    fixture.servers["openbao-0"]!.peers = [peer(0, address)];
+    return runPhases(unseal, fixture.on("restore"));
+  };
+
+  it("the first node of a restored store is known by it, too", async () =>
+    assert.equal((await restored()).result, "done"));
+
+  it("one that followers cannot reach is refused", async () =>
+    assert.rejects(restored("10.0.0.7:8201"), /at 10\.0\.0\.7:8201, expected one at openbao-0\..*\[I15\]/));
+});

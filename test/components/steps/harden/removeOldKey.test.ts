@@ -1,0 +1,128 @@
+import assert from "node:assert/strict";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { runPhases } from "../../../../components/steps/runStep";
+import { removeOldKey } from "../../../../components/steps/harden/removeOldKey";
+import { readRootToken, readUnsealKey } from "../../../../components/openbao/keys/keySecret";
+import { hexOf, initOutputs, SHARES } from "../../../support/fixtures/initOutputs";
+import { SealFixture } from "../../../support/fixtures/sealFixture";
+import { STEP_KEY, SECRETS } from "../../../support/fixtures/stepContext";
+import { tempFolder } from "../../../support/tempFolder";
+
+const TOKEN = "s.canaryCanaryCanary000001";
+const KEPT = `${SECRETS}/openbao-unseal-kept-1`;
+
+describe("the old key after a change of the seal (F26)", () => {
+  let folder: string;
+  beforeEach(() => (folder = tempFolder("old-key")));
+
+  async function hardened() {
+    const fixture = new SealFixture("remove-old-key");
+    const data = { "unseal-key": "a2V5", "root-token": "dG9rZW4=" };
+    for (const name of ["openbao-unseal", "openbao-unseal-kept-1"])
+      fixture.kube.put(`${SECRETS}/${name}`, { metadata: { name, uid: name }, data });
+    const keepKeyIn = join(folder, "key");
+    const harden = { ...fixture.context.input.harden, keepKeyIn };
+    const proved = async () => {
+      await fixture.done("restart-sealed");
+      await fixture.done("compare-hardened");
+    };
+    return { fixture, keepKeyIn, proved, context: fixture.with({ harden }) };
+  }
+
+  it("goes into its file first, and then out of the cluster; the token stays", async () => {
+    const { fixture, context, keepKeyIn, proved } = await hardened();
+    await proved();
+    await runPhases(removeOldKey, context);
+    assert.equal(readFileSync(keepKeyIn, "utf8"), `${STEP_KEY}\n`);
+    assert.equal(statSync(keepKeyIn).mode & 0o777, 0o600);
+    const held = fixture.kube.peek<{ data: object }>(`${SECRETS}/openbao-unseal`);
+    assert.deepEqual(held?.data, { "root-token": "dG9rZW4=" });
+    assert.equal(fixture.kube.peek(KEPT), undefined);
+    assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
+  });
+
+  /** The step with this key Secret. @returns what is left of the Secret, and the lines of the file */
+  async function removedFrom(
+    texts: Record<string, string | Buffer>,
+    unsealKey: string | string[],
+    rootToken: string,
+  ) {
+    const { fixture, context, keepKeyIn, proved } = await hardened();
+    await proved();
+    const keySecret = { name: "openbao-unseal", unsealKey, rootToken };
+    const data = Object.fromEntries(
+      Object.entries(texts).map(([key, text]) => [key, Buffer.from(text).toString("base64")]),
+    );
+    const annotations = { "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify({ data }) };
+    fixture.kube
+      .drop(KEPT)
+      .put(`${SECRETS}/openbao-unseal`, { metadata: { name: "openbao-unseal", annotations }, data });
+    const keys = () => readUnsealKey(fixture.kube, "openbao", keySecret);
+    const own = { ...context, keys, input: { ...context.input, keySecret } };
+    await runPhases(removeOldKey, own);
+    assert.equal((await runPhases(removeOldKey, own)).result, "already-done");
+    assert.equal(await readRootToken(fixture.kube, "openbao", keySecret), TOKEN);
+    const left = fixture.kube.peek<{ metadata: { annotations: object }; data: Record<string, string> }>(
+      `${SECRETS}/openbao-unseal`,
+    )!;
+    assert.deepEqual(left.metadata.annotations, {});
+    const text = Object.values(left.data)
+      .map((one) => Buffer.from(one, "base64").toString())
+      .join();
+    return {
+      names: Object.keys(left.data),
+      text,
+      kept: readFileSync(keepKeyIn, "utf8").trim().split("\n").map(hexOf),
+    };
+  }
+
+  for (const [form, init] of Object.entries(initOutputs(SHARES, TOKEN)))
+    it(`leaves the output of an init, and the token stays there: ${form}`, async () => {
+      const { text, kept } = await removedFrom({ init }, "init", "init");
+      assert.deepEqual(kept, SHARES.map(hexOf));
+      assert.doesNotMatch(text.replace(TOKEN, ""), /[\w+/\\]{30}/);
+    });
+
+  it("leaves keys of the Secret that the config does not name, too; what is not of it stays", async () => {
+    const [a = "", b = "", c = ""] = SHARES;
+    const init = initOutputs(SHARES, TOKEN).JSON;
+    const other = Buffer.alloc(33, 9).toString("base64");
+    const { names, text, kept } = await removedFrom({ a, b, c: hexOf(c), init, other }, ["a", "b"], "init");
+    assert.deepEqual([names, kept], [["init", "other"], SHARES.map(hexOf)]);
+    assert.deepEqual(
+      SHARES.filter((share) => text.includes(share) || text.includes(hexOf(share))),
+      [],
+    );
+  });
+
+  it("stays until a restart has proved that nothing needs it, and until it is kept", async () => {
+    const { fixture, context, keepKeyIn, proved } = await hardened();
+    await assert.rejects(runPhases(removeOldKey, context), /no restart has proved/);
+    await proved();
+    writeFileSync(keepKeyIn, "another\n");
+    await assert.rejects(runPhases(removeOldKey, context), /does not hold the old key/);
+    assert.notEqual(fixture.kube.peek(KEPT), undefined);
+  });
+
+  it("leaves the key Secret last: whoever writes that takes the key out, and the next run needs it no more", async () => {
+    const { fixture, context, proved } = await hardened();
+    await proved();
+    const labels = { "kustomize.toolkit.fluxcd.io/name": "apps" };
+    const secret = { metadata: { name: "openbao-unseal", labels }, data: { "unseal-key": "a2V5" } };
+    fixture.kube.put(`${SECRETS}/openbao-unseal`, secret);
+    await assert.rejects(runPhases(removeOldKey, context), /written by Kustomization apps/);
+    assert.equal(fixture.kube.peek(KEPT), undefined);
+    fixture.kube.put(`${SECRETS}/openbao-unseal`, { ...secret, data: {} });
+    assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
+  });
+
+  it("stays once the Lease is lost to another run (F9)", async () => {
+    const { fixture, context, proved } = await hardened();
+    await proved();
+    const lost = new Error("the Lease is lost");
+    const fence = { ...context.fence, assertHeld: () => Promise.reject(lost) };
+    await assert.rejects(Promise.resolve(removeOldKey.act({ ...context, fence })), lost);
+    assert.notEqual(fixture.kube.peek(KEPT), undefined);
+  });
+});

@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { land } from "../../../../components/checkout/landing";
+import { sealValues } from "../../../../components/steps/harden/sealValues";
+import { runPhases } from "../../../../components/steps/runStep";
+import type { StepContext } from "../../../../components/run/step";
+import { STATIC } from "../../../../rehearsal/source/sealValues";
+import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
+import { StepFixture, RELEASE, STATEFUL_SET } from "../../../support/fixtures/stepContext";
+
+const NS = "/api/v1/namespaces/openbao";
+const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
+const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
+
+type Values = {
+  server: { ha: { raft: { config: string } }; postStart?: string[]; volumes: { secret?: object }[] };
+};
+
+/** A landed move, whose chart is rendered again each time that the values change. */
+class Landed {
+  readonly fixture = new StepFixture("seal-values");
+  context!: StepContext;
+  checkout!: LandingCheckout;
+
+  async make(strategy = "OnDelete"): Promise<this> {
+    this.checkout = await LandingCheckout.make();
+    const { checkout, branch, helmRelease, variables, replicasVariable } = this.checkout.plan;
+    const { values } = await land(this.checkout.plan);
+    const git = { checkout, branch, helmRelease, replicasVariable, push: false };
+    const harden = { seal: { stanza: STATIC }, keepKeyIn: "key" };
+    const { context, kube } = this.fixture;
+    this.context = {
+      ...context,
+      input: { ...context.input, harden, git: { ...git, variables: variables! } },
+    };
+    this.fixture.release(values).statefulSet(3);
+    this.render(values as Values, strategy);
+    kube.onWrite(({ path }) => {
+      if (path === RELEASE) this.render(this.live, strategy);
+    });
+    return this;
+  }
+
+  get live(): Values {
+    return this.fixture.kube.peek<{ spec: { values: Values } }>(RELEASE)!.spec.values;
+  }
+
+  render({ server }: Values, type: string): void {
+    const { kube } = this.fixture;
+    const config = { "extraconfig-from-values.hcl": server.ha.raft.config };
+    kube.put(`${NS}/configmaps/openbao-config`, { data: config });
+    const set = kube.peek<{ spec: object }>(STATEFUL_SET)!;
+    const { postStart, volumes } = server;
+    const hook = postStart && { lifecycle: { postStart: { exec: { command: postStart } } } };
+    const template = { spec: { volumes, containers: [{ name: "openbao", ...hook }] } };
+    kube.put(STATEFUL_SET, { ...set, spec: { ...set.spec, template, updateStrategy: { type } } } as never);
+  }
+
+  /** Flux applies the HelmRelease from this commit. */
+  follow(commit: string): void {
+    const sourceRef = { kind: "GitRepository", name: "flux-system" };
+    this.fixture.kube.put(OWNER, { metadata: { name: "infra" }, spec: { sourceRef } } as never);
+    const artifact = { revision: `main@sha1:${commit}` };
+    this.fixture.kube.put(SOURCE, { spec: { suspend: true }, status: { artifact } } as never);
+  }
+}
+
+describe("the values with another seal (I45, F69)", () => {
+  let landed: Landed;
+  beforeEach(() => (landed = new Landed()));
+  const branch = () => landed.checkout.git("rev-parse", "openbao-raft-harden");
+
+  it("get into Git, and into a HelmRelease that no Kustomization applies", async () => {
+    const { context, checkout } = await landed.make();
+    assert.equal((await runPhases(sealValues, context)).result, "done");
+    assert.match(landed.live.server.ha.raft.config, /seal "static"/);
+    assert.equal(landed.live.server.postStart, undefined);
+    assert.match(checkout.git("show", `${branch()}:${checkout.plan.helmRelease}`), /seal "static"/);
+    assert.equal((await runPhases(sealValues, context)).result, "already-done");
+  });
+
+  it("wait for the merge where Flux applies them from Git", async () => {
+    const { context, checkout, fixture } = await landed.make();
+    landed.follow(checkout.git("rev-parse", "HEAD"));
+    const labels = Object.fromEntries(
+      [
+        ["name", "infra"],
+        ["namespace", "flux-system"],
+      ].map(([key, value]) => [`kustomize.toolkit.fluxcd.io/${key}`, value]),
+    );
+    await fixture.kube.mergePatch(RELEASE, { metadata: { labels } });
+    await assert.rejects(runPhases(sealValues, context), /openbao-raft-harden .* Merge the branch/);
+    assert.doesNotMatch(landed.live.server.ha.raft.config, /seal/);
+    landed.follow(branch());
+    await assert.rejects(runPhases(sealValues, context), /Flux to apply the values/);
+  });
+
+  it("are refused where they would restart all servers at once", async () => {
+    const { context } = await landed.make("RollingUpdate");
+    await assert.rejects(runPhases(sealValues, context), /updateStrategy RollingUpdate/);
+    assert.doesNotMatch(landed.live.server.ha.raft.config, /seal/);
+  });
+});

@@ -1,0 +1,69 @@
+import assert from "node:assert/strict";
+import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
+import { compareStep } from "../../../../components/steps/inventorySteps";
+import { runPhases } from "../../../../components/steps/runStep";
+import type { StepContext } from "../../../../components/run/step";
+import { comparing } from "../../../support/comparing";
+import { intercepted } from "../../../support/fakes/fakeOpenBao";
+
+/** What a node answers that leads no longer, where it knows who does. */
+const REDIRECT = { status: 307, body: undefined };
+/** The same while nobody does (http/handler.go of OpenBao 2.4.0). */
+const NO_LEADER = {
+  status: 500,
+  body: { errors: ["local node not active but active cluster node not found"] },
+};
+
+/** The active node answers so to its reads of the content for which `lost` says so. */
+function deposed(ctx: StepContext, lost: (read: number) => boolean, answer: object = REDIRECT): StepContext {
+  let read = 0;
+  const bao = intercepted(ctx, ({ path }) =>
+    path.startsWith("/v1/secret/") && lost(++read) ? (answer as OpenBaoReply) : undefined,
+  );
+  return { ...ctx, bao };
+}
+
+describe("an election while the content is compared (F42, F48)", () => {
+  it("ends no run: the node that leads then is read from the beginning", async () => {
+    const { context, said } = await comparing();
+    const { result, observed } = await runPhases(
+      compareStep("compare-verify"),
+      deposed(context, (read) => read === 2),
+    );
+    assert.deepEqual([result, observed["lost"], observed["regressed"]], ["done", 0, 0]);
+    assert.equal(said.filter((line) => line.includes("is no longer the active node")).length, 1);
+  });
+
+  it("is no entry that cannot be read: a standby without a leader answers 500 to each", async () => {
+    const { context, said } = await comparing();
+    const isNoticed = () => said.some((line) => line.includes("is no longer the active node"));
+    const leaderless = deposed(context, () => !isNoticed(), NO_LEADER);
+    const { result, observed } = await runPhases(compareStep("compare-verify"), leaderless);
+    assert.deepEqual([result, observed["lost"], observed["regressed"]], ["done", 0, 0]);
+    assert.ok(isNoticed());
+  });
+
+  it("is noticed though the old leader, a standby now, answers each read itself, as OpenBao 2.5 does", async () => {
+    const { context, said } = await comparing();
+    const isNoticed = () => said.some((line) => line.includes("is no longer the active node"));
+    let looks = 0;
+    // The first look finds the leader, and the second one is after the last read.
+    const bao = intercepted(context, ({ path }) =>
+      path === "/v1/sys/leader" && ++looks > 1 && !isNoticed()
+        ? { status: 200, body: { is_self: false } }
+        : undefined,
+    );
+    const { result } = await runPhases(compareStep("compare-verify"), { ...context, bao });
+    assert.deepEqual([result, isNoticed()], ["done", true]);
+  });
+
+  it("stops a run in which no leader stays, and says what to do", async () => {
+    const { context, said } = await comparing();
+    const always = deposed(context, () => true);
+    await assert.rejects(
+      runPhases(compareStep("compare-verify"), always),
+      /^Error: 4 times the active node changed.*answered 307.*too slow.*run again \[F42\]$/,
+    );
+    assert.equal(said.filter((line) => line.includes("is no longer the active node")).length, 3);
+  });
+});

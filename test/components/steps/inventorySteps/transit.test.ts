@@ -1,0 +1,27 @@
+import assert from "node:assert/strict";
+import { compareStep } from "../../../../components/steps/inventorySteps";
+import { runPhases } from "../../../../components/steps/runStep";
+import { comparing } from "../../../support/comparing";
+
+const step = () => compareStep("compare-verify");
+
+describe("a comparison with the inventory of the cutover", () => {
+  it("says how many transit keys decrypt their old ciphertexts", async () => {
+    const { context } = await comparing();
+    assert.equal((await runPhases(step(), context)).observed["decrypted"], 1);
+  });
+
+  it("stops at a transit key that decrypts them to something else", async () => {
+    const { context, said } = await comparing((content) => (content.transitMaterial = "other"));
+    await assert.rejects(runPhases(step(), context), /^Refused: 0 entries are lost and 1 are older/);
+    assert.ok(said.some((line) => /^regressed: transit-key entry \S{8}: an old ciphertext/.test(line)));
+  });
+
+  it("goes on without a transit key whose one id is accepted", async () => {
+    const { context, said } = await comparing((content) => delete content.transit["k1"]);
+    await assert.rejects(runPhases(step(), context), /^Refused: 1 entries are lost and 0 are older/);
+    const [id = ""] = said.flatMap((line) => /^lost: transit-key entry (\S{8}):/.exec(line)?.[1] ?? []);
+    const input = { ...context.input, accepted: [id] };
+    assert.equal((await runPhases(step(), { ...context, input })).result, "done");
+  });
+});

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { keepFile, observeKept } from "../../../components/steps/keptFile";
+import { StepFixture } from "../../support/fixtures/stepContext";
+import { refuses } from "../../support/refuses";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("a backup on this machine (hazard F65)", () => {
+  const top = tempFolder("kept");
+  let [folder, file] = ["", ""];
+  let fixture: StepFixture;
+  beforeEach(() => {
+    folder = mkdtempSync(join(top, "one-"));
+    file = join(folder, "b");
+    fixture = new StepFixture("backup-file");
+  });
+
+  const keep = (text: string, name = file) =>
+    keepFile(fixture.with({ file: name }), (draft) => {
+      writeFileSync(draft, text);
+      return Promise.resolve({ sha256: createHash("sha256").update(text).digest("hex") });
+    });
+  const files = () =>
+    Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]));
+
+  it("does not get its name when the proof fails", async () => {
+    const failing = keepFile(fixture.with({ file }), (draft) => {
+      writeFileSync(draft, "half");
+      return Promise.reject(new Error("not proved"));
+    });
+    await assert.rejects(failing, /not proved/);
+    assert.deepEqual(files(), { "b.unproved": "half" });
+  });
+
+  it("renames an earlier backup, also one of a run that died before it was done, or of a move that was taken back", async () => {
+    const { sha256 } = await keep("first");
+    await fixture.done("rollback-resume");
+    await keep("second");
+    assert.deepEqual(files(), { b: "second", [`b.before-${sha256.slice(0, 8)}`]: "first" });
+    assert.match(fixture.said.join(), /the earlier backup of this name is now/);
+  });
+
+  it("is refused, with nothing written, where another file or a folder has the name, or the folder is missing", async () => {
+    writeFileSync(file, "mine");
+    await refuses(keep("new"), "F65", /exists already/);
+    await refuses(keep("new", folder), "F65", /exists already/);
+    await refuses(keep("new", join(folder, "no/b")), "F65", /ENOENT/);
+    await refuses(keep("new", join(file, "b")), "F65", /ENOTDIR/);
+    assert.deepEqual(files(), { b: "mine" });
+  });
+
+  it("is written once for each name", async () => {
+    await fixture.done("backup-file", { file: "a" });
+    const state = async (name: string) =>
+      (await observeKept(fixture.with({ file: name }), "backup-file")).state;
+    assert.deepEqual([await state("a"), await state("b")], ["done", "todo"]);
+  });
+});

@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { OUR_LABELS } from "../../../../components/cluster/fieldOwners";
+import { nameOf } from "../../../../components/cluster/fields";
+import { ending } from "../../../../components/steps/land/ending";
+import { JOBS, oneNode } from "../../../support/fixtures/stepContext";
+import { findsDone, refusesToAct } from "../../../support/refuses";
+
+async function landed() {
+  const fixture = oneNode("ending").rendered("raft");
+  fixture.servers["openbao-0"]!.data = {
+    "GET /v1/sys/audit": {},
+    "GET /v1/sys/mounts": {},
+    "GET /v1/sys/auth": {},
+  };
+  await fixture.done("key-proof", { keyCopy: "openbao-unseal-copy" });
+  return fixture.done("resume");
+}
+
+describe("step ending", () => {
+  it("is refused before the move has landed", () => refusesToAct(ending, oneNode("ending"), "I39"));
+
+  it("removes the program's finished Jobs, and no other", async () => {
+    const fixture = await landed();
+    const status = { conditions: [{ type: "Complete", status: "True" }] };
+    fixture.kube.put(`${JOBS}/finished`, { metadata: { name: "finished", labels: OUR_LABELS }, status });
+    fixture.kube.put(`${JOBS}/running`, { metadata: { name: "running", labels: OUR_LABELS } });
+    fixture.kube.put(`${JOBS}/theirs`, { metadata: { name: "theirs" }, status });
+    await fixture.run(ending);
+    assert.deepEqual((await fixture.kube.list(JOBS)).map(nameOf).sort(), ["running", "theirs"]);
+    fixture.kube.writes.length = 0;
+    await findsDone(ending, fixture);
+  });
+
+  it("says what stays, which volume goes with its claim, that no snapshot is proved, and that 2.7 can come (hazard F38)", async () => {
+    const fixture = await landed();
+    for (const [template, policy] of [
+      ["data", "Retain"],
+      ["audit", "Delete"],
+    ] as const) {
+      fixture.kube.put(`/api/v1/namespaces/openbao/persistentvolumeclaims/${template}-openbao-0`, {
+        spec: { volumeName: template },
+      });
+      fixture.kube.put(`/api/v1/persistentvolumes/${template}`, {
+        spec: { persistentVolumeReclaimPolicy: policy },
+      });
+    }
+    await fixture.run(ending);
+    const said = fixture.said.join("\n");
+    for (const words of [
+      /old file storage .* data-openbao-0/,
+      /Secret openbao-unseal-copy/,
+      /kubectl patch pv audit /,
+      /no snapshot/,
+      /This server can take OpenBao 2\.7/,
+    ])
+      assert.match(said, words);
+    assert.doesNotMatch(said, /patch pv data/);
+  });
+
+  it("does not fail, nor say yes to 2.7, when the token has ended", async () => {
+    const fixture = await landed();
+    Object.assign(fixture.context, { token: () => Promise.resolve("ended") });
+    assert.equal((await fixture.run(ending)).result, "done");
+    assert.match(fixture.said.at(-1)!, /^Whether this server can take OpenBao 2\.7 is not known/);
+  });
+});

@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { land } from "../../../../components/checkout/landing";
+import { gitProof } from "../../../../components/steps/land/gitProof";
+import type { HelmRelease } from "../../../../components/release/helmRelease";
+import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
+import { StepFixture } from "../../../support/fixtures/stepContext";
+
+const OWNED: HelmRelease = { metadata: { labels: { "kustomize.toolkit.fluxcd.io/name": "infra" } } };
+
+const AUTHOR = ["-c", "user.name=t", "-c", "user.email=t@localhost"];
+
+describe("the proof that Git says standalone (hazard I1)", () => {
+  let made: LandingCheckout;
+  let dir: string;
+  let checkout: string;
+  beforeEach(async () => {
+    made = await LandingCheckout.make();
+    ({ dir } = made);
+    ({ checkout } = made.plan);
+  });
+
+  const git = (folder: string, ...args: string[]) =>
+    execFileSync("git", ["-C", folder, ...args], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
+  const settings = () => {
+    const { branch, helmRelease, variables, replicasVariable } = made.plan;
+    return { checkout, branch, helmRelease, variables: variables!, replicasVariable: replicasVariable! };
+  };
+  const landIt = () => land(made.plan);
+  const proof = (release = OWNED, known = true) => {
+    const { context } = new StepFixture("rollback-resume");
+    if (known) Object.assign(context.input, { git: settings() });
+    return gitProof(context, release);
+  };
+  /** The checkout's main branch at a remote of its own. */
+  const publish = (): string => {
+    const remote = join(dir, "remote.git");
+    git(dir, "clone", "--quiet", "--bare", checkout, remote);
+    git(checkout, "remote", "add", "origin", remote);
+    return remote;
+  };
+
+  it("needs no checkout where no Kustomization writes the HelmRelease", async () =>
+    assert.equal((await proof({}, false)).standalone, true));
+
+  it("is not given without a checkout", async () =>
+    assert.equal((await proof(OWNED, false)).standalone, false));
+
+  it("is what the branch says that is checked out, where there is no remote", async () =>
+    assert.deepEqual(await proof(), { standalone: true, why: "branch main says standalone" }));
+
+  it("is not given by a branch that asks for Raft", async () => {
+    await landIt();
+    git(checkout, "switch", "--quiet", "main");
+    git(checkout, "merge", "--quiet", "openbao-raft");
+    assert.deepEqual(await proof(), {
+      standalone: false,
+      why: "branch main has the values for Raft, which Flux would apply. Revert that first",
+    });
+  });
+
+  it("is not given where only the change set's own branch is at hand", async () => {
+    await landIt();
+    const { standalone, why } = await proof();
+    assert.equal(standalone, false);
+    assert.match(why, /branch openbao-raft is checked out, and there is no remote/);
+  });
+
+  it("is what the remote's newest commit says, whatever is checked out", async () => {
+    publish();
+    await landIt();
+    const { standalone, why } = await proof();
+    assert.equal(standalone, true, why);
+  });
+
+  it("is fetched where the checkout is behind its remote, and is not given when that commit asks for Raft", async () => {
+    const remote = publish();
+    const other = join(dir, "other");
+    git(dir, "clone", "--quiet", remote, other);
+    const push = () => git(other, "push", "--quiet", "origin", "main");
+    git(other, ...AUTHOR, "commit", "--quiet", "--allow-empty", "-m", "x");
+    push();
+    assert.equal((await proof()).standalone, true);
+    await landIt();
+    git(other, "fetch", "--quiet", checkout, "openbao-raft");
+    git(other, ...AUTHOR, "merge", "--quiet", "FETCH_HEAD");
+    push();
+    assert.match((await proof()).why, /has the values for Raft.* Revert that first/);
+  });
+
+  it("is not given while the branch of stage land lies at the remote: somebody may merge it (I4, F69)", async () => {
+    publish();
+    await landIt();
+    git(checkout, "push", "--quiet", "origin", "openbao-raft");
+    const { standalone, why } = await proof();
+    assert.equal(standalone, false);
+    assert.match(
+      why,
+      /^branch openbao-raft of origin would bring Raft or the new keys back .*git push origin --delete/,
+    );
+    git(checkout, "push", "--quiet", "origin", "--delete", "openbao-raft");
+    assert.equal((await proof()).standalone, true);
+  });
+
+  it("is not given while Flux follows another branch than the remote's main one, and that asks for Raft (I1, I4)", async () => {
+    publish();
+    await landIt();
+    git(checkout, "push", "--quiet", "origin", "openbao-raft:refs/heads/production");
+    const commit = git(checkout, "rev-parse", "openbao-raft").trim();
+    const { context, kube } = new StepFixture("rollback-flux");
+    Object.assign(context.input, { git: settings() });
+    const owner = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
+    const source = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/platform";
+    const sourceRef = { kind: "GitRepository", name: "platform" };
+    kube.put(owner, { metadata: { name: "infra" }, spec: { sourceRef } });
+    const labels = {
+      ...OWNED.metadata!.labels,
+      "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
+    };
+    const follows = (revision: string) => {
+      kube.put(source, { spec: { suspend: true }, status: { artifact: { revision } } });
+      return gitProof(context, { metadata: { labels } });
+    };
+    const { standalone, why } = await follows(`production@sha1:${commit}`);
+    assert.equal(standalone, false);
+    assert.match(
+      why,
+      /^Flux follows gitrepositories\/platform \(suspended\) at production@.*has the values for Raft/,
+    );
+    const main = git(checkout, "rev-parse", "main").trim();
+    assert.equal((await follows(`production@sha1:${main}`)).standalone, true);
+  });
+
+  it("is asked for with Helm, too: whoever upgrades next takes the values from the remote (I1)", async () => {
+    publish();
+    await landIt();
+    git(checkout, "push", "--quiet", "origin", "openbao-raft:refs/heads/main");
+    const { context } = new StepFixture("rollback-resume");
+    const helm = (files?: object) =>
+      gitProof(
+        { ...context, input: { ...context.input, delivery: "helm", ...(files && { git: files }) } } as never,
+        {},
+      );
+    assert.equal((await helm()).standalone, true);
+    assert.match((await helm(settings())).why, /has the values for Raft.* Revert that first/);
+  });
+
+  it("is not given by a remote that gives no answer", async () => {
+    git(checkout, "remote", "add", "origin", join(dir, "nowhere"));
+    assert.equal((await proof()).standalone, false);
+  });
+  it("tells no token of a remote's address, which goes into the journal", async () => {
+    const server = createServer((_, response) =>
+      response.writeHead(401, { "www-authenticate": 'Basic realm="git"' }).end(),
+    ).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    try {
+      for (const user of ["canary-token", "ann:canary-password"]) {
+        git(checkout, "remote", "add", "origin", `http://${user}@${host}/platform.git`);
+        const { standalone, why } = await proof();
+        assert.equal(standalone, false);
+        assert.match(why, new RegExp(host));
+        assert.doesNotMatch(why, /canary/);
+        git(checkout, "remote", "remove", "origin");
+      }
+    } finally {
+      server.close();
+    }
+  });
+});

@@ -1,0 +1,198 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+import { land } from "../../../../../components/checkout/landing";
+import { networkPolicyObject } from "../../../../../components/cluster/raftPolicyObjects";
+import { oldGit } from "../../../../../components/steps/land/followedSource";
+import { Refused } from "../../../../../components/run/step";
+import { landGit } from "../../../../../components/steps/land/landGit";
+import type { HelmRelease } from "../../../../../components/release/helmRelease";
+import { RAFT_POLICY_FILE, REPLICA_FLOOR_FILE } from "../../../../../rehearsal/source/platformFiles";
+import { LandingCheckout } from "../../../../support/fixtures/landingCheckout";
+import { RELEASE } from "../../../../support/fixtures/gateFixture";
+import { StepFixture } from "../../../../support/fixtures/stepContext";
+import { refusesToAct, rejection } from "../../../../support/refuses";
+
+const NETPOL = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft";
+const { spec } = networkPolicyObject({ namespace: "openbao", release: "openbao" }, ["Ingress", "Egress"]);
+
+describe("step land-git with the platform's policies (hazards F69, H4)", () => {
+  let made: LandingCheckout;
+  let fixture: StepFixture;
+  const said: string[] = [];
+
+  before(async () => {
+    made = await LandingCheckout.make();
+    const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
+    const { values } = await land(made.plan);
+    made.git("switch", "--quiet", "main");
+    made.git("branch", "--quiet", "-D", branch);
+    fixture = await new StepFixture("land-git").onRaft().release(values).done("services");
+    const git = {
+      ...{ checkout, branch, helmRelease, variables, replicasVariable, push: false },
+      ...{ networkPolicy: RAFT_POLICY_FILE, replicaFloor: REPLICA_FLOOR_FILE },
+    };
+    Object.assign(fixture.context, { log: (line: string) => said.push(line) });
+    Object.assign(fixture.context.input, { git });
+  });
+
+  const run = () => fixture.run(landGit);
+
+  it("refuses a policy that somebody has changed, and makes no branch", async () => {
+    fixture.kube.put(NETPOL, { spec: { ...spec, ingress: [{}] } });
+    await assert.rejects(run(), (error: unknown) => error instanceof Refused && error.hazard === "F69");
+    assert.equal(made.git("branch", "--list", "openbao-raft"), "");
+  });
+
+  it("lands the rest where no policy runs, and says so", async () => {
+    fixture.kube.drop(NETPOL);
+    const { observed } = await run();
+    assert.equal((observed["commits"] as string[]).length, 3);
+    assert.ok(said.some((line) => line.startsWith("the cluster has no policy openbao-raft")));
+    assert.ok(!existsSync(join(made.plan.checkout, RAFT_POLICY_FILE)));
+  });
+
+  it("adds the policy that runs to the branch, and tells the reviewer that the apply takes it over", async () => {
+    fixture.kube.put(NETPOL, { spec });
+    const { observed } = await run();
+    assert.deepEqual(observed["commits"], [
+      "feat(openbao): let its nodes reach each other on the Raft ports",
+    ]);
+    const [, file = ""] = /^the text for the pull request .* is in (.*)$/m.exec(said.join("\n")) ?? [];
+    const text = readFileSync(file, "utf8");
+    assert.match(text, /NetworkPolicy openbao-raft; the cluster has the same already/);
+    assert.ok(text.includes(`- \`${RAFT_POLICY_FILE}\``) && text.includes(REPLICA_FLOOR_FILE));
+  });
+});
+
+describe("step land-git of a source with large entries (hazard I13)", () => {
+  it("writes the limit that runs, by the journal: a landing must not take it away", async () => {
+    const made = await LandingCheckout.make();
+    const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
+    const { values } = await land({ ...made.plan, raft: { maxEntrySize: 2_097_152 } });
+    made.git("switch", "--quiet", "main");
+    made.git("branch", "--quiet", "-D", branch);
+    const fixture = await new StepFixture("land-git").onRaft().release(values).done("services");
+    await fixture.done("file-copy", { largest: 2_000_000 });
+    const git = { checkout, branch, helmRelease, variables, replicasVariable, push: false };
+    Object.assign(fixture.context.input, { git });
+    await fixture.run(landGit);
+    assert.match(made.git("show", `${branch}:${helmRelease}`), /max_entry_size = "2097152"/);
+  });
+});
+
+describe("step land-git of a config with variables from elsewhere (hazard F69)", () => {
+  const FLUX = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
+  const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/git";
+  const MORE = "/api/v1/namespaces/flux-system/configmaps/more";
+
+  it("takes them from the cluster, one of a Secret as it runs, and writes no value of theirs", async () => {
+    const made = await LandingCheckout.make();
+    const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
+    const text = made.read(helmRelease);
+    writeFileSync(
+      made.release,
+      text.replace(/^( *)ui = true$/m, '$&\n$1api_addr = "${SCHEME:=http}://${DOMAIN}"'),
+    );
+    made.commitAll();
+    const { values } = await land({
+      ...made.plan,
+      moreVariables: { SCHEME: "https", DOMAIN: "canary.example" },
+    });
+    made.git("switch", "--quiet", "main");
+    made.git("branch", "--quiet", "-D", branch);
+    const fixture = await new StepFixture("land-git").onRaft().release(values).done("services");
+    const git = { checkout, branch, helmRelease, variables, replicasVariable, push: false };
+    Object.assign(fixture.context.input, { git });
+    const group = "kustomize.toolkit.fluxcd.io";
+    const labels = { [`${group}/name`]: "infra", [`${group}/namespace`]: "flux-system" };
+    const release = await fixture.kube.mergePatch<HelmRelease>(RELEASE, { metadata: { labels } });
+    const substituteFrom = [
+      { kind: "ConfigMap", name: "more" },
+      { kind: "Secret", name: "more" },
+    ];
+    const sourceRef = { kind: "GitRepository", name: "git" };
+    fixture.kube.put(FLUX, { spec: { sourceRef, postBuild: { substituteFrom } } });
+    fixture.kube.put(MORE, { data: { SCHEME: "http" } });
+    await assert.rejects(fixture.run(landGit), /differ: server\.ha\.raft\.config \(different\)/);
+    fixture.kube.put(MORE, { data: { SCHEME: "https", openbao_replicas: "3" } });
+    const { observed } = await fixture.run(landGit);
+    assert.ok(!made.git("log", "-p", branch).includes("canary.example"));
+    const artifact = { revision: `main@sha1:${String(observed["head"])}` };
+    fixture.kube.put(SOURCE, { spec: { suspend: true }, status: { artifact } });
+    assert.equal(await oldGit(fixture.context, release), undefined, "nor is the merge held against it");
+    const before = { revision: `main@sha1:${made.git("rev-parse", "main")}` };
+    fixture.kube.put(SOURCE, { spec: { suspend: true }, status: { artifact: before } });
+    assert.match(
+      (await oldGit(fixture.context, release)) ?? "",
+      /Merge it .*, resume that source, because it does not fetch/,
+    );
+  });
+});
+
+describe("step land-git of a release that leaves the server's config to the chart (hazard F69)", () => {
+  const ours = 'storage "raft" {\n  path = "/openbao/data"\n}\n';
+
+  /** The file says no config; the cluster runs by the one that the cutover made of the chart's default. */
+  async function landed(
+    config: string,
+    then: (made: LandingCheckout, run: () => Promise<unknown>) => Promise<void>,
+    elsewhere = false,
+  ) {
+    const made = await LandingCheckout.make();
+    const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
+    const release = parse(made.read(helmRelease)) as {
+      spec: { values?: { server: Record<string, object> }; valuesFrom?: object[] };
+    };
+    const server = elsewhere ? {} : release.spec.values!.server;
+    Object.assign(server, { standalone: {} });
+    if (elsewhere) {
+      delete release.spec.values;
+      release.spec.valuesFrom = [{ kind: "ConfigMap", name: "openbao-values" }];
+    }
+    writeFileSync(made.release, stringify(release));
+    made.commitAll();
+    const ha = { enabled: true, replicas: 3, raft: { enabled: true, setNodeId: true, config } };
+    const values = { server: { ...server, standalone: { enabled: false }, ha } };
+    const fixture = await new StepFixture("land-git").onRaft().release(values).done("services");
+    const git = { checkout, branch, helmRelease, variables, replicasVariable, push: false };
+    Object.assign(fixture.context.input, { git });
+    await then(made, () => fixture.run(landGit));
+  }
+
+  it("writes the config that runs", () =>
+    landed(ours, async (made, run) => {
+      await run();
+      const text = made.git("show", `${made.plan.branch}:${made.plan.helmRelease}`);
+      assert.match(text, /raft:\n(?: +.*\n)*? +config: \|\n +storage "raft" \{\n/);
+    }));
+
+  it("writes values into a HelmRelease that has none, and takes nothing of valuesFrom away", () =>
+    landed(
+      ours,
+      async (made, run) => {
+        await run();
+        const text = made.git("show", `${made.plan.branch}:${made.plan.helmRelease}`);
+        const { spec } = parse(text) as { spec: Record<string, unknown> };
+        assert.deepEqual(spec["valuesFrom"], [{ kind: "ConfigMap", name: "openbao-values" }]);
+        const raft = { enabled: true, setNodeId: true, config: ours };
+        const ha = { enabled: true, replicas: "${openbao_replicas:=1}", raft };
+        assert.deepEqual(spec["values"], { server: { standalone: { enabled: false }, ha } });
+      },
+      true,
+    ));
+
+  it("refuses to write a credential, which valuesFrom may have kept out of Git", () =>
+    landed(`seal "transit" {\n  token = "hvs.secret"\n}\n${ours}`, async (_, run) => {
+      const error = await rejection(run());
+      assert.match(error.message, /the one that runs holds a credential/);
+      assert.ok(!error.message.includes("hvs.secret"));
+    }));
+});
+
+describe("step land-git refuses before it writes", () => {
+  it("land-git: the move is not verified (hazard F69)", () =>
+    refusesToAct(landGit, new StepFixture("land-git").onRaft(), "F69"));
+});

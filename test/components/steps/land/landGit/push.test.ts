@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { land } from "../../../../../components/checkout/landing";
+import { Refused } from "../../../../../components/run/step";
+import { landGit } from "../../../../../components/steps/land/landGit";
+import { LandingCheckout, putHook } from "../../../../support/fixtures/landingCheckout";
+import { StepFixture } from "../../../../support/fixtures/stepContext";
+
+describe("step land-git and the remote (hazard F69)", () => {
+  let made: LandingCheckout;
+  let fixture: StepFixture;
+  let values: Record<string, unknown>;
+  const origin = () => join(made.dir, "origin.git");
+  const there = () => execFileSync("git", ["-C", origin(), "for-each-ref"], { encoding: "utf8" });
+
+  beforeEach(async () => {
+    made = await LandingCheckout.make();
+    made.git("init", "--quiet", "--bare", origin());
+    made.git("remote", "add", "origin", origin());
+    ({ values } = await land(made.plan));
+    fixture = await new StepFixture("land-git").onRaft().release(values).done("services");
+    asks(true);
+  });
+
+  function asks(push: boolean): void {
+    const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
+    const git = { checkout, branch, helmRelease, variables, replicasVariable, push };
+    Object.assign(fixture.context.input, { git });
+  }
+  const run = () => fixture.run(landGit);
+  const refused = (words: RegExp) =>
+    assert.rejects(run(), (error: unknown) => {
+      assert.equal(error instanceof Refused && error.hazard, "F69", String(error));
+      assert.match((error as Error).message, words);
+      const written = fixture.kube.writes
+        .map(({ path }) => path)
+        .filter((path) => !path.endsWith("-journal"));
+      assert.deepEqual(written, [], "the cluster serves on as it did");
+      return true;
+    });
+
+  it("gets the branch when the config asks for it, and not before", async () => {
+    asks(false);
+    assert.equal((await run()).observed["pushed"], false);
+    assert.equal(there(), "");
+    asks(true);
+    const { observed } = await run();
+    assert.equal(observed["pushed"], true);
+    assert.equal(there(), `${String(observed["head"])} commit\trefs/heads/openbao-raft\n`);
+  });
+
+  it("gets nothing of a branch that says other than what runs: by path, and without the values", async () => {
+    const server = values["server"] as Record<string, object>;
+    const live = { ...server, ha: { ...server["ha"], replicas: 5 } };
+    fixture.release({ ...values, server: live });
+    await refused(/Git and the live release differ: server\.ha\.replicas[^:;]*\. Expected none/);
+    assert.equal(there(), "");
+  });
+
+  it("may reject the push: the step holds with its words, and the next run lands", async () => {
+    const hook = putHook(origin(), "pre-receive", "echo branch is protected >&2\nexit 1");
+    await refused(/branch is protected/);
+    assert.equal(await fixture.context.journal.done("land-git"), undefined);
+    rmSync(hook);
+    const { result, observed } = await run();
+    assert.deepEqual([result, observed["pushed"]], ["done", true]);
+    assert.match(there(), new RegExp(`^${String(observed["head"])} `));
+  });
+
+  it("gets nothing once the Lease is lost (F10)", async () => {
+    let looks = 0;
+    const assertHeld = () =>
+      ++looks === 1 ? Promise.resolve() : Promise.reject(new Error("lost the Lease"));
+    Object.assign(fixture.context, { fence: { ...fixture.context.fence, assertHeld } });
+    await assert.rejects(run(), /lost the Lease/);
+    assert.equal(there(), "");
+  });
+});

@@ -1,0 +1,40 @@
+import type { FakeKube } from "../../../../support/fakes/fakeKube";
+
+interface Said {
+  readonly metadata?: { readonly annotations?: Record<string, string> };
+  readonly spec?: { readonly suspend?: unknown };
+}
+
+interface Release {
+  readonly spec: { readonly values: Record<string, Record<string, unknown>> };
+}
+
+/**
+ * source-controller and kustomize-controller, as far as step resume looks at them: the first looks at its remote when it
+ * is asked to, the second writes what Git says into the HelmRelease when it is resumed.
+ * @param git the newest commit, and what it makes of the server's values
+ */
+export function followGit(
+  kube: FakeKube,
+  at: { readonly source: string; readonly owner: string; readonly release: string },
+  git: () => { readonly commit: string; readonly applies: object },
+): void {
+  kube.onWrite(({ path, body }) => {
+    const said = body as Said;
+    if (path === at.source) {
+      const lastHandledReconcileAt = said.metadata?.annotations?.["reconcile.fluxcd.io/requestedAt"];
+      const artifact = { revision: `main@sha1:${git().commit}` };
+      kube.put(at.source, { spec: {}, status: { lastHandledReconcileAt, artifact } });
+    }
+    if (path !== at.owner || said.spec?.suspend !== null) return;
+    const { generation } = kube.peek<{ metadata: { generation: number } }>(at.owner)!.metadata;
+    const ready = { type: "Ready", status: "True", observedGeneration: generation + 1 };
+    setImmediate(() => {
+      const release = kube.peek<Release & Record<string, unknown>>(at.release)!;
+      const { values } = release.spec;
+      const server = { ...values["server"], ...git().applies };
+      kube.put(at.release, { ...release, spec: { ...release.spec, values: { ...values, server } } });
+      kube.put(at.owner, { ...kube.peek<object>(at.owner), status: { conditions: [ready] } });
+    });
+  });
+}

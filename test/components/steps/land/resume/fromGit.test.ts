@@ -1,0 +1,292 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { stringify } from "yaml";
+import { isAsPaused } from "../../../../../components/release/flux/fluxPause";
+import { OWNER_RIGHTS, sourceRights } from "../../../../../components/gate/rights/ownerRights";
+import { rightName } from "../../../../../components/cluster/right";
+import { land } from "../../../../../components/checkout/landing";
+import { oldGit } from "../../../../../components/steps/land/followedSource";
+import { pauseBroken } from "../../../../../components/release/pause/pauseRecord";
+import { rollbackState } from "../../../../../components/run/rollbackState";
+import { runPhases } from "../../../../../components/steps/runStep";
+import { pause } from "../../../../../components/steps/cutover/pause";
+import { resume } from "../../../../../components/steps/land/resume";
+import { mainSays, publish, squashMerge } from "../../../../../rehearsal/flux/reviewedRepository";
+import { makePlatformCheckout } from "../../../../../rehearsal/source/platformCheckout";
+import { HELM_RELEASE_FILE, VARIABLES_FILE } from "../../../../../rehearsal/source/platformFiles";
+import { followGit } from "./followGit";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
+import { StepFixture, RELEASE, SERVER_LABELS, POD } from "../../../../support/fixtures/stepContext";
+import { recordingRights } from "../../../../support/usedRights";
+import { refuses } from "../../../../support/refuses";
+import { tempFolder } from "../../../../support/tempFolder";
+
+const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
+const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
+const VARIABLES = "/api/v1/namespaces/flux-system/configmaps/variables-cluster";
+const GIT = {
+  branch: "openbao-raft",
+  helmRelease: HELM_RELEASE_FILE,
+  variables: VARIABLES_FILE,
+  replicasVariable: "openbao_replicas",
+  push: true,
+};
+const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
+
+interface Seen {
+  readonly metadata: { generation: number; annotations?: Record<string, string> };
+  readonly spec: { suspend?: boolean; values: Record<string, Record<string, unknown>> };
+}
+
+const FLUX = "kustomize.toolkit.fluxcd.io";
+const LABELS = { [`${FLUX}/name`]: "infra", [`${FLUX}/namespace`]: "flux-system" };
+const OLD = { openbao_replicas: "1" };
+
+describe("resuming Flux, which follows Git (hazard F69)", () => {
+  /** Landed and pushed once, and copied for each test: each process that git starts costs. */
+  let template: string;
+  let dir: string;
+  let bare: string;
+  let checkout: string;
+  let values: Record<string, unknown>;
+  let fixture: StepFixture;
+  /** What the stand-in for kustomize-controller writes into the HelmRelease when it runs. */
+  let applies: object;
+  /** By pause and resume. */
+  const used = new Set<string>();
+
+  before(async () => {
+    template = tempFolder("resume-git-template");
+    const made = join(template, "platform");
+    await makePlatformCheckout(made);
+    execFileSync("git", ["-C", made, "config", "maintenance.auto", "false"]);
+    await publish(made, join(template, "platform.git"));
+    const plan = { ...GIT, checkout: made, release: "openbao", namespace: "openbao", replicas: 3 };
+    ({ values } = await land(plan));
+    execFileSync("git", ["-C", made, "push", "--quiet", "origin", GIT.branch]);
+  });
+
+  beforeEach(async () => {
+    dir = tempFolder("resume-git");
+    [bare, checkout] = [join(dir, "platform.git"), join(dir, "platform")];
+    cpSync(template, dir, { recursive: true });
+    execFileSync("git", ["-C", checkout, "remote", "set-url", "origin", bare]);
+    applies = {};
+    fixture = await movedFixture();
+  });
+
+  const peek = (path: string) => fixture.kube.peek<Seen>(path)!;
+  const mainCommit = (): string =>
+    execFileSync("git", ["-C", bare, "rev-parse", "main"], { encoding: "utf8" }).trim();
+  const run = () => {
+    const input = { ...fixture.context.input, step: "resume" };
+    return runPhases(resume, { ...fixture.context, input, kube: recordingRights(fixture.kube, used) });
+  };
+
+  it("waits with Helm, too: the next upgrade takes the values of the remote's main branch", async () => {
+    const git = (...words: string[]) => execFileSync("git", ["-C", checkout, ...words], { stdio: "ignore" });
+    const mainAsks = (server: object) => {
+      writeFileSync(join(checkout, "values.yaml"), stringify({ server }));
+      git("add", "values.yaml");
+      git("-c", "user.name=x", "-c", "user.email=x@localhost", "commit", "-m", "values");
+      git("push", "origin", "main");
+    };
+    const { branch, push, replicasVariable } = GIT;
+    const files = { checkout, branch, push, replicasVariable, values: "values.yaml" };
+    const input = { ...fixture.context.input, delivery: "helm" as const, git: files };
+    const ctx = { ...fixture.context, input };
+    git("switch", "main");
+    mainAsks({ standalone: { enabled: true } });
+    assert.match((await oldGit(ctx, {})) ?? "", /the values for Raft with 3 replicas yet.*Merge branch/);
+    mainAsks({ ha: { enabled: true, replicas: 3, raft: { enabled: true } } });
+    assert.equal(await oldGit(ctx, {}), undefined);
+    mainAsks({ standalone: { enabled: true } });
+    git("remote", "remove", "origin");
+    assert.equal(await oldGit(ctx, {}), undefined, "nobody else reads a checkout without a remote");
+  });
+
+  /** Paused, moved by hand, landed; Flux still follows the old commit, and looks at its remote when asked. */
+  async function movedFixture(): Promise<StepFixture> {
+    const made = new StepFixture("pause");
+    Object.assign(made.context.input, { git: { ...GIT, checkout } });
+    made.kube.put(RELEASE, {
+      metadata: { name: "openbao", namespace: "openbao", generation: 1, labels: LABELS },
+      spec: { values },
+      status: { observedGeneration: 999, conditions: [{ type: "Ready", status: "True" }] },
+    });
+    made.kube.put(OWNER, {
+      metadata: { name: "infra", generation: 1 },
+      spec: {
+        sourceRef: { kind: "GitRepository", name: "flux-system" },
+        postBuild: { substituteFrom: [{ kind: "ConfigMap", name: "variables-cluster" }] },
+      },
+      status: { conditions: [{ type: "Ready", status: "True", observedGeneration: 1 }] },
+    });
+    made.kube.put(SOURCE, { spec: {}, status: { artifact: { revision: `main@sha1:${mainCommit()}` } } });
+    made.kube.put(VARIABLES, { data: { openbao_replicas: "3" } });
+    await runPhases(pause, { ...made.context, kube: recordingRights(made.kube, used) });
+    made.onRaft().statefulSet(3);
+    await made.done("land-git");
+    followGit(made.kube, { source: SOURCE, owner: OWNER, release: RELEASE }, () => ({
+      commit: mainCommit(),
+      applies,
+    }));
+    return made;
+  }
+
+  async function refused(words: RegExp): Promise<void> {
+    await refuses(run(), "F69", words);
+  }
+
+  it("is refused while the change set is not merged, and nothing is resumed", async () => {
+    assert.equal(await mainSays(bare), "standalone");
+    await refused(
+      /gitrepositories\/flux-system at main@sha1:[0-9a-f]{40}.*server\.standalone\.enabled.*openbao-raft.*pulumi up again/,
+    );
+    assert.equal(peek(OWNER).spec.suspend, true);
+    assert.equal(peek(RELEASE).spec.suspend, true);
+    assert.equal(peek(RELEASE).metadata.annotations?.["kustomize.toolkit.fluxcd.io/reconcile"], "disabled");
+    fixture.kube.drop(SOURCE);
+    await refused(/gitrepositories\/flux-system: .*this source, which does not exist/);
+  });
+
+  it("goes on after a squash merge that Flux had not seen yet: Flux is asked to look, the commit is fetched", async () => {
+    await refused(/not|differs/);
+    const commit = await squashMerge(bare, GIT.branch);
+    assert.equal(await mainSays(bare), "raft with 3 replicas");
+    assert.equal((await run()).result, "done");
+    assert.equal(peek(OWNER).spec.suspend, undefined);
+    assert.equal(peek(RELEASE).spec.suspend, undefined);
+    assert.match(
+      fixture.kube.peek<{ status: { artifact: { revision: string } } }>(SOURCE)!.status.artifact.revision,
+      new RegExp(commit),
+    );
+  });
+
+  it("gets and patches the Kustomization and its source, as the gate asks beforehand, and does no more to them (F59)", async () => {
+    await squashMerge(bare, GIT.branch);
+    used.clear();
+    fixture = await movedFixture();
+    await run();
+    const flux = (names: Iterable<string>) => [...names].filter((one) => one.includes(".toolkit.")).sort();
+    const asked = [...OWNER_RIGHTS, ...sourceRights("gitrepositories")].map(rightName);
+    assert.deepEqual(
+      flux(used).filter((one) => !one.includes("helmreleases")),
+      // Those are for the watch of the pause, while a step acts.
+      flux(asked).filter((one) => !/^(list|watch) /.test(one)),
+    );
+    assert.ok(asked.includes("get configmaps") && fixture.kube.reads.includes(VARIABLES));
+  });
+
+  it("un-pauses the Kustomization first, the HelmRelease after it has applied, and lets its parent in last (I38)", async () => {
+    await squashMerge(bare, GIT.branch);
+    fixture.kube.writes.length = 0;
+    await run();
+    type Said = { spec?: { suspend?: unknown }; metadata?: { annotations?: Record<string, unknown> } };
+    const resumed = fixture.kube.writes
+      .filter(({ body }) => (body as Said)?.spec?.suspend === null)
+      .map(({ path, body }) => [path, (body as Said).metadata?.annotations?.[RECONCILE] === null]);
+    assert.deepEqual(resumed, [
+      [OWNER, false],
+      [RELEASE, false],
+      [OWNER, true],
+    ]);
+    assert.equal(peek(OWNER).metadata.annotations?.[RECONCILE], undefined);
+  });
+
+  it("lets the parent in earlier where the Kustomization itself says the old count: only the parent can change it", async () => {
+    await squashMerge(bare, GIT.branch);
+    await fixture.kube.mergePatch(OWNER, { spec: { postBuild: { substitute: { openbao_replicas: "1" } } } });
+    fixture.kube.onWrite(({ path }) => {
+      const owner = path === OWNER ? peek(OWNER) : undefined;
+      if (owner === undefined || owner.metadata.annotations?.[RECONCILE] === "disabled") return;
+      const { spec } = owner as unknown as { spec: { postBuild: object } };
+      const postBuild = { ...spec.postBuild, substitute: { openbao_replicas: "3" } };
+      fixture.kube.put(OWNER, { ...owner, spec: { ...spec, postBuild } });
+    });
+    assert.equal((await run()).result, "done");
+  });
+
+  it("journals pods and chart before the un-pause and not after it, for the proof that nothing was restarted (I39)", async () => {
+    const pod = POD;
+    fixture.kube.put(pod, { metadata: { name: "openbao-0", uid: "uid-0", labels: SERVER_LABELS } });
+    fixture.kube.put(revisionPath(7), releaseSecret({ revision: 7 }));
+    await squashMerge(bare, GIT.branch);
+    await run();
+    const acts = async () =>
+      (await fixture.context.journal.entries())
+        .filter(({ step, beat }) => step === "resume" && beat === "act")
+        .map(({ observed }) => observed);
+    const before = { pods: { "openbao-0": "uid-0/0" }, revision: 7, chart: "openbao 0.29.2" };
+    assert.deepEqual(await acts(), [before]);
+    // A kill after the un-pause: what runs now may have been restarted by it.
+    fixture.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
+    await fixture.done("land-git");
+    await run();
+    assert.deepEqual(await acts(), [{}]);
+  });
+
+  for (const [what, labels, data, says] of [
+    ["still ask for one replica: Raft with one of three loses its quorum", {}, OLD, /waited 1 s.*"1"$/],
+    ["lack it, which another Kustomization brings", {}, { other: "x" }, /waited 1 s.*not there yet$/],
+    ["come by the one that waits for them", LABELS, OLD, /Set it now: kubectl -n flux-system patch.*"3"/],
+  ] as const)
+    it(`is refused while the cluster's variables ${what}`, async () => {
+      await squashMerge(bare, GIT.branch);
+      fixture.kube.put(VARIABLES, { metadata: { name: "variables-cluster", labels }, data });
+      await assert.rejects(run(), says);
+      assert.equal(peek(OWNER).spec.suspend, true);
+    });
+
+  it("is refused when the live values were taken back", async () => {
+    await squashMerge(bare, GIT.branch);
+    await fixture.kube.mergePatch(RELEASE, { spec: { values: { server: { ha: { enabled: false } } } } });
+    await refused(/no longer has the values for Raft with 3 replicas/);
+  });
+
+  it("pauses all again, with the values as they were, when an overlay takes them back", async () => {
+    await squashMerge(bare, GIT.branch);
+    applies = { standalone: { enabled: true } };
+    await refused(/Git would undo the move: server\.standalone\.enabled.*suspended again/);
+    assert.equal(peek(OWNER).spec.suspend, true);
+    assert.equal(peek(OWNER).metadata.annotations?.[RECONCILE], "disabled");
+    const { metadata, spec } = peek(RELEASE);
+    assert.equal(spec.suspend, true);
+    assert.equal(metadata.annotations?.["kustomize.toolkit.fluxcd.io/reconcile"], "disabled");
+    assert.equal((spec.values["server"]!["standalone"] as { enabled: boolean }).enabled, false);
+    applies = { standalone: { enabled: false } };
+    assert.equal((await run()).result, "done");
+  });
+
+  it("has not landed where all was paused again: it can be taken back, and the pause is still watched (F53, F67)", async () => {
+    await squashMerge(bare, GIT.branch);
+    const landedAt = async () => rollbackState(await fixture.context.journal.entries()).landedAt;
+    applies = { standalone: { enabled: true } };
+    await refused(/suspended again/);
+    assert.equal(await landedAt(), undefined);
+    assert.equal(isAsPaused(peek(RELEASE)), true);
+    await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false } });
+    assert.match((await pauseBroken(fixture.context)) ?? "", /somebody resumed helmreleases\/openbao/);
+    await fixture.kube.mergePatch(RELEASE, { spec: { suspend: true } });
+    applies = { standalone: { enabled: false } };
+    await run();
+    assert.notEqual(await landedAt(), undefined);
+  });
+
+  for (const [what, marked] of [
+    ["as the journal says", true],
+    ["without our mark", false],
+  ] as const)
+    it(`waits for the merge of a Kustomization that the user had suspended before, too, ${what}, and leaves it so (I38, F69)`, async () => {
+      const before = { [OWNER]: { suspend: true } };
+      await fixture.context.journal.append({ step: "pause", beat: "act", observed: { before } });
+      if (!marked) fixture.kube.put(OWNER, { ...peek(OWNER), metadata: { name: "infra", generation: 2 } });
+      await refused(/server\.standalone\.enabled.*Merge it/);
+      await squashMerge(bare, GIT.branch);
+      assert.equal((await run()).result, "done");
+      assert.equal(peek(OWNER).spec.suspend, true);
+      assert.equal(peek(OWNER).metadata.annotations?.[RECONCILE], undefined);
+    });
+});

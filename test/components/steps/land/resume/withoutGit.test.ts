@@ -1,0 +1,157 @@
+import assert from "node:assert/strict";
+import { readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { runPhases } from "../../../../../components/steps/runStep";
+import type { StepContext } from "../../../../../components/run/step";
+import { pause } from "../../../../../components/steps/cutover/pause";
+import { landGit } from "../../../../../components/steps/land/landGit";
+import { resume } from "../../../../../components/steps/land/resume";
+import { valuesLook } from "../../../../../components/steps/land/landedValues";
+import { readRelease } from "../../../../../components/release/releaseReader";
+import { followGit } from "./followGit";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
+import { StepFixture, RELEASE, pausedOnRaft } from "../../../../support/fixtures/stepContext";
+import { refusesToAct } from "../../../../support/refuses";
+import { tempFolder } from "../../../../support/tempFolder";
+
+const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
+const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
+const FLUX = "kustomize.toolkit.fluxcd.io";
+const [OLD, NEW] = ["0".repeat(40), "1".repeat(40)];
+const CONFIG = 'storage "raft" {\n  path = "/openbao/data"\n}\n';
+const SECRET = "hunter2hunter2";
+const raft = (config = CONFIG) => ({
+  standalone: { enabled: false },
+  ha: { enabled: true, replicas: 3, raft: { enabled: true, setNodeId: true, config } },
+});
+
+interface Seen {
+  readonly spec: { readonly suspend?: boolean; readonly values: { readonly server: object } };
+}
+
+describe("stage land without a checkout", () => {
+  let fixture: StepFixture;
+  let told: string[];
+  /** What Flux's source gives, and what it makes of the server's values. */
+  let git: { commit: string; applies: object };
+
+  /** Paused, moved and verified. @param owned whether a Kustomization applies the HelmRelease */
+  async function moved(server: object = raft(), owned = true): Promise<void> {
+    fixture = new StepFixture("pause");
+    told = [];
+    git = { commit: OLD, applies: { standalone: { enabled: true }, ha: { enabled: false } } };
+    const labels: Record<string, string> = owned
+      ? { [`${FLUX}/name`]: "infra", [`${FLUX}/namespace`]: "flux-system" }
+      : {};
+    const values = { server: { ...server, logLevel: "debug" } };
+    fixture.kube
+      .put(RELEASE, {
+        metadata: { name: "openbao", namespace: "openbao", generation: 1, labels },
+        spec: { values },
+        status: { observedGeneration: 999, conditions: [{ type: "Ready", status: "True" }] },
+      })
+      .put(OWNER, {
+        metadata: { name: "infra", generation: 1 },
+        spec: { sourceRef: { kind: "GitRepository", name: "flux-system" } },
+        status: {
+          lastAppliedRevision: `main@sha1:${OLD}`,
+          conditions: [{ type: "Ready", status: "True", observedGeneration: 1 }],
+        },
+      })
+      .put(SOURCE, { spec: {}, status: { artifact: { revision: `main@sha1:${OLD}` } } })
+      .put(revisionPath(3), releaseSecret({ revision: 3, values }));
+    await fixture.run(pause);
+    fixture.onRaft().statefulSet(3);
+    await fixture.done("services");
+    followGit(fixture.kube, { source: SOURCE, owner: OWNER, release: RELEASE }, () => git);
+  }
+
+  const context = (step: string, more: Partial<StepContext["input"]> = {}): StepContext => ({
+    ...fixture.context,
+    input: { ...fixture.context.input, ...more, step },
+    log: (line) => void told.push(line),
+  });
+  const peek = (path: string) => fixture.kube.peek<Seen>(path)!;
+
+  it("shows the values of the move and no others, ready to be pasted", async () => {
+    await moved();
+    await runPhases(landGit, context("land-git"));
+    const [, yaml = ""] = told.join("\n").split(":\n\n");
+    assert.deepEqual(parse(yaml), { server: raft() });
+    assert.match(yaml, /config: \|\n/);
+  });
+
+  it("shows no config with a credential, which only the file gets that was asked for", async () => {
+    const dir = tempFolder("kept-values");
+    const valuesFile = join(dir, "values.yaml");
+    const config = `${CONFIG}seal "transit" {\n  token = "${SECRET}"\n}\n`;
+    await moved(raft(config));
+    await runPhases(landGit, context("land-git"));
+    await runPhases(landGit, context("land-git", { valuesFile }));
+    assert.ok(!told.join().includes(SECRET));
+    assert.match(told[0]!, /holds a credential\. Set "openbao-migration:valuesFile"/);
+    assert.deepEqual(parse(readFileSync(valuesFile, "utf8")), { server: raft(config) });
+    assert.equal(statSync(valuesFile).mode & 0o777, 0o600);
+  });
+
+  it("resumes at once where no Kustomization applies the HelmRelease", async () => {
+    await moved(raft(), false);
+    await fixture.done("land-git");
+    assert.equal((await runPhases(resume, context("resume"))).result, "done");
+    assert.equal(peek(RELEASE).spec.suspend, undefined);
+  });
+
+  it("lets Flux apply nothing while its source has no newer commit, and shows the values again (F69)", async () => {
+    await moved();
+    await fixture.done("land-git");
+    await assert.rejects(
+      runPhases(resume, context("resume")),
+      /has nothing newer than main@sha1:0{40}.*\[F69\]/,
+    );
+    assert.equal(peek(OWNER).spec.suspend, true);
+    assert.match(told.join("\n"), /spec\.values/);
+  });
+
+  it("puts the values back where a newer commit still has the old ones, and pauses again (F69, I1)", async () => {
+    await moved();
+    await fixture.done("land-git");
+    git.commit = NEW;
+    await assert.rejects(runPhases(resume, context("resume")), /Git would undo the move.*\[F69\]/);
+    assert.deepEqual([peek(OWNER).spec.suspend, peek(RELEASE).spec.suspend], [true, true]);
+    assert.deepEqual(peek(RELEASE).spec.values.server, { ...raft(), logLevel: "debug" });
+    assert.match(told.join("\n"), /keep these values/);
+  });
+
+  it("goes on once Git has them", async () => {
+    await moved();
+    await fixture.done("land-git");
+    git = { commit: NEW, applies: raft() };
+    assert.equal((await runPhases(resume, context("resume"))).result, "done");
+    assert.deepEqual([peek(OWNER).spec.suspend, peek(RELEASE).spec.suspend], [undefined, undefined]);
+  });
+
+  it("does not take old values that a killed run let Flux write for those to go on with (F5, I1)", async () => {
+    await moved();
+    await fixture.done("land-git");
+    const now = fixture.kube.peek<Seen & Record<string, unknown>>(RELEASE)!;
+    const values = { server: { standalone: { enabled: true } } };
+    fixture.kube.put(RELEASE, { ...now, spec: { ...now.spec, values } });
+    await assert.rejects(runPhases(resume, context("resume")), /other values into the HelmRelease.*\[F69\]/);
+    assert.equal(peek(RELEASE).spec.suspend, true);
+  });
+
+  it("proves at the end that Raft is still asked for", async () => {
+    await moved();
+    const look = async () =>
+      valuesLook(context("zero-drift"), await readRelease(fixture.kube, fixture.context.input), undefined);
+    assert.deepEqual(await look(), { drift: [], compared: "none", besides: [] });
+    fixture.release({ server: { standalone: { enabled: true } } });
+    assert.match((await look()).drift[0]!.how, /not Raft with 3 node/);
+  });
+});
+
+describe("step resume refuses before it writes", () => {
+  it("resume: the change is not in Git, so Flux would take the old values back (hazard F69)", () =>
+    refusesToAct(resume, pausedOnRaft("resume"), "F69"));
+});

@@ -1,0 +1,393 @@
+import assert from "node:assert/strict";
+import { managedBy } from "../../../support/fakes/fakeFields";
+import {
+  byFlux,
+  CANARY,
+  LandedFixture,
+  OWNER,
+  snapshot,
+  MANIFEST,
+} from "../../../support/fixtures/landedFixture";
+import { RELEASE, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext";
+import { revisionPath } from "../../../support/fixtures/helmRelease";
+import { rejection } from "../../../support/refuses";
+
+const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
+const POLICY = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao";
+const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
+const READY = { type: "Ready", status: "True", observedGeneration: 1 };
+const AT = "2026-11-24T11:00:00Z";
+
+/** The StatefulSet's first. */
+function containerOf(spec: object): Record<string, unknown> {
+  const { template } = spec as { template: { spec: { containers: Record<string, unknown>[] } } };
+  return template.spec.containers[0]!;
+}
+
+describe("the proof that what was landed is what runs (I39)", () => {
+  let landed: LandedFixture;
+  beforeEach(async () => (landed = (await LandedFixture.make()).onRun()));
+
+  it("holds for values, Helm's record, objects with the API server's defaults, and pods; twice is harmless", async () => {
+    const { result, observed } = await landed.run();
+    assert.equal(result, "done");
+    assert.deepEqual(
+      [observed["values"], observed["besides"], observed["revision"], observed["chart"], observed["pods"]],
+      ["all", [], 8, "openbao 0.29.2", "same"],
+    );
+    assert.equal(observed["ranAgain"], true);
+    assert.equal((observed["objects"] as string[]).length, 5);
+    assert.deepEqual(observed["notCompared"], ["ServiceAccount openbao"]);
+    const writes = landed.kube.writesBesideJournal();
+    assert.deepEqual(
+      writes.map(({ path }) => path),
+      [OWNER],
+    );
+    assert.equal((await landed.run()).result, "already-done");
+  });
+
+  it("waits for step resume: before it Flux is paused and proves nothing (I39)", async () => {
+    landed.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
+    await landed.refused(/step resume is not done/);
+  });
+
+  describe("values of the HelmRelease (I1)", () => {
+    it("names a value that somebody wrote after step resume, with the writer (I1, F53)", async () => {
+      const changed = landed.valuesWith((server) => (server["logLevel"] = CANARY));
+      const path = ["spec", "values", "server", "logLevel"];
+      landed.release(changed, [byFlux(landed.values), managedBy("kubectl-edit", "Update", AT, [path])]);
+      landed.helm({ values: changed });
+      await landed.refused(
+        /HelmRelease openbao spec\.values\.server\.logLevel \(not in Git, by kubectl-edit \(Update, 2026-11-24T11:00:00Z\)\)/,
+        /undo the other change/i,
+      );
+    });
+
+    it("names a changed value that this program owns, even where Flux is its only writer (I1)", async () => {
+      const changed = landed.valuesWith((server) => (server["standalone"] = { enabled: true }));
+      landed.release(changed).helm({ values: changed });
+      await landed.refused(/spec\.values\.server\.standalone\.enabled \(other than in Git\)/);
+    });
+
+    it("takes what Flux alone wrote for a patch of an overlay, and says so", async () => {
+      const patched = landed.valuesWith((server) => {
+        server["logLevel"] = "debug";
+        delete server["resources"];
+      });
+      landed.release(patched).helm({ values: patched });
+      const { observed } = await landed.run();
+      assert.deepEqual(observed["besides"], ["server.resources", "server.logLevel"]);
+    });
+
+    it("names a value that was removed by hand: another run of Flux puts it back, and it shows (I1)", async () => {
+      const removed = landed.valuesWith((server) => delete server["resources"]);
+      landed.release(removed).helm({ values: removed });
+      landed.onRun(() => landed.release());
+      await landed.refused(/spec\.values\.server\.resources \(another run of Flux over Git changed it\)/);
+    });
+
+    it("names a field of the HelmRelease besides the values that Flux puts back (I1)", async () => {
+      landed.edit(RELEASE, ({ spec }) => Object.assign(spec, { timeout: "1h" }));
+      landed.onRun(() => landed.edit(RELEASE, ({ spec }) => Reflect.deleteProperty(spec, "timeout")));
+      await landed.refused(/HelmRelease openbao spec\.timeout \(another run/);
+    });
+
+    it("compares this program's values alone where nothing applies Git, and says so", async () => {
+      const changed = landed.valuesWith((server) => (server["logLevel"] = "debug"));
+      landed.release(changed, []).helm({ values: changed });
+      landed.edit(OWNER, ({ spec }) => Object.assign(spec, { suspend: true }));
+      const { observed } = await landed.run();
+      assert.deepEqual([observed["values"], observed["ranAgain"]], ["owned", false]);
+      assert.deepEqual(landed.kube.writesTo(OWNER), []);
+    });
+
+    it("refuses a Git checkout that has not the commit that Flux applied, by its place (F69)", async () => {
+      landed.edit(OWNER, (owner) =>
+        Object.assign(owner["status"] as object, { lastAppliedRevision: `main@sha1:${"1".repeat(40)}` }),
+      );
+      await assert.rejects(landed.run(), /platform: this clone has no commit 111111111111.*\[F69\]/);
+    });
+
+    for (const [what, conditions] of [
+      ["fails", [{ type: "Ready", status: "False", reason: "BuildFailed", observedGeneration: 1 }]],
+      ["does not end", [READY, { type: "Reconciling", status: "True", reason: "Progressing" }]],
+    ] as const) {
+      it(`proves nothing by a run of Flux over Git that ${what} (I39)`, async () => {
+        landed.onRun(() =>
+          landed.edit(OWNER, ({ status }) => Object.assign(status as object, { conditions })),
+        );
+        await assert.rejects(landed.run(), /waited 1 s for Kustomization infra to apply Git once more/);
+      });
+    }
+
+    it("proves nothing by a run of Flux that it asked for and that never came (I39)", async () => {
+      landed = await LandedFixture.make();
+      await assert.rejects(landed.run(), /waited 1 s for Kustomization infra to apply Git once more/);
+    });
+
+    it("asks Flux for nothing once the Lease is lost (F10)", async () => {
+      landed.fixture.context.fence.assertHeld = () => Promise.reject(new Error("the Lease is lost"));
+      await assert.rejects(landed.run(), /the Lease is lost/);
+      const { context } = landed.fixture;
+      let calls = 0;
+      context.fence.assertHeld = () =>
+        calls++ === 0 ? Promise.resolve() : Promise.reject(new Error("the Lease is lost"));
+      await assert.rejects(landed.run(), /the Lease is lost/);
+      assert.deepEqual(landed.kube.writesTo(OWNER), []);
+    });
+
+    it("waits for a run of the Kustomization that does not end, no longer than its bound (I39)", async () => {
+      landed.edit(OWNER, ({ status }) => {
+        (status as unknown as { conditions: object[] }).conditions.push({
+          type: "Reconciling",
+          status: "True",
+          reason: "Progressing",
+        });
+      });
+      await assert.rejects(landed.run(), /waited 1 s for Kustomization infra to end its run/);
+    });
+  });
+
+  describe("Helm's own record (I39)", () => {
+    const addVariable = (server: Record<string, unknown>) =>
+      Object.assign(server["extraEnvironmentVars"]!, { TOKEN: CANARY });
+
+    it("names values that Helm has not applied, and those that nobody asked for", async () => {
+      landed.helm({
+        values: landed.valuesWith((server) => {
+          addVariable(server);
+          delete server["resources"];
+        }),
+      });
+      await landed.refused(
+        /Helm release openbao config\.server\.resources \(asked for, not applied\)/,
+        /config\.server\.extraEnvironmentVars\.TOKEN \(not asked for\)/,
+        /flux reconcile helmrelease openbao -n openbao --force/,
+      );
+    });
+
+    it("lets Helm hold more where the HelmRelease names other sources of values", async () => {
+      landed.edit(RELEASE, ({ spec }) =>
+        Object.assign(spec, { valuesFrom: [{ kind: "Secret", name: "more" }] }),
+      );
+      landed.helm({ values: landed.valuesWith(addVariable) });
+      assert.equal((await landed.run()).result, "done");
+    });
+
+    it("names a chart that is not the previewed one (I39)", async () => {
+      landed.helm({ chartVersion: "0.30.0" });
+      landed.edit(RELEASE, ({ status }) =>
+        Object.assign(status as object, { history: [snapshot(8, "0.30.0")] }),
+      );
+      await landed.refused(
+        /chart \(openbao 0\.30\.0, but before step resume openbao 0\.29\.2\)/,
+        /chart \(openbao 0\.30\.0, but in the preview openbao 0\.29\.2\)/,
+      );
+    });
+
+    it("takes the digest that Flux adds to the version of a chart from an OCIRepository for no other chart", async () => {
+      const chartVersion = "0.29.2+1a2b3c4d5e6f";
+      landed.helm({ chartVersion });
+      landed.edit(RELEASE, ({ status }) =>
+        Object.assign(status as object, { history: [snapshot(8, chartVersion)] }),
+      );
+      assert.equal((await landed.run()).result, "done");
+    });
+
+    it("holds a range of chart versions against the chart of before alone (I39)", async () => {
+      Object.assign(landed.fixture.context.input, { chart: "openbao 0.x" });
+      assert.equal((await landed.run()).result, "done");
+      landed = (await LandedFixture.make()).onRun().helm({ chartVersion: "0.30.0" });
+      Object.assign(landed.fixture.context.input, { chart: "openbao 0.x" });
+      await landed.refused(/before step resume openbao 0\.29\.2/);
+    });
+
+    it("names a history of Flux that tells another revision, chart or status than Helm (I39)", async () => {
+      landed.edit(RELEASE, ({ status }) =>
+        Object.assign(status as object, {
+          history: [{ ...snapshot(7, "0.29.1"), status: "failed" }],
+        }),
+      );
+      await landed.refused(
+        /status\.history\[0\]\.version \(7, Helm's newest is 8\)/,
+        /status\.history\[0\]\.status \(failed\)/,
+        /status\.history\[0\]\.chartVersion \(openbao 0\.29\.1, Helm applied openbao 0\.29\.2\)/,
+      );
+      landed.edit(RELEASE, ({ status }) => Reflect.deleteProperty(status as object, "history"));
+      await landed.refused(/status\.history\[0\] \(absent\)/);
+    });
+
+    it("names a newest revision that is not deployed, and a release that Helm does not know (I39)", async () => {
+      landed.helm({ revision: 9, status: "failed" });
+      await landed.refused(/revision 9 \(status failed\)/);
+      for (const n of [8, 9])
+        landed.kube.drop(`/api/v1/namespaces/openbao/secrets/sh.helm.release.v1.openbao.v${n}`);
+      await landed.refused(/Secrets of type helm\.sh\/release\.v1 \(none\)/);
+    });
+
+    it("does not count what Helm holds of a HelmRelease that its user keeps suspended", async () => {
+      landed.edit(RELEASE, ({ spec }) => Object.assign(spec, { suspend: true }));
+      landed.helm({ values: {} });
+      assert.equal((await landed.run()).result, "done");
+    });
+  });
+
+  describe("live objects against Helm's manifest (I39)", () => {
+    it("names a changed field of a container, by its name, and who else wrote the object", async () => {
+      const path = ["spec", "template", "spec", "containers"];
+      landed.edit(
+        STATEFUL_SET,
+        ({ spec }) => {
+          const container = containerOf(spec);
+          container["image"] = `openbao:${CANARY}`;
+          container["resources"] = { limits: { cpu: "2", memory: "512Mi" }, requests: { cpu: "250m" } };
+        },
+        managedBy("kubectl-set", "Update", AT, [path]),
+      );
+      await landed.refused(
+        /StatefulSet openbao spec\.template\.spec\.containers\[openbao\]\.image \(different, by kubectl-set \(Update, 2026-11-24T11:00:00Z\)\)/,
+        /containers\[openbao\]\.resources\.limits\.cpu \(different/,
+        /have Helm apply its manifest again/,
+      );
+    });
+
+    it("names an added variable, a missing rule and a gone object; each in one refusal", async () => {
+      landed.edit(STATEFUL_SET, ({ spec }) => {
+        (containerOf(spec)["env"] as object[]).push({ name: "MORE", value: CANARY });
+      });
+      landed.edit(POLICY, ({ spec }) => Object.assign(spec, { ingress: [{ ports: [{ port: 8200 }] }] }));
+      landed.kube.drop(BUDGET);
+      await landed.refused(
+        /containers\[openbao\]\.env\[MORE\] \(added\)/,
+        /NetworkPolicy openbao spec\.ingress\[0\]\.ports\[1\] \(gone\)/,
+        /PodDisruptionBudget openbao \(all\) \(gone\)/,
+      );
+    });
+
+    it("names once what an admission webhook puts there each time: told, the next run takes it as it is", async () => {
+      landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
+      const { message: why } = await rejection(landed.run());
+      assert.match(
+        why,
+        /containers\[openbao\]\.image \(different\).*the next run accepts what is still different/,
+      );
+      await landed.fixture.context.journal.append({ step: "zero-drift", beat: "refused", observed: { why } });
+      const budget = landed.kube.peek(BUDGET)!;
+      landed.kube.drop(BUDGET);
+      await landed.refused(/^(?!.*\.image).*PodDisruptionBudget openbao \(all\) \(gone/);
+      landed.kube.put(BUDGET, budget);
+      assert.equal((await landed.run()).observed["differ"], 1);
+    });
+
+    it("names a label and an annotation that the manifest has, and leaves others alone", async () => {
+      landed.edit(SERVICE, ({ metadata }) => Object.assign(metadata!, { labels: { other: "x" } }));
+      await landed.refused(/Service openbao metadata\.labels\["app\.kubernetes\.io\/name"\] \(gone/);
+    });
+
+    it("reads the manifest as Kubernetes does: 0640 is octal", async () => {
+      landed.helm({ manifest: MANIFEST.replace("0640", "0600") });
+      await landed.refused(/volumes\[config\]\.configMap\.defaultMode \(different\)/);
+    });
+
+    it("quotes nothing of a manifest that is no YAML", async () => {
+      landed.helm({ manifest: `a: [${CANARY}` });
+      const error = await rejection(landed.run());
+      assert.match(error.message, /cannot be read as YAML/);
+      assert.ok(!error.message.includes(CANARY));
+    });
+  });
+
+  describe("pods (I39)", () => {
+    it("names a pod that was restarted since step resume, once: told, the next run takes it as it is", async () => {
+      landed.pods(1);
+      await landed.refused(/pod openbao-1 changed since step resume \(restarts 0, then 1\)/);
+      await landed.fixture.context.journal.append({
+        step: "zero-drift",
+        beat: "refused",
+        observed: { why: "pod openbao-1 changed since step resume (restarts 0, then 1)" },
+      });
+      assert.equal((await landed.run()).observed["pods"], "restarted, told once");
+    });
+
+    it("and so for a chart that Git has brought meanwhile (I39)", async () => {
+      landed.helm({ chartVersion: "0.30.0" });
+      const history = [{ ...snapshot(8), chartVersion: "0.30.0" }];
+      landed.edit(RELEASE, (live) => Object.assign(live["status"] as object, { history }));
+      Object.assign(landed.fixture.context.input, { chart: "openbao 0.30.0" });
+      const { message: why } = await rejection(landed.run());
+      assert.match(why, /chart \(openbao 0\.30\.0, but before step resume openbao 0\.29\.2\)/);
+      await landed.fixture.context.journal.append({ step: "zero-drift", beat: "refused", observed: { why } });
+      assert.equal((await landed.run()).observed["chart"], "openbao 0.30.0");
+    });
+
+    it("names it again when the run that saw it was killed before it told (I39)", async () => {
+      landed.pods(1);
+      await landed.refused(/openbao-1/);
+      await landed.refused(/openbao-1 .*restarts 0, then 1/);
+    });
+
+    it("names a pod with another uid, and one that is gone", async () => {
+      landed.edit("/api/v1/namespaces/openbao/pods/openbao-2", ({ metadata }) =>
+        Object.assign(metadata!, { uid: "another" }),
+      );
+      landed.kube.drop(POD);
+      await landed.refused(/pod openbao-0 .*\(gone\)/, /pod openbao-2 .*\(another uid\)/);
+    });
+  });
+
+  describe("with delivery helm (I39)", () => {
+    beforeEach(async () => (landed = await LandedFixture.make(false)));
+
+    it("holds for the landed file, Helm's record, the objects and the pods, and writes nothing but the journal", async () => {
+      const { observed } = await landed.run();
+      assert.deepEqual(
+        [observed["values"], observed["revision"], observed["pods"], observed["ranAgain"]],
+        ["all", 8, "same", false],
+      );
+      assert.deepEqual(landed.kube.writesBesideJournal(), []);
+    });
+
+    it("names what the landed file says and Helm does not hold; what other files say is told, and stays", async () => {
+      landed.helm({
+        values: landed.valuesWith((server) => {
+          server["logLevel"] = "debug";
+          Object.assign(server["dataStorage"]!, { size: "50Gi" });
+        }),
+      });
+      const { besides } = (await landed.run()).observed;
+      assert.deepEqual(besides, ["server.dataStorage.size", "server.logLevel"]);
+      landed = await LandedFixture.make(false);
+      landed.helm({ values: landed.valuesWith((server) => delete server["resources"]) });
+      await landed.refused(
+        /Helm release openbao values\.server\.resources \(only in Git\)/,
+        /helm upgrade openbao -n openbao with all files and --set that you deploy with, the landed file among them/,
+      );
+      const old = { standalone: { enabled: true } };
+      landed.helm({ values: landed.valuesWith((server) => Object.assign(server, old)) });
+      await landed.refused(/values\.server\.standalone\.enabled \(other than in Git\)/);
+    });
+
+    it("finds Helm's record by Helm's name of the release, and gives that name in a refusal", async () => {
+      Object.assign(landed.fixture.context.input, { helmRelease: { namespace: "openbao", name: "bao" } });
+      const secret = landed.kube.peek<{ metadata: { labels: Record<string, string> } }>(revisionPath(8))!;
+      Object.assign(secret.metadata.labels, { name: "bao" });
+      landed.kube.put(revisionPath(8), secret);
+      Object.assign(landed.fixture.context.input, { chart: "openbao 0.30.0" });
+      await landed.refused(/: Helm release bao chart \(openbao 0\.29\.2, /, /helm upgrade bao -n openbao/);
+      Object.assign(landed.fixture.context.input, { chart: "openbao 0.29.2" });
+      assert.equal((await landed.run()).observed["revision"], 8);
+    });
+
+    it("names objects, chart and pods that are other than before", async () => {
+      landed.helm({ chartVersion: "0.30.0" }).pods(2);
+      landed.kube.drop(SERVICE);
+      await landed.refused(/pod openbao-1/, /chart \(openbao 0\.30\.0/, /Service openbao \(all\) \(gone\)/);
+    });
+  });
+
+  it("shows at most twelve places, pods first, and how many more (I39)", async () => {
+    const many = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`k${n}`, n]));
+    landed.helm({ values: { ...landed.values, ...many } }).pods(3);
+    await landed.refused(/landed: pod openbao-1 .* and 9 more\./, /^((?!k19).)*$/s);
+  });
+});

@@ -1,0 +1,177 @@
+import assert from "node:assert/strict";
+import type { V1Pod } from "@kubernetes/client-node";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { networkProbe } from "../../../../components/steps/network/networkProbe";
+import { KubeError } from "../../../../components/cluster/kubeClient";
+import { removeProbes } from "../../../../components/steps/network/probeRun";
+import { StepFixture, STATEFUL_SET, PODS } from "../../../support/fixtures/stepContext";
+import { node, statefulSet, waits } from "../../../support/fixtures/workloadObjects";
+
+const SCALE = /\/scale$/;
+
+/** What lies between three nodes; a test changes it between two runs. */
+interface Network {
+  /** True where a packet from one node to `port` of another is dropped. */
+  drops: (from: string, to: string, port: string) => boolean;
+  resolves: boolean;
+}
+
+/** Three nodes, openbao-0 on the first. The probes come up at once, and each client finds what the network lets through. */
+function cluster(network: Network): StepFixture {
+  const fixture = new StepFixture("network-probe");
+  const { kube } = fixture;
+  kube.put(STATEFUL_SET, statefulSet(1));
+  for (const n of [0, 1, 2]) kube.put(`/api/v1/nodes/node-${n}`, node(n));
+  kube.put(`${PODS}/openbao-0`, { status: { conditions: [{ type: "Ready", status: "True" }] } });
+  kube.onWrite(({ verb, body }) => {
+    if (verb !== "create") return;
+    const pod = body as V1Pod & KubeObject & Record<string, unknown>;
+    const name = pod.metadata!.name!;
+    if (!name.startsWith("openbao-raft-probe")) return;
+    const own = name.at(-1)!;
+    const conditions = [{ type: "ContainersReady", status: "True" }];
+    const phase = name.includes("client") ? "Succeeded" : "Running";
+    kube.put(`${PODS}/${name}`, {
+      ...pod,
+      spec: { ...pod.spec, nodeName: `node-${own}` },
+      status: { phase, podIP: `10.0.0.${own}`, conditions },
+    });
+    const env = pod.spec!.containers[0]!.env ?? [];
+    const valueOf = (key: string) => env.find((one) => one.name === key)?.value ?? "";
+    const found = valueOf("PROBE_TARGETS")
+      .split(" ")
+      .map((target) => {
+        const [, to = "", port = ""] = /(\d):(\d+)$/.exec(target) ?? [];
+        return `${network.drops(own, to, port) ? "blocked" : "open"} ${target}`;
+      });
+    const named = network.resolves ? "named" : "unnamed";
+    const said = [...found, `${named} ${valueOf("PROBE_NAME")}`, "complete"].join("\n");
+    kube.answer("text", `${PODS}/${name}/log`, () => said);
+  });
+  return fixture;
+}
+
+describe("a probe that a changed timeout runs again", () => {
+  /** Stopped for the move, after a probe of three nodes; one of them is lost since. */
+  async function stopped(): Promise<StepFixture> {
+    const fixture = cluster({ drops: () => false, resolves: true });
+    await fixture.run(networkProbe);
+    fixture.release({}, true).stopped();
+    fixture.kube.put("/api/v1/nodes/node-2", { ...node(2), status: {} }).writes.length = 0;
+    return fixture;
+  }
+
+  it("does not hold the server that is down: what it found before the stop counts (I42)", async () => {
+    const fixture = await stopped();
+    const { result, observed } = await fixture.run(networkProbe);
+    assert.deepEqual([result, observed["connections"], fixture.kube.writes], ["already-done", 12, []]);
+  });
+
+  it("looks again while the server serves, or where more nodes are asked for than it has seen (I42)", async () => {
+    const more = (await stopped()).context;
+    const input = { ...more.input, replicas: 5 };
+    assert.equal((await networkProbe.observe({ ...more, input })).state, "todo");
+    const serving = (await stopped()).statefulSet(1).pod0("rev-1");
+    assert.equal((await networkProbe.observe(serving.context)).state, "todo");
+  });
+});
+
+describe("a pool with fewer nodes than servers (I42)", () => {
+  it("is probed on the nodes that it has: servers may share a node, and the pool may grow", async () => {
+    const fixture = cluster({ drops: () => false, resolves: true });
+    for (const n of [1, 2]) fixture.kube.drop(`/api/v1/nodes/node-${n}`);
+    const { observed } = await fixture.run(networkProbe);
+    const made = fixture.kube.writesTo(PODS).map(({ body }) => body as V1Pod);
+    const nodes = new Set(made.map(({ spec }) => spec?.nodeSelector?.["kubernetes.io/hostname"]));
+    assert.deepEqual([observed["connections"], [...nodes]], [12, ["node-0"]]);
+  });
+});
+
+/** The step holds with these words and leaves no probe; once all is open again, the same step goes on. */
+async function holdsThenResumes(network: Network, says: RegExp): Promise<void> {
+  const fixture = cluster(network);
+  await assert.rejects(fixture.run(networkProbe), { name: "Refused", message: says });
+  assert.deepEqual(
+    (await fixture.kube.list(PODS)).map(({ metadata }) => metadata?.name),
+    ["openbao-0"],
+  );
+  Object.assign(network, { drops: () => false, resolves: true });
+  const { result, observed } = await fixture.run(networkProbe);
+  assert.deepEqual([result, observed["connections"]], ["done", 12]);
+}
+
+describe("a port that is closed between the nodes", () => {
+  for (const [row, port] of [
+    ["F44", "8201"],
+    ["F45", "8200"],
+  ] as const) {
+    const into = `node-1 -> node-0 port ${port}; node-2 -> node-0 port ${port}`;
+    const out = `node-0 -> node-1 port ${port}; node-0 -> node-2 port ${port}`;
+    for (const [way, drops, found] of [
+      ["into one node only", (_from: string, to: string) => to === "0", into],
+      ["out of it only", (from: string) => from === "0", out],
+      ["both ways", (from: string, to: string) => from === "0" || to === "0", `${out}; ${into}`],
+    ] as const)
+      it(`holds the step by port and direction: ${port} ${way} (${row})`, () =>
+        holdsThenResumes(
+          { drops: (from, to, at) => at === port && drops(from, to), resolves: true },
+          new RegExp(`between the servers: ${found}\\. Ports`),
+        ));
+  }
+});
+
+describe("the name that a follower joins by", () => {
+  it("holds the step where no node resolves it, and lets it go on once one does (F49)", () =>
+    holdsThenResumes(
+      { drops: () => false, resolves: false },
+      /node-0 -> http:\/\/openbao-0\.openbao-internal:8200: no answer; node-1 -> .*\[F49\]$/,
+    ));
+});
+
+describe("probe pods that are to be removed", () => {
+  const POD = "/api/v1/namespaces/openbao/pods/openbao-raft-probe-0";
+
+  it("may be gone already", async () => {
+    const { kube, context } = new StepFixture("network-probe");
+    kube.put(POD, { metadata: { labels: { "openbao-raft-migration/probe": "server" } } });
+    kube.answer("remove", POD, () => {
+      kube.drop(POD);
+      throw new KubeError("gone", 404, "NotFound");
+    });
+    await removeProbes(context);
+    assert.equal(kube.peek(POD), undefined);
+  });
+
+  it("are not left behind in silence: another failure is told", async () => {
+    const { kube, context } = new StepFixture("network-probe");
+    kube.put(POD, { metadata: { labels: { "openbao-raft-migration/probe": "server" } } });
+    kube.fail("remove", POD, 403);
+    await assert.rejects(removeProbes(context), { status: 403 });
+  });
+});
+
+describe("a node that cannot pull the server's image (F39)", () => {
+  it("stops stage network by the kubelet's reason, before anything is stopped", async () => {
+    const fixture = new StepFixture("network-probe");
+    const { kube } = fixture;
+    kube.put(STATEFUL_SET, statefulSet(1));
+    for (const n of [0, 1, 2]) kube.put(`/api/v1/nodes/node-${n}`, node(n));
+    const up = { conditions: [{ type: "ContainersReady", status: "True" }] };
+    kube.onWrite(({ verb, body }) => {
+      if (verb !== "create") return;
+      const { metadata } = body as { metadata: { name: string } };
+      const status = metadata.name.endsWith("-1") ? waits("ImagePullBackOff", "no such tag") : up;
+      kube.put(`${PODS}/${metadata.name}`, { metadata, status });
+    });
+    const { image } = (
+      statefulSet(1) as { spec: { template: { spec: { containers: { image: string }[] } } } }
+    ).spec.template.spec.containers[0]!;
+    await assert.rejects(fixture.runAs(networkProbe), /last seen: ImagePullBackOff: no such tag/);
+    const probes = kube.writesTo(PODS, "create");
+    assert.ok(probes.length === 3 && probes.every(({ body }) => JSON.stringify(body).includes(image)));
+    assert.equal(
+      kube.writes.some(({ path }) => SCALE.test(path)),
+      false,
+    );
+  });
+});

@@ -1,0 +1,147 @@
+import assert from "node:assert/strict";
+import { Journal, readJournalRun } from "../../../components/cluster/journal";
+import { evidenceOf } from "../../../components/run/evidence/evidence";
+import { runPhases } from "../../../components/steps/runStep";
+import type { StepContext } from "../../../components/run/step";
+import { stepsOf, planSteps } from "../../../components/run/plan";
+import { passed } from "../../../components/steps/passed";
+import { StagePassed } from "../../../components/stages/stagePassed";
+import { STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
+import type { Stage } from "../../../components/config/configSchema";
+import { type PathName, DATA_PATHS } from "../../../components/config/dataPath";
+import { PLAN } from "../../support/fixtures/evidenceBuilder";
+import { recordResources } from "../../support/recordResources";
+import { configOf } from "../../support/fixtures/gateFixture";
+import { StepFixture } from "../../support/fixtures/stepContext";
+
+const NS = "openbao";
+
+/** The step of a stage, in a cluster in which a program wrote the journal. */
+function stepOf(fixture: StepFixture, stage: Stage, plan = PLAN): StepContext {
+  const journal = new Journal(fixture.kube, NS, "tester", PLAN.program);
+  const input = { ...fixture.context.input, step: `passed-${stage}`, plan, stageSteps: idsOf(stage) };
+  return { ...fixture.context, journal, input };
+}
+
+/** Steps of a stage with the config's defaults. */
+function idsOf(stage: Stage, config = configOf()): string[] {
+  return stepsOf(config)
+    .filter((step) => step.stage === stage)
+    .map(({ id }) => id);
+}
+
+async function carryOut(
+  fixture: StepFixture,
+  stage: Stage,
+  program = PLAN.program,
+  leave?: string,
+): Promise<void> {
+  const journal = new Journal(fixture.kube, NS, "tester", program);
+  for (const id of idsOf(stage).filter((one) => one !== leave)) {
+    await journal.append({ step: id, beat: "act", observed: {} });
+    await journal.append({ step: id, beat: "done", observed: {} });
+  }
+}
+
+async function evidenceIn(fixture: StepFixture) {
+  const run = await readJournalRun(fixture.kube, NS);
+  return evidenceOf(run!);
+}
+
+describe("step passed-STAGE", () => {
+  it("tells that a stage was passed, once, bound to the journal's own uid", async () => {
+    const fixture = new StepFixture("passed-network");
+    await carryOut(fixture, "network");
+    assert.equal((await runPhases(passed, stepOf(fixture, "network"))).result, "done");
+    const { runId, stages } = await evidenceIn(fixture);
+    assert.equal(runId, (await readJournalRun(fixture.kube, NS))?.id);
+    assert.deepEqual(stages.network?.plan, PLAN);
+    const writes = fixture.kube.writes.length;
+    assert.equal((await runPhases(passed, stepOf(fixture, "network"))).result, "already-done");
+    assert.equal(fixture.kube.writes.length, writes);
+  });
+
+  it("chains the stages", async () => {
+    const fixture = new StepFixture("passed-network");
+    for (const stage of ["network", "backup", "cutover", "replicas", "verify", "land"] as const) {
+      await carryOut(fixture, stage);
+      await runPhases(passed, stepOf(fixture, stage));
+    }
+    assert.equal(Object.keys((await evidenceIn(fixture)).stages).length, 6);
+  });
+
+  it("tells nothing of a stage that lacks a step, and stops nothing", async () => {
+    const fixture = new StepFixture("passed-backup");
+    await carryOut(fixture, "backup", PLAN.program, "file-copy");
+    const { result, observed } = await runPhases(passed, stepOf(fixture, "backup"));
+    assert.deepEqual([result, observed["why"]], ["already-done", "step file-copy was not done in this run"]);
+    assert.deepEqual((await evidenceIn(fixture)).stages, {});
+  });
+
+  it("tells nothing of a stage that another version of the program carried out (F66)", async () => {
+    const fixture = new StepFixture("passed-backup");
+    await carryOut(fixture, "backup", "q".repeat(64));
+    await runPhases(passed, stepOf(fixture, "backup"));
+    assert.deepEqual((await evidenceIn(fixture)).stages, {});
+  });
+
+  it("keeps what was told when a later program or chart looks again (F64)", async () => {
+    const fixture = new StepFixture("passed-backup");
+    await carryOut(fixture, "backup");
+    await runPhases(passed, stepOf(fixture, "backup"));
+    const other = { ...PLAN, chart: "openbao 9.9.9" };
+    assert.equal((await runPhases(passed, stepOf(fixture, "backup", other))).result, "already-done");
+    assert.equal((await evidenceIn(fixture)).stages.backup?.plan.chart, PLAN.chart);
+  });
+
+  it("tells nothing when there is no journal (F5)", async () => {
+    const fixture = new StepFixture("passed-network");
+    const { result, observed } = await runPhases(passed, stepOf(fixture, "network"));
+    assert.deepEqual([result, observed["evidence"]], ["already-done", "none"]);
+    assert.deepEqual(fixture.kube.writes, []);
+  });
+
+  for (const [talos, steps] of [
+    [undefined, ["network-probe"]],
+    [{ nodeSubnets: ["10.0.0.0/24"], nodes: ["10.0.0.1"] }, ["talos-firewall", "network-probe"]],
+  ] as const) {
+    it(`asks for the steps that the config asks for: ${steps.join(", ")} (F64)`, async () => {
+      const config = configOf(talos === undefined ? {} : { talos });
+      const seen = await recordResources(
+        false,
+        () => new StagePassed("network-passed", { stage: "network", config, plan: PLAN }),
+      );
+      const { inputs } = seen.find(({ type }) => type === "command:local:Command")!;
+      const environment = inputs["environment"] as Record<string, string>;
+      const { stageSteps } = JSON.parse(environment[STEP_INPUT]!) as StepInput;
+      assert.deepEqual(stageSteps, steps);
+      assert.deepEqual(stageSteps, idsOf("network", config));
+    });
+  }
+});
+
+describe("the evidence of a data path (F64)", () => {
+  it("is of that path's own steps", async () => {
+    const fixture = new StepFixture("passed-cutover");
+    const journal = new Journal(fixture.kube, "openbao", "tester", PLAN.program);
+    const stepsOf = (path: PathName) =>
+      planSteps("openbao", 3, DATA_PATHS[path])
+        .filter(({ stage, script }) => stage === "cutover" && script !== "passed")
+        .map(({ id }) => id);
+    for (const id of stepsOf("none")) {
+      await journal.append({ step: id, beat: "act", observed: {} });
+      await journal.append({ step: id, beat: "done", observed: {} });
+    }
+    const { input } = fixture.context;
+    const context = {
+      ...fixture.context,
+      journal,
+      input: { ...input, plan: PLAN, stageSteps: stepsOf("migrate") },
+    };
+    assert.match(String((await runPhases(passed, context)).observed["why"]), /step \S+ was not done/);
+    const own = { ...context, input: { ...context.input, stageSteps: stepsOf("none") } };
+    assert.equal((await runPhases(passed, own)).result, "done");
+    const run = await readJournalRun(fixture.kube, "openbao");
+    assert.ok(evidenceOf(run!).stages.cutover !== undefined);
+  });
+});

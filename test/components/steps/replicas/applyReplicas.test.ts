@@ -1,0 +1,76 @@
+import assert from "node:assert/strict";
+import { applyReplicas } from "../../../../components/steps/replicas/applyReplicas";
+import { StepFixture, STATEFUL_SET, oneNode } from "../../../support/fixtures/stepContext";
+import { peer } from "../../../support/fakes/fakeOpenBao";
+
+const BUDGETS = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets";
+const LABELS = { "app.kubernetes.io/name": "openbao", component: "server" };
+
+/** Three voters, and the budgets that select their pods. */
+function threeVoters(...budgets: readonly (readonly [name: string, spec: object])[]): StepFixture {
+  const fixture = new StepFixture("apply-replicas").onRaft();
+  fixture.kube.put(STATEFUL_SET, {
+    metadata: { name: "openbao", namespace: "openbao" },
+    spec: { replicas: 3, template: { metadata: { labels: LABELS } } },
+  });
+  fixture.servers["openbao-0"]!.peers = [0, 1, 2].map((n) => peer(n));
+  for (const [name, spec] of budgets) fixture.kube.put(`${BUDGETS}/${name}`, { metadata: { name }, spec });
+  return fixture;
+}
+
+const mine = (more: object = {}) => ({ selector: { matchLabels: { component: "server" } }, ...more });
+const others = { selector: { matchLabels: { component: "webhook" } } };
+
+describe("step apply-replicas asks for one disruption budget on the server's pods (hazards I37, I36)", () => {
+  it("is done with the chart's", async () => {
+    const { context } = threeVoters(["openbao", mine({ maxUnavailable: 1 })], ["injector", others]);
+    const observed = await applyReplicas.verify(context);
+    assert.equal(observed["podDisruptionBudget"], "openbao: maxUnavailable 1");
+  });
+
+  it("is not done with two, whose pods nothing could evict, and names both", async () => {
+    const { context } = threeVoters(["openbao", mine({ maxUnavailable: 1 })], ["own", mine()]);
+    await assert.rejects(
+      applyReplicas.verify(context),
+      /2 PodDisruptionBudgets select the server's pods \(openbao, own\), expected one \[I37\]/,
+    );
+  });
+
+  it("is not done with a second whose empty selector takes in every pod", async () => {
+    const every = { selector: {}, minAvailable: 1 };
+    const fixture = threeVoters(["openbao", mine({ maxUnavailable: 1 })], ["every", every]);
+    await assert.rejects(applyReplicas.verify(fixture.context), /\(openbao, every\), expected one \[I37\]/);
+  });
+
+  it("is not done with none: a drain could take two voters", async () =>
+    assert.rejects(applyReplicas.verify(threeVoters(["injector", others]).context), /0 Pod.*\[I37\]/));
+
+  for (const [spec, found] of [
+    [{ maxUnavailable: 0 }, "lets 0 server(s) go at once"],
+    [{ maxUnavailable: "0%" }, "lets 0 server(s) go at once"],
+    [{ minAvailable: 3 }, "lets 0 server(s) go at once"],
+    [{ maxUnavailable: 2 }, "lets 2 server(s) go at once"],
+    [{ minAvailable: "20%" }, "lets 2 server(s) go at once"],
+    [{}, "names no number of servers"],
+  ] as const)
+    it(`is not done with one that ${found}: ${JSON.stringify(spec)} (F43, F58)`, async () => {
+      const { context } = threeVoters(["openbao", mine(spec)]);
+      await assert.rejects(applyReplicas.verify(context), (error: Error) =>
+        error.message.includes(`"openbao" ${found}, expected 1 to 1 [I36]`),
+      );
+    });
+});
+
+describe("a move that ends with one node", () => {
+  it("applies no other count and asks for no disruption budget", async () => {
+    const one = oneNode("apply-replicas");
+    one.kube.writes.length = 0;
+    const { observed } = await one.run({ ...applyReplicas, needsPause: false });
+    assert.equal((observed["peers"] as unknown[]).length, 1);
+    assert.match(one.said.join(), /^one node was asked for, and it runs/);
+    assert.deepEqual(
+      one.kube.writes.filter(({ path }) => path.includes("helmreleases")),
+      [],
+    );
+  });
+});

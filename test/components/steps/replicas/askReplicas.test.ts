@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { askReplicas } from "../../../../components/steps/replicas/askReplicas";
+import { ExternalFixture } from "../../../support/fixtures/externalFixture";
+
+describe("delivery by another tool", () => {
+  it("asks for all nodes before the first follower comes, so that no tool takes one away (H5)", async () => {
+    const fixture = (await new ExternalFixture("ask-replicas").paused()).applied();
+    fixture.onRaft();
+    await fixture.provenKey();
+    const held = (fixture.servers["openbao-0"]!.held = new Set<string>());
+    await assert.rejects(fixture.runAs(askReplicas), /apply server\.ha\.replicas: 3.*has 1 replica/);
+    assert.deepEqual([...held], ["openbao-1", "openbao-2"], "the tool may start them while no run watches");
+    fixture.applied(3);
+    assert.equal((await fixture.runAs(askReplicas)).result, "done");
+    assert.equal((await fixture.runAs(askReplicas)).result, "already-done");
+  });
+});

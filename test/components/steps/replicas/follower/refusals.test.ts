@@ -1,0 +1,125 @@
+import assert from "node:assert/strict";
+import { follower } from "../../../../../components/steps/replicas/follower";
+import { rollbackBegin } from "../../../../../components/steps/rollback/rollbackBegin";
+import { rollbackStop } from "../../../../../components/steps/rollback/rollbackStop";
+import { refusesToAct } from "../../../../support/refuses";
+import { StepFixture, SERVER_LABELS, PODS, pausedOnRaft } from "../../../../support/fixtures/stepContext";
+import { CLAIM, moved } from "../../../../support/fixtures/rollbackFixture";
+import { peer } from "../../../../support/fakes/fakeOpenBao";
+import { waits } from "../../../../support/fixtures/workloadObjects";
+
+const SCALE = /\/scale$/;
+
+describe("step follower refuses before it writes", () => {
+  it("follower: openbao-0 is on file storage, so there is nothing to join (hazard I5)", () =>
+    refusesToAct(follower, new StepFixture("follower-1"), "I5"));
+
+  it("follower: the one before it is not there yet (hazard I5)", () =>
+    refusesToAct(follower, new StepFixture("follower-2").onRaft(), "I5"));
+
+  it("follower: a volume of an earlier life lies there (hazard I33)", () => {
+    const fixture = new StepFixture("follower-1").onRaft();
+    fixture.servers["openbao-0"]!.peers = [];
+    fixture.kube.put("/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-1", { metadata: {} });
+    return refusesToAct(follower, fixture, "I33");
+  });
+
+  it("follower: a source on Raft with nothing paused and inventoried has nothing to join yet (I5)", () =>
+    refusesToAct(follower, pausedOnRaft("follower-1"), "I5", "none"));
+});
+
+describe("a StatefulSet that somebody has scaled down", () => {
+  it("has its follower started again on its own volume (hazard I33)", async () => {
+    const fixture = pausedOnRaft("follower-1").statefulSet(1);
+    fixture.kube.put(CLAIM, { metadata: { uid: "u" } });
+    fixture.servers["openbao-0"]!.peers = [peer(0)];
+    await assert.rejects(fixture.run(follower), /delete pvc data-openbao-1 \[I33\]$/);
+    await fixture.wrote("follower-1", "act");
+    assert.equal((await follower.observe(fixture.context)).state, "todo");
+  });
+
+  it("has a voter's volume kept though the journal is lost: the cluster knows its members (hazard I33)", async () => {
+    const fixture = pausedOnRaft("follower-1").statefulSet(1);
+    fixture.kube.put(CLAIM, { metadata: { uid: "u" } });
+    const server = fixture.servers["openbao-0"]!;
+    server.peers = [peer(0), peer(1)];
+    assert.equal((await follower.observe(fixture.context)).state, "todo");
+    server.isLeader = false;
+    await assert.rejects(
+      follower.observe(fixture.context),
+      /Do not delete a volume\. Start all nodes .*--replicas=3/,
+    );
+  });
+});
+
+describe("a follower's pod whose volume does not come (F37)", () => {
+  /** openbao-0 serves on Raft; openbao-1 is made with that status, and stays so. */
+  async function joining(nodeName: string | undefined, status: object): Promise<StepFixture> {
+    const fixture = await moved("follower-1").done("stop");
+    fixture.kube.onWrite(({ path, body }) => {
+      if (!SCALE.test(path) || (body as { spec: { replicas: number } }).spec.replicas < 2) return;
+      const metadata = { name: "openbao-1", namespace: "openbao", uid: "uid-1", labels: SERVER_LABELS };
+      fixture.statefulSet(2).kube.put(`${PODS}/openbao-1`, { metadata, spec: { nodeName }, status });
+    });
+    return fixture;
+  }
+
+  for (const [what, nodeName, status, says] of [
+    [
+      "lies in another zone, or in none",
+      undefined,
+      {
+        phase: "Pending",
+        conditions: [
+          { type: "PodScheduled", status: "False", reason: "Unschedulable", message: "unbound claims" },
+        ],
+      },
+      /for pod openbao-1 to run; last seen: Unschedulable: unbound claims$/,
+    ],
+    [
+      "is attached elsewhere, which its events alone tell",
+      "node-2",
+      waits("ContainerCreating"),
+      /last seen: ContainerCreating$/,
+    ],
+  ] as const)
+    it(`${what}: the step says so and takes it out, openbao-0 serves on, and the way back is open`, async () => {
+      const fixture = await joining(nodeName, status);
+      await assert.rejects(fixture.runAs(follower, "follower-1"), { reason: "Timeout", message: says });
+      assert.deepEqual(
+        fixture.kube.writesBesideJournal().map(({ body }) => body),
+        [{ spec: { replicas: 2 } }, { spec: { replicas: 1 } }, { preconditions: { uid: "uid-1" } }],
+      );
+      assert.equal((await fixture.runAs(rollbackBegin)).result, "done");
+      assert.equal((await fixture.runAs(rollbackStop)).result, "done");
+      assert.equal(fixture.kube.peek(`${PODS}/openbao-1`), undefined);
+    });
+});
+
+describe("a follower's old volume after a rollback (hazard I33)", () => {
+  const withClaim = (uid: string): StepFixture => {
+    const fixture = new StepFixture("follower-1").onRaft();
+    fixture.servers["openbao-0"]!.peers = [];
+    fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid } });
+    return fixture;
+  };
+  const observed = (fixture: StepFixture) => follower.observe(fixture.context);
+
+  it("is taken when its Raft state was put aside", async () => {
+    const fixture = await withClaim("u1").done("rollback-set-aside-1", { claimUid: "u1" });
+    assert.equal((await observed(fixture)).state, "todo");
+  });
+
+  it("is refused when it is another volume than the one that was put aside", async () => {
+    const fixture = await withClaim("u2").done("rollback-set-aside-1", { claimUid: "u1" });
+    await assert.rejects(observed(fixture), /I33/);
+  });
+
+  it("is refused when a follower has run on it since, and a later rollback has not put it aside", async () => {
+    const fixture = await withClaim("u1").done("rollback-set-aside-1", { claimUid: "u1" });
+    await fixture.wrote("follower-1", "act");
+    assert.equal((await observed(fixture)).state, "todo", "a node of this cluster");
+    await fixture.done("rollback-resume");
+    await assert.rejects(observed(fixture), /I33/);
+  });
+});

@@ -1,0 +1,150 @@
+import assert from "node:assert/strict";
+import { applyReplicas } from "../../../../../components/steps/replicas/applyReplicas";
+import { FollowerFixture, type FollowerFault } from "../../../../support/fixtures/followerFixture";
+import { rejection } from "../../../../support/refuses";
+
+const ALL = ["openbao-0", "openbao-1", "openbao-2"];
+
+function assertAlone(raft: FollowerFixture): void {
+  assert.deepEqual(
+    [raft.leader.isLeader, raft.replicas, raft.members, raft.voterCounts, [...raft.leader.held!]],
+    [true, 1, ["openbao-0"], [1], []],
+  );
+}
+
+async function assertGoesOn(raft: FollowerFixture, ...steps: string[]): Promise<void> {
+  raft.faults.clear();
+  for (const step of steps) await raft.run(step);
+  assert.deepEqual([raft.members.sort(), [...raft.leader.held!]], [ALL, []]);
+}
+
+describe("a follower cannot cost the quorum (F42, I27)", () => {
+  it("the followers get their votes together, so there are never two voters", async () => {
+    const raft = new FollowerFixture();
+    await raft.run("follower-1");
+    assert.deepEqual(raft.members, ["openbao-0", "openbao-1 (no vote)"]);
+    await assertGoesOn(raft, "follower-2");
+    assert.deepEqual(raft.voterCounts, [1, 3]);
+  });
+
+  const words: Record<FollowerFault, RegExp> = {
+    "ends after joining": /openbao-1 joined, but did not stay up\. .*exit code 2.*its last words \[F42\]$/,
+    "never starts": /openbao-1 was restarted 3 times\. .*its last words \[F42\]$/,
+    "fails at a restart": /openbao-1 was restarted 3 times\. .*its last words \[F42\]$/,
+    "initialises itself": /something has initialised openbao-1 before it could join.*\[I28\]$/,
+  };
+  for (const [fault, says] of Object.entries(words) as [FollowerFault, RegExp][])
+    it(`one that ${fault} is taken out, the step says why, and the next run goes on`, async () => {
+      const raft = new FollowerFixture();
+      raft.faults.set("openbao-1", fault);
+      const error = await rejection(raft.run("follower-1"));
+      assert.match(error.message, /openbao-0 leads, and clients are served\. openbao-1 .* was taken out/);
+      assert.match(error.message, says);
+      assertAlone(raft);
+      await assertGoesOn(raft, "follower-1", "follower-2");
+    });
+
+  it("a hook that fails is named by its event", async () => {
+    const raft = new FollowerFixture();
+    raft.faults.set("openbao-1", "never starts");
+    raft.fixture.kube.put("/api/v1/namespaces/openbao/events/hook", {
+      ...{ type: "Warning", reason: "FailedPostStartHook", message: "PostStartHook failed" },
+      involvedObject: { kind: "Pod", name: "openbao-1", uid: "uid-of-1", fieldPath: "spec.containers" },
+    });
+    await assert.rejects(raft.run("follower-1"), /Pod openbao-1: FailedPostStartHook/);
+  });
+
+  it("if the second fails, both are taken out, and its step alone brings both back", async () => {
+    const raft = new FollowerFixture();
+    raft.faults.set("openbao-2", "ends after joining");
+    await raft.run("follower-1");
+    await assert.rejects(
+      raft.run("follower-2"),
+      /openbao-1 and openbao-2 had no vote yet, and were taken out/,
+    );
+    assertAlone(raft);
+    await assertGoesOn(raft, "follower-2");
+  });
+
+  it("the first may fail while no run watches", async () => {
+    const raft = new FollowerFixture();
+    await raft.run("follower-1");
+    raft.crash("openbao-1");
+    await assertGoesOn(raft, "follower-2");
+    assert.deepEqual(raft.voterCounts, [1, 3]);
+  });
+
+  it("where the user's tool sets the number of pods, one that fails stays, without a vote", async () => {
+    const raft = new FollowerFixture();
+    await raft.fixture.done("resume");
+    raft.faults.set("openbao-1", "ends after joining");
+    await assert.rejects(raft.run("follower-1"), /so openbao-1 stayed, without a vote/);
+    assert.deepEqual([raft.replicas, raft.members], [2, ["openbao-0", "openbao-1 (no vote)"]]);
+    await assertGoesOn(raft, "follower-1", "follower-2");
+  });
+
+  it("one that waits for people is left waiting", async () => {
+    const raft = new FollowerFixture(false);
+    raft.fixture.kube.onWrite(() =>
+      Object.assign(raft.fixture.servers["openbao-1"]?.seal ?? {}, { sealed: true }),
+    );
+    await assert.rejects(
+      raft.run("follower-1", Infinity, { unseal: "people" }),
+      /^KubeError: waited 1 s for people/,
+    );
+    assert.equal(raft.replicas, 2);
+  });
+});
+
+describe("a run that dies while it adds a follower (F1, F42)", () => {
+  for (const fault of [undefined, "ends after joining"] as const)
+    it(`leaves a leader, and the next run ends with three voters and no hold: ${fault ?? "no fault"}`, async () => {
+      const diedAt = async (fence: number): Promise<boolean> => {
+        const raft = new FollowerFixture();
+        if (fault !== undefined) raft.faults.set("openbao-2", fault);
+        await raft.run("follower-1");
+        const error = await raft.run("follower-2", fence).then(() => "", String);
+        assert.equal(raft.leader.isLeader, true, `at look ${fence}`);
+        await assertGoesOn(raft, "follower-2");
+        return error === "Error: killed";
+      };
+      const died = await Promise.all(Array.from({ length: 24 }, (_, at) => diedAt(at + 1)));
+      assert.ok(died[8] === true && died.at(-1) === false, "every write was tried");
+    });
+
+  it("leaves no hold behind for a move that then ends with one node", async () => {
+    const raft = new FollowerFixture();
+    await assert.rejects(raft.run("follower-1", 4), /killed/);
+    assert.deepEqual([raft.replicas, [...raft.leader.held!]], [1, ["openbao-1"]]);
+    await applyReplicas.act(raft.context("apply-replicas", Infinity, { replicas: 1 }));
+    assertAlone(raft);
+  });
+});
+
+describe("a token without the rights to hold a vote back (F27)", () => {
+  const withOldToken = () => {
+    const raft = new FollowerFixture(false);
+    raft.leader.capabilities = ["read", "list", "sudo"];
+    return raft;
+  };
+
+  it("finishes the move, and the step names the rights", async () => {
+    const raft = withOldToken();
+    await assertGoesOn(raft, "follower-1", "follower-2");
+    assert.match(raft.said[0]!, /needs "update" on sys\/storage\/raft\/demote/);
+  });
+
+  it("takes out a follower that never joined", async () => {
+    const raft = withOldToken();
+    raft.faults.set("openbao-1", "never starts");
+    await assert.rejects(raft.run("follower-1"), /was taken out again/);
+    assertAlone(raft);
+  });
+
+  it("does not stop one that has a vote: the first server could never lead again", async () => {
+    const raft = withOldToken();
+    raft.faults.set("openbao-1", "ends after joining");
+    await assert.rejects(raft.run("follower-1"), /none was taken out|Nothing was taken out/);
+    assert.equal(raft.replicas, 2);
+  });
+});

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
+import { ExternalFixture, appliesWhenAsked } from "../../../support/fixtures/externalFixture";
+import { guardOf } from "../../../support/jobsEnd";
+
+describe("delivery by another tool", () => {
+  it("takes the values back before it stops anything, and guards the old file storage meanwhile (F40)", async () => {
+    const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
+    await fixture.done("ask-raft-values");
+    fixture.onRaft();
+    appliesWhenAsked(fixture, () => void fixture.rendered("file"));
+    assert.equal((await fixture.runAs(rollbackAskValues)).result, "done");
+    assert.equal(guardOf(fixture), "file");
+  });
+
+  for (const [nodes, waits] of [
+    [1, false],
+    [3, true],
+  ] as const)
+    it(`says of ${nodes} node(s) whether clients wait once the values are taken back`, async () => {
+      const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied(nodes);
+      await fixture.done("ask-raft-values");
+      fixture.onRaft();
+      appliesWhenAsked(fixture, () => void fixture.rendered("file"));
+      await rollbackAskValues.act(fixture.with({ step: "rollback-ask-values" }));
+      assert.equal(/clients wait until this run has ended/.test(fixture.said.join()), waits);
+    });
+
+  it("lifts the guard where the server never left its file storage", async () => {
+    const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
+    await fixture.done("ask-raft-values");
+    setTimeout(() => fixture.rendered("file"), 50);
+    assert.equal((await fixture.runAs(rollbackAskValues)).result, "done");
+    assert.equal(guardOf(fixture), "none");
+  });
+});

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { mock } from "node:test";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
+import { runPhases } from "../../../../components/steps/runStep";
+import type { StepContext } from "../../../../components/run/step";
+import { rollbackCompare } from "../../../../components/steps/rollback/rollbackCompare";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { StepFixture } from "../../../support/fixtures/stepContext";
+import { intercepted } from "../../../support/fakes/fakeOpenBao";
+
+/** Back on file storage, with an inventory that was taken of Raft; `later` are steps that were done after that. */
+async function back(...later: string[]): Promise<StepContext> {
+  const fixture = new StepFixture("rollback-compare");
+  const { kube, context } = fixture;
+  const model = new ModelOpenBao(modelContent());
+  const hmacKey = await inventoryKey(kube, "openbao");
+  for (const label of ["cutover", "rollback"])
+    await saveInventory(kube, "openbao", label, await takeInventory(model, "token", { hmacKey }));
+  await fixture.done("inventory-cutover");
+  await fixture.done("rollback-inventory", { entries: 12 });
+  for (const step of later) await fixture.done(step);
+
+  return {
+    ...context,
+    bao: intercepted(context, ({ method, path, call }) => model.request(method, path, call)),
+  };
+}
+
+describe("what a rollback says that it left behind (hazard F67)", () => {
+  afterEach(() => mock.restoreAll());
+
+  it("is counted by the inventory that it took of Raft", async () => {
+    const { observed } = await runPhases(rollbackCompare, await back("rollback-swap"));
+    assert.deepEqual(observed["leftBehind"], { entries: 0, newerVersions: 0 });
+  });
+
+  it("says, too, that transit decrypts the ciphertexts of the cutover again", async () => {
+    assert.equal((await runPhases(rollbackCompare, await back())).observed["decrypted"], 1);
+  });
+
+  it("is not counted with a token that was made on Raft, and the rollback goes on to its end (F27)", async () => {
+    const ctx = await back();
+    const refusing = intercepted(ctx, () => ({ status: 403, body: { errors: ["permission denied"] } }));
+    const { result, observed } = await runPhases(rollbackCompare, { ...ctx, bao: refusing });
+    assert.equal(result, "done");
+    assert.match(String(observed["note"]), /^not compared: .*403/);
+  });
+
+  for (const [gone, note] of [
+    ["-cutover", /^not compared: the inventory "cutover" is no longer stored$/],
+    ["-key", /^not compared: the key of the stored digests is gone$/],
+  ] as const)
+    it(`is not counted where somebody has deleted the Secret inventory${gone}, and the rollback goes on to its end`, async () => {
+      const ctx = await back();
+      await ctx.kube.remove(`/api/v1/namespaces/openbao/secrets/openbao-raft-migration-inventory${gone}`);
+      const { result, observed } = await runPhases(rollbackCompare, ctx);
+      assert.equal(result, "done");
+      assert.match(String(observed["note"]), note);
+    });
+
+  it("is tried again after any other fault: a connection that was cut is no answer (F7)", async () => {
+    const ctx = await back();
+    const cut = intercepted(ctx, () => ({ status: 503, body: { errors: [] } }));
+    await assert.rejects(runPhases(rollbackCompare, { ...ctx, bao: cut }), /503/);
+    assert.equal((await runPhases(rollbackCompare, ctx)).result, "done");
+  });
+
+  it("is not counted by one of before a step forward, when that rollback was called off", async () => {
+    const { observed } = await runPhases(rollbackCompare, await back("follower-1", "rollback-swap"));
+    assert.equal(observed["leftBehind"], undefined);
+  });
+});

@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { wantedReplicas } from "../../../../components/release/helmRelease";
+import { rollbackState } from "../../../../components/run/rollbackState";
+import { rollbackOneNode } from "../../../../components/steps/rollback/rollbackOneNode";
+import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter";
+import { PODS, RELEASE, SCALE } from "../../../support/fixtures/stepContext";
+import { VotersFixture } from "../../../support/fixtures/votersFixture";
+
+async function begun(): Promise<VotersFixture> {
+  const raft = new VotersFixture("openbao-0");
+  for (const step of ["pause", "follower-1", "follower-2"]) await raft.fixture.done(step);
+  await raft.fixture.wrote("rollback-begin", "act", { way: "one-node" });
+  return raft;
+}
+
+describe("step rollback-one-node", () => {
+  it("stops no follower that still has a vote (hazard I35)", async () => {
+    const raft = await begun();
+    await assert.rejects(raft.run(rollbackOneNode, "one-node"), /does not lead as the only voter/);
+    assert.deepEqual(raft.fixture.kube.writesTo(SCALE, "mergePatch"), []);
+  });
+
+  it("leaves one member, one pod and values that ask for one, and ends the rollback", async () => {
+    const raft = await begun();
+    await raft.run(rollbackOneVoter, "one-node");
+    assert.deepEqual((await raft.run(rollbackOneNode, "one-node")).observed, { replicas: 1, peers: 1 });
+    const { kube, context } = raft.fixture;
+    assert.deepEqual(
+      [kube.peek(`${PODS}/openbao-1`), kube.peek(`${PODS}/openbao-2`)],
+      [undefined, undefined],
+    );
+    assert.equal(wantedReplicas(kube.peek(RELEASE)!), 1);
+    // A later follower of the same name has to get its vote.
+    assert.equal(raft.held.size, 0);
+    const entries = await context.journal.entries();
+    assert.deepEqual(
+      entries.map(({ step }) => step),
+      ["pause", "rollback-one-node"],
+    );
+    assert.equal(rollbackState(entries).underWay, false);
+  });
+});

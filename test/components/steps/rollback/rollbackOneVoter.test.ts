@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter";
+import { noServer } from "../../../support/fixtures/rollbackFixture";
+import { VotersFixture } from "../../../support/fixtures/votersFixture";
+
+describe("step rollback-one-voter (hazard F67)", () => {
+  for (const [leader, stepDowns] of [
+    ["openbao-0", 0],
+    ["openbao-1", 1],
+    ["openbao-2", 1],
+  ] as const)
+    it(`leaves openbao-0 as the only voter where ${leader} leads, by ${stepDowns} step-downs`, async () => {
+      const raft = new VotersFixture(leader);
+      const { observed } = await raft.run(rollbackOneVoter);
+      assert.deepEqual([observed, raft.voters], [{ voters: 1, leader: "openbao-0" }, ["openbao-0"]]);
+      assert.deepEqual([raft.stepDowns, raft.lostQuorum], [stepDowns, false]);
+      assert.equal((await raft.run(rollbackOneVoter)).result, "already-done");
+    });
+
+  it("takes the vote of a follower that is down first, and so keeps the quorum", async () => {
+    const raft = new VotersFixture("openbao-0");
+    raft.down.add("openbao-2");
+    await raft.run(rollbackOneVoter);
+    assert.deepEqual([raft.voters, raft.lostQuorum], [["openbao-0"], false]);
+  });
+
+  it("takes no vote while openbao-0 is down (hazard F70)", async () => {
+    const raft = new VotersFixture("openbao-1");
+    raft.down.add("openbao-0");
+    await assert.rejects(raft.run(rollbackOneVoter), /openbao-0 is no healthy voter.*\[F70\]/);
+    assert.equal(raft.held.size, 0);
+  });
+
+  it("takes no vote by a token without the rights (hazard F27)", async () => {
+    const raft = new VotersFixture("openbao-0");
+    raft.fixture.servers["openbao-0"]!.capabilities = ["read"];
+    await assert.rejects(raft.run(rollbackOneVoter), /\[F27\]/);
+  });
+
+  it("goes on without a leader only where no follower has ever voted", async () => {
+    const raft = new VotersFixture("none");
+    await noServer(raft.fixture).done("pause");
+    assert.equal((await raft.run(rollbackOneVoter)).result, "already-done");
+    await assert.rejects(raft.run(rollbackOneVoter, "one-node"), /no server leads/);
+    await raft.fixture.wrote("follower-1", "act");
+    await assert.rejects(raft.run(rollbackOneVoter), /no server leads.*--discard-writes \[F67\]/);
+  });
+});

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { rollbackResume } from "../../../../components/steps/rollback/rollbackResume";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { PAUSED_ANNOTATION, type HelmRelease } from "../../../../components/release/helmRelease";
+import { isMarked } from "../../../../components/release/pause/pauseRecord";
+import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { runPhases } from "../../../../components/steps/runStep";
+import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
+import { refusesToAct } from "../../../support/refuses";
+import { StepFixture, RELEASE, SECRETS } from "../../../support/fixtures/stepContext";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+
+describe("step rollback-resume", () => {
+  it("resumes nothing while openbao-0 does not serve from file storage (hazard I1)", async () => {
+    const fixture = await moved("rollback-resume").wrote("rollback-begin", "act");
+    await refusesToAct(rollbackResume, fixture, "I1");
+  });
+
+  it("leaves Flux paused when nobody can tell what Git says (hazard I1)", async () => {
+    const fixture = await new StepFixture("rollback-resume")
+      .release(OLD_VALUES, true)
+      .wrote("rollback-begin", "act");
+    const release = fixture.rendered("file").kube.peek<KubeObject & Record<string, unknown>>(RELEASE)!;
+    const labels = { "kustomize.toolkit.fluxcd.io/name": "infra" };
+    fixture.kube.put(RELEASE, { ...release, metadata: { ...release.metadata, labels } });
+    const { observed } = await fixture.run(rollbackResume);
+    assert.equal(observed["suspended"], true);
+    assert.match(String(observed["why"]), /openbao-migration:git/);
+    assert.deepEqual(fixture.kube.writesTo(RELEASE), []);
+  });
+
+  it("does not wait for Flux to apply a release that the user had suspended before (I38)", async () => {
+    const fixture = await new StepFixture("rollback-resume")
+      .release(OLD_VALUES, true)
+      .wrote("rollback-begin", "act", { before: { [RELEASE]: { suspend: true } } });
+    const release = fixture.rendered("file").kube.peek<KubeObject & Record<string, unknown>>(RELEASE)!;
+    // Flux looks at no suspended release, so it never says that it has seen the newest generation.
+    fixture.kube.put(RELEASE, {
+      ...release,
+      metadata: { ...release.metadata, generation: 7, annotations: { [PAUSED_ANNOTATION]: "tester" } },
+    });
+    const { observed } = await fixture.run(rollbackResume);
+    assert.equal(observed["suspended"], true);
+    assert.equal(isMarked(fixture.kube.peek<HelmRelease>(RELEASE)!), false);
+  });
+});
+
+describe("the inventories, which name every secret, after a rollback", () => {
+  it("are removed with the key of their digests, also where a run died over it, and a new try has another key", async () => {
+    const fixture = await new StepFixture("rollback-resume")
+      .release(OLD_VALUES, true)
+      .wrote("rollback-begin", "act");
+    const { kube, context } = fixture.rendered("file");
+    const hmacKey = await inventoryKey(kube, "openbao");
+    const inventory = await takeInventory(new ModelOpenBao(modelContent()), "token", { hmacKey });
+    for (const label of ["backup", "cutover", "rollback"])
+      await saveInventory(kube, "openbao", label, inventory);
+    const kept = async () =>
+      (await kube.list(SECRETS))
+        .map(({ metadata }) => metadata?.name ?? "")
+        .filter((name) => name.includes("inventory"));
+    let dies = true;
+    kube.answer("remove", /inventory-cutover$/, () => {
+      if (dies) throw new Error("died");
+      return undefined;
+    });
+    await assert.rejects(runPhases(rollbackResume, context), /died/);
+    dies = false;
+    assert.equal((await runPhases(rollbackResume, context)).result, "done");
+    assert.deepEqual(await kept(), []);
+    assert.notDeepEqual(await inventoryKey(kube, "openbao"), hmacKey);
+  });
+});

@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { rollbackSetAside } from "../../../../components/steps/rollback/rollbackSetAside";
+import { StepFixture } from "../../../support/fixtures/stepContext";
+import { jobsEnd, claimsOfJobs } from "../../../support/jobsEnd";
+import { CLAIM, moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
+import { findsDone, refusesToAct } from "../../../support/refuses";
+
+describe("the Jobs of a rollback", () => {
+  it("put a follower's own volume aside, and name it in the journal (hazard I33)", async () => {
+    const fixture = jobsEnd(new StepFixture("rollback-set-aside-1").release(OLD_VALUES), 0, { moved: 2 });
+    fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid: "u1" } });
+    await fixture.run(rollbackSetAside);
+    assert.deepEqual(claimsOfJobs(fixture), ["data-openbao-1"]);
+    assert.equal((await fixture.context.journal.done("rollback-set-aside-1"))?.observed["claimUid"], "u1");
+    fixture.kube.writes.length = 0;
+    await findsDone(rollbackSetAside, fixture);
+  });
+});
+
+describe("a follower's old volume after a rollback (hazard I33)", () => {
+  it("is not touched while the server is on Raft", async () => {
+    const fixture = moved("rollback-set-aside-1");
+    fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid: "u1" } });
+    await refusesToAct(rollbackSetAside, fixture, "I33");
+  });
+});

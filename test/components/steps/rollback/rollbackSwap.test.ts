@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap";
+import { rollbackState } from "../../../../components/run/rollbackState";
+import { refusesToAct } from "../../../support/refuses";
+import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
+import { JOBS } from "../../../support/fixtures/stepContext";
+import { jobsEnd, claimsOfJobs } from "../../../support/jobsEnd";
+
+describe("step rollback-swap", () => {
+  it("moves no file while a pod exists or may start (hazard F22)", async () => {
+    await refusesToAct(rollbackSwap, moved("rollback-swap"), "F22");
+    await refusesToAct(rollbackSwap, moved("rollback-swap").noPod(), "F22");
+  });
+});
+
+describe("the Jobs of a rollback", () => {
+  const begun = (step: string) => moved(step).wrote("rollback-begin", "act");
+
+  it("work on the volume of openbao-0 only after a carry that was left running is gone (hazard F22)", async () => {
+    const fixture = jobsEnd(noServer(await begun("rollback-swap")), 0, { aside: "t", moved: 2 });
+    fixture.kube.put(`${JOBS}/openbao-raft-carry`, { metadata: { name: "openbao-raft-carry" } });
+    const { observed } = await fixture.run(rollbackSwap);
+    assert.equal(observed["moved"], 2);
+    const writes = fixture.kube.writes.filter(({ path }) => path.startsWith(JOBS));
+    assert.deepEqual(
+      writes
+        .map(({ verb, path }) => `${verb} ${path.slice(JOBS.length)}`)
+        .filter((one) => !one.includes("rollback")),
+      ["remove /openbao-raft-carry", "create "],
+    );
+    assert.deepEqual(claimsOfJobs(fixture), ["data-openbao-0"]);
+  });
+
+  it("refuse where the file storage and Raft were both written to (hazard F68)", async () => {
+    const fixture = jobsEnd(noServer(await begun("rollback-swap")), 27, { problem: "both-have-been-live" });
+    await assert.rejects(fixture.run(rollbackSwap), /each has data that the other lacks.*\[F68\]/);
+    assert.equal(await fixture.context.journal.done("rollback-swap"), undefined);
+  });
+
+  it("say how to stay on Raft where they refuse, and the journal lets the gate agree (hazard F68)", async () => {
+    const fixture = jobsEnd(noServer(await begun("rollback-swap")), 22, { problem: "no-keyring" });
+    await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0", "openbao-1", "openbao-2"] });
+    // A second try found the last one only.
+    await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0"] });
+    const way =
+      /Nothing was moved.*kubectl -n openbao scale statefulset openbao --replicas=3.*rollback to false.*\[I18\]/;
+    await assert.rejects(fixture.run(rollbackSwap), way);
+    assert.equal(rollbackState(await fixture.context.journal.entries()).callOff, "when-serving");
+  });
+
+  it("say so of a cluster that somebody had scaled to 0 before, too: one of three has no quorum (hazard F68)", async () => {
+    const fixture = jobsEnd(noServer(await begun("rollback-swap")), 22, { problem: "no-keyring" });
+    for (const step of ["follower-1", "follower-2"]) await fixture.done(step);
+    await assert.rejects(fixture.run(rollbackSwap), /scale statefulset openbao --replicas=3/);
+  });
+});

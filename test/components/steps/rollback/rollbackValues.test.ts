@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
+import { valuesRecord } from "../../../../components/release/values/originalValues";
+import { type HelmRelease, APPLYING_ANNOTATION } from "../../../../components/release/helmRelease";
+import { isPaused } from "../../../../components/release/pause/pauseRecord";
+import { refusesToAct } from "../../../support/refuses";
+import { noServer, moved, annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
+import { RAFT_VALUES, RELEASE } from "../../../support/fixtures/stepContext";
+
+describe("step rollback-values", () => {
+  it("starts no server before Raft's files are put aside (hazard F40)", () =>
+    refusesToAct(rollbackValues, noServer(moved("rollback-values")), "F40"));
+
+  it("gives the owned values back as they were, and touches no other", async () => {
+    const fixture = noServer(await moved("rollback-values").done("rollback-swap"));
+    const live = {
+      server: { ...RAFT_VALUES.server, standalone: { enabled: false, config: "x" }, logLevel: "info" },
+    };
+    annotated(fixture.release(live, true), valuesRecord({ spec: { values: OLD_VALUES } }));
+    fixture.kube.onWrite(({ path, body }) => {
+      // Flux applies what it is resumed for.
+      if (path === RELEASE && JSON.stringify(body).includes('"suspend":false')) fixture.rendered("file");
+    });
+    fixture.kube.patch(RELEASE, { status: { observedGeneration: 99 } });
+    await fixture.run(rollbackValues);
+    const after = fixture.kube.peek<HelmRelease>(RELEASE)!;
+    assert.deepEqual(after.spec?.values, {
+      server: { standalone: { enabled: true, config: "x" }, ha: { replicas: 5 }, logLevel: "info" },
+    });
+    assert.equal(after.spec?.suspend, true);
+  });
+
+  for (const [when, storage, replicas] of [
+    ["before Flux applied them", "raft", 0],
+    ["after it", "file", 1],
+  ] as const) {
+    it(`goes on where a run died while Flux was let to apply the old values, ${when} (hazards F53, F67)`, async () => {
+      const fixture = noServer(await moved("rollback-values").done("rollback-swap")).statefulSet(replicas);
+      const open = { [APPLYING_ANNOTATION]: "a dead run", ...valuesRecord({ spec: { values: OLD_VALUES } }) };
+      annotated(fixture.release(OLD_VALUES, true).rendered(storage), open);
+      await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false } });
+      fixture.kube.onWrite(({ path, body }) => {
+        if (path === RELEASE && JSON.stringify(body).includes('"suspend":false')) fixture.rendered("file");
+      });
+      fixture.kube.patch(RELEASE, { status: { observedGeneration: 99 } });
+      assert.equal((await fixture.run(rollbackValues)).result, "done");
+      const after = fixture.kube.peek<HelmRelease>(RELEASE)!;
+      assert.equal(isPaused(after), true);
+      assert.equal(after.metadata?.annotations?.[APPLYING_ANNOTATION], undefined);
+      assert.deepEqual(after.spec?.values, OLD_VALUES);
+    });
+  }
+});

@@ -1,0 +1,123 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer, type Server, type ServerResponse } from "node:http";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { LEASE_NAME, type LeaseObject } from "../../../components/cluster/lease";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { EXIT } from "../../../components/steps/runStep";
+import { STEP_INPUT } from "../../../components/run/stepInput";
+import type { Step } from "../../../components/run/step";
+import { readJournal } from "../../../components/cluster/journal";
+import { configOf } from "../../support/fakes/apiServer";
+import { StepFixture } from "../../support/fixtures/stepContext";
+import { tempFolder } from "../../support/tempFolder";
+import { listen } from "../../support/cleanUp";
+
+/** Steps as Pulumi starts them: processes, each run's below a parent of its own. */
+describe("a step of a second run", () => {
+  let folder: string;
+  let server: Server;
+  let asked: string[];
+  let lease: LeaseObject | undefined;
+  /** What the API server does with a request for the Lease, and with any other. */
+  let answerLease: (response: ServerResponse) => void;
+  let answerOther: () => void;
+
+  beforeEach(async () => {
+    folder = tempFolder("held-lease");
+    asked = [];
+    lease = undefined;
+    answerOther = () => undefined;
+    answerLease = (response) =>
+      response.writeHead(lease === undefined ? 404 : 200).end(JSON.stringify(lease));
+    server = createServer((request, response) => {
+      void text(request).then((body) => {
+        asked.push(`${request.method} ${request.url}`);
+        // Nothing else is answered: the step stands still.
+        if (!request.url!.includes("/leases")) return answerOther();
+        if (body !== "") lease = JSON.parse(body) as LeaseObject;
+        answerLease(response);
+      });
+    });
+    await listen(server);
+    writeFileSync(join(folder, "config"), configOf(server).exportConfig());
+  });
+
+  function start() {
+    const script = "node components/steps/launch.mjs stop; exit $?";
+    const env = {
+      PATH: process.env["PATH"],
+      KUBECONFIG: join(folder, "config"),
+      [STEP_INPUT]: JSON.stringify({ ...new StepFixture("stop").context.input, path: "migrate" }),
+    };
+    const run = spawn("sh", ["-c", script], { cwd: PROJECT_ROOT, env, detached: true });
+    const ended = once(run, "close");
+    const interrupt = async () => {
+      process.kill(-run.pid!, "SIGINT");
+      await ended;
+    };
+    return { said: text(run.stdout), ended, interrupt };
+  }
+
+  it("is refused while the first one is at work, names it, and asks for nothing but the Lease (F8, F9)", async () => {
+    answerLease = (response) => {
+      const metadata = { name: LEASE_NAME, resourceVersion: String(asked.length) };
+      const renewTime = new Date().toISOString();
+      const spec = { holderIdentity: "ann@elsewhere/1-2", leaseDurationSeconds: 30, renewTime };
+      response.end(JSON.stringify({ metadata, spec }));
+    };
+    const { said, ended } = start();
+    const [code] = await ended;
+    assert.equal(code, EXIT.refused, await said);
+    assert.match(await said, /another run is at work: ann@elsewhere\/1-2 renewed the Lease/);
+    assert.ok(asked.length > 1);
+    assert.deepEqual(
+      asked.filter((one) => !/^GET \S+\/leases\//.test(one)),
+      [],
+    );
+  });
+
+  it("waits for no Lease of one that was interrupted (F3)", async () => {
+    // What the first one still asked for may be read after its end.
+    const atWork = (before?: string) =>
+      new Promise<void>((resolve) => {
+        answerOther = () => void (lease!.spec!.holderIdentity !== before && resolve());
+      });
+    let working = atWork();
+    const first = start();
+    await working;
+    const { holderIdentity } = lease!.spec!;
+    await first.interrupt();
+    working = atWork(holderIdentity!);
+    const started = Date.now();
+    const second = start();
+    await working;
+    assert.ok(Date.now() - started < 15_000, "the Lease of the first one lasts for 30 s");
+    assert.equal(lease!.spec!.leaseTransitions, 2);
+    await second.interrupt();
+  });
+});
+
+describe("the journal", () => {
+  it("names the step of the plan, not the script: each follower has entries of its own", async () => {
+    const fixture = new StepFixture("follower-2");
+    const step: Step = {
+      id: "follower",
+      observe: () => Promise.resolve({ state: "todo", observed: {} }),
+      act: () => Promise.resolve(),
+      verify: () => Promise.resolve({}),
+    };
+    await fixture.run(step);
+    const entries = await readJournal(fixture.kube, "openbao");
+    assert.deepEqual(
+      entries.map(({ step: name, beat }) => [name, beat]),
+      [
+        ["follower-2", "act"],
+        ["follower-2", "done"],
+      ],
+    );
+  });
+});

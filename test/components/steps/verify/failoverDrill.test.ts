@@ -1,0 +1,101 @@
+import assert from "node:assert/strict";
+import { failoverDrill } from "../../../../components/steps/verify/failoverDrill";
+import { activePod } from "../../../../components/server/serverState";
+import { fakeServer, type FakePeer, intercepted } from "../../../support/fakes/fakeOpenBao";
+import { StepFixture, oneNode } from "../../../support/fixtures/stepContext";
+
+const PODS = ["openbao-0", "openbao-1", "openbao-2"];
+
+/** Three nodes under openbao-1; each step-down is followed by an election that the next of `winners` wins. */
+function cluster(...winners: string[]) {
+  const fixture = new StepFixture("failover-drill").statefulSet(3);
+  const { servers, context } = fixture;
+  const peers: FakePeer[] = PODS.map((pod) => ({ node_id: pod, address: pod, leader: false, voter: true }));
+  for (const pod of PODS)
+    servers[pod] = { ...fakeServer("raft", "test-token"), isLeader: pod === "openbao-1", peers };
+  const asked: string[] = [];
+  const withStepDown = intercepted(context, ({ pod, path }) => {
+    if (path !== "/v1/sys/step-down") return undefined;
+    asked.push(pod);
+    servers[pod]!.isLeader = false;
+    setTimeout(() => (servers[winners[asked.length - 1] ?? pod]!.isLeader = true), 300);
+    return { status: 204, body: {} };
+  });
+  return { context: { ...context, bao: withStepDown }, asked, kube: fixture.kube, servers };
+}
+
+describe("the failover drill (F70)", () => {
+  it("ends when another node leads", async () => {
+    const { context, asked } = cluster("openbao-2");
+    const drill = await failoverDrill.act(context);
+    assert.deepEqual(asked, ["openbao-1"]);
+    const { from, to, attempts } = await failoverDrill.verify(context, drill);
+    assert.deepEqual([from, to, attempts], ["openbao-1", "openbao-2", 1]);
+  });
+
+  it("asks again when the same node is elected again, as after a run that was killed in the drill", async () => {
+    const { context, asked } = cluster("openbao-1", "openbao-0");
+    const drill = await failoverDrill.act(context);
+    assert.deepEqual(asked, ["openbao-1", "openbao-1"]);
+    const { to, attempts } = await failoverDrill.verify(context, drill);
+    assert.deepEqual([to, attempts], ["openbao-0", 2]);
+  });
+
+  it("refuses when no other node ever takes over", async () => {
+    const { context, asked } = cluster();
+    await assert.rejects(Promise.resolve(failoverDrill.act(context)), {
+      name: "Refused",
+      message: /3 times the leader was asked to step down, but openbao-1 leads again/,
+    });
+    assert.equal(asked.length, 3);
+  });
+
+  it("waits for a node that was restarted in the drill: sealed still, it is no second cluster (I28, F1)", async () => {
+    const { context, servers } = cluster();
+    const { seal } = servers["openbao-2"]!;
+    servers["openbao-2"]!.seal = { ...seal, sealed: true, cluster_id: undefined };
+    const stays =
+      /for openbao-2 to be unsealed.*kubectl -n openbao exec -it openbao-2 -- bao operator unseal/;
+    await assert.rejects(Promise.resolve(failoverDrill.verify(context, {})), stays);
+    setTimeout(() => (servers["openbao-2"]!.seal = seal), 300);
+    assert.equal((await failoverDrill.verify(context, {}))["clusterId"], seal["cluster_id"]);
+    servers["openbao-2"]!.seal = { ...seal, cluster_id: "another" };
+    await assert.rejects(Promise.resolve(failoverDrill.verify(context, {})), /2 cluster ids .*\[I28\]/);
+  });
+
+  it("names a leader that started to serve twice, and how to restart it: it never steps down", async () => {
+    const { context, kube } = cluster();
+    const start = "core: vault is unsealed\n";
+    kube.answer("text", "/api/v1/namespaces/openbao/pods/openbao-1/log", () => start + start);
+    await assert.rejects(
+      Promise.resolve(failoverDrill.act(context)),
+      /kubectl -n openbao delete pod openbao-1/,
+    );
+  });
+});
+
+describe("an election that is under way", () => {
+  it("is waited for: a moment without an active node is no refusal (I28)", async () => {
+    const fixture = new StepFixture("failover-drill").onRaft();
+    const server = fixture.servers["openbao-0"]!;
+    server.isLeader = false;
+    setTimeout(() => (server.isLeader = true), 50);
+    const seen = await failoverDrill.observe(fixture.context);
+    assert.deepEqual(seen, { state: "todo", observed: { leader: "openbao-0" } });
+  });
+
+  it("is not waited for beyond the bound", async () => {
+    const { context } = new StepFixture("failover-drill");
+    const input = { ...context.input, podTimeoutSeconds: 0 };
+    assert.equal(await activePod({ ...context, input }, ["openbao-0"]), undefined);
+  });
+});
+
+describe("a move that ends with one node", () => {
+  it("tries no failover: nobody could take over", async () => {
+    const one = oneNode("failover-drill");
+    const { observed } = await one.run({ ...failoverDrill, needsPause: false });
+    assert.equal(observed["voters"], 1);
+    assert.match(one.said.join(), /no failover is tried/);
+  });
+});

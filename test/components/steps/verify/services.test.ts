@@ -1,0 +1,214 @@
+import assert from "node:assert/strict";
+import type { V1StatefulSet, V1Job } from "@kubernetes/client-node";
+import { services } from "../../../../components/steps/verify/services";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
+import { runPhases } from "../../../../components/steps/runStep";
+import { logsOnVolume } from "../../../../components/steps/auditVolumes";
+import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
+import { statefulSet } from "../../../support/fixtures/workloadObjects";
+import { STATEFUL_SET } from "../../../support/fixtures/gateFixture";
+import { fakeServer, intercepted } from "../../../support/fakes/fakeOpenBao";
+import { jobPassesDeadline, podOfJob, fileOfJob } from "../../../support/jobsEnd";
+
+const LOG = "audit.log";
+const NS = "/api/v1/namespaces/openbao";
+
+describe("step services (I34)", () => {
+  const lookup = (statuses: number[], mounts = 404) => {
+    const fixture = new StepFixture("services").onRaft();
+    const { context } = fixture;
+    const bao = intercepted(context, ({ path }) => {
+      if (path.endsWith("/lookup-self")) return { status: statuses.shift() ?? 500, body: {} };
+      return path.endsWith("/sys/mounts") ? { status: mounts, body: {} } : undefined;
+    });
+    return services.act({ ...context, bao });
+  };
+
+  it("asks again when a node has not found the new active one yet", () => lookup([503, 200]));
+
+  it("fails on a node that answers no audited read", async () =>
+    assert.rejects(lookup([]), /is an audit volume full\? \[I34\].*HTTP 500/));
+
+  it("reads the mounts with a token that may not look at itself (F27)", () => lookup([403], 200));
+
+  it("fails at once when the token is not known", async () => assert.rejects(lookup([403]), /HTTP 403/));
+});
+
+describe("the active Service after the drill (I34)", () => {
+  const SLICES = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices";
+
+  it("has one endpoint in two IP families: a slice for each, with the same pod", async () => {
+    const { kube, context } = new StepFixture("services").onRaft();
+    for (const family of ["ipv4", "ipv6"])
+      kube.put(`${SLICES}/openbao-active-${family}`, {
+        metadata: { labels: { "kubernetes.io/service-name": "openbao-active" } },
+        endpoints: [{ targetRef: { name: "openbao-1" } }],
+      });
+    assert.deepEqual((await services.verify(context, {}))["endpoints"], ["openbao-1"]);
+  });
+
+  it("is asked for by name when it is not there", async () => {
+    const { kube, context } = new StepFixture("services").onRaft();
+    kube.serve(SLICES);
+    const input = { ...context.input, podTimeoutSeconds: 1 };
+    await assert.rejects(
+      services.verify({ ...context, input }, {}),
+      /no EndpointSlice: is there a Service openbao-active \(chart value server\.service\.active\.enabled\)/,
+    );
+  });
+});
+
+describe("step services and the audit volumes", () => {
+  const CLAIMS = [0, 1, 2].map((n) => `audit-openbao-${n}`);
+  const CONFIG = `storage "raft" {}
+audit "file" "file/" { options { file_path = "/openbao/audit/${LOG}" } }
+audit "file" "out/" { options { file_path = "stdout" } }`;
+
+  /** Three nodes; the Job on each one's volume ends as said, or gets no place until its deadline. */
+  function cluster(ends: readonly (readonly [exitCode: number, facts: object])[], accessModes?: string[]) {
+    const fixture = new StepFixture("services").onRaft();
+    const set = statefulSet(3) as unknown as V1StatefulSet;
+    if (accessModes !== undefined)
+      for (const one of set.spec!.volumeClaimTemplates!) Object.assign(one.spec!, { accessModes });
+    fixture.kube.put(STATEFUL_SET, set as never);
+    fixture.kube.put(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": CONFIG } });
+    for (const n of [0, 1, 2]) {
+      fixture.servers[`openbao-${n}`] = { ...fakeServer("raft", "test-token"), isLeader: n === 1 };
+      fixture.kube.put(`${NS}/pods/openbao-${n}`, { spec: { nodeName: `node-${n}` } });
+    }
+    fixture.kube.put("/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/a", {
+      metadata: { labels: { "kubernetes.io/service-name": "openbao-active" } },
+      endpoints: [{ targetRef: { name: "openbao-1" } }],
+    });
+    fixture.kube.onWrite(({ verb, path, body }) => {
+      if (verb !== "create" || path !== JOBS) return;
+      const name = (body as KubeObject).metadata?.name ?? "";
+      const end = ends[Number(name.at(-1))];
+      if (end === undefined) return void setTimeout(() => jobPassesDeadline(fixture.kube, name), 50);
+      const [exitCode, facts] = end;
+      podOfJob(fixture.kube, name, { exitCode, message: JSON.stringify(facts) });
+    });
+    return fixture;
+  }
+  const made = ({ kube }: StepFixture) => kube.writesTo(JOBS, "create").map(({ body }) => body as V1Job);
+  const left = ({ kube }: StepFixture) => kube.list(JOBS);
+  const well = [0, { logs: 1 }] as const;
+
+  it("tries each server's own, on its node, and says so in the journal (F35, F36)", async () => {
+    const fixture = cluster([well, well, well]);
+    const { observed } = await fixture.run(services);
+    assert.deepEqual(observed["auditVolumes"], CLAIMS);
+    assert.deepEqual(
+      observed["dataVolumes"],
+      CLAIMS.map((claim) => claim.replace("audit", "data")),
+    );
+    const pods = made(fixture).map(({ spec }) => spec!.template.spec!);
+    const claims = pods.map(({ volumes }) => volumes![0]!.persistentVolumeClaim?.claimName);
+    assert.deepEqual(claims.sort(), CLAIMS);
+    for (const { containers, volumes, affinity } of pods) {
+      const [audit, data] = containers[0]!.volumeMounts!;
+      assert.equal(audit!.mountPath, "/openbao/audit");
+      const ordinal = volumes![0]!.persistentVolumeClaim!.claimName.at(-1);
+      assert.deepEqual(data, { name: "data", mountPath: "/openbao/data", readOnly: true });
+      assert.equal(volumes![1]!.persistentVolumeClaim!.claimName, `data-openbao-${ordinal}`);
+      assert.deepEqual(containers[0]!.env!.at(-1), { name: "DATA", value: data.mountPath });
+      assert.match(JSON.stringify(affinity), new RegExp(`"node-${ordinal}"`));
+    }
+    assert.equal(fileOfJob(made(fixture)[2], "logs"), `${LOG}\n`);
+    assert.deepEqual(await left(fixture), []);
+  });
+
+  for (const [what, end, says] of [
+    [
+      "is full",
+      [24, { freeKiB: 5 }],
+      /audit-openbao-2 is full, .*Free or enlarge it, .*"freeKiB":5.*\[F35\]$/,
+    ],
+    ["takes no file", [25, {}], /cannot make a file on the audit volume audit-openbao-2.*\[F36\]$/],
+    [
+      "has a folder in the log's place",
+      [26, { problem: "folder-in-place-of-log" }],
+      /the server cannot open its log \(audit\.log\) on the audit volume audit-openbao-2.*Once openbao-2 leads.*\[F36\]$/,
+    ],
+    [
+      "data volume is nearly full",
+      [27, { freeKiB: 5 }],
+      /^the data volume data-openbao-2 has less than 32 MiB left.*Enlarge its claim, .*"freeKiB":5.*\[F34\]$/,
+    ],
+  ] as const)
+    it(`holds where a follower's ${what}, though each node answers, and leaves no Job (F35, F36)`, async () => {
+      const fixture = cluster([well, well, end]);
+      await assert.rejects(fixture.run(services), { name: "Refused", message: says });
+      assert.equal(await fixture.context.journal.done("services"), undefined);
+      assert.deepEqual([made(fixture).length, await left(fixture)], [3, []]);
+    });
+
+  it("go untried where the cluster lets no such Job run: the stage goes on, and the journal says so", async () => {
+    const fixture = cluster([well, well, well]);
+    fixture.kube.fail("create", JOBS, 403, "Forbidden");
+    const { observed } = await fixture.run(services);
+    assert.match(String(observed["auditVolumes"]), /^3 of 3 not tried: .*403/);
+  });
+
+  it("go untried on a node that takes no more pods: the Job's deadline ends no stage (I41, F35)", async () => {
+    const { observed } = await runPhases(services, cluster([well, well]).context);
+    assert.match(
+      String(observed["auditVolumes"]),
+      /^1 of 3 not tried: Job openbao-raft-audit-volume-2 never ran before its deadline: its pod did not start$/,
+    );
+  });
+
+  it("stop the run while the API server is away: that is no answer (F12)", async () => {
+    const fixture = cluster([well, well, well]);
+    fixture.kube.fail("create", JOBS, 500, "InternalError");
+    await assert.rejects(fixture.run(services), /500/);
+  });
+
+  it("names each of several at once (F35, F36)", () =>
+    assert.rejects(
+      runPhases(services, cluster([[26, {}], well, [24, {}]]).context),
+      /audit-openbao-0: .*\[F36\]; .*audit-openbao-2 .*\[F35\]$/,
+    ));
+
+  it("are none without a claim template: no Job runs, and the journal says so", async () => {
+    const fixture = cluster([]);
+    fixture.kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates: [] } });
+    const { observed } = await fixture.run(services);
+    assert.deepEqual([observed["auditVolumes"], made(fixture)], ["none", []]);
+  });
+
+  it("are tried for room where there is none for the audit log (F34)", async () => {
+    const fixture = cluster([well, well, well]);
+    const volumeClaimTemplates = [{ metadata: { name: "data" } }];
+    fixture.kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates } });
+    const { observed } = await fixture.run(services);
+    assert.deepEqual([observed["auditVolumes"], made(fixture).length], ["none", 3]);
+    const { volumeMounts } = made(fixture)[0]!.spec!.template.spec!.containers[0]!;
+    assert.deepEqual(volumeMounts![0], { name: "data", mountPath: "/openbao/data", readOnly: true });
+    assert.equal(fileOfJob(made(fixture)[0], "logs"), undefined);
+  });
+
+  it("are not waited for where no Job can mount them beside the server, and that is said (F35)", async () => {
+    const fixture = cluster([], ["ReadWriteOncePod"]);
+    const lines: string[] = [];
+    const context = { ...fixture.context, log: (line: string) => void lines.push(line) };
+    const { observed } = await runPhases(services, context);
+    assert.deepEqual([observed["auditVolumes"], made(fixture)], ["not tried: ReadWriteOncePod", []]);
+    assert.match(lines.join("\n"), /audit-openbao-2\) are ReadWriteOncePod.*they were not tested.*kubectl/);
+  });
+
+  it("have the logs that lie on them, wherever the server mounts them", () => {
+    const mounted = (mountPath: string) =>
+      ({
+        spec: {
+          template: {
+            spec: { containers: [{ name: "openbao", volumeMounts: [{ name: "audit", mountPath }] }] },
+          },
+        },
+      }) as unknown as V1StatefulSet;
+    const config = CONFIG.replaceAll("/openbao/audit/", "/logs/bao/");
+    assert.deepEqual(logsOnVolume(mounted("/logs"), config), [`bao/${LOG}`]);
+    assert.deepEqual(logsOnVolume(mounted("/logs/bao/"), config), [LOG]);
+    assert.deepEqual(logsOnVolume(mounted("/log"), config), []);
+  });
+});

@@ -1,0 +1,87 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { textAt } from "../../components/cluster/fields";
+import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
+import { mountsOfCopy } from "../../components/openbao/passiveEngines";
+import { shutInSnapshot } from "../../components/openbao/snapshot/shutInSnapshot";
+import { forceSnapshot, saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
+import { until } from "../../components/run/until";
+import { ensureTools } from "../../rehearsal/tools/tools";
+import { initialised, RealBao, type Keys } from "../support/realBao";
+import { tempFolder } from "../support/tempFolder";
+import { FakePostgres } from "./fakePostgres";
+
+const comes = (what: string, look: () => boolean | Promise<boolean>) =>
+  until(what, 120, async () => ((await look()) ? { value: true } : { seen: "not yet" }));
+
+describe("the drill's snapshot, with the real OpenBao", () => {
+  const folder = tempFolder("drill");
+  const postgres = new FakePostgres();
+  const servers: RealBao[] = [];
+  let keys: Keys;
+
+  before(() => ensureTools(() => undefined, ["bao"]));
+  after(async () => {
+    postgres.stop();
+    for (const server of servers) await server.stop();
+  });
+
+  async function emptyServer(name: string): Promise<[RealBao, Keys]> {
+    const server = new RealBao(join(folder, name), name);
+    servers.push(server);
+    await server.start();
+    return [server, await initialised(server)];
+  }
+
+  async function restored(name: string, snapshot: Parameters<typeof forceSnapshot>[2]): Promise<RealBao> {
+    const [server, { token }] = await emptyServer(name);
+    await forceSnapshot(server.bao, token, snapshot, 60_000);
+    await comes("the server to seal itself", async () => (await sealStatusIfUp(server.bao))?.sealed === true);
+    await server.stop();
+    await server.start();
+    await unseal(server.bao, keys.key);
+    await comes("the server to serve", async () => (await health(server.bao)) === 200);
+    return server;
+  }
+
+  it("has the secrets, and rotates no static role and revokes no lease at a database, as the whole one does", async () => {
+    const [source, own] = await emptyServer("source");
+    keys = own;
+    const call = async ({ bao }: RealBao, method: string, path: string, body?: object) => {
+      const reply = await bao.request(method, `/v1/${path}`, { token: keys.token, ...(body && { body }) });
+      assert.ok(reply.status < 300, `${path}: ${JSON.stringify(reply.body)}`);
+      return reply.body;
+    };
+    await call(source, "POST", "sys/mounts/kv", { type: "kv" });
+    await call(source, "POST", "kv/a", { is: "there" });
+    await call(source, "POST", "sys/mounts/db", { type: "database" });
+    const database = {
+      plugin_name: "postgresql-database-plugin",
+      connection_url: await postgres.start(),
+      allowed_roles: "*",
+    };
+    await call(source, "POST", "db/config/shop", database);
+    const role = { db_name: "shop", creation_statements: "CREATE", revocation_statements: "REVOKE" };
+    await call(source, "POST", "db/roles/app", { ...role, default_ttl: 10 });
+    const rotated = { db_name: "shop", username: "app", rotation_statements: "ROTATE" };
+    await call(source, "POST", "db/static-roles/fixed", { ...rotated, rotation_period: 5 });
+    const { quiet } = await mountsOfCopy(source.bao, keys.token);
+    await call(source, "GET", "db/creds/app");
+    const file = join(folder, "a.snap");
+    await saveSnapshot(source.bao, keys.token, file, 60_000);
+    await source.stop();
+    [postgres.connections, postgres.statements.length] = [0, 0];
+
+    const drill = await restored("drill", await shutInSnapshot(file, quiet));
+    assert.equal(textAt(await call(drill, "GET", "kv/a"), "data", "is"), "there");
+    // Both are due by then, and the engine looks every five seconds.
+    const end = performance.now() + 11_000;
+    await comes("the time in which it would act", () => performance.now() >= end);
+    assert.equal(postgres.connections, 0);
+
+    await restored("whole", file);
+    await comes("the whole snapshot's server to act", () =>
+      ["REVOKE", "ROTATE"].every((one) => postgres.statements.includes(one)),
+    );
+  });
+});

@@ -1,0 +1,62 @@
+import { once } from "node:events";
+import { createServer, type AddressInfo, type Socket } from "node:net";
+
+function message(type: string, body: Buffer | string = ""): Buffer {
+  const head = Buffer.from(`${type}\0\0\0\0`);
+  head.writeInt32BE(Buffer.byteLength(body) + 4, 1);
+  return Buffer.concat([head, Buffer.from(body)]);
+}
+
+const READY = message("Z", "I");
+const DONE = message("C", "OK\0");
+
+/** Speaks enough of PostgreSQL's protocol, on loopback, for OpenBao's engine: it lets everybody in and does nothing. */
+export class FakePostgres {
+  connections = 0;
+  readonly statements: string[] = [];
+  private readonly server = createServer((socket) => this.serve(socket));
+
+  async start(): Promise<string> {
+    await once(this.server.listen(0, "127.0.0.1"), "listening");
+    const { port } = this.server.address() as AddressInfo;
+    return `postgresql://bao:bao@127.0.0.1:${port}/shop?sslmode=disable`;
+  }
+
+  stop(): void {
+    this.server.close();
+  }
+
+  private serve(socket: Socket): void {
+    this.connections++;
+    let rest = Buffer.alloc(0);
+    // The first message has no type.
+    let head = 0;
+    socket.on("error", () => undefined);
+    socket.on("data", (chunk: Buffer) => {
+      rest = Buffer.concat([rest, chunk]);
+      while (rest.length >= head + 4 && rest.length >= head + rest.readInt32BE(head)) {
+        const end = head + rest.readInt32BE(head);
+        const texts = rest.toString("utf8", head + 4, end).split("\0");
+        socket.write(Buffer.concat(this.answer(rest.toString("utf8", 0, head), texts)));
+        [rest, head] = [rest.subarray(end), 1];
+      }
+    });
+  }
+
+  private answer(type: string, [first = "", second = ""]: string[]): Buffer[] {
+    if (type === "Q" || type === "P") this.statements.push(type === "Q" ? first : second);
+    // No parameter, or one of type text.
+    const parameters = Buffer.from(this.statements.at(-1)?.includes("$1") ? [0, 1, 0, 0, 0, 25] : [0, 0]);
+    const answers: Record<string, Buffer[]> = {
+      "": [message("R", Buffer.alloc(4)), READY],
+      Q: [DONE, READY],
+      P: [message("1")],
+      B: [message("2")],
+      C: [message("3")],
+      D: [...(first.startsWith("S") ? [message("t", parameters)] : []), message("n")],
+      E: [DONE],
+      S: [READY],
+    };
+    return answers[type] ?? [];
+  }
+}

@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { peerOf, raftPeers, sealStatus, unseal } from "../../components/openbao/openBaoStatus";
+import {
+  holdVote,
+  mayHoldVotes,
+  memberHealth,
+  releaseVote,
+  removePeer,
+} from "../../components/openbao/raftVotes";
+import { until } from "../../components/run/until";
+import { initialised, PLAIN, RealBao } from "../support/realBao";
+
+/** Autopilot looks five times a second, and calls a member stable after one second. */
+const QUICK = 'autopilot_reconcile_interval = "400ms"\n autopilot_update_interval = "200ms"';
+const withStorage = (lines: string) => PLAIN.replace('node_id = "NODE"', `node_id = "NODE"\n ${lines}`);
+const holds = (what: string, look: () => Promise<boolean>) =>
+  until(what, 60, async () => ((await look()) ? { value: true } : { seen: "not yet" }));
+
+describe("a follower's vote, with the real OpenBao and the documented policy (F42)", function () {
+  this.timeout(180_000);
+  const folder = mkdtempSync(join(tmpdir(), "votes-"));
+  const [first, second] = [0, 1].map((n) => new RealBao(join(folder, String(n)), `openbao-${n}`)) as [
+    RealBao,
+    RealBao,
+  ];
+  after(async () => {
+    await Promise.all([first.stop(), second.stop()]);
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it("is held back from before it joins until it is released, and its node can be removed", async () => {
+    await first.start(withStorage(QUICK));
+    const { key, token: root } = await initialised(first);
+    const write = (path: string, body: object) =>
+      first.bao.request("POST", `/v1/${path}`, { token: root, body });
+    await write("sys/storage/raft/autopilot/configuration", { server_stabilization_time: "1s" });
+    await write("sys/policies/acl/move", {
+      policy: readFileSync(join(PROJECT_ROOT, "docs/openbao-policy.hcl"), "utf8"),
+    });
+    const tokenOf = async (policy: string) =>
+      ((await write("auth/token/create", { policies: [policy] })).body as { auth: { client_token: string } })
+        .auth.client_token;
+    const token = await tokenOf("move");
+    assert.deepEqual(
+      [await mayHoldVotes(first.bao, token), await mayHoldVotes(first.bao, await tokenOf("default"))],
+      [true, false],
+    );
+    assert.equal(await releaseVote(first.bao, token, "openbao-1"), true);
+    await holds("the hold", () => holdVote(first.bao, token, "openbao-1"));
+
+    await second.start(withStorage(`retry_join { leader_api_addr = "${first.address}" }`));
+    await holds("the challenge", async () => (await sealStatus(second.bao)).initialized);
+    await unseal(second.bao, key);
+    const isVoter = async () => peerOf(await raftPeers(first.bao, token), "openbao-1")?.voter === true;
+    await holds("its health", async () => (await memberHealth(first.bao, token))?.get("openbao-1") === true);
+    await assert.rejects(
+      until("a vote", 5, async () => ((await isVoter()) ? { value: true } : { seen: "none" })),
+      { reason: "Timeout" },
+    );
+
+    await holds("the release", () => releaseVote(first.bao, token, "openbao-1"));
+    await holds("its vote", isVoter);
+    await removePeer(first.bao, token, "openbao-1");
+    await holds("its end", async () => (await memberHealth(first.bao, token))?.has("openbao-1") === false);
+  });
+});

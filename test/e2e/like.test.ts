@@ -1,0 +1,196 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { gunzipSync } from "node:zlib";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { VERBOSE } from "../../components/gate/report";
+import { filesWith, forms, textsWith } from "../../rehearsal/claims/leaks/leakScan";
+import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
+import { chartDigest, chartIn } from "../../rehearsal/like/likeChart";
+import { OFFICIAL_CHARTS } from "../../rehearsal/like/officialCharts";
+import { SAME_CLUSTER } from "../../rehearsal/like/likeness";
+import { listIfKnown } from "../../rehearsal/objects/requests";
+import type { RunReport } from "../../rehearsal/report/runReport";
+import { SOURCE_NAMESPACES } from "../../rehearsal/source/install";
+import { executablesOnPath } from "../../rehearsal/tools/locate";
+import { clientBinaries, ensureTools, pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
+import { laptopUser, type User } from "../support/laptopUser";
+import {
+  fluxProduction,
+  helmProduction,
+  removeProduction,
+  type ProductionServer,
+} from "../support/productionServer";
+import { tempFolder } from "../support/tempFolder";
+
+/** A folder with the official chart; without it production runs the stand-in. */
+const CHART = process.env["OPENBAO_CHART"];
+/** One that is no release, such as a checkout of its main branch, is named: a test pulls nothing. */
+const CHART_FLAG =
+  CHART === undefined || Object.values(OFFICIAL_CHARTS).includes(chartDigest(chartIn(CHART)))
+    ? []
+    : ["--chart", CHART];
+
+const COLLECTIONS = [
+  ...["secrets", "configmaps", "pods", "services", "events"].map((plural) => ["/api/v1", plural]),
+  ["/apis/apps/v1", "statefulsets"],
+  ["/apis/networking.k8s.io/v1", "ingresses"],
+  ["/apis/helm.toolkit.fluxcd.io/v2", "helmreleases"],
+];
+
+/** Every such object of these namespaces as text, with Helm's records unpacked. */
+async function objectsIn(kube: KubeClient, namespaces: readonly string[]) {
+  const paths = namespaces.flatMap((name) =>
+    COLLECTIONS.map(([group, plural]) => `${group}/namespaces/${name}/${plural}`),
+  );
+  const objects = (await Promise.all(paths.map((path) => listIfKnown(kube, path)))).flat();
+  return objects.map((object) => {
+    const { type, data } = object as { type?: string; data: { release: string } };
+    const record = type === "helm.sh/release.v1" ? gunzipSync(Buffer.from(atob(data.release), "base64")) : "";
+    return { where: object.metadata?.name ?? "", text: JSON.stringify(object) + record.toString() };
+  });
+}
+
+interface Case {
+  readonly install: (kube: KubeClient, namespace: string) => Promise<ProductionServer>;
+  /** Whether the user nobody rehearses, with --context. */
+  readonly onLaptop: boolean;
+  /** What the rehearsal has to derive. */
+  readonly derived: RegExp;
+}
+
+function opensProduction(title: string, { install, onLaptop, derived }: Case): void {
+  describe(`rehearse --like prod, ${title}`, () => {
+    const namespace = `like-${Date.now().toString(36)}`;
+    let kube: KubeClient | undefined;
+    let server: ProductionServer;
+    let project: string;
+    let root: User;
+    let user: User;
+    let runDir: string;
+
+    const run = ({ env, uid, gid }: User, command: string, ...args: string[]) =>
+      new Promise<{ code: number | null; output: string }>((resolve, reject) => {
+        const child = spawn(command, args, {
+          cwd: project,
+          env,
+          uid,
+          gid,
+          stdio: ["ignore", "pipe", "pipe"],
+        });
+        let output = "";
+        for (const stream of [child.stdout, child.stderr])
+          stream.setEncoding("utf8").on("data", (text: string) => {
+            output += text;
+            if (command === "node") process.stdout.write(text);
+          });
+        child.on("error", reject).on("close", (code) => resolve({ code, output }));
+      });
+    const cli = (who: User, ...words: string[]) =>
+      run(who, "node", join(who.program, "package/cli.cjs"), ...words);
+    const rehearse = (more: NodeJS.ProcessEnv) =>
+      cli(
+        { ...user, env: { ...user.env, ...more } },
+        "rehearse",
+        "--like",
+        "prod",
+        ...(onLaptop ? ["--context", "rehearsal"] : CHART_FLAG),
+      );
+    const preview = async () =>
+      (
+        await run(
+          root,
+          toolPath("pulumi"),
+          "preview",
+          "--stack",
+          "prod",
+          "--non-interactive",
+          "--color",
+          "never",
+        )
+      ).output;
+
+    before(async function () {
+      if (onLaptop && executablesOnPath("micromamba").length === 0) return this.skip();
+      await ensureTools(console.log, clientBinaries);
+      await up(console.log);
+      process.env["KUBECONFIG"] = kubeconfigPath();
+      process.env["PATH"] = [dirname(toolPath("helm")), process.env["PATH"]].join(delimiter);
+      kube = kubeClient(loadKubeConfig());
+      server = await install(kube, namespace);
+      project = tempFolder("project");
+      chmodSync(project, 0o777);
+      // As after `npm install` of the package.
+      mkdirSync(join(project, "node_modules"));
+      symlinkSync(PROJECT_ROOT, join(project, "node_modules/openbao-raft-migration"));
+      symlinkSync(join(PROJECT_ROOT, "node_modules/@pulumi"), join(project, "node_modules/@pulumi"));
+      writeFileSync(join(project, "package.json"), "{}");
+      const own = tempFolder("own");
+      writeFileSync(join(own, "token"), server.token, { mode: 0o600 });
+      const backend = { PULUMI_BACKEND_URL: `file://${own}`, PULUMI_CONFIG_PASSPHRASE: "example" };
+      root = { program: PROJECT_ROOT, env: { ...process.env, ...pulumiEnv(), ...backend, [VERBOSE]: "1" } };
+      user = onLaptop ? laptopUser(kube.config) : root;
+      const token = onLaptop ? [] : ["--token-file", join(own, "token")];
+      assert.equal((await cli(root, "init", "--namespace", namespace, ...token)).code, 0);
+    });
+    after(async () => kube && (await removeProduction(kube, namespace)));
+
+    it("is the one command that the gate and status print", async () => {
+      assert.match(
+        await preview(),
+        /- rehearsal-evidence: there is no rehearsal\.prod\.evidence\.json[^]*rehearse -- --like prod/,
+      );
+      assert.match((await cli(root, "status", "prod")).output, /^ {2}npm run rehearse -- --like prod$/m);
+    });
+
+    it("refuses production's own cluster", async () => {
+      const { code, output } = await rehearse({});
+      assert.equal(code, 1);
+      assert.match(output, /the cluster for the rehearsal is the one of stack prod/);
+    });
+
+    it("passes with no file edited and no share typed, and lists what it has not rehearsed", async () => {
+      const { code, output } = await rehearse({ [SAME_CLUSTER]: "1" });
+      runDir = /run folder: (.*)/.exec(output)?.[1] ?? "";
+      assert.equal(code, 0);
+      assert.match(output, derived);
+      const report = JSON.parse(readFileSync(join(runDir, "report.json"), "utf8")) as RunReport;
+      assert.ok(report.keys > 10 && report.keys < 100, `${report.keys} keys`);
+      assert.match(readFileSync(join(runDir, "report.md"), "utf8"), /Not rehearsed[^]*DATABASE\\?_PASSWORD/);
+    });
+
+    it("satisfies production's gate", async () => {
+      assert.match(
+        await preview(),
+        /PASS +rehearsal-evidence +every +run \S+ of rehearsal\.prod\.evidence\.json/,
+      );
+      assert.doesNotMatch((await cli(root, "status", "prod")).output, /rehearse/);
+    });
+
+    it("has no credential of production in its cluster, its folder, its report or the project's files", async () => {
+      const secrets = server.secrets.flatMap(forms);
+      assert.notDeepEqual(
+        textsWith(secrets, await objectsIn(kube!, [namespace])),
+        [],
+        "the search finds them in production",
+      );
+      assert.deepEqual(textsWith(secrets, await objectsIn(kube!, SOURCE_NAMESPACES)), []);
+      const files = ["values.yaml", "evidence.json"].map((name) => join(project, `rehearsal.prod.${name}`));
+      assert.deepEqual(filesWith(secrets, [runDir, ...files]), []);
+    });
+  });
+}
+
+opensProduction("of the plain Helm release bao with TLS, an audit volume and key shares with people", {
+  install: (kube, namespace) => helmProduction(kube, namespace, CHART),
+  onLaptop: false,
+  derived: /--delivery helm --release bao .*--tls --probe exec --seal people:5\/3/,
+});
+
+opensProduction("of the Flux source, by --context, as a user who is not root, without Go and with Helm 4", {
+  install: fluxProduction,
+  onLaptop: true,
+  derived: /--delivery flux .*--probe http --seal shamir:1\/1 --hook once/,
+});

@@ -1,0 +1,30 @@
+import { provesWay } from "../support/rehearsedRun";
+
+const SAME_SEAL = "each server has the source's seal";
+
+provesWay(
+  "of a source whose key shares people hold, killed in each stage (hazards F1, F24)",
+  "--keys 100 --seal people:5/3 --kill",
+  [SAME_SEAL],
+);
+
+provesWay(
+  "of a source that a second OpenBao unseals, rolled back from stage replicas (hazards F24, F67, F68)",
+  "--keys 100 --seal transit --rollback replicas",
+  [SAME_SEAL, "the rollback lost nothing that the file storage had"],
+);
+
+provesWay(
+  "that goes back from stage verify with every write, killed in each step of that way (hazard F67)",
+  "--keys 20 --rollback verify --way keep-writes --kill",
+  [
+    "a name that file storage cannot hold is refused by its id, before anything stops",
+    "the way back (keep-writes) kept every acknowledged write",
+  ],
+);
+
+provesWay(
+  "of a source on Raft that goes back to one node (hazard F67)",
+  "--keys 20 --carry none --rollback replicas --way one-node",
+  ["the way back (one-node) kept every acknowledged write"],
+);

@@ -1,0 +1,243 @@
+// docs/migrating.md, done as it is written: one shell at a terminal runs its `sh` blocks, and must show its `text` blocks.
+// The official chart is taken from OPENBAO_CHART; without it, the stand-in.
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { stripVTControlCharacters } from "node:util";
+import { parse, stringify } from "yaml";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { kubeconfigPath } from "../../rehearsal/cluster/cluster";
+import { pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
+import { tempFolder } from "../support/tempFolder";
+
+const CHART = process.env["OPENBAO_CHART"] ?? join(PROJECT_ROOT, "rehearsal/standins/chart/openbao");
+const VALUES = {
+  injector: { enabled: false },
+  server: {
+    image: { tag: "2.4.0", pullPolicy: "IfNotPresent" },
+    dataStorage: { size: "1Gi" },
+    authDelegator: { enabled: false },
+    readinessProbe: { timeoutSeconds: 25 },
+  },
+};
+const SECRETS = 30;
+const WALK_MS = 1_500_000;
+const UNSEAL = /^ +(kubectl .* exec -it .* operator unseal.*)$/;
+
+function blocksOf(page: string, kind: string): string[] {
+  const text = readFileSync(join(PROJECT_ROOT, page), "utf8");
+  return [...text.matchAll(new RegExp(`^\`\`\`${kind}\\n([^]*?)^\`\`\`$`, "gm"))].map(
+    ([, block = ""]) => block,
+  );
+}
+
+/** Without what differs from run to run: line breaks, seconds, the number of checks, and a pod's random name. */
+function steady(text: string): string {
+  return text
+    .replace(/trial-\w{5}\b/g, "trial")
+    .replace(/\d+\.\d s|\d+(?= checks| entries| min)/g, "N")
+    .replace(/\s+/g, " ")
+    .trim();
+}
+
+/** Runs a command at a terminal, and types `answer` wherever it has one for the line that the cursor is in. */
+async function atTerminal(
+  command: string,
+  env: NodeJS.ProcessEnv,
+  answer: (line: string) => string | undefined,
+  onLine: (line: string) => void = () => undefined,
+): Promise<string> {
+  const args = ["--quiet", "--flush", "--echo", "never", "--command", command, "/dev/null"];
+  const child = spawn("script", args, { env, cwd: env["HOME"], timeout: WALK_MS });
+  const lines: string[] = [];
+  let open = "";
+  let isAnswered = false;
+  child.stdin.on("error", () => undefined);
+  child.stdout.setEncoding("utf8").on("data", (chunk: string) => {
+    const parts = (open + chunk).split("\n");
+    open = parts.pop() ?? "";
+    if (parts.length > 0) isAnswered = false;
+    // A line of progress is replaced by the next one.
+    for (const line of parts.map(plain).filter((one) => !one.startsWith("  ..  "))) {
+      lines.push(line);
+      onLine(line);
+    }
+    const typed = isAnswered ? undefined : answer(plain(open));
+    if (typed === undefined) return;
+    isAnswered = true;
+    child.stdin.write(`${typed}\r`);
+  });
+  await once(child, "close");
+  return lines.join("\n");
+}
+
+function plain(line: string): string {
+  return stripVTControlCharacters(line).replaceAll("\r", "");
+}
+
+describe("the walk of docs/migrating.md", () => {
+  const home = tempFolder("walk");
+  let env: NodeJS.ProcessEnv;
+  let keys: { unseal_keys_b64: string[]; root_token: string };
+  let shown: string;
+  let rounds = 0;
+
+  const run = (words: string[], input = "") =>
+    execFileSync(words[0]!, words.slice(1), {
+      env,
+      input,
+      encoding: "utf8",
+      stdio: "pipe",
+      timeout: 300_000,
+    });
+  const kubectl = (...words: string[]) => run(["kubectl", "-n", "secrets", ...words]);
+  const inPod = (script: string, input = "") =>
+    run(["kubectl", "-n", "secrets", "exec", "-i", "bao-openbao-0", "--", "sh", "-ec", script], input);
+  const asRoot = (script: string) =>
+    inPod(`read -r BAO_TOKEN; export BAO_TOKEN; ${script}`, `${keys.root_token}\n`);
+
+  async function eventually(work: () => unknown): Promise<void> {
+    for (let left = 120; ; left--) {
+      try {
+        return void work();
+      } catch (error) {
+        if (left === 0) throw error;
+        await delay(1000);
+      }
+    }
+  }
+
+  function removeSource(): void {
+    for (const volume of kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.volumeName}").match(/\S+/g) ??
+      [])
+      kubectl("patch", "pv", volume, "-p", '{"spec":{"persistentVolumeReclaimPolicy":"Delete"}}');
+    kubectl("delete", "namespace", "secrets", "--ignore-not-found");
+  }
+
+  before("a user's machine, and the release bao on file storage", async () => {
+    const kubeconfig = parse(readFileSync(kubeconfigPath(), "utf8")) as { contexts: object[] };
+    const contexts = [{ ...kubeconfig.contexts[0], name: "shop" }];
+    mkdirSync(join(home, ".kube"));
+    writeFileSync(
+      join(home, ".kube/config"),
+      stringify({ ...kubeconfig, contexts, "current-context": "shop" }),
+    );
+    writeFileSync(join(home, "values.yaml"), stringify(VALUES));
+    const tools = pulumiEnv();
+    const npm = (key: string) => execFileSync("npm", ["config", "get", key], { encoding: "utf8" }).trim();
+    const folders = (["helm", "kubectl"] as const).map((tool) => dirname(toolPath(tool)));
+    env = {
+      ...tools,
+      PATH: [...folders, tools["PATH"]].join(delimiter),
+      HOME: home,
+      SHELL: "/bin/sh",
+      TERM: "xterm",
+      // Pulumi's "local" is the account's home, whatever HOME says.
+      PULUMI_BACKEND_URL: `file://${home}`,
+      PULUMI_CREDENTIALS_PATH: join(home, ".pulumi"),
+      npm_config_cache: npm("cache"),
+      npm_config_userconfig: npm("userconfig"),
+      npm_config_prefer_offline: "true",
+      npm_config_audit: "false",
+      npm_config_progress: "false",
+    };
+    removeSource();
+    run([
+      "helm",
+      "install",
+      "bao",
+      CHART,
+      "-n",
+      "secrets",
+      "--create-namespace",
+      "-f",
+      join(home, "values.yaml"),
+    ]);
+    await eventually(() => inPod("bao status || [ $? = 2 ]"));
+    keys = JSON.parse(inPod("bao operator init -key-shares=5 -key-threshold=3 -format=json")) as typeof keys;
+    for (const share of keys.unseal_keys_b64.slice(0, 3)) inPod("bao write sys/unseal key=-", share);
+    await eventually(() => asRoot("bao secrets enable -path=shop kv"));
+    asRoot(`for i in $(seq ${SECRETS}); do bao write shop/db$i word=plum; done`);
+  });
+
+  before("the page's commands", async () => {
+    const lastDay = new Date(Date.now() + 7 * 86_400_000).toISOString().slice(0, 10);
+    const commands = blocksOf("docs/migrating.md", "sh")
+      .join("")
+      .replace(/\b(CHECKOUT|CHART)\b/g, '"$$$1"')
+      .replace("YYYY-MM-DD", lastDay);
+    writeFileSync(
+      join(home, "walk.sh"),
+      `stty cols 80 rows 50\ntrap 'echo "EXIT $?: $BASH_COMMAND"' ERR\n${commands}`,
+    );
+    const answers: readonly (readonly [RegExp, string])[] = [
+      [/Token: $/, keys.root_token],
+      [/Passphrase of stack prod: $/, "walk"],
+      [/\[Y\/n\] $/, "y"],
+      [/Type yes: $/, "yes"],
+    ];
+    // Pulumi draws each of its questions several times.
+    const ofPulumi = ["Enter your passphrase", "Re-enter your passphrase"];
+    const toPulumi = (line: string) => {
+      if (ofPulumi[0] === undefined || !line.includes(ofPulumi[0])) return undefined;
+      ofPulumi.shift();
+      return "walk";
+    };
+    let keyHolders: Promise<unknown> = Promise.resolve();
+    shown = await atTerminal(
+      "bash walk.sh",
+      { ...env, CHART, CHECKOUT: PROJECT_ROOT },
+      (line) => answers.find(([question]) => question.test(line))?.[1] ?? toPulumi(line),
+      (line) => {
+        const [, command] = UNSEAL.exec(line) ?? [];
+        if (command === undefined) return;
+        rounds++;
+        for (const share of keys.unseal_keys_b64.slice(2))
+          keyHolders = keyHolders.then(() =>
+            atTerminal(command, env, (asked) => (asked.includes("will be hidden") ? share : undefined)),
+          );
+      },
+    );
+    await keyHolders;
+    if (process.env["WALK_LOG"]) writeFileSync(process.env["WALK_LOG"], shown);
+  });
+
+  after(removeSource);
+
+  it("has no command that fails, but the first preview", () => {
+    assert.deepEqual(
+      shown.match(/^EXIT .*/gm),
+      ["EXIT 10: npx openbao-raft-migration stage prod network"],
+      shown,
+    );
+  });
+
+  it("shows the output of the page, in its order", () => {
+    const all = steady(shown);
+    let from = 0;
+    for (const part of blocksOf("docs/migrating.md", "text").join("...").split("...").map(steady)) {
+      const at = all.indexOf(part, from);
+      assert.ok(at >= 0, `not shown: ${part}\nbut: ${all.slice(from, from + 2000)}`);
+      from = at + part.length;
+    }
+  });
+
+  it("shows the question that README shows", () => {
+    const question = steady(blocksOf("README.md", "text").at(-1)!);
+    assert.ok(steady(shown).includes(question), question);
+  });
+
+  it("asks the key holders nine times, and shows no key share and no token", () => {
+    assert.equal(rounds, 9);
+    assert.ok([...keys.unseal_keys_b64, keys.root_token].every((secret) => !shown.includes(secret)));
+  });
+
+  it("ends with three voters and every secret", () => {
+    assert.equal(asRoot("bao operator raft list-peers").match(/ true$/gm)?.length, 3);
+    const words = asRoot(`for i in $(seq ${SECRETS}); do bao read -field=word shop/db$i; done`);
+    assert.equal(words, "plum".repeat(SECRETS));
+  });
+});

@@ -1,0 +1,138 @@
+import type { V1Pod } from "@kubernetes/client-node";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { podsPath } from "../../components/cluster/paths";
+import { claimVolume, volumeFolder } from "../../rehearsal/cluster/claimVolume";
+import { nodeLayouts, type NodeLayout } from "../../rehearsal/cluster/layout";
+import { cordonAndEvict } from "./inject/cordon";
+import { stopDns } from "./inject/dns";
+import { healInjected } from "./inject/heal";
+import { stopKeyServer } from "./inject/keyServer";
+import { killNode } from "./inject/killNode";
+import { slowNode } from "./inject/latency";
+import { cutNode } from "./inject/packetFilter";
+import { resumeRelease } from "./inject/resumed";
+import { breakAuditPath, fillFileSystem, fillVolume } from "./inject/volumes";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
+import { cutOf, CLUSTER_FAULT_RECORDS, type ClusterFault } from "./clusterFault";
+
+const POD = "openbao-0";
+const CARRY_JOB = "openbao-raft-carry";
+const JOB_SECONDS = 60;
+
+/** The deeds themselves; a test brings its own. */
+export interface InjectorActions {
+  cut(node: NodeLayout, what: NonNullable<ReturnType<typeof cutOf>>): Promise<void>;
+  slow(node: NodeLayout): Promise<void>;
+  killNode(node: NodeLayout): Promise<void>;
+  breakAudit(volume: string): void;
+  fill(volume: string): number;
+  fillAudit(volume: string): number;
+  heal(kube: KubeClient): Promise<void>;
+}
+
+const REAL: InjectorActions = {
+  cut: cutNode,
+  slow: slowNode,
+  killNode,
+  breakAudit: breakAuditPath,
+  fill: fillVolume,
+  fillAudit: fillFileSystem,
+  heal: healInjected,
+};
+
+/** Breaks one thing in the cluster at its time, and puts it right again. */
+export class FaultInjector {
+  private brokenAt: number | undefined;
+  private healed = false;
+
+  constructor(
+    private readonly kube: KubeClient,
+    private readonly what: ClusterFault,
+    private readonly deeds: InjectorActions = REAL,
+    private readonly now: () => number = Date.now,
+  ) {}
+
+  get broken(): boolean {
+    return this.brokenAt !== undefined;
+  }
+
+  /** Called again and again while the run goes on. @param due whether the run has come to the fault */
+  async tick(due: boolean): Promise<void> {
+    if (this.brokenAt === undefined) {
+      if (!due) return;
+      this.brokenAt = this.now();
+      return await this.break();
+    }
+    const { lasts } = CLUSTER_FAULT_RECORDS[this.what];
+    if (lasts !== "run" && this.now() >= this.brokenAt + lasts * 1000) await this.heal();
+  }
+
+  /** Once the run has ended, however it ended. */
+  async heal(): Promise<void> {
+    if (this.brokenAt === undefined || this.healed) return;
+    await this.deeds.heal(this.kube);
+    this.healed = true;
+  }
+
+  private async break(): Promise<void> {
+    const cut = cutOf(this.what);
+    if (this.what === "audit-off")
+      return this.deeds.breakAudit(await volumeFolder(this.kube, `audit-${POD}`));
+    if (this.what === "audit-off-standby")
+      return this.deeds.breakAudit(await volumeFolder(this.kube, `audit-${await this.standby()}`));
+    if (this.what === "audit-full")
+      return void this.deeds.fillAudit(await volumeFolder(this.kube, `audit-${await this.standby()}`));
+    if (this.what === "flux-resumed") return await resumeRelease(this.kube);
+    if (this.what === "dns-off") return await stopDns(this.kube);
+    if (this.what === "key-server-off") return await stopKeyServer(this.kube);
+    if (CLUSTER_FAULT_RECORDS[this.what].smallVolumes === true)
+      return void this.deeds.fill(await volumeFolder(this.kube, `data-${POD}`));
+    const layouts = nodeLayouts();
+    if (this.what === "net-slow") return void (await Promise.all(layouts.map(this.deeds.slow)));
+    const node = await this.nodeOfServer();
+    if (this.what === "drain") return await cordonAndEvict(this.kube, node, SOURCE_NAMESPACE);
+    const layout = layouts.find(({ name }) => name === node);
+    if (layout === undefined) throw new Error(`node "${node}" is none of the rehearsal's`);
+    if (cut === undefined) {
+      await this.carryHolds();
+      return await this.deeds.killNode(layout);
+    }
+    await this.deeds.cut(layout, cut);
+    const another = layouts.find((one) => one !== layout);
+    if (this.what === "two-nodes" && another !== undefined) await this.deeds.cut(another, cut);
+  }
+
+  /** Waits until the Job works on the volume: at its call it is not made yet. */
+  private async carryHolds(): Promise<void> {
+    const which = { labelSelector: `job-name=${CARRY_JOB}` };
+    await this.kube.waitFor<V1Pod & KubeObject>(
+      podsPath(SOURCE_NAMESPACE),
+      which,
+      (pod) => pod?.status?.phase === "Running",
+      { what: `Job ${CARRY_JOB} to work on the volume`, timeoutSeconds: JOB_SECONDS },
+    );
+  }
+
+  /** By the label that the active node gives itself: after the drill any of them may lead. */
+  private async standby(): Promise<string> {
+    const pods = await this.kube.list<V1Pod & KubeObject>(`/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`, {
+      labelSelector: "component=server,openbao-active=false",
+    });
+    const name = pods[0]?.metadata?.name;
+    if (name === undefined) throw new Error("no pod says that it is a standby");
+    return name;
+  }
+
+  /** By its data volume: the pod itself may be away in the cutover. */
+  private async nodeOfServer(): Promise<string> {
+    const pods = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
+    const placed = (await this.kube.find<V1Pod & KubeObject>(`${pods}/${POD}`))?.spec?.nodeName;
+    if (placed !== undefined) return placed;
+    const { spec } = await claimVolume(this.kube, `data-${POD}`);
+    const [term] = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+    const node = term?.matchExpressions?.[0]?.values?.[0];
+    if (node === undefined) throw new Error(`the volume of data-${POD} names no node`);
+    return node;
+  }
+}

@@ -1,0 +1,20 @@
+import type { KubeClient } from "../../../components/cluster/kubeClient";
+import { startDeadPrograms } from "../../../rehearsal/cluster/cluster";
+import { uncordonOurs, healMachine } from "../../../rehearsal/cluster/healMachine";
+import { startDns } from "./dns";
+import { removeInitJob } from "./initJob";
+import { startKeyServer } from "./keyServer";
+import { suspendAgain } from "./resumed";
+import { endRelays } from "./latency";
+
+/** Everything that a fault broke, also one of a campaign that was killed. It is found where it is, and noted nowhere. */
+export async function healInjected(kube: KubeClient): Promise<void> {
+  await healMachine();
+  endRelays();
+  await startDeadPrograms();
+  await uncordonOurs(kube);
+  await startDns(kube);
+  await startKeyServer(kube);
+  await removeInitJob(kube);
+  await suspendAgain(kube);
+}

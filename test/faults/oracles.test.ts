@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import type { OpenBaoReply } from "../../components/openbao/openBaoClient";
+import type { Attempt, LoadLog } from "../../rehearsal/load/loadLog";
+import { verifyAcknowledged } from "../../rehearsal/load/verifyAcknowledged";
+import { keyProblems } from "./oracles";
+import { FakeKube } from "../support/fakes/fakeKube";
+
+describe("the acknowledged writes of a client, read again (F23)", () => {
+  const write = (sequence: number, ok: boolean): Attempt => {
+    const code = ok ? 200 : 503;
+    return { op: "write", sequence, try: 1, startMs: sequence, endMs: sequence + 1, ok, code };
+  };
+  const log: LoadLog = {
+    prefix: "secret/data/load/x",
+    attempts: [1, 2, 3, 4].map((sequence) => write(sequence, sequence !== 4)),
+  };
+  /** What the server says of each sequence number. */
+  const check = (answers: Readonly<Record<string, OpenBaoReply>>) =>
+    verifyAcknowledged(
+      {
+        where: "openbao-0",
+        close: () => undefined,
+        request: (_method, path) => Promise.resolve(answers[path.slice(path.lastIndexOf("/") + 1)]!),
+      },
+      "token",
+      log,
+    );
+  const holds = (seq: number): OpenBaoReply => ({ status: 200, body: { data: { data: { seq } } } });
+
+  it("are there, lost, or others; one that got no 200 is not asked for", async () => {
+    const gone = { status: 404, body: undefined };
+    assert.deepEqual(await check({ 1: holds(1), 2: gone, 3: holds(1) }), {
+      checked: 3,
+      lost: [2],
+      wrong: [3],
+    });
+  });
+
+  it("are not taken for there when the server gives no proof", () =>
+    assert.rejects(check({ 1: holds(1), 2: { status: 500, body: undefined }, 3: holds(3) })));
+});
+
+describe("the key Secret after a campaign's run (F1, F26)", () => {
+  const secretOf = (unsealKey: string, rootToken: string) => ({
+    "unseal-key": Buffer.from(unsealKey).toString("base64"),
+    "root-token": Buffer.from(rootToken).toString("base64"),
+  });
+  const before = { keys: secretOf("key", "token"), clusterId: "source" };
+  const faults = (unsealKey: string, rootToken: string) => {
+    const data = secretOf(unsealKey, rootToken);
+    const kube = new FakeKube().put("/api/v1/namespaces/openbao/secrets/openbao-unseal", { data });
+    return keyProblems({ kube, path: { carry: "migrate" } as never, before });
+  };
+
+  it("is what it was, or the run has failed", async () => {
+    assert.deepEqual(await faults("key", "token"), []);
+    for (const [unsealKey, rootToken] of [
+      ["other", "token"],
+      ["key", "other"],
+    ] as const)
+      assert.deepEqual(await faults(unsealKey, rootToken), ["the key Secret is not what it was before"]);
+  });
+});

@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { stop } from "../../components/steps/cutover/stop";
+import { carry } from "../../components/steps/cutover/carry";
+import { roll } from "../../components/steps/cutover/roll";
+import { applyReplicas } from "../../components/steps/replicas/applyReplicas";
+import { failoverDrill } from "../../components/steps/verify/failoverDrill";
+import { restartNodes } from "../../components/steps/verify/restartNodes";
+import { services } from "../../components/steps/verify/services";
+import { planSteps } from "../../components/run/plan";
+import { findsDone } from "../support/refuses";
+import { StepFixture, oneNode, raftValues, pausedOnRaft } from "../support/fixtures/stepContext";
+import { OLD_VALUES } from "../support/fixtures/rollbackFixture";
+import { scriptOf } from "../support/fixtures/stepFixtures";
+
+describe("a step of the cutover finds itself done once the data is on Raft (hazard F5)", () => {
+  for (const [step, id] of [
+    [stop, "stop"],
+    [carry, "carry"],
+    [roll, "roll"],
+  ] as const) {
+    it(id, () => findsDone(step, pausedOnRaft(id)));
+  }
+});
+
+describe("a rollback with nothing to take back", () => {
+  for (const { id, script } of planSteps("openbao", 3).filter(({ stage }) => stage === "rollback")) {
+    it(`${id} changes nothing`, async () =>
+      findsDone(await scriptOf(script), new StepFixture(id).release(OLD_VALUES).rendered("file")));
+
+    it(`${id} changes nothing where the store was lost before the move (carry restore from a file)`, async () => {
+      const fixture = new StepFixture(id).release(OLD_VALUES).rendered("file");
+      Object.assign(fixture.servers["openbao-0"]!.seal, { initialized: false, sealed: true });
+      await findsDone(await scriptOf(script), fixture);
+    });
+  }
+});
+
+describe("followers that come to a landed move of one node", () => {
+  /** The values ask for three, and three run: whoever applies the chart has started them. */
+  async function grown(step: string, ...before: readonly (readonly [string, Record<string, unknown>])[]) {
+    const one = oneNode(step);
+    one.release(raftValues(3)).statefulSet(3);
+    for (const [name, observed] of before) await one.done(name, observed);
+    await one.wrote("resume", "act");
+    await one.done("resume");
+    one.kube.writes.length = 0;
+    return { one, context: one.with({ replicas: 3 }) };
+  }
+
+  it("are no reason to apply the chart beside Flux", async () => {
+    const { one, context } = await grown("apply-replicas", ["apply-replicas", { peers: [1] }]);
+    assert.equal((await applyReplicas.observe(context)).state, "todo");
+    await applyReplicas.act(context);
+    assert.deepEqual(one.kube.writes, []);
+  });
+
+  for (const [step, observed] of [
+    [failoverDrill, { voters: 1 }],
+    [restartNodes, { restarted: 1, outageSeconds: 4 }],
+  ] as const)
+    it(`are new work for step ${step.id}, once`, async () => {
+      const { one, context } = await grown(step.id, [step.id, observed]);
+      assert.equal((await step.observe(context)).state, "todo");
+      await one.done(step.id, { voters: 3, restarted: 3 });
+      assert.equal((await step.observe(context)).state, "done");
+    });
+});
+
+describe("replicas that were raised after stage verify", () => {
+  for (const step of [applyReplicas, services])
+    it(`are new work for step ${step.id}`, async () => {
+      const fixture = new StepFixture(step.id).release(raftValues(5), true).onRaft().statefulSet(5);
+      await fixture.done(step.id, { peers: [1, 2, 3], replicas: 3 });
+      const raised = fixture.with({ replicas: 5 });
+      assert.equal((await step.observe(raised)).state, "todo");
+      await fixture.done(step.id, { peers: [1, 2, 3, 4, 5], replicas: 5 });
+      assert.equal((await step.observe(raised)).state, "done");
+    });
+});

@@ -1,0 +1,333 @@
+import { join } from "node:path";
+import { DATA_PATHS } from "../../components/config/dataPath";
+import { OUR_LABELS } from "../../components/cluster/fieldOwners";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { raftLayer } from "../../components/release/values/raftLayer";
+import { valuesRecord } from "../../components/release/values/originalValues";
+import { runPhases } from "../../components/steps/runStep";
+import type { StepContext } from "../../components/run/step";
+import { pause } from "../../components/steps/cutover/pause";
+import { PAUSED_ANNOTATION, UPGRADE_ANNOTATION } from "../../components/release/helmRelease";
+import { EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
+import { FakeHelm } from "../support/fakes/fakeHelm";
+import { fakeServer, peer } from "../support/fakes/fakeOpenBao";
+import { revisionPath } from "../support/fixtures/helmRelease";
+import { HelmFixture, STANDALONE } from "../support/fixtures/helmFixture";
+import { LandedFixture, OWNER as LANDED_OWNER } from "../support/fixtures/landedFixture";
+import { bounded, obeyed, type Path } from "../support/fixtures/obeyedFixture";
+import { OWNER, ownedRelease } from "../support/fixtures/ownedRelease";
+import {
+  JOBS,
+  RELEASE,
+  RAFT_VALUES,
+  StepFixture,
+  STATEFUL_SET,
+  SCALE,
+  SECRETS,
+  raftValues,
+} from "../support/fixtures/stepContext";
+import { FollowerFixture } from "../support/fixtures/followerFixture";
+import { annotated, moved, noServer, OLD_VALUES } from "../support/fixtures/rollbackFixture";
+import { VotersFixture } from "../support/fixtures/votersFixture";
+import { jobsEnd } from "../support/jobsEnd";
+import { carryFixtures, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
+import { tempFolder } from "../support/tempFolder";
+
+type Make = (fixture: StepFixture) => StepFixture | Promise<StepFixture>;
+
+/** Fixtures in which a step comes further than to the first call of a kind, which the rights need. */
+const further: Readonly<Record<string, Make>> = {
+  oneReplica: (fixture) => fixture.release(raftValues(1), true).rendered("file").carriedOver(),
+  /** Somebody started the old server after the carry. */
+  served: async (fixture) => {
+    fixture.release(RAFT_VALUES, true).rendered("file").statefulSet(1, "rev-2");
+    return (await fixture.done("carry", { generation: 0 })).done("flip");
+  },
+  sealed: async (fixture) => {
+    fixture.release(RAFT_VALUES, true).onRaft({ sealed: true }).rendered("raft");
+    return fixture.done("set-aside");
+  },
+  sealedFile: (fixture) => {
+    Object.assign(fixture.servers["openbao-0"]!.seal, { sealed: true });
+    return fixture.release(OLD_VALUES, true).rendered("file");
+  },
+  follows: (fixture) => {
+    const ordinal = Number(fixture.context.input.step.at(-1));
+    fixture.release(raftValues(3), true).onRaft();
+    fixture.servers["openbao-0"]!.peers = peers().map((one) => ({ ...one, voter: one.leader }));
+    for (let n = 1; n < ordinal; n++)
+      fixture.servers[`openbao-${n}`] = { ...fakeServer("raft", "test-token"), isLeader: false, health: 429 };
+    return fixture.statefulSet(ordinal || 3);
+  },
+  voters: async (fixture) => {
+    fixture.release(raftValues(3), true).onRaft().statefulSet(3);
+    for (const n of [0, 1, 2]) {
+      fixture.servers[`openbao-${n}`] = {
+        ...fakeServer("raft", "test-token"),
+        isLeader: n === 0,
+        peers: peers(),
+      };
+    }
+    Object.assign(fixture.context.input, { cleanup: { fileData: "data-openbao-0" } });
+    if (!fixture.context.input.step.startsWith("cleanup")) return fixture;
+    await fixture.done("resume");
+    return fixture.done("compare-verify", { lost: 0, regressed: 0 });
+  },
+  /** Landed, with a Job left. */
+  finishedJob: (fixture) => {
+    if (fixture.context.input.step !== "ending") return fixture;
+    const status = { conditions: [{ type: "Complete", status: "True" }] };
+    fixture.kube.put(`${JOBS}/left`, { metadata: { name: "left", labels: OUR_LABELS }, status });
+    return fixture.done("resume");
+  },
+  /** One node, with an audit volume. */
+  audited: (fixture) => {
+    fixture.release(RAFT_VALUES, true).onRaft().rendered("raft");
+    const volumeClaimTemplates = [{ metadata: { name: "audit" } }];
+    fixture.kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates } });
+    return fixture;
+  },
+  /** The follower that joins is opened by two keys at once. */
+  joins: (fixture) => {
+    fixture.kube.answer("text", /log$/, () => "core: vault is unsealed\n".repeat(2));
+    return further["follows"]!(fixture);
+  },
+  /** No node says that it leads. */
+  leaderless: (fixture) => {
+    fixture.release(RAFT_VALUES, true).onRaft();
+    Object.assign(fixture.servers["openbao-0"]!, { isLeader: false });
+    return fixture;
+  },
+  begins: (fixture) => fixture.release(OLD_VALUES).stopped(),
+  servesFiles: async (fixture) => {
+    for (const n of [1, 2]) {
+      fixture.kube.put(`/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-${n}`, {});
+    }
+    fixture.release(OLD_VALUES, true).rendered("file");
+    await fixture.kube.mergePatch(RELEASE, { metadata: { annotations: { [UPGRADE_ANNOTATION]: null } } });
+    return fixture.wrote("rollback-begin", "act");
+  },
+  reseeds: async (fixture) => {
+    fixture.release(RAFT_VALUES, true).onRaft();
+    const batch = "/apis/batch/v1/namespaces/openbao";
+    const spec = { template: { spec: { containers: [] } } };
+    fixture.kube.put(`${batch}/cronjobs/fill`, { spec: { jobTemplate: { spec } } });
+    fixture.kube.put(`${batch}/jobs/seed`, { spec });
+    // An earlier run's, which failed.
+    const status = { conditions: [{ type: "Failed", status: "True" }] };
+    for (const name of ["0-fill", "1-seed"])
+      fixture.kube.put(`${batch}/jobs/openbao-reseed-${name}`, { status });
+    for (const step of ["set-aside", "init", "restore"]) await fixture.done(step);
+    return fixture;
+  },
+  /** Resumed, by a Kustomization in which the count is written itself. */
+  landedOwned: async (fixture) => {
+    await LandedFixture.make(true, fixture);
+    if (fixture.context.input.step !== "resume") return fixture;
+    const marks = { [PAUSED_ANNOTATION]: "tester" };
+    const path = LANDED_OWNER;
+    for (const at of [RELEASE, path]) {
+      const object = fixture.kube.peek<KubeObject & { spec: object }>(at)!;
+      fixture.kube.put(at, {
+        ...object,
+        metadata: { ...object.metadata, annotations: marks },
+        spec: {
+          ...object.spec,
+          suspend: true,
+          ...(at === path && { postBuild: { substitute: { openbao_replicas: "1" } } }),
+        },
+      } as never);
+    }
+    const { lastAppliedRevision } = fixture.kube.peek<{ status: { lastAppliedRevision: string } }>(
+      path,
+    )!.status;
+    fixture.kube.put("/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system", {
+      spec: { suspend: true },
+      status: { artifact: { revision: lastAppliedRevision } },
+    } as never);
+    return fixture;
+  },
+  goesBack: async (fixture) => {
+    fixture.onRaft().release(RAFT_VALUES, true).rendered("raft").statefulSet(3);
+    annotated(fixture, valuesRecord({ spec: { values: OLD_VALUES } }));
+    return fixture.wrote("rollback-begin", "act");
+  },
+  wentBack: async (fixture) => {
+    fixture.release(RAFT_VALUES, true).rendered("raft").stopped();
+    annotated(fixture, valuesRecord({ spec: { values: OLD_VALUES } }));
+    await fixture.wrote("rollback-begin", "act");
+    return fixture.done("rollback-swap");
+  },
+  owned: (fixture) => {
+    fixture.kube.put(
+      RELEASE,
+      ownedRelease({ values: fixture.context.input.step === "pause" ? {} : RAFT_VALUES }),
+    );
+    fixture.kube.put(OWNER, { metadata: { name: "apps" }, spec: {} });
+    fixture.kube.put("/apis/batch/v1/namespaces/openbao/cronjobs/backup", { spec: {} });
+    return fixture;
+  },
+  ownedPaused: async (fixture) => {
+    fixture.kube.put(RELEASE, ownedRelease({ values: raftValues(3) }));
+    fixture.kube.put(OWNER, { metadata: { name: "apps" }, spec: {} });
+    fixture.kube.put("/apis/batch/v1/namespaces/openbao/cronjobs/backup", { spec: {} });
+    const labels = { "openbao-raft-migration/inventory": "cutover" };
+    fixture.kube.put("/api/v1/namespaces/openbao/secrets/openbao-raft-migration-inventory-cutover", {
+      metadata: { labels },
+    });
+    const input = { ...fixture.context.input, step: "pause" };
+    await runPhases(pause, { ...fixture.context, input });
+    fixture.onRaft().statefulSet(3);
+    return fixture.done("land-git");
+  },
+  /** Its Kustomization says the old values. */
+  takesBack: async (fixture) => {
+    await further["ownedPaused"]!(fixture);
+    fixture.kube.onWrite(({ path, body }) => {
+      if (path !== OWNER || (body as { spec: object }).spec === undefined) return;
+      if ((body as { spec: { suspend?: boolean } }).spec.suspend === true) return;
+      const release = fixture.kube.peek<KubeObject & { spec: object }>(RELEASE)!;
+      fixture.kube.put(RELEASE, { ...release, spec: { ...release.spec, values: OLD_VALUES } } as never);
+    });
+    return fixture;
+  },
+};
+
+const peers = () => [0, 1, 2].map((n) => peer(n));
+
+/** One arrangement for one run; `end` takes its files away. */
+export interface FenceFixture {
+  readonly name: string;
+  /** It changes this process's PATH: no other of its kind may run beside it. */
+  readonly alone?: boolean;
+  make(): Promise<Made>;
+}
+
+interface Made {
+  readonly context: StepContext;
+  /** How often another program has acted. */
+  outside?(): number;
+  end?(): void;
+}
+
+/** All fixtures of a step of that path. */
+export function fenceFixtures(step: string, path: Path): FenceFixture[] {
+  const all: Record<string, Make> = { ...fixtures, ...(!path.fromFileStorage && carryFixtures), ...further };
+  return [
+    ...Object.entries(all).map(([name, make]) => ({
+      name: `carry ${path.name}, ${name}`,
+      make: async () => ({ context: obeyed(await make(new StepFixture(step)), path) }),
+    })),
+    ...(step === "restore" || step === "init" ? EMPTY.map((state) => emptyStore(step, state)) : []),
+    ...(path.fromFileStorage && BY_HELM.includes(step) ? HELM.map((one) => byHelm(step, one)) : []),
+    ...(step === "final-snapshot" ? [copied()] : []),
+    ...(step === "follower-1" ? [failing()] : []),
+    ...(step === "rollback-one-voter" ? [ledByFollower()] : []),
+    ...(step === "rollback-swap" ? [notCarriedBack()] : []),
+  ];
+}
+
+function ledByFollower(): FenceFixture {
+  const make = () =>
+    Promise.resolve({ context: new VotersFixture("openbao-1").context("rollback-one-voter") });
+  return { name: "a follower leads", make };
+}
+
+/** The writes cannot go back, so Raft is started again. */
+function notCarriedBack(): FenceFixture {
+  return {
+    name: "the writes cannot go back",
+    async make() {
+      const fixture = noServer(await moved("rollback-swap").wrote("rollback-begin", "act"));
+      fixture.kube.onWrite(({ path }) => path === SCALE && void fixture.pod0("rev-1").onRaft());
+      return { context: jobsEnd(fixture, 21, {}).with({ way: "keep-writes" }) };
+    },
+  };
+}
+
+/** The follower's vote is held back, and it is taken out again. */
+function failing(): FenceFixture {
+  return {
+    name: "a follower fails",
+    make() {
+      const raft = new FollowerFixture();
+      raft.faults.set("openbao-1", "fails at a restart");
+      return Promise.resolve({ context: raft.context("follower-1") });
+    },
+  };
+}
+
+/** The store is fresh; or a run has begun with it; or the snapshot has gone with an earlier run's machine. */
+const EMPTY = ["fresh", "begun", "lost"] as const;
+
+function emptyStore(step: "restore" | "init", state: (typeof EMPTY)[number]): FenceFixture {
+  return {
+    name: `empty, ${state}`,
+    async make() {
+      const empty = await new EmptyStoreFixture(step === "init" ? "reseed" : "restore").ready();
+      if (state === "lost") empty.loseRunner();
+      if (state === "begun") {
+        const died = bounded(empty.context);
+        empty.killAt("after", "PUT /v1/sys/init");
+        await runPhases(await scriptOf(step), died).catch(() => undefined);
+        empty.server.after.length = 0;
+      }
+      // So long that a wrong key is given three times, and called wrong, also on a busy machine.
+      return { context: bounded(empty.context, {}, 10) };
+    },
+  };
+}
+
+const BY_HELM = ["flip", "apply-replicas", "resume", "rollback-values"];
+
+/** Helm rests; or was killed in an upgrade of an earlier run; or ends one while the step waits for that. */
+const HELM = ["rests", "killed", "ends"] as const;
+
+function byHelm(step: string, state: (typeof HELM)[number]): FenceFixture {
+  return {
+    name: `helm ${state}`,
+    alone: true,
+    async make() {
+      const helm = new FakeHelm();
+      const back = step === "rollback-values";
+      const fixture = (await new HelmFixture(step).carried()).applying(helm, back ? "file" : "raft");
+      if (back) {
+        const { server } = raftLayer('storage "raft" {}', "helm");
+        fixture.has({ revision: 5, values: { server: { ...STANDALONE.server, ...server } }, ours: true });
+        fixture.kube.drop(revisionPath(4));
+        await fixture.done("rollback-swap");
+      }
+      if (step === "resume") await fixture.done("land-git");
+      if (step === "apply-replicas") {
+        fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
+        fixture.statefulSet(3);
+      }
+      const next = { revision: back ? 6 : 5, ours: true, values: STANDALONE };
+      if (state !== "rests") fixture.has({ ...next, status: "pending-upgrade" });
+      if (state === "ends") {
+        const { kube } = fixture;
+        kube.answer("get", SECRETS, () => {
+          // Read twice, one straight after the other: the wait for its end.
+          if (kube.reads.at(-2) === SECRETS) fixture.has({ ...next, status: "deployed" });
+          return undefined;
+        });
+      }
+      const outside = () => helm.calls.filter(({ args }) => args[0] === "upgrade").length;
+      return { context: bounded(fixture.with({ step })), outside, end: () => helm.remove() };
+    },
+  };
+}
+
+/** A stopped Raft store, of which a Job is to serve a copy. */
+function copied(): FenceFixture {
+  return {
+    name: "copied",
+    async make() {
+      const folder = tempFolder("fence");
+      const fixture = await carryFixtures["raftStopped"]!(new StepFixture("final-snapshot"));
+      const snapshot = { file: join(folder, "source.snap"), from: "source" as const, maxAgeHours: 24 };
+      const context = obeyed(fixture, DATA_PATHS.restore);
+      return { context: { ...context, input: { ...context.input, snapshot } as StepContext["input"] } };
+    },
+  };
+}

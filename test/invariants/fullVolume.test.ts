@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import type { Step } from "../../components/run/step";
+import { carry } from "../../components/steps/cutover/carry";
+import { keyProof } from "../../components/steps/backup/keyProof";
+import { rollbackSwap } from "../../components/steps/rollback/rollbackSwap";
+import { COPYING_BAO, JobScript, REAL } from "../support/jobScript";
+import { jobsEnd } from "../support/jobsEnd";
+import { StepFixture } from "../support/fixtures/stepContext";
+
+describe("a data volume that is full (hazard F33)", () => {
+  let script: JobScript;
+
+  describe("or takes no change is told without an entry's name: those of KV v1 are plain", () => {
+    const NAMED = "logical/m1/canary/_name";
+    const says = (tool: string, where: string) =>
+      `case "$*" in *${where}*) echo "${tool}: can't change '${NAMED}'" >&2; exit 1 ;; esac\n${REAL} exec ${tool} "$@"`;
+    const told = (problem: string, ...run: Parameters<JobScript["run"]>) => {
+      const { code, result, output } = script.run(...run);
+      assert.deepEqual([code, result["problem"]], [24, problem], output);
+      assert.doesNotMatch(output, /canary/);
+    };
+
+    it("by fileCopy.sh, which has no inode for a folder that came during the copy", () => {
+      script = new JobScript("fileCopy.sh");
+      script.put(NAMED, "{}");
+      // The first copy ends on the full volume, too.
+      told("no-space", "exit 1", {}, { fakes: { mkdir: says("mkdir", "canary"), cp: "exit 1" } });
+    });
+
+    it("by fileCopy.sh, which finds the half copy of a killed run on a read-only volume", () => {
+      script = new JobScript("fileCopy.sh");
+      told("read-only", "exit 1", {}, { fakes: { rm: says("rm", "backup.partial") } });
+    });
+
+    for (const where of ["canary", "core/leader", "backup.partial"])
+      it(`by cleanup.sh, on a read-only volume: ${where}`, () => {
+        script = new JobScript("cleanup.sh");
+        script.put(NAMED, "{}");
+        const before = Object.assign(new JobScript("carry.sh"), { data: script.data });
+        assert.equal(before.run(COPYING_BAO).code, 0);
+        told("read-only", "exit 1", {}, { fakes: { rm: says("rm", where) } });
+      });
+  });
+});
+
+describe("the steps on a full data volume (hazard F33)", () => {
+  const stopped = (step: string) => new StepFixture(step).release({}, true).stopped();
+  for (const [step, fixture, says] of [
+    [keyProof, () => new StepFixture("key-proof-cutover"), /The server keeps running\. Enlarge the volume/],
+    [carry, () => stopped("carry"), /file storage is as it was\. Enlarge the volume.*rollback: true/],
+    [
+      rollbackSwap,
+      () => stopped("rollback-swap"),
+      /read-only\. Enlarge it.*Nothing was moved\. To stay on Raft/,
+    ],
+  ] as readonly [Step, () => StepFixture, RegExp][])
+    it(`${step.id} says what to do`, () => {
+      const refused = new RegExp(`${says.source}.*"freeKiB":5.*\\[F33\\]$`);
+      return assert.rejects(jobsEnd(fixture(), 24, { freeKiB: 5 }).run(step), refused);
+    });
+});

@@ -1,0 +1,143 @@
+import assert from "node:assert/strict";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { DATA_PATHS } from "../../components/config/dataPath";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { planSteps } from "../../components/run/plan";
+import type { StepRecord } from "../../components/run/stepRecord";
+import { fencedRun, LOST, type FencedRun } from "./fencedRun";
+import { fenceFixtures, type FenceFixture } from "./fenceFixtures";
+import type { Path } from "../support/fixtures/obeyedFixture";
+import { scriptOf } from "../support/fixtures/stepFixtures";
+
+const COMPONENTS = join(PROJECT_ROOT, "components");
+
+/** What they write is in Git, on this machine, on the nodes, or of a probe's own pods; or it comes after a snapshot, which only a real server gives. */
+const ELSEWHERE = [
+  "backup-file",
+  "snapshot-drill",
+  "git-keys",
+  "git-keys-land",
+  "land-git",
+  "network-probe",
+  "restart-nodes",
+  "rollback-trial",
+  "talos-firewall",
+];
+const ONLY_LOOK = [
+  "ask-replicas",
+  "compare-cutover",
+  "compare-restarted",
+  "compare-verify",
+  "external-secrets",
+  "rollback-compare",
+  "snapshot",
+];
+
+/** Each step of any path once, with the paths that have it. */
+const steps = new Map<string, { record: StepRecord; paths: Path[] }>();
+for (const path of Object.values(DATA_PATHS)) {
+  for (const record of planSteps("openbao", 3, path)) {
+    // Its steps are tested with the real OpenBao, in test/contract.
+    if (record.stage === "harden") continue;
+    const known = steps.get(record.id) ?? { record, paths: [] };
+    // What migrate has, too, before and after these stages is the same on each path.
+    if (known.paths.includes(DATA_PATHS.migrate) && !["backup", "cutover"].includes(record.stage)) continue;
+    steps.set(record.id, { ...known, paths: [...known.paths, path] });
+  }
+}
+
+describe("a step that has lost its Lease to another run (F9, F10)", () => {
+  const reached = new Set<string>();
+  const writes = new Map<string, number>();
+
+  for (const [id, { record, paths }] of steps) {
+    it(`step ${id} writes nothing once its Lease is lost (F9)`, async () => {
+      const step = await scriptOf(record.script);
+      let last: Promise<unknown> = Promise.resolve();
+      const run = (fixture: FenceFixture, lostFrom?: number): Promise<FencedRun> => {
+        const work = async () => {
+          const { context, outside, end } = await fixture.make();
+          return fencedRun(step, context, lostFrom, outside).finally(end);
+        };
+        if (fixture.alone !== true) return work();
+        const inTurn = last.then(work);
+        last = inTurn.catch(() => undefined);
+        return inTurn;
+      };
+      const all = paths.flatMap((path) => fenceFixtures(id, path));
+      const runs = await Promise.all(all.map(async (fixture) => ({ fixture, held: await run(fixture) })));
+      // One of each kind: the others would lose the Lease in the same places.
+      const different = new Map(runs.map((one) => [[...one.held.fences, ...one.held.writes].join(), one]));
+      for (const { fixture, held } of runs) {
+        for (const fence of held.fences) reached.add(fence);
+        writes.set(id, (writes.get(id) ?? 0) + held.writes.length);
+        assert.deepEqual(
+          held.unfenced,
+          [],
+          `${fixture.name}: written without a look at the Lease just before`,
+        );
+      }
+      await Promise.all(
+        [...different.values()].flatMap(({ fixture, held }) =>
+          held.fences.map(async (fence, at) => {
+            const lost = await run(fixture, at + 1);
+            const where = `${fixture.name}: the Lease is lost at ${fence}`;
+            assert.deepEqual(lost.afterLoss, [], where);
+            assert.equal(String(lost.error), `Error: ${LOST}`, where);
+          }),
+        ),
+      );
+    });
+  }
+
+  it("comes to each look at the Lease that stands in components/, or another test does", async () => {
+    const left = (await looksAtLease()).filter((one) => !reached.has(one)).map(fileOf);
+    const others = left.filter((file) => !file.startsWith("steps/harden/"));
+    assert.deepEqual(others, [
+      // Each with what it needs: externalDelivery.test.ts; fluxApply.test.ts; strayObjects.test.ts; the cluster of the rehearsals; gitKeys.test.ts, landGit/push.test.ts and
+      // talosFirewall.test.ts; restartStep.test.ts
+      "release/external/argoSync.ts",
+      "release/external/argoSync.ts",
+      "release/external/externalDelivery.ts",
+      "release/flux/fluxDelivery.ts",
+      "release/helm/strayObjects.ts",
+      "server/restartInTurn.ts",
+      "server/serverState.ts",
+      "steps/backup/trial.ts",
+      "steps/backup/trial.ts",
+      "steps/cutover/gitKeys.ts",
+      "steps/cutover/gitKeys.ts",
+      "steps/land/landGit.ts",
+      "steps/network/talosFirewall.ts",
+      // The cluster of the rehearsals, like the other trial.
+      "steps/rollback/rollbackTrial.ts",
+    ]);
+  });
+
+  it("was about to write in each step, but for those that only look, ask, or write elsewhere", () => {
+    const silent = [...steps.keys()].filter((id) => writes.get(id) === 0);
+    assert.deepEqual(silent.sort(), [...ELSEWHERE, ...ONLY_LOOK].sort());
+  });
+});
+
+/** Each place as `steps/cutover/stop.ts:72`, in the order of their names. */
+async function looksAtLease(): Promise<string[]> {
+  const files = (await readdir(COMPONENTS, { recursive: true }))
+    .filter((name) => name.endsWith(".ts"))
+    .sort();
+  const places = await Promise.all(
+    files.map(async (file) => {
+      const lines = (await readFile(join(COMPONENTS, file), "utf8")).split("\n");
+      return lines.flatMap((line, at) =>
+        /await (ctx\.)?fence\.assertHeld\(\)/.test(line) ? [`${file}:${at + 1}`] : [],
+      );
+    }),
+  );
+  // pauseWatch.test.ts has the one that hands on to the run's own.
+  return places.flat().filter((one) => fileOf(one) !== "release/pause/pauseWatch.ts");
+}
+
+function fileOf(place: string): string {
+  return place.split(":")[0]!;
+}

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { KubeError } from "../../components/cluster/kubeClient";
+import type { Step } from "../../components/run/step";
+import { carry } from "../../components/steps/cutover/carry";
+import { externalSecrets } from "../../components/steps/verify/externalSecrets";
+import { stop } from "../../components/steps/cutover/stop";
+import { JOBS, StepFixture, SCALE } from "../support/fixtures/stepContext";
+import { jobsEnd } from "../support/jobsEnd";
+
+const DB = { namespace: "apps", name: "db" };
+
+/** The write to `path` has its effect, and its reply is lost: the step ends, and runs again. @returns the second result */
+async function afterLostReply(step: Step, fixture: StepFixture, path: string): Promise<string> {
+  let lost = false;
+  fixture.kube.onWrite((write) => {
+    if (lost || write.path !== path) return;
+    lost = true;
+    throw new KubeError("socket hang up", 0, "NoAnswer");
+  });
+  await assert.rejects(fixture.run(step), /socket hang up/);
+  return (await fixture.run(step)).result;
+}
+
+describe("a step whose write had its effect, and lost its reply, ends well when it runs again (F13)", () => {
+  it("stop: the server is stopped once", async () => {
+    const fixture = await new StepFixture("stop").release({}, true).rendered("raft").provenKey();
+    await (await fixture.done("file-copy")).tried();
+    fixture.kube.onWrite(({ path }) => void (path === SCALE && fixture.stopped()));
+    assert.equal(await afterLostReply(stop, fixture, SCALE), "already-done");
+    assert.equal(fixture.kube.writesTo(SCALE).length, 1);
+  });
+
+  it("carry: the Job that was made gives way to the next one, and there is one (F7)", async () => {
+    const fixture = jobsEnd(new StepFixture("carry").release({}, true).stopped(), 0, {
+      entries: 5,
+    });
+    assert.equal(await afterLostReply(carry, fixture, JOBS), "done");
+    assert.equal((await fixture.kube.list(JOBS)).length, 1);
+    assert.equal((await fixture.context.journal.done("carry"))?.observed["entries"], 5);
+  });
+
+  it("external-secrets: the ExternalSecret is asked once more, and read", async () => {
+    const path = "/apis/external-secrets.io/v1/namespaces/apps/externalsecrets/db";
+    const fixture = new StepFixture("external-secrets");
+    Object.assign(fixture.context.input, { externalSecrets: [DB] });
+    const ready = (version: number) => ({
+      spec: {},
+      status: {
+        refreshTime: "2026-11-24T09:00:00Z",
+        syncedResourceVersion: `${version}-a`,
+        conditions: [{ type: "Ready", status: "True" }],
+      },
+    });
+    fixture.kube.put(path, ready(0));
+    fixture.kube.onWrite((write) => void (write.path === path && fixture.kube.put(path, ready(++reads))));
+    let reads = 0;
+    assert.equal(await afterLostReply(externalSecrets, fixture, path), "done");
+    assert.equal(reads, 2);
+  });
+});

@@ -1,0 +1,152 @@
+import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
+import { Journal } from "../../components/cluster/journal";
+import { reaches, STAGES, type Stage } from "../../components/config/configSchema";
+import { rightName } from "../../components/cluster/right";
+import { DIAGNOSIS_RIGHTS, RESEED_RIGHTS, RIGHTS, ROLLBACK_ASKS } from "../../components/gate/rights/rights";
+import { DATA_PATHS } from "../../components/config/dataPath";
+import { runPhases } from "../../components/steps/runStep";
+import type { Step, StepContext } from "../../components/run/step";
+import { fluxFacts } from "../../components/release/flux/fluxFacts";
+import { planSteps } from "../../components/run/plan";
+import type { PlanStage } from "../../components/run/stepRecord";
+import { StepFixture } from "../support/fixtures/stepContext";
+import { carryFixtures, RESEED, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
+import { LABEL_RIGHTS } from "../../docs/generate/gateReads";
+import { recordingRights } from "../support/usedRights";
+
+const COMMON = [...RIGHTS, ...DIAGNOSIS_RIGHTS, ...LABEL_RIGHTS, ...fluxFacts.rights];
+
+/** What the gate asks for until a stage. */
+function named(stage: Parameters<typeof reaches>[0]): Set<string> {
+  return new Set(COMMON.filter((right) => reaches(stage, right.stage)).map(rightName));
+}
+
+/** What the fakes do not reach, each with its user. */
+const ELSEWHERE = [
+  ...["create", "get", "update"].map((verb) => `${verb} leases.coordination.k8s.io`), // withLease, around every step
+  ...["create", "patch"].map((verb) => `${verb} networkpolicies.networking.k8s.io`), // Pulumi's own resource
+  ...["delete", "update"].map((verb) => `${verb} secrets`), // saveInventory
+  ...["create", "get"].map((verb) => `${verb} pods/portforward`), // podSocket
+  "get pods/log", // readProbe, resultInLog
+  "list poddisruptionbudgets.policy", // applyReplicas, once all nodes are voters
+].sort();
+
+/** Each server for which a step has asked. */
+const spokenTo = new Set<string>();
+
+function isStage(stage: string): stage is Stage {
+  return (STAGES as readonly string[]).includes(stage);
+}
+
+/** As the gate asks: the way back for what the cutover uses, the clean-up for all, since it comes after every stage. */
+function askedUpTo(stage: PlanStage): Stage {
+  if (isStage(stage)) return stage;
+  return stage === "rollback" ? ROLLBACK_ASKS : "harden";
+}
+
+describe("the rights that the gate asks for (F59)", () => {
+  const all = new Set<string>();
+  const byReseed = new Set<string>();
+  const ofMigrate = planSteps("openbao", 3).map(({ id }) => id);
+
+  // Those of another tool than Flux have rights of their own (externalDelivery.test.ts).
+  for (const record of planSteps("openbao", 3).filter(({ needs }) => needs !== "delivery external")) {
+    it(`hold what step ${record.id} uses`, async () => {
+      const step = await scriptOf(record.script);
+      const used = new Set<string>();
+      for (const make of Object.values(fixtures)) {
+        const fixture = await make(new StepFixture(record.id));
+        for (const right of await rightsOf(fixture, step)) used.add(right);
+      }
+      for (const right of used) all.add(right);
+      const granted = named(askedUpTo(record.stage));
+      assert.deepEqual([...used].filter((right) => !granted.has(right)).sort(), []);
+    });
+  }
+
+  for (const path of Object.values(DATA_PATHS).filter(({ name }) => name !== "migrate")) {
+    const steps = planSteps("openbao", 3, path).filter(
+      (one) => ["backup", "cutover"].includes(one.stage) || !ofMigrate.includes(one.id),
+    );
+    for (const record of steps) {
+      it(`hold what step ${record.id} uses with carry ${path.name}`, async () => {
+        const used = new Set<string>();
+        for (const make of [...Object.values(fixtures), ...Object.values(carryFixtures)]) {
+          const fixture = await make(new StepFixture(record.id));
+          const input = { ...fixture.context.input, path, reseed: RESEED };
+          for (const right of await rightsOf(fixture, await scriptOf(record.script), input)) used.add(right);
+        }
+        if (path.makesNewKeys) for (const right of used) byReseed.add(right);
+        const stage = askedUpTo(record.stage);
+        const more = (path.makesNewKeys ? RESEED_RIGHTS : []).filter((right) => reaches(stage, right.stage));
+        const granted = new Set([...named(stage), ...more.map(rightName)]);
+        assert.deepEqual([...used].filter((right) => !granted.has(right)).sort(), []);
+      });
+    }
+  }
+
+  it("are used by a step each, or named as used elsewhere", () => {
+    const asked = [...new Set(COMMON.map(rightName))];
+    assert.deepEqual(asked.filter((right) => !all.has(right)).sort(), ELSEWHERE);
+  });
+
+  it("above that are used by a step of a reseed each, and are not in the others' already", () => {
+    const common = new Set(COMMON.map(rightName));
+    assert.deepEqual(
+      RESEED_RIGHTS.map(rightName).filter((right) => !byReseed.has(right) || common.has(right)),
+      [],
+    );
+  });
+});
+
+describe("the servers that the steps above speak to (F50)", () => {
+  it("are pods by their own names: a Service would pick any of them, sealed, empty or not the leader", () => {
+    assert.ok(spokenTo.has("openbao-0") && spokenTo.has("openbao-2"));
+    assert.deepEqual(
+      [...spokenTo].filter((name) => !/^openbao-[012]$/.test(name)),
+      [],
+    );
+  });
+});
+
+/** Runs the step as far as it comes in a moment: only its calls count here, so no wait is waited out. */
+async function rightsOf(
+  fixture: StepFixture,
+  step: Step,
+  input: StepContext["input"] = fixture.context.input,
+): Promise<ReadonlySet<string>> {
+  const used = new Set<string>();
+  let over = false;
+  const kube = Object.create(fixture.kube) as typeof fixture.kube;
+  kube.waitFor = (collection, name, done, options) =>
+    fixture.kube.waitFor(collection, name, done, { ...options, timeoutSeconds: 0 });
+  const bao: StepContext["bao"] = (pod) => {
+    if (over) throw new Error("the run is over");
+    spokenTo.add(pod);
+    return fixture.context.bao(pod);
+  };
+  const recorded = recordingRights(kube, used, () => over);
+  const journal = new Journal(recorded, "openbao", "tester");
+  const context = { ...fixture.context, input, bao, journal, kube: recorded };
+  const run = runPhases(step, context).catch(() => undefined);
+  await Promise.race([run, nothingNew(used)]);
+  over = true;
+  await run;
+  return used;
+}
+
+/** What a step does besides asking: git runs, files are read. On a busy machine that takes longer than four turns. */
+const AT_WORK = ["ProcessWrap", "FSReqPromise", "FSReqCallback"];
+
+/** Ends when for four turns no right came that was not seen before: a step that waits then asks the same again. */
+async function nothingNew(used: ReadonlySet<string>): Promise<void> {
+  let size = -1;
+  const end = Date.now() + 10_000;
+  for (let turns = 0; turns < 4 && Date.now() < end;) {
+    await delay(50);
+    const works = process.getActiveResourcesInfo().some((one) => AT_WORK.includes(one));
+    turns = used.size === size && !works ? turns + 1 : 0;
+    size = used.size;
+  }
+}

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { bundledScript } from "../support/bundledScript";
+
+const COMMANDS = {
+  rehearse: "rehearsal/rehearse.ts",
+  tools: "rehearsal/tools/cli.ts",
+  cluster: "rehearsal/cluster/cli.ts",
+  bench: "rehearsal/bench/bench.ts",
+  faults: "test/faults/cli.ts",
+};
+
+describe("--help", () => {
+  for (const name of ["init", "status", "stage", "snapshot", "report"])
+    it(`of npm run ${name} says how it is used, and is no error`, () => {
+      const words = [join(__dirname, "../../package/cli.cjs"), name, "--help"];
+      const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
+      assert.equal(status, 0, stderr);
+      assert.match(stdout, new RegExp(`npm run ${name}`));
+    });
+
+  for (const [name, script] of Object.entries(COMMANDS))
+    it(`of npm run ${name} says how it is used, and is no error`, () => {
+      // A bundle has one __dirname, and the rehearsal's files look for the project two folders up.
+      const folder = name === "rehearse" ? "rehearsal/pulumi" : script.slice(0, script.lastIndexOf("/"));
+      const file = bundledScript(join(__dirname, "../..", script), folder);
+      const { status, stdout, stderr } = spawnSync(process.execPath, [file, "--help"], { encoding: "utf8" });
+      assert.equal(status, 0, stderr);
+      assert.match(stdout, new RegExp(`npm run ${name}`));
+    });
+});

@@ -1,0 +1,126 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path/posix";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+
+/** All that lies in each of the two trees. A line may import from the lines after it, and not from its own. */
+const LAYERS = {
+  components: [
+    ["cli", "stages"],
+    ["gate"],
+    ["steps"],
+    ["checkout", "server"],
+    ["release"],
+    ["jobs"],
+    ["run"],
+    ["openbao"],
+    ["cluster"],
+    ["config"],
+  ],
+  rehearsal: [
+    ["rehearse.ts", "setup.mjs", "kind.yaml", "bench"],
+    ["scenarios"],
+    ["report"],
+    ["claims"],
+    ["pulumi"],
+    ["like", "keyHolders", "flux", "load"],
+    ["source"],
+    ["standins"],
+    ["cluster"],
+    ["tools"],
+    ["options"],
+    ["objects"],
+  ],
+};
+
+const MOST_FILES = 40;
+
+const read = (file: string) => readFileSync(join(PROJECT_ROOT, file), "utf8");
+const files = filesIn(".");
+const sources = new Set(files.filter((file) => /\.(ts|mjs|cjs)$/.test(file)));
+const imports = new Map([...sources].map((file) => [file, importsOf(file)]));
+
+/** By their paths from the project's root, without hidden files and installed packages. */
+function filesIn(folder: string): string[] {
+  return readdirSync(join(PROJECT_ROOT, folder), { withFileTypes: true })
+    .filter(({ name }) => !name.startsWith(".") && name !== "node_modules")
+    .flatMap((entry) => (entry.isDirectory() ? filesIn(join(folder, entry.name)) : join(folder, entry.name)));
+}
+
+/** Types count, too. */
+function importsOf(file: string): string[] {
+  const found = read(file).matchAll(/(?:\bfrom|\bimport\(?|\brequire\() ?"(\.[^"]+)"/g);
+  return [...found]
+    .map(([, path]) => join(dirname(file), path!))
+    .map((target) => (files.includes(target) ? target : `${target}.ts`));
+}
+
+function importsWhere(isWrong: (file: string, target: string) => boolean): string[] {
+  return [...imports].flatMap(([file, targets]) =>
+    targets.filter((target) => isWrong(file, target)).map((target) => `${file} imports ${target}`),
+  );
+}
+
+function isIn(path: string, file: string): boolean {
+  return `${file}/`.startsWith(`${path}/`);
+}
+
+/** The first circle that a walk from `file` meets. */
+function circleFrom(file: string, way: readonly string[], clean: Set<string>): readonly string[] | undefined {
+  if (way.includes(file)) return [...way.slice(way.indexOf(file)), file];
+  if (clean.has(file)) return undefined;
+  for (const next of imports.get(file) ?? []) {
+    const circle = circleFrom(next, [...way, file], clean);
+    if (circle !== undefined) return circle;
+  }
+  clean.add(file);
+  return undefined;
+}
+
+for (const [tree, layers] of Object.entries(LAYERS)) {
+  describe(`the layout of ${tree}/ (docs/contributing.md)`, () => {
+    const partOf = (file: string) => file.split("/")[1]!;
+    const levelOf = (file: string) => layers.findIndex((parts) => parts.includes(partOf(file)));
+
+    it("has the listed folders and files, and nothing beside them", () => {
+      assert.deepEqual(readdirSync(join(PROJECT_ROOT, tree)).sort(), layers.flat().sort());
+    });
+
+    it("imports only what is there, and only down the list", () => {
+      const wrong = importsWhere((file, target) => {
+        if (!isIn(tree, file)) return false;
+        if (!sources.has(target)) return true;
+        // The rehearsal uses the program; the program uses nothing outside components/.
+        if (!isIn(tree, target)) return tree === "components";
+        return partOf(file) !== partOf(target) && levelOf(target) <= levelOf(file);
+      });
+      assert.deepEqual(wrong, []);
+    });
+  });
+}
+
+describe("the layout of the project", () => {
+  it("has no circle of imports", () => {
+    const clean = new Set<string>();
+    for (const file of sources) assert.equal(circleFrom(file, [], clean)?.join(" -> "), undefined);
+  });
+
+  it(`has no folder of more than ${MOST_FILES} files`, () => {
+    const folders = files.map((file) => dirname(file));
+    const isFull = (folder: string) => folders.filter((one) => one === folder).length > MOST_FILES;
+    assert.deepEqual([...new Set(folders)].filter(isFull), []);
+  });
+
+  it("imports from test/ only within test/", () => {
+    const wrong = importsWhere((file, target) => !isIn("test", file) && isIn("test", target));
+    assert.deepEqual(wrong, []);
+  });
+
+  it("packs every file that a packed file imports", () => {
+    const listed = ["package.json", ...(JSON.parse(read("package.json")) as { files: string[] }).files];
+    const isPacked = (file: string) =>
+      listed.some((path) => isIn(path, file)) && !listed.some((path) => isIn(path, `!${file}`));
+    const wrong = importsWhere((file, target) => isPacked(file) && !isPacked(target));
+    assert.deepEqual(wrong, []);
+  });
+});

@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { fileOf, textOf } from "../../docs/generate/markdown";
+import { PAGES } from "../../docs/generate/pages";
+import { deadLinks } from "../support/deadLinks";
+import { tempFolder } from "../support/tempFolder";
+
+describe("the manual", () => {
+  it("has every page and anchor that a message or another page names", () => {
+    assert.deepEqual(deadLinks(PROJECT_ROOT), []);
+  });
+
+  for (const page of PAGES) {
+    it(`has in ${page.name} what the code says`, async () => {
+      assert.equal(readFileSync(fileOf(page), "utf8"), await textOf(page), "run: npm run docs");
+    });
+  }
+
+  it("has at most 14,000 words in the pages that users read", () => {
+    const aside = [...PAGES.map(({ name }) => name), "contributing.md"];
+    const pages = readdirSync(join(PROJECT_ROOT, "docs")).filter(
+      (name) => name.endsWith(".md") && !aside.includes(name),
+    );
+    const texts = ["../README.md", ...pages].map((name) =>
+      readFileSync(join(PROJECT_ROOT, "docs", name), "utf8"),
+    );
+    const words = texts.join(" ").split(/\s+/).length;
+    assert.ok(pages.includes("migrating.md") && words <= 14_000, `${words} words`);
+  });
+
+  it("would be told of a missing page, and of a missing anchor", () => {
+    const root = tempFolder("links");
+    for (const folder of ["components", "docs", "package", "rehearsal"]) mkdirSync(join(root, folder));
+    writeFileSync(join(root, "docs/a.md"), "# `One` node\n```\n# two\n```\n[](#one-node) [](#two) [](b.md)");
+    writeFileSync(join(root, "components/x.ts"), "see docs/a.md#one-node, or docs/a.md#three.");
+    assert.deepEqual(deadLinks(root).sort(), [
+      "components/x.ts: docs/a.md#three",
+      "docs/a.md: docs/a.md#two",
+      "docs/a.md: docs/b.md",
+    ]);
+  });
+});

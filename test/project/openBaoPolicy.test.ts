@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { TOKEN_PATHS } from "../../components/gate/read/readOpenBao";
+
+/** The rules of docs/openbao-policy.hcl: capabilities by path. */
+const RULES = new Map(
+  [
+    ...readFileSync(join(PROJECT_ROOT, "docs", "openbao-policy.hcl"), "utf8").matchAll(
+      /^path "([^"]+)" \{\n {2}capabilities = \[([^\]]*)\]\n\}$/gm,
+    ),
+  ].map(([, path = "", list = ""]) => [path, list.split(", ").map((one) => one.slice(1, -1))] as const),
+);
+
+/** As OpenBao decides: the rule of that very path alone, else that with the longest start of it. */
+function capabilitiesOn(path: string): readonly string[] {
+  const starts = [...RULES.keys()].filter((one) => one.endsWith("*") && path.startsWith(one.slice(0, -1)));
+  const [longest = ""] = starts.sort((a, b) => b.length - a.length);
+  return RULES.get(path) ?? RULES.get(longest) ?? [];
+}
+
+describe("the documented OpenBao policy (F27)", () => {
+  for (const [path, wanted] of Object.entries(TOKEN_PATHS))
+    it(`gives what the gate asks for on ${path}`, () =>
+      assert.deepEqual(
+        wanted.filter((one) => !capabilitiesOn(path).includes(one)),
+        [],
+      ));
+
+  it("lets nobody write secrets, policies or mounts", () => {
+    for (const path of ["secret/data/app", "team/secret/data/app", "sys/policies/acl/x", "sys/mounts/x"])
+      assert.deepEqual(capabilitiesOn(path), ["read", "list", "sudo"]);
+  });
+});

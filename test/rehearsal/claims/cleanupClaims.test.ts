@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import type { KubeClient } from "../../../components/cluster/kubeClient";
+import { cleaned } from "../../../rehearsal/claims/cleanupClaims";
+import { moveThroughStages } from "../../../rehearsal/pulumi/runStages";
+import { parseOptions } from "../../../rehearsal/options/options";
+import type { PulumiRun, PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
+import { namesOf } from "../../../rehearsal/objects/names";
+import { evidence } from "../../support/fixtures/evidenceBuilder";
+
+const GOOD: PulumiRun = { code: 0, seconds: 1, output: "    + 1 created\n" };
+
+function holding(names: readonly string[], facts: Readonly<Record<string, unknown>>): boolean[] {
+  return cleaned(names, facts).map(({ holds }) => holds);
+}
+
+describe("the rehearsal of stage cleanup (hazard F38)", () => {
+  it("asks for it after stage land, by the volume's name", async () => {
+    const asked: unknown[] = [];
+    const stack = {
+      select: (stage: string, more = {}) => Promise.resolve(void asked.push([stage, more])),
+      stage: () => Promise.resolve([GOOD, GOOD]),
+      outputs: () => Promise.resolve({ evidence: evidence("2026-11-24T10:00:00Z") }),
+    } as unknown as PulumiStack;
+    const how = { kill: false, carry: "migrate", cleanup: true, names: namesOf("bao") } as const;
+    const runs = await moveThroughStages(stack, {} as KubeClient, how, () => undefined);
+    assert.deepEqual(asked.slice(-2), [
+      ["land", {}],
+      ["land", { cleanup: { fileData: "data-bao-openbao-0" } }],
+    ]);
+    assert.equal(runs.at(-1)?.name, "cleanup");
+  });
+
+  it("holds only where the file storage is gone and Raft's files are there", () => {
+    const done = { removed: 3, kept: 0 };
+    assert.deepEqual(holding(["raft", "vault.db", ".openbao-raft-migration"], done), [true, true]);
+    assert.deepEqual(holding(["raft", "vault.db", "core"], done), [false, true]);
+    assert.deepEqual(holding(["vault.db"], done), [false, true]);
+  });
+
+  it("does not take a step that removed nothing, or left some of it, for done", () => {
+    const names = ["raft", "vault.db"];
+    assert.deepEqual(holding(names, {}), [true, false]);
+    assert.deepEqual(holding(names, { removed: 0, kept: 0 }), [true, false]);
+    assert.deepEqual(holding(names, { removed: 3, kept: 1 }), [true, false]);
+  });
+
+  it("lets a killed run's successor find nothing left to remove, and nothing kept either (F1)", () => {
+    const again = (facts: object) => cleaned(["raft", "vault.db"], { ...facts }, 2).map(({ holds }) => holds);
+    assert.deepEqual(again({ removed: 0, kept: 0 }), [true, true]);
+    assert.deepEqual(again({ removed: 0, kept: 1 }), [true, false]);
+    assert.deepEqual(again({}), [true, false]);
+  });
+
+  it("is refused where there is no file storage to remove, or no folder to look into", () => {
+    assert.equal(parseOptions(["--cleanup"]).cleanup, true);
+    assert.throws(() => parseOptions(["--cleanup", "--carry", "none"]), /--cleanup with --carry none/);
+    assert.throws(() => parseOptions(["--cleanup", "--context", "kind"]), /--cleanup .* and --context/);
+  });
+});

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import type { JournalEntry } from "../../../components/cluster/journal";
+import { ranSincePause } from "../../../rehearsal/claims/fluxReview";
+
+describe("the claim that the parent ran while its child was paused", () => {
+  const entry = (step: string, beat: JournalEntry["beat"], time: string): JournalEntry =>
+    ({ step, beat, time, observed: {} }) as unknown as JournalEntry;
+  const journal = [
+    entry("pause", "act", "2026-11-24T10:00:00Z"),
+    entry("pause", "done", "2026-11-24T10:00:05Z"),
+  ];
+
+  it("does not hold by a run of before the pause", () => {
+    assert.equal(ranSincePause("2026-11-24T10:00:04Z", journal).holds, false);
+    assert.equal(ranSincePause("2026-11-24T10:00:40Z", journal).holds, true);
+  });
+
+  it("does not hold where one of the times is not known", () => {
+    assert.equal(ranSincePause(undefined, journal).holds, false);
+    assert.equal(ranSincePause("2026-11-24T10:00:40Z", []).holds, false);
+  });
+});

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { hardenRollbackClaims, type HardenRollbackView } from "../../../rehearsal/claims/hardenClaims";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog";
+import { parseOptions } from "../../../rehearsal/options/options";
+import { ONE_KEY } from "../../../rehearsal/options/seal";
+
+/** A write each second, and one more after `gap` ms. */
+function load(gap: number): HardenRollbackView["load"] {
+  const ends = [1000, 2000, 2000 + gap];
+  return parseLoadLog(ends.map((e, n) => JSON.stringify({ o: "W", n, t: 1, s: e - 1, e, ok: true, c: 200 })));
+}
+
+const OPEN = { type: "shamir", sealed: false, shares: 1, threshold: 1 };
+const GOOD: HardenRollbackView = {
+  former: ONE_KEY,
+  seals: [OPEN, OPEN, OPEN],
+  replaced: ["openbao-1"],
+  isReverted: true,
+  differences: [],
+  acknowledged: { checked: 3, lost: [], wrong: [] },
+  load: load(1000),
+  up: { code: 0, output: "Resources:\n    - 8 deleted\n    70 unchanged\n" },
+  isUntouched: true,
+};
+
+/** Places of the claims that do not hold. */
+function broken(more: Partial<HardenRollbackView>): number[] {
+  return hardenRollbackClaims({ ...GOOD, ...more }).flatMap(({ holds }, at) => (holds ? [] : [at]));
+}
+
+describe("the rehearsed way back from stage harden (I45)", () => {
+  it("holds where all is as before", () => {
+    assert.deepEqual(broken({}), []);
+    assert.match(hardenRollbackClaims(GOOD)[0]!.seen, /^openbao-1 restarted; shamir 1\/1; shamir 1\/1; /);
+    assert.match(hardenRollbackClaims(GOOD).at(-1)!.seen, /^8 deleted, 70 unchanged; no pod was restarted$/);
+  });
+
+  it("does not hold where a server is sealed, has another seal, or none was opened by the old key", () => {
+    for (const seal of [
+      { ...OPEN, sealed: true },
+      { ...OPEN, type: "static" },
+      { ...OPEN, migrating: true as const },
+      { ...OPEN, shares: 5, threshold: 3 },
+    ])
+      assert.deepEqual(broken({ seals: [OPEN, seal, OPEN] }), [0]);
+    assert.deepEqual(broken({ replaced: [] }), [0]);
+  });
+
+  it("does not hold where something is lost or left, or clients waited", () => {
+    assert.deepEqual(broken({ isReverted: false }), [1]);
+    assert.deepEqual(broken({ differences: ["secret/a: gone"] }), [2]);
+    assert.deepEqual(broken({ acknowledged: { checked: 3, lost: [2], wrong: [] } }), [3]);
+    assert.deepEqual(broken({ load: load(5001) }), [4]);
+  });
+
+  it("does not hold where the run at stage land fails, makes something or restarts a pod", () => {
+    assert.deepEqual(broken({ up: { code: 255, output: "no" } }), [5]);
+    assert.deepEqual(broken({ up: { code: 0, output: "    + 1 created\n" } }), [5]);
+    assert.deepEqual(broken({ isUntouched: false }), [5]);
+  });
+
+  it("is asked for by --rollback harden, with a stage harden that has a way back", () => {
+    const { hardenRollback, rollback } = parseOptions(["--rollback", "harden", "--harden", "transit"]);
+    assert.deepEqual([hardenRollback, rollback], [true, undefined]);
+    assert.equal(parseOptions(["--rollback", "harden", "--harden", "shares:5/3"]).hardenRollback, true);
+    assert.equal(parseOptions(["--rollback", "verify"]).hardenRollback, undefined);
+    const refused = (...args: string[]) => parseOptions(["--rollback", "harden", ...args]);
+    assert.throws(() => refused(), /^Error: --rollback harden without --harden/);
+    assert.throws(() => refused("--harden", "static", "--replicas", "1"), /with --replicas 1: an only node/);
+    assert.throws(() => refused("--harden", "static", "--delivery", "helm"), /with --delivery helm: it rev/);
+  });
+});

@@ -1,0 +1,179 @@
+import assert from "node:assert/strict";
+import { claimsOf, type Outcome } from "../../../rehearsal/claims/outcome";
+import type { LoadLog } from "../../../rehearsal/load/loadLog";
+import { unheldWords } from "../../faults/oracles";
+import { summaryOf } from "../../faults/summary";
+import { evidence } from "../../support/fixtures/evidenceBuilder";
+
+const AT = "2026-11-24T08:30:00.000Z";
+const LOAD: LoadLog = { prefix: "secret/data/load/x", attempts: [] };
+
+function done(step: string, observed: Record<string, unknown>): Outcome["journal"][number] {
+  return { time: AT, holder: "tester", step, beat: "done", observed };
+}
+
+function peer(ordinal: number, leader: boolean, voter = true): Outcome["peers"][number] {
+  return { nodeId: `openbao-${ordinal}`, address: `openbao-${ordinal}:8201`, leader, voter };
+}
+
+/** What a move that has ended well leaves. */
+const WELL: Outcome = {
+  peers: [peer(0, true), peer(1, false), peer(2, false)],
+  clusterIds: ["source", "source", "source"],
+  versions: ["2.4.0", "2.4.0", "2.4.0"],
+  acknowledged: { checked: 9, lost: [], wrong: [] },
+  contentDifferences: [],
+  starts: [1, 1, 1],
+  journal: [
+    done("inventory-cutover", { clusterId: "source" }),
+    done("carry", { entries: 5, copied: 5 }),
+    done("compare-verify", { equal: 5, lost: 0, regressed: 0, changed: 0, sameDigest: true }),
+  ],
+};
+
+/** The claims that do not hold. */
+function broken(
+  outcome: Partial<Outcome>,
+  noChange = true,
+  carry?: Parameters<typeof claimsOf>[4],
+): string[] {
+  return claimsOf({ ...WELL, ...outcome }, LOAD, noChange, evidence(AT), carry)
+    .filter(({ holds }) => !holds)
+    .map(({ claim }) => claim);
+}
+
+describe("what a rehearsal and each run of a fault campaign are held against", () => {
+  it("holds for a move that has ended well", () => assert.deepEqual(broken({}), []));
+
+  const others = WELL.journal.filter(({ step }) => step !== "compare-verify");
+  const cases: readonly [title: string, claim: string, outcome: Partial<Outcome>, noChange?: boolean][] = [
+    [
+      "an acknowledged write that is gone (F47, F70)",
+      "every acknowledged write is readable",
+      { acknowledged: { checked: 9, lost: [4], wrong: [] } },
+    ],
+    [
+      "an acknowledged write with another value (F47, F70)",
+      "every acknowledged write is readable",
+      { acknowledged: { checked: 9, lost: [], wrong: [4] } },
+    ],
+    [
+      "a client that wrote nothing, which proves nothing",
+      "every acknowledged write is readable",
+      { acknowledged: { checked: 0, lost: [], wrong: [] } },
+    ],
+    [
+      "two leaders after a partition (F47)",
+      "three voters and one leader",
+      { peers: [peer(0, true), peer(1, true), peer(2, false)] },
+    ],
+    [
+      "a follower that was lost in its join and has no vote (F42, F48)",
+      "three voters and one leader",
+      { peers: [peer(0, true), peer(1, false), peer(2, false, false)] },
+    ],
+    [
+      "a server of another version than the one that was rehearsed",
+      "each server runs the OpenBao that the evidence names",
+      { versions: ["2.4.0", "2.4.0", "2.6.2"] },
+    ],
+    [
+      "a node in a cluster of its own (F51)",
+      "every node has the source's cluster id",
+      { clusterIds: ["source", "source", "other"] },
+    ],
+    [
+      "a whole cluster that is not the source's (F51, F57)",
+      "every node has the source's cluster id",
+      { clusterIds: ["other", "other", "other"] },
+    ],
+    [
+      "content that the clients did not write, and that is gone (F40, F42)",
+      "the generated content is all there (checked without the program)",
+      { contentDifferences: ["secret/a is gone"] },
+    ],
+    [
+      "an entry that the program's own comparison has lost",
+      "no entry of the content inventory is lost or older",
+      {
+        journal: [
+          ...others,
+          done("compare-verify", { equal: 4, lost: 1, regressed: 0, changed: 0, sameDigest: true }),
+        ],
+      },
+    ],
+    [
+      "an entry that was not carried over (F16, F18)",
+      "the Raft store equals the file storage, entry by entry",
+      { journal: [...WELL.journal, done("carry", { entries: 5, copied: 4 })] },
+    ],
+    [
+      "an entry that has changed (F2, F13)",
+      "the content digests before and after are equal",
+      {
+        journal: [
+          ...others,
+          done("compare-verify", { equal: 4, lost: 0, regressed: 0, changed: 1, sameDigest: true }),
+        ],
+      },
+    ],
+    [
+      "a server with another seal than the source's (F24)",
+      "each server has the source's seal",
+      { seals: ["shamir, 1 of 1", "static, 3 of 5"] },
+    ],
+    ["a server that started to serve twice", "each server started to serve once", { starts: [1, 2, 1] }],
+    ["a second run that changes something", "a second pulumi up changes nothing", {}, false],
+  ];
+  for (const [title, claim, outcome, noChange] of cases)
+    it(`does not hold for ${title}`, () => assert.deepEqual(broken(outcome, noChange), [claim]));
+});
+
+describe("what a rehearsal that restores a snapshot at hand is held against", () => {
+  const lost = { inWindow: 3, expected: [1, 2, 3], unexpected: [] };
+  const restored: Partial<Outcome> = {
+    sourceId: "source",
+    givenUp: lost,
+    starts: [2, 1, 1],
+    journal: [
+      done("snapshot", { sha256: "a", keyProved: true }),
+      done("restore", { sha256: "a" }),
+      ...WELL.journal.filter(({ step }) => step === "compare-verify"),
+    ],
+  };
+  const brokenIn = (outcome: Partial<Outcome>) => broken({ ...restored, ...outcome }, true, "restore-file");
+  const since = "only writes that came after the snapshot are lost";
+
+  it("holds where all that was written since the snapshot is gone, and no more", () =>
+    assert.deepEqual(brokenIn({}), []));
+
+  it("does not hold for a server that went on with the old store (F56)", () =>
+    assert.deepEqual(brokenIn({ givenUp: { ...lost, expected: [1] } }), [since]));
+
+  it("does not hold for a cluster that is not the one of the snapshot (F29, F57)", () =>
+    assert.deepEqual(brokenIn({ sourceId: "another" }), ["every node has the source's cluster id"]));
+
+  it("does not hold for another snapshot than the one that was proved (F64)", () =>
+    assert.deepEqual(brokenIn({ journal: [...restored.journal!, done("restore", { sha256: "b" })] }), [
+      "the snapshot at hand was restored, and the stored key opens it",
+    ]));
+
+  it("tells a campaign's summary which broken claims are losses (F23)", () => {
+    const outcome = {
+      ...WELL,
+      ...restored,
+      givenUp: { ...lost, unexpected: [4] },
+      starts: [1, 1, 2],
+      acknowledged: { checked: 9, lost: [4], wrong: [] },
+    };
+    const failures = unheldWords(claimsOf(outcome, LOAD, true, evidence(AT), "restore-file"));
+    assert.equal(failures.length, 3, failures.join("\n"));
+    const result = { stages: [], planned: "", failures, acknowledged: 9, calls: [] };
+    const campaign = {
+      seed: "1",
+      path: { carry: "restore-file", cleanup: false },
+      smallVolumes: false,
+    } as const;
+    assert.match(summaryOf([{ run: 1, seconds: 5, result }], campaign).join("\n"), /lost: 2, leaked: 0 /);
+  });
+});

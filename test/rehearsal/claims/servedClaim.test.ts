@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import type { JournalEntry } from "../../../components/cluster/journal";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog";
+import { servedClaim } from "../../../rehearsal/claims/servedClaim";
+
+type Span = readonly [fromSeconds: number, toSeconds: number];
+
+/** What a client prints in a minute in which the Ingress changes at 10 s, and the old server answers until 17 s. */
+function log(cutOff: readonly Span[], roads: Record<number, string> = { 0: "bao", 10: "bao-active" }) {
+  const within = (spans: readonly Span[], ms: number) =>
+    spans.some(([a, b]) => ms > a * 1000 && ms < b * 1000);
+  const down: Span = [17, 25];
+  const lines: object[] = Object.entries(roads).map(([at, service]) => ({
+    o: "road",
+    s: Number(at) * 1000,
+    address: `${service}.openbao.svc:8200`,
+  }));
+  for (let s = 0; s < 60_000; s += 100) {
+    lines.push({ o: "W", n: s, t: 1, s, e: s + 10, ok: !within([down, ...cutOff], s), c: 0 });
+    if (!within([down], s)) lines.push({ o: "up", s });
+  }
+  return parseLoadLog(lines.map((line) => JSON.stringify(line)));
+}
+
+function entry(step: string, seconds: number, beat: JournalEntry["beat"] = "done"): JournalEntry {
+  return { time: new Date(seconds * 1000).toISOString(), holder: "tester", step, beat, observed: {} };
+}
+
+const STOP = [entry("stop", 8, "act"), entry("stop", 18)];
+
+describe("the claim that clients behind the Ingress were served until the stop", () => {
+  it("holds when the new Service takes a second to lead to the server", () => {
+    const { holds, seen } = servedClaim(log([[10, 11]]), STOP);
+    assert.equal(
+      seen,
+      "61 writes through bao-active in the server's last 7.0 s, at most 1.0 s without one (allowed: 3.0 s)",
+    );
+    assert.equal(holds, true);
+  });
+
+  it("fails when the new Service has no endpoint until the server is on Raft", () => {
+    const { holds, seen } = servedClaim(log([[10, 25]]), STOP);
+    assert.match(
+      seen,
+      /^0 writes through bao-active in the server's last 7\.0 s, at most 7\.0 s without one/,
+    );
+    assert.equal(holds, false);
+  });
+
+  it("fails when it never gets one, however soon the server stops", () =>
+    assert.equal(servedClaim(log([[16, 25]], { 0: "bao", 16: "bao-active" }), STOP).holds, false));
+
+  it("fails when it gets its endpoint late, or loses it before the stop", () => {
+    assert.equal(servedClaim(log([[10, 15]]), STOP).holds, false);
+    assert.equal(servedClaim(log([[12, 25]]), STOP).holds, false);
+  });
+
+  it("takes the stop that a later run found, and not the runs that found it again", () => {
+    const journal = [entry("stop", 19, "found"), entry("stop", 40, "found")];
+    assert.equal(servedClaim(log([]), journal).holds, true);
+  });
+
+  it("judges the move after a rollback, too, and not the rollback's own outage", () => {
+    const journal = [...STOP, entry("rollback-resume", 40), entry("stop", 59)];
+    assert.equal(servedClaim(log([[30, 38]]), journal).holds, true);
+    assert.equal(servedClaim(log([[50, 60]]), journal).holds, false);
+  });
+
+  it("proves nothing without a stop, or without an Ingress", () => {
+    assert.equal(servedClaim(log([]), []).holds, false);
+    assert.equal(servedClaim(log([], {}), STOP).holds, false);
+  });
+});

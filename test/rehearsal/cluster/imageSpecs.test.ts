@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ENTRYPOINT } from "../../../rehearsal/cluster/imageSpecs";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("the entry point of the rehearsal's OpenBao image", () => {
+  let folder: string;
+  beforeEach(async () => {
+    folder = tempFolder("entry");
+    writeFileSync(join(folder, "entrypoint.sh"), ENTRYPOINT);
+    // Each tool tells how it was called; `stat` finds folders of root.
+    const tool = (name: string, text: string) =>
+      writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+    tool("id", 'echo "$USER_ID"');
+    tool("stat", "echo 0");
+    for (const name of ["bao", "chown", "su"]) tool(name, `printf '%s|' ${name} "$@"; echo`);
+  });
+
+  const run = (user: number, env: Record<string, string>, ...command: string[]) =>
+    execFileSync("/bin/sh", [join(folder, "entrypoint.sh"), ...command], {
+      env: { PATH: `${folder}:/usr/bin:/bin`, USER_ID: String(user), ...env },
+      encoding: "utf8",
+    })
+      .trim()
+      .split("\n");
+  const CHART = { SKIP_CHOWN: "true" };
+  const AS_OPENBAO = 'su|-p|-s|/bin/sh|-c|exec "$@"|--|openbao|sh|bao|server|-config=/a b|';
+
+  it("starts the server of a pod that runs as root as user openbao", async () => {
+    assert.deepEqual(run(0, CHART, "bao", "server", "-config=/a b"), [AS_OPENBAO]);
+  });
+
+  it("gives that user the image's own folders first, where the chart does not forbid it", async () => {
+    const chowns = ["config", "logs", "file"].map((name) => `chown|-R|openbao:openbao|/openbao/${name}|`);
+    assert.deepEqual(run(0, {}, "server", "-config=/a b"), [...chowns, AS_OPENBAO]);
+  });
+
+  it("leaves a server root that is told to stay it", async () => {
+    assert.deepEqual(run(0, { ...CHART, BAO_SKIP_DROP_ROOT: "1" }, "bao", "server"), ["bao|server|"]);
+  });
+
+  it("changes nothing for another user, or for another program", async () => {
+    assert.deepEqual(run(100, {}, "bao", "server"), ["bao|server|"]);
+    assert.deepEqual(run(0, {}, "echo", "server"), ["server"]);
+  });
+});

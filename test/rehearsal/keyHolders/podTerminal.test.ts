@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { podCommandOf } from "../../../rehearsal/keyHolders/podTerminal";
+
+describe("a key holder without a terminal on this machine", () => {
+  it("runs what the printed command runs, where it runs it", () => {
+    const command = "kubectl -n openbao exec -it bao-1 -c openbao -- bao operator unseal -tls-skip-verify";
+    const words = ["bao", "operator", "unseal", "-tls-skip-verify"];
+    assert.deepEqual(podCommandOf(command), {
+      namespace: "openbao",
+      pod: "bao-1",
+      container: "openbao",
+      words,
+    });
+  });
+
+  it("guesses nothing for another command", () => {
+    assert.throws(() => podCommandOf("kubectl exec -it bao-1 -- sh"), /expected kubectl -n NAMESPACE/);
+  });
+});

@@ -1,0 +1,225 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { textAt } from "../../../components/cluster/fields";
+import { configMap } from "../../../components/openbao/config/mergedConfig";
+import { auditDevices, listenerTls } from "../../../components/openbao/config/serverConfig";
+import { derive } from "../../../rehearsal/like/derive";
+import { parseOptions } from "../../../rehearsal/options/options";
+import { valuesOf } from "../../../rehearsal/source/sourceServer";
+import { PLAIN_CONFIG, productionOf, type Parts } from "./productionOf";
+
+const CLAIMS = ["data", "audit"].map((name) => ({ metadata: { name } }));
+const TLS = PLAIN_CONFIG.replace("tls_disable = 1", 'tls_cert_file = "/a" tls_key_file = "/b"');
+
+/** The options of the rehearsal, and the values that its source is installed with. */
+function sourceLike(parts: Parts = {}) {
+  const derived = derive(productionOf(parts), "2026-11-24");
+  const options = parseOptions([...derived.words, "--like", "prod"]);
+  const { storage, seal, hook, probe, names, tls } = options;
+  const values = valuesOf({ storage, seal, hook, probe, names, tls, like: derived.values });
+  const server = values["server"] as Record<string, unknown>;
+  const config = textAt(server, "ha", "raft", "config") ?? textAt(server, "standalone", "config") ?? "";
+  return { derived, options, server, config, listed: derived.notRehearsed.join("\n") };
+}
+
+/** A production with `secret` in every place in which somebody may have one. */
+function plantedWith(secret: string): Parts {
+  const serverConfig = `# ${secret}
+ui = "${secret}"
+cache_size = "${secret}"
+api_addr = "https://${secret}.example.org"
+plugin_directory = "/${secret}"
+"${secret}" = true
+listener "tcp" {
+  address = "${secret}:8200"
+  tls_cert_file = "/${secret}" tls_key_file = "/${secret}" tls_min_version = "${secret}"
+  http_read_timeout = ["${secret}"]
+  custom_response_headers { "default" = { "X-Key" = ["${secret}"] } }
+}
+listener "unix" { address = "/${secret}" }
+storage "file" { path = "/${secret}" }
+seal "awskms" { access_key = "${secret}" kms_key_id = "${secret}" }
+telemetry { circonus_api_token = "${secret}" }
+service_registration "consul" { token = "${secret}" }
+plugin "secret" "${secret}" { image = "${secret}" }
+audit "file" "one" { description = "${secret}" options { file_path = "/${secret}" prefix = "${secret}" format = "${secret}" } }
+audit "socket" "two" { options { address = "${secret}:514" } }
+audit "http" "three" { options { uri = "https://${secret}" headers = "${secret}" } }
+`;
+  const named = [{ name: secret, image: secret, args: [secret] }];
+  const path = `/v1/sys/health?standbyok=true&token=${secret}`;
+  return {
+    serverConfig,
+    seal: { type: secret, clusterId: secret },
+    chart: { values: { secret } },
+    config: {
+      context: secret,
+      tokenFile: `/${secret}`,
+      waivers: [{ check: "audit-room", reason: secret, expires: "2027-01-01" }],
+    },
+    labels: { [secret]: secret },
+    metadata: { labels: { secret }, annotations: { "meta.helm.sh/release-name": "bao", secret } },
+    spec: { podManagementPolicy: secret, updateStrategy: { type: secret }, serviceName: secret },
+    pod: {
+      initContainers: named,
+      imagePullSecrets: named,
+      serviceAccountName: secret,
+      hostAliases: [{ hostnames: [secret] }],
+      terminationGracePeriodSeconds: secret,
+      volumes: [{ name: secret, secret: { secretName: secret } }],
+    },
+    server: {
+      image: `${secret}.example.org/${secret}/openbao:2.4.0-9${secret}`,
+      args: [secret],
+      env: [
+        { name: "AWS_SECRET_ACCESS_KEY", value: secret },
+        { name: secret, value: "x" },
+      ],
+      envFrom: [{ secretRef: { name: secret } }],
+      volumeMounts: [{ name: secret, mountPath: `/${secret}` }],
+      lifecycle: { postStart: { exec: { command: ["sh", "-c", `bao operator unseal ${secret}`] } } },
+      readinessProbe: { httpGet: { path, httpHeaders: [{ value: secret }] }, periodSeconds: secret },
+      livenessProbe: { httpGet: { path }, exec: { command: [secret] } },
+    },
+  };
+}
+
+describe("a source like production", () => {
+  it("has no credential, wherever production has one, in HCL and in JSON", () => {
+    const secrets = fc.stringMatching(/^[a-z][0-9][a-zA-Z0-9]{14,30}$/);
+    fc.assert(
+      fc.property(secrets, fc.boolean(), (secret, asJson) => {
+        const parts = plantedWith(secret);
+        const serverConfig = asJson ? JSON.stringify(configMap(parts.serverConfig!)) : parts.serverConfig;
+        const all = JSON.stringify(sourceLike({ ...parts, serverConfig }));
+        assert.ok(!all.toLowerCase().includes(secret.toLowerCase()));
+      }),
+      { seed: 1, numRuns: 10 },
+    );
+  });
+
+  it("lists by name or number all that it has left out", () => {
+    const { listed } = sourceLike(plantedWith("s3cr3tOfProduction"));
+    for (const left of [
+      "the key service of the seal: the source has a static seal",
+      "server config: ui, cache_size, api_addr, plugin_directory, telemetry, plugin, 1 with other names",
+      "listener: tls_min_version, http_read_timeout, custom_response_headers",
+      "audit devices: prefix, format, address, uri, headers",
+      "1 more listener",
+      "the storage's path",
+      "environment variables: AWS_SECRET_ACCESS_KEY, 1 with other names",
+      "the liveness probe",
+      "postStart hook",
+      "envFrom",
+      "1 sidecar",
+      "1 more mount",
+    ])
+      assert.ok(listed.includes(left), `${left} in\n${listed}`);
+  });
+
+  it("has each part of the plan, and the harmless settings", () => {
+    const audit =
+      'audit "file" "a/" { options { file_path = "stdout" hmac_accessor = false } }\naudit "socket" "b" {}';
+    const path = "/v1/sys/health?standbyok=true&sealedcode=204";
+    const { derived, options, server, config } = sourceLike({
+      serverConfig: `ui = false\n${TLS.replace("{", '{ tls_min_version = "tls13"')}${audit}`,
+      config: { unseal: "people", replicas: 5, performanceMultiplier: 2 },
+      spec: { podManagementPolicy: "Parallel", volumeClaimTemplates: CLAIMS },
+      labels: { "helm.sh/chart": "openbao-0.28.1_1a2b" },
+      server: {
+        image: "mirror.example.org/openbao-ubi:2.5.5-corp1",
+        readinessProbe: { httpGet: { path }, periodSeconds: 2 },
+      },
+    });
+    assert.deepEqual(
+      [derived.openbao, derived.chart, derived.config.performanceMultiplier],
+      ["2.5.5", "0.28.1", 2],
+    );
+    const { delivery, names, replicas, seal, keys } = options;
+    assert.deepEqual([delivery, names.helm, replicas, keys], ["helm", "bao", 5, 2000]);
+    assert.deepEqual(seal, { kind: "people", shares: 5, threshold: 3 });
+    assert.deepEqual(auditDevices(config), [
+      { type: "file", path: "a/", file_path: "stdout" },
+      { type: "socket", path: "b" },
+    ]);
+    assert.equal(listenerTls(config).enabled, true);
+    assert.match(config, /^ui = false[^]*tls_min_version = "tls13"[^]*hmac_accessor = "false"/);
+    assert.deepEqual(server["readinessProbe"], { enabled: true, path, periodSeconds: 2 });
+    assert.deepEqual([server["podManagementPolicy"], server["affinity"]], ["Parallel", ""]);
+    assert.equal(textAt(server, "image", "repository"), "openbao/openbao-ubi");
+  });
+
+  it("has no audit device, audit volume, probe path or hook where production has none", () => {
+    const { server, config } = sourceLike();
+    assert.deepEqual(auditDevices(config), []);
+    assert.deepEqual([server["readinessProbe"], server["postStart"]], [{ enabled: true }, undefined]);
+    assert.deepEqual(server["auditStorage"], { enabled: false, size: "1Gi" });
+  });
+
+  for (const [what, parts, words] of [
+    ["a KMS", { seal: { type: "gcpckms" } }, "--seal static"],
+    ["a transit seal", { seal: { type: "transit" } }, "--seal transit"],
+    [
+      "a silent server with a KMS",
+      { seal: null, serverConfig: `${PLAIN_CONFIG}seal "awskms" {}` },
+      "--seal static",
+    ],
+    ["a silent server with people", { seal: null, config: { unseal: "people" } }, "--seal people:5/3"],
+    [
+      "a short hook",
+      { server: { lifecycle: { postStart: { exec: { command: ["sleep 5; unseal"] } } } } },
+      "shamir:5/3 --hook once",
+    ],
+    [
+      "a long hook",
+      { server: { lifecycle: { postStart: { exec: { command: ["sleep 90; unseal"] } } } } },
+      "--hook retry",
+    ],
+    ["another tool", { config: { delivery: "external" } }, "--delivery external --carry"],
+    ["stage harden", { config: { harden: { rootToken: "revoke" } } }, "--harden static"],
+    ["a floating tag", { server: { image: "openbao:2.5" }, seal: { version: "2.5.5" } }, "--openbao 2.5.5"],
+    ["a very large store", { entries: 9_000_000 }, "--keys 200000"],
+  ] as const)
+    it(`follows ${what}`, () => assert.match(sourceLike(parts).derived.words.join(" "), new RegExp(words)));
+
+  it("is on Raft, with production's audit devices, for a data path that starts there", () => {
+    const serverConfig = `${PLAIN_CONFIG.replace("file", "raft")}audit "file" "log" {}`;
+    const { options, config } = sourceLike({
+      serverConfig,
+      config: { carry: "none", snapshot: { file: "a.snap" } },
+    });
+    assert.deepEqual([options.carry, options.storage, options.randomIds], ["none", "raft", true]);
+    assert.match(config, /storage "raft"[^]*audit "file" "log"/);
+  });
+
+  it("is on file storage for a production that has moved from there already", () => {
+    assert.equal(sourceLike({ serverConfig: PLAIN_CONFIG.replace("file", "raft") }).options.storage, "file");
+  });
+
+  it("has the waivers that still count, but for that of the evidence", () => {
+    const waivers = [
+      ["audit-room", "2026-11-24"],
+      ["clock-skew", "2026-11-23"],
+      ["rehearsal-evidence", "2027-01-01"],
+    ].map(([check, expires]) => ({ check, expires, reason: "known" }));
+    assert.deepEqual(
+      sourceLike({ config: { waivers } }).derived.config.waivers.map(({ check }) => check),
+      ["audit-room"],
+    );
+  });
+
+  for (const [what, parts, why] of [
+    ["no claim template for the data", { spec: { volumeClaimTemplates: [] } }, /volume claim templates/],
+    ["a probe by TCP", { server: { readinessProbe: { tcpSocket: {} } } }, /tcpSocket/],
+    ["another chart", { labels: { "helm.sh/chart": "vault-0.29.2" } }, /official chart/],
+    ["audit by syslog", { serverConfig: `${PLAIN_CONFIG}audit "syslog" "s" {}` }, /audit device 1/],
+    [
+      "a template in an audit path",
+      { serverConfig: `${PLAIN_CONFIG}audit "file" "a b{" {}` },
+      /audit device 1/,
+    ],
+    ["no version", { server: { image: "openbao:latest" }, seal: null }, /no whole version/],
+  ] as const)
+    it(`is refused at once for ${what}: its evidence would not count`, () =>
+      assert.throws(() => sourceLike(parts), why));
+});

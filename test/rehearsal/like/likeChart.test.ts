@@ -1,0 +1,65 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { chartDigest, chartIn, likeChart } from "../../../rehearsal/like/likeChart";
+import { STAND_IN_CHARTS } from "../../../rehearsal/source/sourceChart";
+import { tempFolder } from "../../support/tempFolder";
+
+const RELEASED = {
+  templates: [{ name: "templates/a.yaml", data: btoa("kind: A") }],
+  values: { a: 1, b: { c: "d" } },
+};
+const KNOWN = { "1.2.3": chartDigest(RELEASED) };
+
+describe("the chart of a source like production", () => {
+  const { PATH } = process.env;
+  let runDir: string;
+  const helm = (pull: string) =>
+    writeFileSync(
+      join(runDir, "helm"),
+      `#!/bin/sh\n[ "$1" != version ] || { echo v4.2.0; exit; }\n${pull}\n`,
+      { mode: 0o755 },
+    );
+  const chartFor = (recorded?: Record<string, unknown>) =>
+    likeChart("1.2.3", recorded, runDir, () => undefined, KNOWN);
+  beforeEach(() => {
+    process.env["PATH"] = runDir = tempFolder("run");
+    helm('echo "$*"');
+  });
+  afterEach(() => (process.env["PATH"] = PATH));
+
+  it("is the recorded one if that is a known release, without its other files and metadata", async () => {
+    const more = {
+      metadata: { description: "planted", appVersion: "v2.4.0" },
+      files: [{ name: "planted", data: "" }],
+    };
+    const folder = (await chartFor({ ...RELEASED, values: { b: { c: "d" }, a: 1, e: null }, ...more }))!;
+    assert.deepEqual(readdirSync(folder).sort(), ["Chart.yaml", "templates", "values.yaml"]);
+    assert.deepEqual(chartIn(folder)["metadata"], {
+      apiVersion: "v2",
+      name: "openbao",
+      version: "1.2.3",
+      appVersion: "v2.4.0",
+    });
+  });
+
+  it("is pulled if somebody has edited a default or a template, or if Helm has no record", async () => {
+    const templates = [{ name: "templates/a.yaml", data: btoa("key: planted") }];
+    for (const recorded of [{ ...RELEASED, values: { a: "planted" } }, { ...RELEASED, templates }, undefined])
+      assert.match((await chartFor(recorded))!, /openbao-1\.2\.3\.tgz$/);
+    assert.deepEqual(readdirSync(join(runDir, "official-chart")), []);
+    assert.match(
+      readFileSync(join(runDir, "helm-pull.log"), "utf8"),
+      /^pull openbao --repo \S+ --version 1\.2\.3$/m,
+    );
+  });
+
+  it("says what to give if it cannot be pulled", async () => {
+    helm("exit 1");
+    await assert.rejects(chartFor(), /\n {2}helm pull openbao .*\n.* --chart openbao-1\.2\.3\.tgz$/);
+  });
+
+  it("is the stand-in for a production that runs the stand-in", async () => {
+    assert.equal(await chartFor(chartIn(join(STAND_IN_CHARTS, "openbao"))), undefined);
+  });
+});

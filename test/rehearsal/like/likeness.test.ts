@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readEvidenceFile } from "../../../components/run/evidence/evidenceFile";
+import { Likeness, likenessOf, SAME_CLUSTER } from "../../../rehearsal/like/likeness";
+import { FakeKube } from "../../support/fakes/fakeKube";
+import { evidence } from "../../support/fixtures/evidenceBuilder";
+import { tempFolder } from "../../support/tempFolder";
+import { productionOf, type Parts } from "./productionOf";
+
+describe("rehearse --like", () => {
+  let folder: string;
+  let lines: string[];
+  const log = (line: string) => void lines.push(line);
+  const like = (parts?: Parts) => new Likeness("acme/prod", productionOf(parts), folder, log);
+  beforeEach(() => {
+    folder = tempFolder("project");
+    lines = [];
+  });
+
+  it("reads nothing without the option, and refuses wrong words before it reads a cluster", async () => {
+    const ask = (...words: string[]) => likenessOf(words, log, folder);
+    writeFileSync(join(folder, "Pulumi.dev.yaml"), readFileSync(join(__dirname, "../../../Pulumi.dev.yaml")));
+    assert.equal(await ask("--keys", "20"), undefined);
+    await assert.rejects(ask("--like"), /No stack is named/);
+    await assert.rejects(ask("--like", "../prod"), /is no name of a stack/);
+    await assert.rejects(ask("--like=prod"), /There is no Pulumi\.prod\.yaml/);
+    await assert.rejects(ask("--like", "dev"), /is a rehearsal itself/);
+    await assert.rejects(
+      ask("--replicas", "1", "--like", "prod", "--tls"),
+      /with --replicas, --tls: .*leave it out/,
+    );
+  });
+
+  it("derives the values again until the user changes their file, and then takes that", () => {
+    const file = join(folder, "rehearsal.prod.values.yaml");
+    const policy = (parts?: Parts) =>
+      (like(parts).values["server"] as Record<string, unknown>)["podManagementPolicy"];
+    assert.deepEqual(like().values, like().derived.values);
+    assert.equal(policy({ spec: { podManagementPolicy: "Parallel" } }), "Parallel");
+    writeFileSync(file, `${readFileSync(file, "utf8")}# mine\n`);
+    assert.equal(policy(), "Parallel");
+    assert.match(lines.at(-1)!, /^you have changed rehearsal\.prod\.values\.yaml/);
+    rmSync(file);
+    assert.equal(policy(), "OrderedReady");
+  });
+
+  it("refuses production's cluster by the uid of its server, and the switch of the tests never reaches its namespace", async () => {
+    const cluster = (namespace: string, uid: string) =>
+      new FakeKube().put(`/apis/apps/v1/namespaces/${namespace}/statefulsets/bao-openbao`, {
+        metadata: { uid },
+      });
+    await like().refuseSameCluster(new FakeKube(), {});
+    await like().refuseSameCluster(cluster("vault", "uid-2"), {});
+    await assert.rejects(
+      like().refuseSameCluster(cluster("vault", "uid-1"), {}),
+      /is the one of stack acme\/prod/,
+    );
+    await like().refuseSameCluster(cluster("vault", "uid-1"), { [SAME_CLUSTER]: "1" });
+    const inOurs = like({ config: { namespace: "openbao" } });
+    await assert.rejects(
+      inOurs.refuseSameCluster(cluster("openbao", "uid-1"), { [SAME_CLUSTER]: "1" }),
+      /is the one of/,
+    );
+  });
+
+  it("refuses another version than production's, whose evidence would not count", () => {
+    const parts = (openbao: string, version: string) => ({
+      openbao: { version: openbao },
+      chart: { version, charts: "", standIn: false },
+    });
+    like().refuseOtherVersions(parts("2.4.0", "0.29.2"));
+    assert.throws(
+      () => like().refuseOtherVersions(parts("2.6.2", "0.29.2")),
+      /--openbao: found version 2\.6\.2; expected 2\.4\.0/,
+    );
+    assert.throws(
+      () => like().refuseOtherVersions(parts("2.4.0", "0.29.1")),
+      /--chart: found version 0\.29\.1/,
+    );
+  });
+
+  it("leaves the evidence where the gate reads it", () => {
+    const made = evidence("2026-11-24T08:30:00.000Z");
+    like().handOver(made);
+    assert.deepEqual(readEvidenceFile(folder, "prod"), { evidence: made });
+  });
+});

@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import type { JournalEntry } from "../../../components/cluster/journal";
+import { onRaftBetween, sinceSnapshot, splitLost } from "../../../rehearsal/load/lostByRollback";
+import type { LoadLog } from "../../../rehearsal/load/loadLog";
+
+const entry = (second: number, step: string, beat: JournalEntry["beat"]): JournalEntry => ({
+  time: new Date(second * 1000).toISOString(),
+  holder: "me",
+  step,
+  beat,
+  observed: {},
+});
+const JOURNAL = [
+  entry(10, "stop", "done"),
+  entry(20, "rollback-stop", "done"),
+  entry(25, "rollback-resume", "done"),
+  entry(40, "stop", "done"),
+];
+/** One acknowledged write a second; its sequence number is the second. */
+const LOG: LoadLog = {
+  prefix: "p",
+  attempts: [5, 15, 19, 30, 50].map((second) => ({
+    op: "write",
+    sequence: second,
+    try: 1,
+    startMs: second * 1000,
+    endMs: second * 1000,
+    ok: true,
+    code: 200,
+  })),
+};
+
+describe("writes lost by the restore of a snapshot at hand", () => {
+  it("are those that the old store took: each later one that is gone is a loss (hazard F30)", () => {
+    const journal = [...JOURNAL, entry(45, "set-aside", "done"), entry(55, "restore", "done")];
+    assert.deepEqual(splitLost(LOG, [5, 15, 19, 30, 50], sinceSnapshot(journal)), {
+      inWindow: 4,
+      expected: [5, 15, 19, 30],
+      unexpected: [50],
+    });
+    assert.throws(() => sinceSnapshot([]), /when the old store was set aside/);
+  });
+});
+
+describe("writes lost by a rollback", () => {
+  it("are those between the two stops of the move that was taken back, not of the one after", () =>
+    assert.deepEqual(onRaftBetween(JOURNAL), { fromMs: 10_000, toMs: 20_000 }));
+
+  it("are the same where a stop died before it could say so, and the next run found it done (F1)", () => {
+    const found = [entry(20, "rollback-stop", "found"), entry(22, "rollback-stop", "found")];
+    const journal = [JOURNAL[0]!, ...found, ...JOURNAL.slice(2)];
+    assert.deepEqual(onRaftBetween(journal), { fromMs: 10_000, toMs: 20_000 });
+  });
+
+  it("are none while no rollback has ended", () => {
+    assert.equal(onRaftBetween(JOURNAL.slice(0, 2)), undefined);
+    assert.deepEqual(splitLost(LOG, [15], undefined).unexpected, [15]);
+  });
+
+  it("are told from a loss outside of that time (hazard F68)", () =>
+    assert.deepEqual(splitLost(LOG, [5, 15, 30], onRaftBetween(JOURNAL)), {
+      inWindow: 2,
+      expected: [15],
+      unexpected: [5, 30],
+    }));
+});

@@ -1,0 +1,102 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { parseOptions } from "../../../rehearsal/options/options";
+import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
+import { USAGE } from "../../../rehearsal/options/usage";
+import {
+  HELM_RELEASE_FILE,
+  helmValuesText,
+  PLATFORM_TREE,
+  releaseText,
+} from "../../../rehearsal/source/platformFiles";
+
+describe("the rehearsal's options", () => {
+  it("have defaults for a plain run", () => {
+    const { keys, seed, carry, delivery, kill, rollback, context } = parseOptions([]);
+    assert.deepEqual(
+      [keys, seed, carry, delivery, kill, rollback, context],
+      [1000, "1", "migrate", "flux", false, undefined, undefined],
+    );
+  });
+
+  it("are refused all at once, each by its name and what is expected, with the list of all", () => {
+    const wrong = ["--keys", "9", "--seed", "a b", "--carry", "x", "--rollback", "land", "--sops"];
+    assert.throws(
+      () => parseOptions(wrong),
+      ({ message }: Error) =>
+        ["--keys", "--seed", "--carry", "--rollback", "--sops"].every((flag) =>
+          message.split("\n").some((line) => line.startsWith(`${flag} `) && line.includes(": ")),
+        ) && message.endsWith(USAGE),
+    );
+  });
+
+  it("give each data path its source: only a reseed starts from either storage", () => {
+    const storage = (...args: string[]) => parseOptions(args).storage;
+    assert.deepEqual(
+      [storage(), storage("--carry", "restore-file"), storage("--carry", "reseed")],
+      ["file", "raft", "raft"],
+    );
+    assert.equal(storage("--carry", "reseed", "--storage", "file"), "file");
+    assert.throws(() => storage("--carry", "restore", "--storage", "file"), /^Error: --storage file with/);
+    assert.throws(() => parseOptions(["--lost"]), /^Error: --lost with --carry migrate: it empties a volume/);
+    assert.throws(() => storage("--carry", "reseed", "--storage", "nfs"), /--storage "nfs": expected one of/);
+  });
+
+  it("give a source on Raft the node ids of the chart's default, and no standalone in its values (I15)", () => {
+    assert.equal(parseOptions(["--random-ids", "--carry", "none"]).randomIds, true);
+    assert.throws(() => parseOptions(["--random-ids"]), /--random-ids with --storage file: only/);
+    const text = helmValuesText({ storage: "raft", randomIds: true });
+    const { server } = parse(text) as { server: { standalone?: object; ha: { raft: object } } };
+    assert.deepEqual([server.standalone, Object.keys(server.ha.raft)], [undefined, ["enabled", "config"]]);
+  });
+
+  it("give a plain Helm release its name, and the chart's default probe", async () => {
+    const options = parseOptions(["--delivery", "helm", "--release", "bao", "--probe", "exec"]);
+    assert.deepEqual(options.names, { helm: "bao", statefulSet: "bao-openbao" });
+    const { names, probe, delivery } = options;
+    const text = helmValuesText({ names, probe, delivery, storage: "raft" });
+    assert.doesNotMatch(text, /readinessProbe|counts as ready/);
+    assert.match(text, /bao-openbao-0\.bao-openbao-internal/);
+    const config = await stackConfig(options, "/run", "/run/platform", [], () => undefined);
+    assert.equal(config["release"], "bao-openbao");
+    assert.throws(() => parseOptions(["--release", "bao"]), /--release bao with --delivery flux: it names/);
+    assert.throws(
+      () => parseOptions(["--delivery", "helm", "--release", "Bao"]),
+      /--release "Bao": expected/,
+    );
+  });
+
+  it("give a source as many namespaces as asked for, and a history", () => {
+    const { namespaces, history, madeBy } = parseOptions([]);
+    assert.deepEqual([namespaces, history, madeBy], [2, "new", undefined]);
+    assert.equal(parseOptions(["--namespaces", "0"]).namespaces, 0);
+    assert.throws(() => parseOptions(["--namespaces", "21"]), /--namespaces "21": expected a whole number/);
+    assert.equal(parseOptions(["--history", "upgraded", "--made-by", "2.5.5"]).madeBy, "2.5.5");
+    assert.throws(() => parseOptions(["--made-by", "2.5.5"]), /--made-by 2\.5\.5 with --history new: leave/);
+    assert.throws(() => parseOptions(["--history", "upgraded", "--flux"]), /--flux with --history upgraded/);
+  });
+
+  it("put the HelmRelease into Flux's namespace, and another chart around OpenBao's", () => {
+    const text = readFileSync(join(PLATFORM_TREE, HELM_RELEASE_FILE), "utf8");
+    const { metadata, spec } = parse(releaseText(text, { elsewhere: true, around: true })) as {
+      metadata: { namespace: string; name: string };
+      spec: { targetNamespace: string; chart: { spec: { chart: string } }; values: { openbao: object } };
+    };
+    assert.deepEqual(Object.keys(spec.values), ["openbao"]);
+    assert.deepEqual(Object.keys(spec.values.openbao), ["injector", "server", "ui"]);
+    assert.deepEqual([spec.targetNamespace, spec.chart.spec.chart], ["openbao", "platform"]);
+    assert.deepEqual([metadata.namespace, metadata.name], ["flux-system", "secrets-store"]);
+    const refused = /^Error: --around with --delivery helm: it is for Flux/;
+    assert.throws(() => parseOptions(["--around", "--delivery", "helm"]), refused);
+  });
+
+  it("are shown when one is not known, or lacks its value", () => {
+    for (const args of [["--help"], ["--key", "10"], ["--keys"]])
+      assert.throws(
+        () => parseOptions(args),
+        ({ message }: Error) => message.endsWith(USAGE),
+      );
+  });
+});

@@ -1,0 +1,91 @@
+import assert from "node:assert/strict";
+import { parse } from "yaml";
+import { DATA_PATHS } from "../../../components/config/dataPath";
+import { parseConfig } from "../../../components/config/readConfig";
+import { parseOptions } from "../../../rehearsal/options/options";
+import { helmValuesText, type SourceVariant } from "../../../rehearsal/source/platformFiles";
+import { sealOf, sealText, shareKeys } from "../../../rehearsal/options/seal";
+import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
+
+interface Server {
+  readonly postStart?: readonly string[];
+  readonly volumes: readonly { readonly name: string }[];
+  readonly volumeMounts: readonly { readonly name: string }[];
+  readonly extraSecretEnvironmentVars?: readonly object[];
+  readonly standalone: { readonly config: string };
+  readonly ha?: { readonly raft: { readonly config: string } };
+}
+
+function serverWith(seal: string, variant: SourceVariant = {}): Server {
+  const text = helmValuesText({ seal: sealOf(seal)!, ...variant });
+  return (parse(text) as { server: Server }).server;
+}
+
+describe("the seal of a rehearsed source", () => {
+  it("is one that OpenBao can have", () => {
+    const texts = ["shamir:1/1", "shamir:5/3", "people:20/2", "static", "transit"];
+    assert.deepEqual(
+      texts.map((text) => sealText(sealOf(text)!)),
+      texts,
+    );
+    for (const text of ["", "awskms", "shamir", "shamir:5/1", "shamir:3/5", "people:21/3", "people:0/0"])
+      assert.throws(
+        () => parseOptions(["--seal", text]),
+        /^Error: --seal ".*": expected static, transit, sha/,
+      );
+  });
+
+  it("opens by the hook where the key Secret has the shares: as many as are needed are given, one after another", () => {
+    for (const hook of ["retry", "once"] as const) {
+      const [, , text = ""] = serverWith("shamir:5/3", { hook }).postStart ?? [];
+      const given = [...text.matchAll(/bao write \S+ sys\/unseal key=@(\S+)/g)].map(([, from]) => from);
+      assert.match(text, /^ *key=\/openbao\/unseal\/unseal-key-1$/m);
+      assert.deepEqual(given, ['"$key"', "/openbao/unseal/unseal-key-2", "/openbao/unseal/unseal-key-3"]);
+    }
+  });
+
+  it("leaves no hook and no key in the pod where people or the server itself open it, or where none is wanted", () => {
+    const without = [
+      serverWith("shamir:1/1", { hook: "none" }),
+      ...["people:5/3", "static"].map((one) => serverWith(one)),
+    ];
+    for (const { postStart, volumes, volumeMounts } of without) {
+      assert.equal(postStart, undefined);
+      assert.equal(JSON.stringify([volumes, volumeMounts]).includes("unseal"), false);
+    }
+  });
+
+  it("is in the server's config with auto-unseal, on file storage and on Raft, and its key is not", () => {
+    assert.match(serverWith("static").standalone.config, /seal "static" \{[^}]*current_key += "file:\/\/\//);
+    const { ha, extraSecretEnvironmentVars: variables } = serverWith("transit", { storage: "raft" });
+    assert.match(ha?.raft.config ?? "", /seal "transit" \{[^}]*address/);
+    assert.doesNotMatch(ha?.raft.config ?? "", /token +=/);
+    assert.equal(variables?.length, 1);
+  });
+
+  it("is told to the program in keys that its config takes", async () => {
+    for (const seal of ["shamir:1/1", "shamir:5/3", "people:5/3", "static", "transit"]) {
+      const options = parseOptions(["--seal", seal]);
+      const config = await stackConfig(options, "/run", "/run/platform", [], () => undefined);
+      const read = parseConfig({ stage: "network", ...config });
+      assert.equal("config" in read, true, JSON.stringify(read));
+    }
+    assert.deepEqual(shareKeys(sealOf("shamir:2/2")!), ["unseal-key-1", "unseal-key-2"]);
+  });
+
+  it("is refused with a data path that cannot have it, and with a hook that has no key to give", () => {
+    for (const { name, startsEmpty } of Object.values(DATA_PATHS).filter((path) => path.startsEmpty)) {
+      assert.equal(startsEmpty, true);
+      assert.throws(
+        () => parseOptions(["--carry", name, "--seal", "transit"]),
+        /--seal transit with --carry/,
+      );
+    }
+    assert.throws(() => parseOptions(["--carry", "reseed", "--seal", "shamir:3/2"]), /makes one new key/);
+    assert.throws(
+      () => parseOptions(["--seal", "people:3/2", "--hook", "once"]),
+      /--hook once with --seal people/,
+    );
+    assert.equal(parseOptions(["--carry", "none", "--seal", "static"]).hook, "none");
+  });
+});

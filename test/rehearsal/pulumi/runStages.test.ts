@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { moveThroughStages, stageWhenStill } from "../../../rehearsal/pulumi/runStages";
+import type { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
+import { evidence } from "../../support/fixtures/evidenceBuilder";
+import { FakeKube } from "../../support/fakes/fakeKube";
+
+describe("a rehearsal from Git to Git that is killed in each stage", () => {
+  it("is reviewed before land is killed, so that step resume has begun by then", async () => {
+    const calls: string[] = [];
+    const ended = { code: 0, output: "", seconds: 0 };
+    let stage = "";
+    const note = (call: string) => {
+      if (stage === "land") calls.push(call);
+    };
+    const stack = {
+      select: (name: string) => Promise.resolve(void (stage = name)),
+      stage: () => (note("stage"), Promise.resolve([ended, ended])),
+      outputs: () => Promise.resolve({ evidence: evidence("2026-11-24T10:00:00Z") }),
+      up: () => (note("up"), Promise.resolve(ended)),
+      startUp: () => (note("killed up"), { child: { exitCode: 0 }, done: Promise.resolve(ended) }),
+      cancel: () => Promise.resolve(),
+    } as unknown as PulumiStack;
+    await moveThroughStages(
+      stack,
+      new FakeKube(),
+      { kill: true, rollback: undefined, carry: "migrate" },
+      () => undefined,
+      () => Promise.resolve(note("reviewed")),
+    );
+    assert.deepEqual(calls, ["up", "reviewed", "killed up", "stage"]);
+  });
+});
+
+describe("a stage that the gate has stopped", () => {
+  const SILENT =
+    "- token-rights: could not be checked: the token's capabilities: no answer within 2500 ms\n    Expected: a token";
+  async function tries(findings: string, warnings = "") {
+    let count = 0;
+    const output = `Fix these first:\n${findings}\n\nWarnings, which stop nothing:\n${warnings}\n\n`;
+    const stage = async () => (count++, [{ code: 10, seconds: 1, output }] as const);
+    const [run] = await stageWhenStill({ stage }, 0, () => undefined);
+    assert.equal(run.code, 10);
+    return count;
+  }
+
+  it("is tried three more times if the gate only got no answer, and never after a finding", async () => {
+    assert.equal(await tries(SILENT), 4);
+    assert.equal(await tries(`- changed since the preview: check token-rights: UNKNOWN\n${SILENT}`), 4);
+    assert.equal(await tries(`${SILENT}\n- storage-class: none`), 1);
+    assert.equal(await tries("- storage-class: none", SILENT), 1);
+  });
+});

@@ -1,0 +1,189 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { KubeClient } from "../../../components/cluster/kubeClient";
+import { STAGES, type Stage } from "../../../components/config/configSchema";
+import { reseedReport } from "../../../rehearsal/scenarios/reseed";
+import { moveThroughStages, StageFailed } from "../../../rehearsal/pulumi/runStages";
+import type { RehearsalOptions } from "../../../rehearsal/options/options";
+import type { Claim } from "../../../rehearsal/claims/claim";
+import type { PulumiRun, PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
+import { failedReport } from "../../../rehearsal/report/failedReport";
+import { stagesClaim } from "../../../rehearsal/claims/runClaims";
+import { finishRun, writeReport } from "../../../rehearsal/report/finishRun";
+import { verdict } from "../../../rehearsal/report/runReport";
+import { evidence, PLAN } from "../../support/fixtures/evidenceBuilder";
+import { FakeKube } from "../../support/fakes/fakeKube";
+import { tempFolder } from "../../support/tempFolder";
+
+const GOOD: PulumiRun = { code: 0, seconds: 1, output: "    + 3 created\n" };
+const BAD: PulumiRun = { code: 255, seconds: 1, output: "the voters are two [I7]\n" };
+
+/** What a run that is to be killed has, and has ended by itself before. */
+const KILLED = {
+  startUp: () => ({ child: { exitCode: 0 }, done: Promise.resolve(GOOD) }),
+  cancel: () => Promise.resolve(),
+};
+
+const FACTS = {
+  title: "t",
+  startedAt: "2026-01-01T00:00:00.000Z",
+  keys: 10,
+  seed: "1",
+  machine: "m",
+  versions: { openbao: "2.6.2" },
+};
+
+/** A stack of which `pulumi up` fails from the stage `failing` on, and that exports the evidence of `passed`. */
+function stackThatFails(failing: string, passed: readonly Stage[] = STAGES): PulumiStack {
+  let stage = "";
+  const stack = {
+    select: (name: string) => Promise.resolve(void (stage = name)),
+    stage: () => Promise.resolve([GOOD, stage === failing ? BAD : GOOD]),
+    outputs: () => Promise.resolve({ evidence: evidence("2026-01-01T00:00:00.000Z", PLAN, passed) }),
+    up: () => Promise.resolve(GOOD),
+  };
+  return stack as unknown as PulumiStack;
+}
+
+async function failureOf(failing: string, passed?: readonly Stage[]): Promise<StageFailed> {
+  const how = { kill: false, carry: "migrate" } as const;
+  const moved = moveThroughStages(stackThatFails(failing, passed), {} as KubeClient, how, () => undefined);
+  return await moved.then(
+    () => assert.fail("a failed stage was taken for passed"),
+    (error: unknown) => {
+      assert.ok(error instanceof StageFailed);
+      return error;
+    },
+  );
+}
+
+describe("a rehearsal of which a stage fails", () => {
+  const load = { prefix: "", attempts: [] };
+
+  it("names the stage, and keeps what passed before it", async () => {
+    const failed = await failureOf("cutover");
+    assert.equal(failed.stage, "cutover");
+    assert.deepEqual(
+      failed.before.map((stage) => stage.name),
+      ["network", "backup"],
+    );
+    assert.match(failed.message, /pulumi up of stage cutover ended with 255:\nthe voters are two/);
+  });
+
+  it("takes a stage that exports no evidence for failed: production would refuse it", async () => {
+    const failed = await failureOf("none", ["network", "backup"]);
+    assert.equal(failed.stage, "cutover");
+    assert.match(
+      failed.message,
+      /stage cutover passed and exported no evidence of it: found network, backup/,
+    );
+  });
+
+  it("is begun anew where the cluster still changes after a kill, and only there", async () => {
+    const moved = {
+      ...BAD,
+      output: "Updating (dev):\n- changed since the preview: pod openbao-0: uid b",
+    };
+    for (const kill of [true, false]) {
+      let runs = 0;
+      const stack = Object.assign(stackThatFails("none"), {
+        stage: () => Promise.resolve([GOOD, ++runs === 1 ? moved : GOOD]),
+        ...KILLED,
+      });
+      const how = { kill, carry: "migrate", until: "network" } as const;
+      const ended = moveThroughStages(stack, new FakeKube(), how, () => undefined);
+      if (kill) assert.equal((await ended).length, 1);
+      else await assert.rejects(ended, /changed since the preview/);
+    }
+  });
+
+  it("is one that goes on, or is silent, with one key share too few (F24)", async () => {
+    const move = async (inVain: PulumiRun) => {
+      let isOneAway = false;
+      const up = () => Promise.resolve(isOneAway ? inVain : { ...GOOD, output: "    3 unchanged\n" });
+      const stack = Object.assign(stackThatFails("none"), { up, ...KILLED });
+      const withoutOne = <T>(work: () => Promise<T>) => {
+        isOneAway = true;
+        return work().finally(() => (isOneAway = false));
+      };
+      const how = { kill: true, carry: "migrate", until: "cutover", keyHolders: { withoutOne } } as const;
+      const said: string[] = [];
+      await moveThroughStages(stack, new FakeKube(), how, (line) => void said.push(line));
+      return said.join("\n");
+    };
+    const why = "waited 120 s for people to unseal openbao-0 (run `pulumi up` again)";
+    const output = `error: exit status 11: running "unseal":\n{"why":"${why}"}\n`;
+    assert.ok(
+      (await move({ ...BAD, output })).includes(
+        `cutover: one key share was missing, and the run ended with: ${why}`,
+      ),
+    );
+    await assert.rejects(move(GOOD), /with too few key shares, pulumi up ended with 0/);
+    await assert.rejects(move(BAD), /with too few key shares, pulumi up ended with 255: the voters are two/);
+  });
+
+  it("has a report that says so: a run without a report would look like one that was never made", async () => {
+    const failed = await failureOf("network");
+    const journal = [{ time: "2026-01-01T00:00:01.000Z", step: "network-probe", beat: "act" }];
+    const report = failedReport({ facts: { ...FACTS, standIns: [] }, failed, load, journal });
+    assert.equal(verdict(report), "failed");
+    const dir = tempFolder("failed");
+    const paths = await writeReport(report, dir);
+    const text = readFileSync(paths.markdown, "utf8");
+    assert.match(text, /every stage passed \| FAILS \| stage network failed: pulumi up of stage network/);
+    assert.match(text, /network-probe/);
+    assert.doesNotMatch(text, /NaN|1970/);
+    const page = readFileSync(paths.html, "utf8");
+    assert.match(page, /stage network failed/);
+    assert.doesNotMatch(page, /NaN|1970|undefined/, "a number that nobody measured is no number");
+  });
+
+  it("claims every stage where all passed", () =>
+    assert.deepEqual(stagesClaim([{ name: "network" }, { name: "backup" }]), {
+      claim: "every stage passed",
+      holds: true,
+      seen: "network, backup",
+    }));
+});
+
+describe("a rehearsal of reseed", () => {
+  const claim = { claim: "three voters of one new cluster", holds: true, seen: "3 voters" };
+  let dir: string;
+  beforeEach(() => (dir = tempFolder("reseed")));
+
+  /** @returns the exit code and the report's text */
+  async function rehearsed(failing: string, claims: () => Promise<Claim[]>) {
+    const kube = {} as KubeClient;
+    const options = { kill: false, carry: "reseed" } as RehearsalOptions;
+    const stack = stackThatFails(failing);
+    const log = () => undefined;
+    const run = { options, kube, stack, facts: { ...FACTS, standIns: [] }, log };
+    const code = await finishRun(await reseedReport(run, claims), dir, log);
+    const page = readFileSync(join(dir, "report.html"), "utf8");
+    assert.doesNotMatch(page, /NaN|1970|undefined/);
+    return { code, text: readFileSync(join(dir, "report.md"), "utf8") };
+  }
+
+  it("writes a report when a stage fails: a run without one would look like one that was never made", async () => {
+    const { code, text } = await rehearsed("replicas", () => assert.fail("nothing to look at yet"));
+    assert.equal(code, 1);
+    assert.match(
+      text,
+      /every stage passed \| FAILS \| stage replicas failed: .*passed before it: network, backup, cutover/,
+    );
+  });
+
+  it("writes one when the new store cannot be looked at, and does not call it passed", async () => {
+    const { code, text } = await rehearsed("none", () => Promise.reject(new Error("no active node")));
+    assert.equal(code, 1);
+    assert.match(text, /could be looked at \| FAILS \| no active node/);
+  });
+
+  it("has passed without a client load, which has no token there", async () => {
+    const { code, text } = await rehearsed("none", () => Promise.resolve([claim]));
+    assert.equal(code, 0);
+    assert.match(text, /PASSED.*three voters of one new cluster \| holds/s);
+    assert.match(text, /writes lost \| not measured/);
+  });
+});

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { KindCluster, kindLacks } from "../../../rehearsal/scenarios/kind";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("the kind cluster of a rehearsal, with scripts in the place of kind and Docker", () => {
+  const before = { ...process.env };
+  let dir: string;
+  const program = (name: string, text: string) =>
+    writeFileSync(join(dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  const calls = () => readFileSync(join(dir, "kind.log"), "utf8").trim().split("\n");
+
+  beforeEach(() => {
+    dir = tempFolder("kind");
+    Object.assign(process.env, { PATH: dir, XDG_CACHE_HOME: dir });
+    program("docker", "exit 0");
+    program("kind", 'echo "$*"');
+  });
+  afterEach(() => {
+    for (const name of Object.keys(process.env)) if (!(name in before)) delete process.env[name];
+    Object.assign(process.env, before);
+  });
+
+  it("is made and removed once, under a name and with a kubeconfig of its own", async () => {
+    const cluster = new KindCluster(dir, () => undefined);
+    await cluster.create();
+    await Promise.all([cluster.remove(), cluster.remove()]);
+    assert.deepEqual(
+      calls().map((call) => call.split(" ")[0]),
+      ["delete", "create", "delete"],
+    );
+    for (const call of calls())
+      assert.ok(call.includes(` cluster --name openbao-raft-migration --kubeconfig ${dir}/kubeconfig`), call);
+    assert.ok(existsSync(/--config (\S+)/.exec(calls()[1]!)![1]!));
+  });
+
+  it("is not removed by a run that has not begun to make it: it may be another run's", async () => {
+    await new KindCluster(dir, () => undefined).remove();
+    assert.equal(existsSync(join(dir, "kind.log")), false);
+  });
+
+  it("fails with kind's own words, and names the command where the removal fails", async () => {
+    const lines: string[] = [];
+    const cluster = new KindCluster(dir, (line) => lines.push(line));
+    program("kind", '[ "$1" = delete ] || { echo too many open files; exit 1; }');
+    await assert.rejects(cluster.create(), /too many open files/);
+    program("kind", "exit 1");
+    await cluster.remove();
+    assert.match(lines.at(-1)!, /kind delete cluster --name openbao-raft-migration$/);
+  });
+
+  it("lists a Docker that does not run beside a kind that is missing, each with a command", () => {
+    assert.deepEqual(kindLacks(), []);
+    program("docker", "exit 1");
+    rmSync(join(dir, "kind"));
+    const lacks = kindLacks();
+    assert.match(lacks.map(({ what }) => what).join("\n"), /"docker info" failed\nkind,/);
+    assert.ok(lacks.every(({ command }) => command !== undefined));
+  });
+});

@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { sourceParts } from "../../../rehearsal/source/sourceParts";
+import { findOpenBao } from "../../../rehearsal/cluster/openBaoBuild";
+import { helmValuesText, PLATFORM_TREE, platformObjects } from "../../../rehearsal/source/platformFiles";
+import { chartFor } from "../../../rehearsal/source/sourceChart";
+import { writeStaticProgram } from "./staticProgram";
+import { keepEnvironment } from "../../support/keptEnvironment";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("the OpenBao and the chart that a rehearsal is given", () => {
+  keepEnvironment("PATH");
+  let dir: string;
+
+  beforeEach(() => {
+    dir = tempFolder("given-parts");
+    process.env["PATH"] = [dir, "/usr/bin", "/bin"].join(":");
+  });
+
+  const find = (wanted: string, pulled = false) => findOpenBao("--openbao", wanted, pulled);
+  const bao = (version: string) => {
+    const file = join(dir, "bao");
+    writeStaticProgram(file, `OpenBao v${version} (0123abc), built 2026-12-01T00:00:00Z\n`);
+    return file;
+  };
+
+  it("ask a binary for its version", function () {
+    if (process.arch !== "x64") this.skip();
+    const binary = bao("2.6.2");
+    assert.deepEqual(find(binary), { version: "2.6.2", binary });
+    assert.deepEqual(find("v2.6.2"), { version: "2.6.2", binary });
+  });
+
+  it("refuse a version that is not there, with what is, and what to do", function () {
+    if (process.arch !== "x64") this.skip();
+    const binary = bao("2.5.0-beta20251125");
+    assert.throws(() => find("2.5.0"), {
+      message: new RegExp(
+        `^--openbao 2\\.5\\.0: found on PATH ${binary}, which is 2\\.5\\.0-beta20251125; expected a static "bao" 2\\.5\\.0\\. Get .*--context NAME`,
+      ),
+    });
+    rmSync(binary);
+    assert.throws(() => find("2.5.0"), /found on PATH no "bao"/);
+  });
+
+  it("refuse a file that would not run alone in an image", () => {
+    const script = join(dir, "script");
+    writeFileSync(script, "#!/bin/sh\necho OpenBao v2.6.2\n", { mode: 0o755 });
+    assert.throws(() => find(script), /found no static binary; expected a static Linux binary of OpenBao/);
+    assert.throws(() => find("2.6"), /found no executable file; .*whole version such as 2\.6\.2/);
+  });
+
+  it("take any whole version where the nodes pull the official image, and no path", () => {
+    assert.deepEqual(find("2.6.2", true), { version: "2.6.2" });
+    assert.throws(() => find("/usr/bin/bao", true), /your own cluster pulls the official image/);
+  });
+
+  it("need no binary for the version that the tools bring", () => {
+    assert.deepEqual(find("2.4.0"), { version: "2.4.0" });
+  });
+
+  it("take the official chart from a folder or an archive, by its own version", () => {
+    assert.deepEqual(chartFor(undefined, dir).standIn, true);
+    const chart = join(dir, "checkout", "openbao");
+    cpSync(chartFor(undefined, dir).charts, join(dir, "checkout"), { recursive: true });
+    writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: openbao\nversion: 0.30.1\n");
+    execFileSync("tar", ["-czf", join(dir, "openbao-0.30.1.tgz"), "-C", join(dir, "checkout"), "openbao"]);
+    for (const [at, from] of [chart, join(dir, "openbao-0.30.1.tgz")].entries()) {
+      const runDir = join(dir, `run-${at}`);
+      const charts = join(runDir, "charts");
+      assert.deepEqual(chartFor(from, runDir), { charts, version: "0.30.1", standIn: false });
+    }
+  });
+
+  it("refuse an OpenBao without file storage for a source on it", () => {
+    const parts = (storage: "file" | "raft") => () =>
+      sourceParts({ openbao: "2.7.0", context: "own", storage, history: "new" }, dir).openbao.version;
+    assert.throws(parts("file"), /OpenBao 2\.7\.0 has no file storage any more; expected 2\.4 to 2\.6/);
+    assert.equal(parts("raft")(), "2.7.0");
+  });
+
+  it("have the UBI image on the throw-away cluster, where the values name it", () => {
+    const file = join(dir, "values.yaml");
+    const asked = (repository: string) => {
+      writeFileSync(file, `server: { image: { repository: ${repository} } }`);
+      return sourceParts({ values: file, storage: "file", history: "new" }, dir).openbao.ubi === true;
+    };
+    assert.deepEqual(["openbao/openbao-ubi", "openbao/openbao"].map(asked), [true, false]);
+  });
+
+  it("have an older OpenBao make the store, where its history asks for one", () => {
+    const parts = (openbao: string, madeBy?: string) =>
+      sourceParts(
+        { openbao, ...(madeBy && { madeBy }), context: "own", storage: "file", history: "upgraded" },
+        dir,
+      ).madeBy?.version;
+    assert.deepEqual([parts("2.6.2"), parts("2.6.2", "2.5.5")], ["2.4.0", "2.5.5"]);
+    assert.throws(
+      () => parts("2.4.0"),
+      /found OpenBao 2\.4\.0 to make the store and 2\.4\.0 to take it over; .*--openbao/,
+    );
+  });
+
+  it("stand in the platform's files, and nothing else changes there", () => {
+    const text = helmValuesText();
+    assert.equal(helmValuesText({ openbao: "2.6.2", chart: "0.30.1" }), text.replace('"2.4.0"', '"2.6.2"'));
+    const release = platformObjects(PLATFORM_TREE, { chart: "0.30.1" }).at(-1) as unknown as {
+      spec: { chart: { spec: { version: string } } };
+    };
+    assert.equal(release.spec.chart.spec.version, "0.30.1");
+  });
+
+  it("refuse what is no chart of this name", () => {
+    const folder = join(dir, "folder");
+    mkdirSync(folder);
+    writeFileSync(join(dir, "file"), "text");
+    for (const from of [folder, join(dir, "file"), join(dir, "none")])
+      assert.throws(() => chartFor(from, join(dir, "run")), /found no chart "openbao"; expected the folder/);
+  });
+});

@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { commandPlugin, ensureTools, lackingTools, toolPath } from "../../../rehearsal/tools/tools";
+import { tempFolder } from "../../support/tempFolder";
+
+const MICROMAMBA = `while [ "$1" != --prefix ]; do shift; done
+mkdir -p "$2/bin"; echo '#!/bin/sh' > "$2/bin/helm"; chmod +x "$2/bin/helm"`;
+const GO = `[ "$1" != version ] || { echo go version go1.26.0; exit; }
+while [ "$1" != -o ]; do shift; done; echo '#!/bin/sh' > "$2"; chmod +x "$2"`;
+const PULUMI = `[ "$1" != version ] || { echo v3.259.0; exit; }
+to="$PULUMI_HOME/plugins/resource-$4-v$5"; mkdir -p "$to"; echo '#!/bin/sh' > "$to/pulumi-resource-$4"; chmod +x "$to"/*`;
+const PLUGINS = ["pulumi-resource-kubernetes", "pulumi-resource-command"];
+
+describe("tools that another program fetches", () => {
+  const before = { ...process.env };
+  let dir: string;
+  let lines: string[];
+  const log = (line: string) => void lines.push(line);
+  const program = (name: string, text: string) =>
+    writeFileSync(join(dir, "bin", name), `#!/bin/sh\necho "$*" >> ${dir}/${name}.calls\n${text}\n`, {
+      mode: 0o755,
+    });
+  const calls = (name: string) =>
+    existsSync(join(dir, `${name}.calls`)) ? readFileSync(join(dir, `${name}.calls`), "utf8") : "";
+
+  beforeEach(() => {
+    dir = tempFolder("downloads");
+    lines = [];
+    mkdirSync(join(dir, "bin"));
+    for (const name of ["mkdir", "chmod"]) symlinkSync(`/bin/${name}`, join(dir, "bin", name));
+    Object.assign(process.env, { PATH: join(dir, "bin"), HOME: dir, XDG_CACHE_HOME: join(dir, "cache") });
+    process.env["PULUMI_HOME"] = join(dir, "pulumi");
+    delete process.env["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"];
+  });
+  afterEach(() => {
+    for (const name of Object.keys(process.env)) if (!(name in before)) delete process.env[name];
+    Object.assign(process.env, before);
+  });
+
+  it("takes Helm from conda-forge alone, in its pinned version, without Go, and once", async () => {
+    assert.equal(lackingTools(["helm"]).length, 1);
+    program("micromamba", MICROMAMBA);
+    assert.deepEqual(lackingTools(["helm"]), []);
+    await ensureTools(log, ["helm"]);
+    await ensureTools(log, ["helm"]);
+    assert.match(
+      calls("micromamba"),
+      /^create .* --override-channels --channel conda-forge kubernetes-helm==3\.19\.0\n$/,
+    );
+    assert.match(toolPath("helm"), /tools\/helm-3\.19\.0\/helm$/);
+  });
+
+  it("builds it where micromamba fails, and keeps that build", async () => {
+    program("micromamba", "echo no such package; exit 1");
+    program("go", GO);
+    await ensureTools(log, ["helm"]);
+    assert.match(lines.join("\n"), /That failed: [^]*no such package\nBuilding 1 of 1: helm/);
+    program("micromamba", MICROMAMBA);
+    await ensureTools(log, ["helm"]);
+    assert.match(toolPath("helm"), /tools\/helm-3\.19\.5\/helm$/);
+  });
+
+  it("lets the user's Pulumi install both plugins", async () => {
+    program("pulumi", PULUMI);
+    await ensureTools(log, PLUGINS);
+    assert.match(
+      calls("pulumi"),
+      /plugin install resource kubernetes 4\.25\.0\nplugin install resource command 1\.2\.1\n/,
+    );
+    assert.equal(commandPlugin(), "real");
+  });
+
+  it("names the command where Pulumi is told to install no plugin by itself", async () => {
+    program("pulumi", PULUMI);
+    process.env["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"] = "true";
+    await assert.rejects(ensureTools(log, PLUGINS), /pulumi plugin install resource kubernetes 4\.25\.0/);
+    assert.doesNotMatch(calls("pulumi"), /install/);
+  });
+
+  it("asks only for Pulumi where that is missing, since it brings the rest", () => {
+    const lacks = lackingTools(["pulumi", "pulumi-language-nodejs", ...PLUGINS]);
+    assert.deepEqual(
+      lacks.map(({ what }) => what),
+      ["pulumi >=3.259.0 <4"],
+    );
+  });
+});

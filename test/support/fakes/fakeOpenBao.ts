@@ -1,0 +1,165 @@
+import {
+  OpenBaoUnreachable,
+  type OpenBao,
+  type OpenBaoCall,
+  type OpenBaoReply,
+} from "../../../components/openbao/openBaoClient";
+
+export interface FakePeer {
+  readonly node_id: string;
+  readonly address: string;
+  readonly leader: boolean;
+  readonly voter: boolean;
+}
+
+/** The Raft member of that pod: a voter, and the leader if it is openbao-0. */
+export function peer(ordinal: number, more: Partial<FakePeer> = {}): FakePeer {
+  const name = `openbao-${ordinal}`;
+  return {
+    node_id: name,
+    address: `${name}.openbao-internal:8201`,
+    leader: ordinal === 0,
+    voter: true,
+    ...more,
+  };
+}
+
+/** What a fake server answers; a test changes it before it looks. */
+export interface FakeServer {
+  /** False: every call fails as a connection would. */
+  up: boolean;
+  seal: Record<string, unknown>;
+  health: number;
+  isLeader: boolean;
+  peers?: FakePeer[];
+  /** Node ids that autopilot may not make voters. @default autopilot is off */
+  held?: Set<string>;
+  /** Node ids that autopilot knows, and whether it calls each healthy. @default all peers are healthy */
+  healthy?: Record<string, boolean>;
+  capabilities: string[] | Record<string, string[]>;
+  /** Seconds that the token has left, or that it may not look. @default it never ends */
+  ttl?: number | "forbidden";
+  /** In its certificate. @default it has no TLS */
+  certificateNames?: string;
+  /** Leases of the mount database/. @default none */
+  leases?: number;
+  /** The data of further replies, by method and path, in the root namespace. @default none */
+  data?: Record<string, object>;
+  /** The token that it knows; others get 403. */
+  token: string;
+}
+
+export function fakeServer(storageType: "file" | "raft", token: string): FakeServer {
+  return {
+    up: true,
+    seal: {
+      type: "shamir",
+      initialized: true,
+      sealed: false,
+      t: 1,
+      n: 1,
+      version: "2.4.0",
+      storage_type: storageType,
+      cluster_id: "5b1f6a0e-0000-4000-8000-000000000001",
+    },
+    health: 200,
+    isLeader: storageType === "raft",
+    capabilities: ["root"],
+    token,
+  };
+}
+
+/** A node that answers what the gate asks, from `server`. Requests are kept as "METHOD path". */
+export class FakeOpenBao implements OpenBao {
+  readonly requests: string[] = [];
+  closed = false;
+
+  constructor(
+    readonly where: string,
+    private readonly server: FakeServer,
+  ) {}
+
+  async request(method: string, path: string, call: OpenBaoCall = {}): Promise<OpenBaoReply> {
+    this.requests.push(`${method} ${path}`);
+    const { server } = this;
+    if (!server.up) throw new OpenBaoUnreachable(`${this.where}: ${method} ${path}: connection refused`);
+    const needsToken = !/\/sys\/(seal-status|health|leader)$/.test(path);
+    if (needsToken && call.token !== server.token)
+      return { status: 403, body: { errors: ["permission denied"] } };
+    const { server_id: id = "" } = (call.body ?? {}) as { server_id?: string };
+    const data = call.namespace ? undefined : server.data?.[`${method} ${path}`];
+    if (data !== undefined) return { status: 200, body: { data } };
+    switch (path) {
+      case "/v1/sys/seal-status":
+        return { status: 200, body: server.seal };
+      case "/v1/sys/health":
+        return {
+          ...{ status: server.health, body: {} },
+          ...(server.certificateNames !== undefined && { certificateNames: server.certificateNames }),
+        };
+      case "/v1/sys/leader":
+        return { status: 200, body: { is_self: server.isLeader } };
+      case "/v1/sys/storage/raft/configuration":
+        return server.peers === undefined
+          ? { status: 404, body: { errors: ["unsupported path"] } }
+          : { status: 200, body: { data: { config: { servers: server.peers } } } };
+      case "/v1/sys/storage/raft/autopilot/state": {
+        if (server.held === undefined) return { status: 204, body: undefined };
+        const known =
+          server.healthy ?? Object.fromEntries((server.peers ?? []).map((one) => [one.node_id, true]));
+        const servers = Object.fromEntries(Object.entries(known).map(([id, healthy]) => [id, { healthy }]));
+        return { status: 200, body: { data: { servers } } };
+      }
+      case "/v1/sys/storage/raft/demote":
+        if (server.held?.has(id) === true)
+          return { status: 500, body: { errors: ["server is already a non-voter"] } };
+        server.held?.add(id);
+        return { status: 204, body: undefined };
+      case "/v1/sys/storage/raft/promote":
+        return server.held?.delete(id) === true
+          ? { status: 204, body: undefined }
+          : { status: 500, body: { errors: ["server is not a non-voter"] } };
+      case "/v1/sys/storage/raft/remove-peer":
+        server.peers = (server.peers ?? []).filter((one) => one.node_id !== id);
+        return { status: 204, body: undefined };
+      case "/v1/auth/token/lookup-self":
+        return server.ttl === "forbidden"
+          ? { status: 403, body: { errors: ["permission denied"] } }
+          : { status: 200, body: { data: { ttl: server.ttl ?? 0 } } };
+      case "/v1/sys/capabilities-self": {
+        const paths = (call.body as { paths: string[] }).paths;
+        const of = (one: string) =>
+          Array.isArray(server.capabilities) ? server.capabilities : (server.capabilities[one] ?? []);
+        return { status: 200, body: { data: Object.fromEntries(paths.map((one) => [one, of(one)])) } };
+      }
+      case "/v1/sys/mounts":
+        return { status: 200, body: { data: { "database/": {} } } };
+      case "/v1/sys/leases/lookup/database/":
+        return {
+          status: 200,
+          body: { data: { keys: Array.from({ length: server.leases ?? 0 }, (_, n) => `lease-${n}`) } },
+        };
+      default:
+        return { status: 404, body: { errors: [] } };
+    }
+  }
+
+  close(): void {
+    this.closed = true;
+  }
+}
+
+type Reply = OpenBaoReply | Promise<OpenBaoReply> | undefined | void;
+
+/** The servers of a context, with `answer` in front of each. A request that it gives no reply to goes on to the server. */
+export function intercepted(
+  context: { bao(pod: string): OpenBao },
+  answer: (asked: { pod: string; method: string; path: string; call?: OpenBaoCall | undefined }) => Reply,
+): (pod: string) => OpenBao {
+  return (pod) => {
+    const server = context.bao(pod);
+    const request: OpenBao["request"] = async (method, path, call) =>
+      answer({ pod, method, path, call }) ?? server.request(method, path, call);
+    return { where: pod, request, close: () => server.close() };
+  };
+}

@@ -1,0 +1,115 @@
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PLANS, type StageIo } from "../../../components/cli/stage/stageRun";
+import type { Stage } from "../../../components/config/configSchema";
+import { BOUND_PLAN, type Screen } from "../../../components/gate/approval/boundPlan";
+import { VERBOSE } from "../../../components/gate/report";
+import { tempFolder } from "../tempFolder";
+
+/** Pulumi as far as a stage run sees it: the preview writes both files, the update reads them. */
+export class FakePulumi implements StageIo {
+  readonly folder = tempFolder("stage");
+  readonly calls: string[][] = [];
+  readonly said: string[] = [];
+  readonly printed: string[] = [];
+  readonly passphrases: (string | undefined)[] = [];
+  answer: string | undefined = "yes";
+  typed: string | undefined = "correct horse";
+  asked = 0;
+  previewCode = 0;
+  upCode = 0;
+  configStage = "backup";
+  stageInFile: Stage | undefined;
+  screen: Screen | undefined;
+  readonly ends: string[] = [];
+  readonly questions: string[] = [];
+  gateRan = true;
+  seenByUp: boolean[] = [];
+  verbose: (string | undefined)[] = [];
+
+  takenBack = false;
+  down = false;
+  isTakenBack = () => Promise.resolve(this.takenBack);
+  isDownInCutover = () => Promise.resolve(this.down);
+  assertUndoable = () => undefined;
+
+  pulumi(args: readonly string[], env: Readonly<Record<string, string>>): Promise<number> {
+    this.calls.push([...args]);
+    if (args[0] === "config") return Promise.resolve(0);
+    this.verbose.push(env[VERBOSE]);
+    this.passphrases.push(env["PULUMI_CONFIG_PASSPHRASE"]);
+    const bound = env[BOUND_PLAN] ?? "";
+    const operations = args[args.findIndex((word) => ["--save-plan", "--plan"].includes(word)) + 1]!;
+    if (args[0] === "up") {
+      this.seenByUp = [existsSync(bound), existsSync(operations)];
+      return Promise.resolve(this.upCode);
+    }
+    if (this.gateRan) {
+      const plan = {
+        format: 1,
+        stack: "prod",
+        stage: this.configStage,
+        takenAt: "t",
+        facts: {},
+        report: { a: 1 },
+        screen: this.screen,
+      };
+      writeFileSync(bound, JSON.stringify(plan));
+    }
+    writeFileSync(operations, "{}");
+    return Promise.resolve(this.previewCode);
+  }
+
+  ask(question: string): Promise<string | undefined> {
+    this.questions.push(question);
+    return Promise.resolve(this.answer);
+  }
+
+  askHidden(): Promise<string | undefined> {
+    this.asked++;
+    return Promise.resolve(this.typed);
+  }
+
+  say(text: string): void {
+    this.said.push(text);
+  }
+
+  print(line: string): void {
+    this.printed.push(line);
+  }
+
+  sayErrors(): void {
+    this.ends.push("errors");
+  }
+
+  sayStatus(): Promise<void> {
+    this.ends.push("status");
+    return Promise.resolve();
+  }
+
+  writeReport(): Promise<void> {
+    this.ends.push("report");
+    return Promise.resolve();
+  }
+
+  configuredStage(): Stage | undefined {
+    return this.stageInFile;
+  }
+
+  /** Each call in short: the verb, or the key that is set, in the stack's file or in a draft. */
+  shortCalls(): string[] {
+    const set = (call: string[]) =>
+      `${call.includes("--config-file") ? "draft" : "set"} ${call.slice(-2).join("=").split(":")[1]}`;
+    return this.calls.map((call) => (call[0] === "config" ? set(call) : call[0]!));
+  }
+
+  withStackFile(): this {
+    writeFileSync(join(this.folder, "Pulumi.prod.yaml"), "config: {}\n");
+    return this;
+  }
+
+  left(): string[] {
+    const plans = join(this.folder, PLANS);
+    return existsSync(plans) ? readdirSync(plans) : [];
+  }
+}

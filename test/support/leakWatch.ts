@@ -1,0 +1,81 @@
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import type { KubeClient } from "../../components/cluster/kubeClient";
+import { CGROUP } from "../../rehearsal/cluster/layout";
+import { followJobLogs } from "./jobLogs";
+import { watchProcesses } from "./processWatch";
+import { type SeenWords, leakedPlaces } from "../../rehearsal/claims/leaks/leakedPlaces";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
+import { heldKeys } from "../../rehearsal/claims/leaks/knownKeys";
+
+/** Processes that every run has: a watch that did not see one of them would have missed all of its kind. */
+const ALWAYS_SEEN = ["pulumi up", "launch.mjs", "bao server"];
+
+export interface LeakWatch {
+  /**
+   * Ends the watch. What it kept is removed when all is well.
+   * @param runDir the run's own folder
+   * @returns in words, each place that a secret leaked into, and each kind of place of which nothing was seen
+   */
+  stop(runDir: string): Promise<string[]>;
+}
+
+/**
+ * The environment of a Pulumi run that is to leave all it says in `folder`: its temporary files, and among them the logs of the
+ * CLI and of its plugins at the highest verbosity, and each message between them. Its output stays as it is.
+ */
+export function loudEnv(folder: string): NodeJS.ProcessEnv {
+  const tmp = tmpOf(folder);
+  mkdirSync(tmp, { recursive: true, mode: 0o700 });
+  return {
+    TMPDIR: tmp,
+    PULUMI_OPTION_VERBOSE: "11",
+    PULUMI_OPTION_LOGFLOW: "true",
+    PULUMI_DEBUG_GRPC: messagesOf(folder),
+  };
+}
+
+/**
+ * The leak scan that every test on the throw-away cluster ends with. It watches this process, what it starts, and the
+ * cluster's own processes, and copies the Jobs' logs into `folder`; runs of Pulumi get `loudEnv` of the same folder.
+ * @param root the process that is watched with what it starts
+ */
+export async function watchLeaks(kube: KubeClient, folder: string, root = process.pid): Promise<LeakWatch> {
+  const keys = await heldKeys(kube);
+  const processes = watchProcesses(root, { cgroup: CGROUP });
+  const jobLogs = followJobLogs(kube, SOURCE_NAMESPACE, join(folder, "jobs"));
+  return {
+    stop: async (runDir) => {
+      const [words, jobs] = await Promise.all([processes.stop(), jobLogs.stop()]);
+      const places = await leakedPlaces({ kube, runDir, throwAway: true, watched: { folder, words, keys } });
+      const findings = [
+        ...places.map((place) => `a secret leaked into ${place}`),
+        ...unseen(folder, words, jobs),
+      ];
+      if (findings.length === 0) rmSync(folder, { recursive: true, force: true });
+      return findings;
+    },
+  };
+}
+
+/** A watch that saw nothing proves nothing. */
+function unseen(folder: string, words: readonly SeenWords[], jobs: readonly string[]): string[] {
+  const messages = messagesOf(folder);
+  const logs = existsSync(tmpOf(folder)) ? readdirSync(tmpOf(folder)) : [];
+  return [
+    ...ALWAYS_SEEN.filter((program) => !words.some(({ text }) => text.includes(program))).map(
+      (program) => `no process "${program}" was seen`,
+    ),
+    ...(jobs.length > 0 ? [] : ["no log of a Job was copied"]),
+    ...(logs.some((name) => name.startsWith("pulumi.")) ? [] : ["pulumi wrote no log"]),
+    ...(existsSync(messages) && statSync(messages).size > 0 ? [] : ["pulumi wrote no messages"]),
+  ];
+}
+
+function tmpOf(folder: string): string {
+  return join(folder, "tmp");
+}
+
+function messagesOf(folder: string): string {
+  return join(tmpOf(folder), "messages.json");
+}

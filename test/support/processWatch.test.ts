@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { watchProcesses, type ProcessWatch } from "./processWatch";
+import { forms, textsWith } from "../../rehearsal/claims/leaks/leakScan";
+
+const SECRET = "canary-in-the-words-9f2c";
+/** A shell with another below it, which has the same words. */
+const PARENT = `exec 3<&0; sh -c 'echo up; read never' child "$@" <&3 & wait`;
+
+describe("the watch over arguments and environments", () => {
+  let watch: ProcessWatch | undefined;
+  afterEach(() => watch?.stop().catch(() => undefined));
+
+  /** A process that starts another one with the given words, until its standard input ends. */
+  async function parentOf(args: readonly string[], env: NodeJS.ProcessEnv) {
+    const parent = spawn("sh", ["-c", PARENT, "parent", ...args], {
+      stdio: ["pipe", "pipe", "inherit"],
+      env: { ...process.env, ...env },
+    });
+    await once(parent.stdout, "data");
+    return parent;
+  }
+
+  async function seenOf(args: readonly string[], env: NodeJS.ProcessEnv): Promise<string[]> {
+    const parent = await parentOf(args, env);
+    watch = watchProcesses(parent.pid ?? 0, { everyMs: 5 });
+    parent.stdin.end();
+    await once(parent, "exit");
+    return textsWith(forms(SECRET), await watch.stop());
+  }
+
+  it("finds a secret in the arguments of a process below the watched one", async () => {
+    const found = await seenOf(["--key", SECRET], {});
+    assert.ok(
+      found.some((where) => where.startsWith("arguments of ")),
+      found.join("; "),
+    );
+  });
+
+  it("finds a secret in an environment below it, by the variable's name and in base64", async () => {
+    const found = await seenOf([], { TOKEN: Buffer.from(`x${SECRET}x`).toString("base64") });
+    assert.equal(found.length, 1);
+    assert.match(found[0]!, /^TOKEN in the environment of \S+ \(process \d+\)$/);
+  });
+
+  it("does not look at processes beside the watched one", async () => {
+    const beside = await parentOf([], { TOKEN: SECRET });
+    const parent = await parentOf([], {});
+    watch = watchProcesses(parent.pid ?? 0, { everyMs: 5 });
+    const seen = await watch.stop();
+    for (const one of [parent, beside]) one.stdin.end();
+    await Promise.all([once(parent, "exit"), once(beside, "exit")]);
+    assert.deepEqual(textsWith(forms(SECRET), seen), []);
+    assert.ok(seen.length > 0);
+  });
+
+  it("looks at the processes of a cgroup as well, whoever started them: containers are nobody's", async () => {
+    const beside = await parentOf([], { TOKEN: SECRET });
+    const parent = await parentOf([], {});
+    const own = readFileSync("/proc/self/cgroup", "utf8").split("\n")[0]!.split("/").at(-1)!;
+    watch = watchProcesses(parent.pid ?? 0, { everyMs: 5, cgroup: own });
+    const seen = await watch.stop();
+    for (const one of [parent, beside]) one.stdin.end();
+    await Promise.all([once(parent, "exit"), once(beside, "exit")]);
+    assert.ok(textsWith(forms(SECRET), seen).length > 0);
+  });
+
+  /** A watch that looks only when told, over a process that changes by an exec once it is `ageMs` old. @returns what is seen in `looks` from then on */
+  async function wordsAfterExec(ageMs: number, looks: number): Promise<string> {
+    const script = `echo up; read first; exec sh -c 'echo changed; read never'`;
+    const one = spawn("sh", ["-c", script], { stdio: ["pipe", "pipe", "inherit"] });
+    await once(one.stdout, "data");
+    let time = Date.now();
+    watch = watchProcesses(one.pid ?? 0, { everyMs: 3_600_000, now: () => time });
+    // The look in which it is read whatever its age comes now, and again after 20.
+    for (let look = 0; look < 20 - ((one.pid ?? 0) % 20); look++) watch.look();
+    time += ageMs;
+    one.stdin.write("go on\n");
+    await once(one.stdout, "data");
+    for (let look = 0; look < looks; look++) watch.look();
+    one.stdin.end();
+    await once(one, "exit");
+    return (await watch.stop()).map(({ text }) => text).join("\n");
+  }
+
+  it("finds what a young process becomes by an exec in the next look", async () => {
+    assert.match(await wordsAfterExec(0, 1), /^sh -c echo changed/m);
+  });
+
+  it("finds what a process becomes by an exec long after its start, in at most 20 looks", async () => {
+    assert.match(await wordsAfterExec(60_000, 20), /^sh -c echo changed/m);
+  });
+
+  it("says when it could not keep all: a scan of half would prove nothing", async () => {
+    const parent = await parentOf([], {});
+    const full = watchProcesses(parent.pid ?? 0, { maxLength: 10 });
+    parent.stdin.end();
+    await once(parent, "exit");
+    await assert.rejects(full.stop(), /did not fit into 10 characters/);
+  });
+});
