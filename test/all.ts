@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { down, up } from "../rehearsal/cluster/cluster";
 import { ensureTools } from "../rehearsal/tools/tools";
-import { countOf, failedTitles, failuresOf, leftOut, totalLine, type Count } from "./mochaCount";
+import { countOf, failureLines, failuresOf, leftOut, totalLine, type Count } from "./mochaCount";
 
 /** Each runs the parts of those before it, too. `.ci/run` takes `--long`, which has to end within 75 minutes. */
 const SCOPES = ["", "--long", "--all"] as const;
@@ -124,7 +124,7 @@ async function main(scope: Scope): Promise<void> {
   for (const { name, output } of failed) console.log(`\n=== failed: ${name}\n${failuresOf(output)}`);
   console.log();
   for (const { name, count, summary } of results) console.log(`${name} (${summary}): ${totalLine([count])}`);
-  for (const title of failed.flatMap(({ output }) => failedTitles(output))) console.log(`FAILED ${title}`);
+  for (const line of failed.flatMap(({ output }) => failureLines(output))) console.log(`FAILED ${line}`);
   console.log(`\n${totalLine(results.map(({ count }) => count))}`);
   process.exitCode = failed.length === 0 ? 0 : 1;
 }

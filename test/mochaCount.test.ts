@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { countOf, failedTitles, failuresOf, leftOut, totalLine } from "./mochaCount";
+import { countOf, failureLines, failuresOf, leftOut, totalLine } from "./mochaCount";
 
 const FAILED =
   "  ✔ one\n  1) two\n\n\n  1 passing (2s)\n  1 failing\n\n  1) a suite\n       two:\n     Error: why\n";
@@ -22,8 +22,12 @@ describe("the count of npm test", () => {
     assert.equal(leftOut(countOf("Error: Cannot find module", 1)).failed, 1);
   });
 
-  it("names each failed test in one line", () => {
-    assert.deepEqual(failedTitles(FAILED), ["a suite: two"]);
+  it("names each failed test and its cause in one line", () => {
+    const second = "\n  2) other:\n     Error: line\n  and more\n      at file.ts:1\n";
+    assert.deepEqual(failureLines(FAILED + second), [
+      "a suite: two => Error: why",
+      "other => Error: line and more",
+    ]);
   });
 
   it("shows the failures again, by mocha's text or by the last lines", () => {

@@ -32,8 +32,13 @@ export function failuresOf(output: string): string {
   return summary === null ? output.split("\n").slice(-20).join("\n") : output.slice(summary.index);
 }
 
-/** One line for each of mocha's failures: its suites and title. */
-export function failedTitles(output: string): string[] {
-  const found = failuresOf(output).matchAll(/^ {2}\d+\) (.*?):$/gms);
-  return [...found].map(([, title = ""]) => title.replace(/\s*\n\s*/g, ": "));
+/** So many characters of a failure's message stand beside its title. */
+const CAUSE_LENGTH = 500;
+
+/** One line for each of mocha's failures: its suites, its title and how its message begins. */
+export function failureLines(output: string): string[] {
+  const found = failuresOf(output).matchAll(/^ {2}\d+\) (.*?):$(.*?)(?=^ +at |^ {2}\d+\) |$(?!.))/gms);
+  return [...found].map(([, title = "", cause = ""]) =>
+    [title.replace(/\s*\n\s*/g, ": "), cause.replace(/\s+/g, " ").trim().slice(0, CAUSE_LENGTH)].join(" => "),
+  );
 }

@@ -1,12 +1,11 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { chartConfig } from "../../components/openbao/config/chartConfig";
 import { sourceStorage } from "../../components/openbao/config/serverConfig";
 import { raftLayer } from "../../components/release/values/raftLayer";
-import { cacheDir } from "../../rehearsal/tools/cache";
+import { toolPath } from "../../rehearsal/tools/tools";
 
 /* The fixture against the facts about the official chart; the same tests run on the official one by OPENBAO_CHART. */
 
@@ -19,8 +18,6 @@ interface Rendered {
 }
 
 const fixture = join(__dirname, "..", "..", "rehearsal", "standins", "chart", "openbao");
-const built = cacheDir("tools", "helm-3.19.5", "helm");
-const helm = process.env["REHEARSAL_HELM"] ?? (existsSync(built) ? built : "helm");
 const charts = [
   ["the fixture", fixture],
   ...(process.env["OPENBAO_CHART"] ? [["the official chart", process.env["OPENBAO_CHART"]]] : []),
@@ -47,7 +44,7 @@ function renderAs(release: string, chart: string, values: Values, ...more: strin
     ...kubernetes,
     ...more,
   ];
-  const text = execFileSync(helm, argv, { input: JSON.stringify(values), encoding: "utf8" });
+  const text = execFileSync(toolPath("helm"), argv, { input: JSON.stringify(values), encoding: "utf8" });
   return parseAllDocuments(text)
     .map((document) => document.toJS() as Rendered | null)
     .filter((object) => object !== null);
@@ -130,7 +127,7 @@ for (const [title, chart] of charts) {
     it("refuses text in ha.replicas by its schema and renders 3 without the schema", () => {
       const values = JSON.stringify(raft({ replicas: "5" }));
       const argv = ["template", "openbao", chart, "--values", "-", ...kubernetes];
-      const refused = spawnSync(helm, argv, { input: values, encoding: "utf8" });
+      const refused = spawnSync(toolPath("helm"), argv, { input: values, encoding: "utf8" });
       assert.notEqual(refused.status, 0);
       assert.match(refused.stderr, /specifications of the schema[^]*replicas/);
       const objects = render(chart, raft({ replicas: "5" }), "--skip-schema-validation");

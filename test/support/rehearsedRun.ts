@@ -15,6 +15,8 @@ export interface RehearsedRun {
   readonly code: number;
   /** Its backend holds the dev stack. */
   readonly runDir: string;
+  /** The claims that fail, or else the last lines that it printed. */
+  readonly why: string;
   /** What the leak scan found, in words. */
   readonly leaks: readonly string[];
 }
@@ -29,19 +31,21 @@ export async function rehearse(...args: string[]): Promise<RehearsedRun> {
   const child = spawn(process.execPath, ["--import", "tsx", "rehearsal/rehearse.ts", ...args], {
     cwd: CHECKOUT,
     env: { ...process.env, ...loudEnv(watched) },
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "pipe", "pipe"],
   });
   let output = "";
-  child.stdout.on("data", (chunk: Buffer) => {
-    output += chunk.toString("utf8");
-    process.stdout.write(chunk);
-  });
+  for (const stream of [child.stdout, child.stderr])
+    stream.on("data", (chunk: Buffer) => {
+      output += chunk.toString("utf8");
+      process.stdout.write(chunk);
+    });
   const code = await new Promise<number>((done, reject) => {
     child.on("error", reject);
     child.on("close", (status) => done(status ?? -1));
   });
   const runDir = /run folder: (.*)/.exec(output)?.[1] ?? "";
-  return { code, runDir, leaks: await watch.stop(runDir) };
+  const why = output.match(/FAILS: .*/g)?.join("; ") ?? output.slice(-400);
+  return { code, runDir, why, leaks: await watch.stop(runDir) };
 }
 
 export function reportOf({ runDir }: RehearsedRun): RunReport {
@@ -51,7 +55,7 @@ export function reportOf({ runDir }: RehearsedRun): RunReport {
 /** Tests that no key, token or value of the source is where people without rights on Secrets can read. */
 export function leaksNothing(run: () => RehearsedRun): void {
   it("left no key, token or value in state, logs at the highest verbosity, any process's arguments or environment, temp files, Git, Job logs, objects or the audit log", () =>
-    assert.deepEqual(run().leaks, []));
+    assert.deepEqual(run().leaks, [], run().leaks.join("; ")));
 }
 
 /** Tests of one rehearsal, from a new source to its end. @param claims that no other rehearsal makes */
@@ -63,7 +67,7 @@ export function provesWay(title: string, options: string, claims: readonly strin
     });
 
     it("ends with exit code 0, and every claim of its report holds", () => {
-      assert.equal(run.code, 0);
+      assert.equal(run.code, 0, run.why);
       const made = reportOf(run).claims;
       assert.deepEqual(
         made.filter(({ holds }) => !holds),

@@ -13,6 +13,7 @@ import {
   setHeaderOptions,
 } from "@kubernetes/client-node";
 import { cacheDir } from "../../../rehearsal/tools/cache";
+import { toolPath } from "../../../rehearsal/tools/tools";
 import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import { findCondition } from "../../../rehearsal/standins/helmController/conditions";
 import { helmReleaseApi, type HelmRelease } from "../../../rehearsal/standins/helmController/helmRelease";
@@ -94,8 +95,7 @@ describe("helm-controller contract", function () {
     await core.createNamespace({ body: { metadata: { name: namespace } } });
     if (!real) {
       await installCrds(config);
-      const helm = process.env["REHEARSAL_HELM"] ?? cacheDir("tools", "helm-3.19.5", "helm");
-      controller = await startHelmController(kubeconfig, { helm, stateDir: state });
+      controller = await startHelmController(kubeconfig, { helm: toolPath("helm"), stateDir: state });
     }
     const url = process.env["CONTRACT_CHART_URL"] ?? "https://openbao.github.io/openbao-helm";
     const source = { apiVersion: "source.toolkit.fluxcd.io/v1", kind: "HelmRepository", metadata: { name } };

@@ -49,7 +49,8 @@ const values = {
     // Kept by the API server in other words.
     resources: { limits: { cpu: "1000m", memory: "0.5Gi" } },
     nodeSelector: { "openbao-raft-migration/none": "none" },
-    extraEnvironmentVars: { CANARY: "canary-in-the-values" },
+    // Not the mark of the leak scan: it stays in the API server's audit log, and would fail each later rehearsal.
+    extraEnvironmentVars: { OWN: "of-the-user" },
     standalone: { enabled: true, config: 'storage "file" { path = "/openbao/data" }' },
   },
 };
@@ -141,7 +142,7 @@ describe("Helm contract", function () {
     assert.equal(spec.replicas, 1);
     const now = helmRecord(deployedOf(await helmRevisions(kube, plainRelease(NAME)))!)
       .config as typeof values;
-    assert.equal(now.server.extraEnvironmentVars.CANARY, "canary-in-the-values");
+    assert.equal(now.server.extraEnvironmentVars.OWN, "of-the-user");
     assert.equal(await foreignRevisions(kube, NAME), undefined);
   });
 
