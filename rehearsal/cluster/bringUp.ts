@@ -45,7 +45,7 @@ export function clusterSpecs(state: Pick<ClusterState, "nodes">): ProcessSpec[] 
 
 /**
  * Brings the cluster up from whatever is there, with an image of each build; the caller holds the lock.
- * @param nodes one that has another number of them is made anew. @default three
+ * @param nodes of a new cluster; one that has fewer is made anew. @default three
  */
 export async function bringUp(
   log: Log,
@@ -100,8 +100,7 @@ function reasonToRemake(state: ClusterState | undefined, nodes: ClusterState["no
   }
   if (state.bootId !== currentBootId()) return "the machine was restarted";
   if (state.phase === "stopping") return "an earlier removal did not finish";
-  if (state.nodes !== nodes)
-    return nodes === 1 ? "it has three nodes, and one is needed" : "it has one node, and three are needed";
+  if (state.nodes === 1 && nodes !== 1) return "it has one node, and three are needed";
   const alive = Object.values(state.processes).some(isAlive);
   if (!networkExists() && (alive || state.phase === "up")) return "its network is gone";
   return undefined;

@@ -61,7 +61,7 @@ export function clusterBinaries(builds: readonly OpenBaoBuild[]): string[] {
 /**
  * Brings the cluster up; one that is up already is left as it is, a half-made or partly dead one is repaired.
  * @param builds its nodes have an image of each
- * @param nodes one that has another number of them is made anew. @default three
+ * @param nodes of a new cluster; one that has fewer is made anew. @default three
  * @throws when the machine cannot run it, or a part does not come up in its time.
  */
 export async function up(

@@ -27,7 +27,7 @@ export const USAGE = `npm run rehearse -- [options]
   --hook H        the source's unseal hook: once (default); retry, which keeps each follower waiting for two minutes; or none
   --token T       policy (default): the program's token is made by the commands in docs/openbao-policy.hcl; or root
                   (default with --harden shares:...)
-  --replicas N    Raft nodes at the end: 3 (default), or 1, for which the throw-away cluster has one node, too
+  --replicas N    Raft nodes at the end: 3 (default), or 1, for which a new throw-away cluster has one node, too
   --delivery WHO  flux (default); helm: the source is a plain Helm release; or external: somebody applies the chart when asked
   --release NAME  with --delivery helm: Helm's name of the release (default openbao); "bao" has the StatefulSet bao-openbao
   --probe P       the readiness probe: http (default), by which a sealed server is ready; or exec, the chart's default

@@ -1,3 +1,4 @@
+import { down } from "../../rehearsal/cluster/cluster";
 import { provesWay } from "../support/rehearsedRun";
 
 const SAME_SEAL = "each server has the source's seal";
@@ -28,3 +29,8 @@ provesWay(
   "--keys 20 --carry none --rollback replicas --way one-node",
   ["the way back (one-node) kept every acknowledged write"],
 );
+
+describe("on a new cluster, which has one node", () => {
+  before(() => down(console.log));
+  provesWay("of a move to one server", "--keys 20 --replicas 1", [SAME_SEAL]);
+});

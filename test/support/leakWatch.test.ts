@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { dirname, join } from "node:path";
 import { deflateSync, gzipSync } from "node:zlib";
@@ -144,6 +144,11 @@ describe("the leak scan that every cluster test ends with", () => {
   it("finds nothing in a clean run, where compiled sources spell the mark, and removes what it kept", async () => {
     assert.deepEqual(await run(() => write(join(watched(), "tmp/tsx-0/compiled"), `"canary-"`)), []);
     assert.equal(existsSync(watched()), false);
+  });
+
+  it("does not blame a run for Pulumi's log of an earlier one", async () => {
+    utimesSync(write(join(pulumiHome(), "logs/earlier.log"), KEYS.value), 1, 1);
+    assert.deepEqual(await run(() => undefined), []);
   });
 
   for (const [host, leaks] of [

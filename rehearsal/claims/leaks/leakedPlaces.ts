@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { KubeClient } from "../../../components/cluster/kubeClient";
 import { TRIAL } from "../../../components/jobs/stepJobs";
@@ -78,8 +78,7 @@ export async function leakedPlaces(searched: Searched): Promise<string[]> {
   const folders = [
     runDir,
     ...(watched === undefined ? [] : [watched.folder]),
-    // Pulumi keeps a log of each command there, unasked.
-    join(pulumiHome(), "logs"),
+    ...pulumiLogs(runDir),
     ...(throwAway ? [auditLogPath()] : []),
   ];
   const files = filesWith(secrets, folders.filter(existsSync));
@@ -98,6 +97,16 @@ export async function leakedPlaces(searched: Searched): Promise<string[]> {
       KEY_SERVER.namespace,
     ])),
   ];
+}
+
+/** Pulumi keeps a log of each command, unasked. Those from before this run are another's, and Pulumi may remove them any time. */
+function pulumiLogs(runDir: string): string[] {
+  const folder = join(pulumiHome(), "logs");
+  // A file's time is coarser than the clock.
+  const since = (statSync(runDir, { throwIfNoEntry: false })?.birthtimeMs ?? 0) - 1000;
+  return (existsSync(folder) ? readdirSync(folder) : [])
+    .map((name) => join(folder, name))
+    .filter((file) => (statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? -Infinity) >= since);
 }
 
 /** True for the variable that opens a server, in the environment of that server or of the trial's. */
