@@ -162,10 +162,9 @@ function opensProduction(title: string, { install, onLaptop, derived }: Case): v
     });
 
     it("satisfies production's gate", async () => {
-      assert.match(
-        await preview(),
-        /PASS +rehearsal-evidence +every +run \S+ of rehearsal\.prod\.evidence\.json/,
-      );
+      const shown = await preview();
+      assert.match(shown, /PASS +rehearsal-evidence +every +run \S+ of rehearsal\.prod\.evidence\.json/);
+      assert.doesNotMatch(shown, /FAIL +server-config/);
       assert.doesNotMatch((await cli(root, "status", "prod")).output, /rehearse/);
     });
 

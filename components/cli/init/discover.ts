@@ -1,10 +1,13 @@
 // What `init` can see of a server. It only reads, and keeps no value of a Secret.
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { posix } from "node:path";
 import { listAt, textAt } from "../../cluster/fields";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
+import { serverContainer } from "../../cluster/serverContainer";
 import type { Delivery } from "../../config/deliveryConfig";
-import type { TlsConfig } from "../../config/platformConfig";
+import { tlsSchema, type TlsConfig } from "../../config/platformConfig";
 import {
   likelyKeySecrets,
   listSecretNames,
@@ -23,7 +26,7 @@ import { readDelivery } from "../../release/seenDelivery";
 
 const READ_MS = 5_000;
 
-type Ca = Pick<TlsConfig, "caSecret" | "caKey">;
+type Ca = Pick<TlsConfig, "caSecret" | "caKey" | "caFile">;
 
 export interface Discovered extends FoundServer {
   readonly context: string;
@@ -88,5 +91,19 @@ function caOf(set: KubeObject, secrets: readonly SecretNames[]): Ca | undefined 
   return secrets
     .filter(({ name }) => mounted.includes(name))
     .sort((a, b) => hasKey(b) - hasKey(a))
-    .flatMap(({ name, keys }) => keys.filter(isCa).map((caKey) => ({ caSecret: name, caKey })))[0];
+    .flatMap(({ name, keys }) => keys.filter(isCa).map((caKey) => ({ caSecret: name, caKey })))
+    .map((ca) => ({ ...ca, ...caFileOf(set, ca) }))[0];
+}
+
+/** The followers need the CA as a file. Its path is plain to see where the server mounts the whole Secret. */
+function caFileOf(set: KubeObject, { caSecret, caKey }: Ca): Pick<Ca, "caFile"> {
+  const pod = (set as V1StatefulSet).spec?.template.spec;
+  const volume = pod?.volumes?.find(
+    ({ secret }) => secret?.secretName === caSecret && secret.items === undefined,
+  );
+  const mount = serverContainer(pod?.containers)?.volumeMounts?.find(
+    ({ name, subPath, subPathExpr }) => name === volume?.name && !subPath && !subPathExpr,
+  );
+  const caFile = mount && posix.join(mount.mountPath, caKey);
+  return caFile !== undefined && tlsSchema.shape.caFile.safeParse(caFile).success ? { caFile } : {};
 }

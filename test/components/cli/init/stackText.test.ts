@@ -90,6 +90,14 @@ describe("the config that init writes", () => {
     fixture.kube.put(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": text } });
     const { tls, carry } = await configFor(fixture);
     assert.deepEqual([tls, carry], [{ caSecret: "server-tls", caKey: "ca.crt" }, "none"]);
+    for (const [subPath, caFile] of [
+      [undefined, "/tls/ca.crt"],
+      ["tls.crt", undefined],
+    ]) {
+      const containers = [{ name: "openbao", volumeMounts: [{ name: "tls", mountPath: "/tls/", subPath }] }];
+      fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
+      assert.equal((await configFor(fixture)).tls?.caFile, caFile);
+    }
   });
 
   for (const context of [
