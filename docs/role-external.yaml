@@ -2,7 +2,8 @@
 # the records in components/gate; the rehearsal runs under it. Change the names that are in capitals.
 # - Only carry: reseed needs the Role openbao-raft-migration-reseed and its binding: leave both out otherwise.
 # - The Role openbao-raft-migration-dry-runs lets the gate try what the values for Raft add and change. Without it and its
-#   binding the gate warns, and a rule that refuses one of these objects shows only when they are applied.
+#   binding the gate warns, and a rule that refuses one of these objects shows only when they are applied. Its patch on
+#   services also keeps clients from a server that is sealed or restarts.
 # - Kinds that are not installed are named as well: without the right the API server answers 403, not 404, and the gate
 #   cannot tell the two apart.
 # - Not in it: get nodes/proxy (the gate looks at the room on the volumes where it may; step file-copy measures it

@@ -6,6 +6,7 @@ import { until } from "../run/until";
 import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { leaderOf } from "./leader";
+import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
 
@@ -16,16 +17,21 @@ const HAND_OVERS = 3;
 /** sys/health of a node that serves: as the leader, or as a standby. */
 const SERVING = [200, 429];
 
+type Left = (pods: ReadonlyMap<string, string>) => readonly string[] | Promise<readonly string[]>;
+
 /**
  * Restarts each node that is left once, and opens it before the next one.
  * @param left names those that are still to be restarted, of the pods and their identities as they are now
  * @returns how long clients waited for an only node
  * @throws Refused when a node is still left after its restart
  */
-export async function restartInTurn(
-  ctx: StepContext,
-  left: (pods: ReadonlyMap<string, string>) => readonly string[] | Promise<readonly string[]>,
-): Promise<Facts<"restart-nodes">> {
+export async function restartInTurn(ctx: StepContext, left: Left): Promise<Facts<"restart-nodes">> {
+  // An only node has no other to send clients to, and would get them back later.
+  const isAlone = (await podUids(ctx)).size === 1;
+  return isAlone ? restartAll(ctx, left) : withLeaderOnly(ctx, () => restartAll(ctx, left));
+}
+
+async function restartAll(ctx: StepContext, left: Left): Promise<Facts<"restart-nodes">> {
   // A run that was killed may have left one sealed, and one may have lost its seal's key for a while.
   for (const pod of (await podUids(ctx)).keys()) {
     await endBackOff(ctx, pod);

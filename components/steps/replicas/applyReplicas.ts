@@ -14,6 +14,7 @@ import { activePod, readServerState, podNames } from "../../server/serverState";
 import { wantedReplicas } from "../../release/helmRelease";
 import { hasRun } from "../../run/setAside";
 import { membership, release } from "./votes";
+import { endLeaderOnly } from "../../server/leaderOnly";
 import { podUids, restartedPods } from "../../server/serverPods";
 
 const MOST_NODES = 7;
@@ -51,6 +52,7 @@ export const applyReplicas: Step<"apply-replicas"> = {
 
   async act(ctx) {
     await releaseUnwanted(ctx);
+    await endLeaderOnly(ctx);
     if (ctx.input.replicas === 1) {
       ctx.log(
         "one node was asked for, and it runs: no follower is added. docs/migrating.md#one-node tells how to add some later",

@@ -10,6 +10,7 @@ import { VOTE_PATHS } from "../../openbao/raftVotes";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { hasRun, isSetAside } from "../../run/setAside";
 import { joinPod } from "../../server/joining";
+import { withLeaderOnly } from "../../server/leaderOnly";
 import { troubleOf, untilServer } from "../../server/crashLog";
 import { readUnsealMethod } from "../../server/unseal/unseal";
 import { WRONG_KEY } from "../../server/unseal/giveKey";
@@ -71,16 +72,18 @@ export const follower: Step<`follower-${number}`> = {
         `OpenBao gives ${pod} its vote ten seconds after it has joined, whether it stays up or not. To prevent that, autopilot must be on, and the token needs "update" on ${VOTE_PATHS.join(", ")}`,
       );
     }
-    let atWork = pod;
-    try {
-      for (const one of ordinals) {
-        atWork = podOf(ctx, one);
-        await bringUp(ctx, one);
+    await withLeaderOnly(ctx, async () => {
+      let atWork = pod;
+      try {
+        for (const one of ordinals) {
+          atWork = podOf(ctx, one);
+          await bringUp(ctx, one);
+        }
+        if (newcomers.length > 0) await untilSteady(ctx, newcomers);
+      } catch (error) {
+        throw (await hasFailed(ctx, atWork, error)) ? await afterTakingOut(ctx, error as Error, pods) : error;
       }
-      if (newcomers.length > 0) await untilSteady(ctx, newcomers);
-    } catch (error) {
-      throw (await hasFailed(ctx, atWork, error)) ? await afterTakingOut(ctx, error as Error, pods) : error;
-    }
+    });
     const raft = await membership(ctx);
     if (endsPair(ordinal) && raft !== undefined) await release(ctx, raft, followersUpTo(ctx, ordinal));
   },

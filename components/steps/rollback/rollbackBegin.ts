@@ -13,6 +13,7 @@ import {
 } from "../../run/rollbackState";
 import { rendersRaft } from "../../server/renderedConfig";
 import type { Observation, Step, StepContext } from "../../run/step";
+import { endLeaderOnly } from "../../server/leaderOnly";
 import { readServerState } from "../../server/serverState";
 
 export const rollbackBegin: Step<"rollback-begin"> = {
@@ -64,6 +65,7 @@ export const rollbackBegin: Step<"rollback-begin"> = {
   async act(ctx) {
     const { release } = await readServerState(ctx);
     if (!isPaused(release)) await pauseAll(ctx);
+    await endLeaderOnly(ctx);
   },
 
   verify: async (ctx) => ({ ...(await waitUntilIdle(ctx)), way: ctx.input.way }),

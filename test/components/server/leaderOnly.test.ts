@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import type { V1Service } from "@kubernetes/client-node";
+import { KubeError } from "../../../components/cluster/kubeClient";
+import { endLeaderOnly, withLeaderOnly } from "../../../components/server/leaderOnly";
+import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin";
+import { PODS, SERVER_LABELS, StepFixture } from "../../support/fixtures/stepContext";
+import { fixtures } from "../../support/fixtures/stepFixtures";
+
+const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
+const ALL = { component: "server" };
+const LEADER = { ...ALL, "openbao-active": "true" };
+
+function served(selector: object = ALL, active = "true", fixture = new StepFixture("follower-1")) {
+  fixture.kube.put(SERVICE, { metadata: { name: "openbao" }, spec: { selector } });
+  const labels = { ...SERVER_LABELS, "openbao-active": active };
+  fixture.kube.put(`${PODS}/openbao-1`, { metadata: { name: "openbao-1", labels } });
+  const now = () => fixture.kube.peek<V1Service>(SERVICE)?.spec?.selector;
+  return { fixture, ctx: fixture.context, now, during: () => Promise.resolve(now()) };
+}
+
+/** As a run leaves it that is killed at its work. */
+async function killed(fixture?: StepFixture) {
+  const one = served(ALL, "true", fixture);
+  await new Promise((begun) => void withLeaderOnly(one.ctx, () => new Promise(() => begun(true))));
+  assert.deepEqual(one.now(), LEADER);
+  return one;
+}
+
+describe("the Service of the servers while one is added or restarted", () => {
+  it("leads to the leader alone, and then to all again, also after a failure", async () => {
+    const { ctx, now, during } = served();
+    assert.deepEqual([await withLeaderOnly(ctx, during), now()], [LEADER, ALL]);
+    await assert.rejects(
+      withLeaderOnly(ctx, () => Promise.reject(new Error("no follower"))),
+      /no follower/,
+    );
+    assert.deepEqual(now(), ALL);
+  });
+
+  it("is left alone where no server has the label, or its owner selects the leader", async () => {
+    for (const [selector, active] of [
+      [ALL, "false"],
+      [LEADER, "true"],
+    ] as const) {
+      const { fixture, ctx, during } = served(selector, active);
+      assert.deepEqual(await withLeaderOnly(ctx, during), selector);
+      assert.deepEqual(fixture.kube.writesTo(SERVICE), []);
+    }
+  });
+
+  it("stops nothing if this user may not change it, and the log says what clients meet", async () => {
+    const { ctx, during } = served();
+    const said: string[] = [];
+    const kube = Object.create(ctx.kube) as typeof ctx.kube;
+    kube.mergePatch = () => Promise.reject(new KubeError("forbidden", 403, "Forbidden"));
+    assert.deepEqual(await withLeaderOnly({ ...ctx, kube, log: (line) => said.push(line) }, during), ALL);
+    assert.match(said.join(), /HTTP 403.*Service openbao-active/);
+  });
+
+  it("is put right by the run after one that was killed", async () => {
+    const { ctx, now, during } = await killed();
+    assert.deepEqual([await withLeaderOnly(ctx, during), now()], [LEADER, ALL]);
+  });
+
+  it("is put right by a way back, or it would not lead to the server on file storage", async () => {
+    const { fixture, now } = await killed(await fixtures["paused"]!(new StepFixture("rollback-begin")));
+    await fixture.run(rollbackBegin);
+    assert.deepEqual(now(), ALL);
+  });
+
+  it("is not written by a run that has lost its Lease", async () => {
+    const { ctx, now } = await killed();
+    const fence = { ...ctx.fence, assertHeld: () => Promise.reject(new Error("lost")) };
+    await assert.rejects(endLeaderOnly({ ...ctx, fence }), /lost/);
+    assert.deepEqual(now(), LEADER);
+  });
+});
