@@ -73,8 +73,8 @@ export async function mutating<T>(
   if (armed === undefined || label.includes("/leases")) return await send();
   const { step, labels, failpoint } = armed;
   const call = ++armed.calls;
-  // The last snapshot has another name in each run.
-  const steady = label.replace(/\.final-[-\w]+$/, "-*");
+  // The last snapshot has another name in each run, and so has the pod of the carry.
+  const steady = label.replace(/(\.final-[-\w]+|(?<=\/pods\/openbao-raft-carry)-\w+)$/, "-*");
   const times = (labels.get(steady) ?? 0) + 1;
   labels.set(steady, times);
   const record = process.env[RECORD_CALLS];

@@ -48,7 +48,11 @@ interface StepFacts {
   "trial-cutover": Trial;
   "reseed-check": ReseedCheck;
   "ask-raft-values": OnNode & Values & { moved: boolean };
-  stop: OnNode & { replicas: number };
+  stop: OnNode & {
+    replicas: number;
+    /** The uid of the Job of step carry, where that was started before the stop. */
+    waitingJob: string;
+  };
   carry: Manifest & Generation & Copied & { keptDown: boolean };
   "final-snapshot": Snapshot & Generation;
   "set-aside": { storage: Storage; moved: number; files: number; bytes: number; keyCopy: string };
@@ -169,7 +173,8 @@ type Manifest = { entries: number; manifest: string };
 type KeptFile = { file: string; sha256: string; bytes: number };
 type Drill = KeptFile & { index: number; equal: number; notCompared: number };
 type FileCounts = { bytes: number; largest: number; zeroByte: number; temp: number };
-type Copied = { copied: number; tables: number; copySeconds: number; seconds: number };
+/** `tables` and `keyrings` count the entries that Raft has from the trial, beyond those of the file storage. */
+type Copied = { copied: number; tables: number; keyrings: number; copySeconds: number; seconds: number };
 type RaftAside = { aside: string; moved: number; manifest: string };
 type RaftNode = { nodeId: string; address: string; peers: number };
 type ReseedCheck = { rebuilt: number; discarded: number; uncovered: number };

@@ -3,6 +3,7 @@
 # Before: no server runs; /openbao/data is the file storage and holds no Raft state but our own.
 # After:  vault.db and raft/ lie in /openbao/data, proved equal to the file storage, which is fenced. Where the trial
 #         had to put the mount tables right (TABLES=repaired), its tables stand in for those of the file storage.
+#         Raft's TLS keyring of the trial comes along where it fits.
 # Prints no entry's name.
 set -eu
 . /job/prelude.sh
@@ -62,6 +63,16 @@ guarded() {
   cmp -s "$KEEP/guard" "$DATA/vault.db"
 }
 
+copying=
+migrate_forth() { # in the background
+  mkdir -p "$WORK/raft" "$WORK/back"
+  : > "$WORK/forth.log"
+  migrate /job/forth.hcl "$WORK/forth.log" &
+  copying=$!
+}
+
+[ ! -f /job/server ] || . /job/carryAhead.sh
+
 # --- what is there already ---
 require_access 28
 mkdir -p "$KEEP"
@@ -101,7 +112,6 @@ lift lock "$DATA/core/_migration"
 [ ! -e "$DATA/core/_migration" ] || finish 23 '{"problem":"migration-lock"}'
 
 # --- what migrate reads ---
-mkdir -p "$WORK/raft" "$WORK/back"
 view "$SOURCE"
 if [ "${TABLES:-}" = repaired ]; then
   # Whoever has changed a mount since the trial has changed its table.
@@ -109,15 +119,20 @@ if [ "${TABLES:-}" = repaired ]; then
   cmp -s "$WORK/tables" "$KEEP/tables.replaced" || finish 27 '{"problem":"tables-changed"}'
   replace_tables "$SOURCE/.openbao-raft-migration/tables"
 fi
+# A server that has to make this keyring waits for an election. The trial's is encrypted under a key of core/_keyring, so it
+# fits while that file is as the trial saw it. Otherwise the server makes its own.
+keyrings=0
+if [ ! -e "$DATA/core/raft" ] && sums=$(tls_sums "$DATA") && [ "$sums" = "$(cat "$KEEP/raft-tls.sum" 2> /dev/null)" ]; then
+  mkdir "$VIEW/core/raft"
+  ln -s "$SOURCE/.openbao-raft-migration/raft-tls" "$VIEW/core/raft/_tls"
+  keyrings=1
+fi
 
 # --- forth, and back again for the proof ---
 started=$(date +%s)
-: > "$WORK/forth.log"
-migrate /job/forth.hcl "$WORK/forth.log" &
-copying=$!
+if [ -n "$copying" ]; then let_go; else migrate_forth; fi
 
-# Meanwhile, since migrate first waits for Raft's election, for one to two seconds. What is written from here on shows in
-# the hashes, which come later, or in the stamps.
+# Beside the copy. What is written from here on shows in the hashes, which come later, or in the stamps.
 stamps "$WORK/stamps" || finish 34 '{"problem":"manifest-failed"}'
 zero=$(grep -c '^0 ' "$WORK/stamps" || true)
 temp=$(grep '[.]temp$' "$WORK/stamps" | leftovers "$DATA" | wc -l)
@@ -163,12 +178,16 @@ discard() { # code, JSON: a copy that does not count does not stay, since the wa
   finish "$1" "$2"
 }
 
-# Line by line what the source holds, with the trial's tables in place of its own.
+# Line by line what the source holds, with the trial's tables in place of its own, and with its TLS keyring.
 is_proved() {
   cp "$WORK/source.manifest" "$WORK/expected"
   if [ "${TABLES:-}" = repaired ]; then
     awk 'FILENAME == ARGV[1] { replaced[$0]; next } !($0 in replaced)' "$KEEP/tables.replaced" "$WORK/source.manifest" > "$WORK/others"
     (cd "$KEEP/tables" && find * -type f -exec sha256sum '{}' +) | sort - "$WORK/others" > "$WORK/expected"
+  fi
+  if [ "$keyrings" -eq 1 ]; then
+    printf '%s  core/raft/_tls\n' "${sums%% *}" | sort - "$WORK/expected" > "$WORK/more"
+    mv "$WORK/more" "$WORK/expected"
   fi
   cmp -s "$WORK/expected" "$WORK/raft.manifest"
 }
@@ -204,11 +223,12 @@ mv "$KEEP/incoming/raft" "$DATA/raft"
 mv "$KEEP/incoming/manifest" "$KEEP/carried.manifest"
 printf '%s  %s\n' "$(cut -d' ' -f1 "$WORK/vault.sum")" "$DATA/vault.db" > "$KEEP/carried.sum"
 # The trial's tables have an entry a mount, and the store's own one for all.
-tables=$(($(wc -l < "$WORK/expected") - count))
-result="{\"entries\":$count,\"manifest\":\"$digest\",\"tables\":$tables,\"copied\":$copied,\"copySeconds\":$copySeconds,\"seconds\":$(($(date +%s) - started))}"
+tables=$(($(wc -l < "$WORK/expected") - count - keyrings))
+sha256sum < "$WORK/expected" > "$KEEP/carried.raft"
+result="{\"entries\":$count,\"manifest\":\"$digest\",\"tables\":$tables,\"keyrings\":$keyrings,\"copied\":$copied,\"copySeconds\":$copySeconds,\"seconds\":$(($(date +%s) - started))}"
 printf '%s' "$result" > "$KEEP/carried.partial"
 # The name may reach the disk before the bytes: after a power loss all that is called carried would be empty.
-flush "$KEEP/carried.manifest" "$KEEP/carried.sum" "$KEEP/carried.partial" "$KEEP" "$DATA"
+flush "$KEEP/carried.manifest" "$KEEP/carried.sum" "$KEEP/carried.raft" "$KEEP/carried.partial" "$KEEP" "$DATA"
 mv "$KEEP/carried.partial" "$KEEP/carried"
 flush "$KEEP"
 fence

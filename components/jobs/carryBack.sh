@@ -18,6 +18,11 @@ carry_back() {
   [ -f "$FILES/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
   # A server changes vault.db at each start. It writes these when it has opened the store, before it takes any request.
   [ -d "$FILES/core/leader" ] || [ -d "$FILES/core/raft" ] || return 0
+  # The second may have come with the carry. A store that is still as it was carried has no write to keep.
+  if grep -q "\"copied\":$copied," "$KEEP/carried" 2> /dev/null; then
+    manifest "$FILES" "$WORK/files.manifest"
+    [ "$(sha256sum < "$WORK/files.manifest")" != "$(cat "$KEEP/carried.raft" 2> /dev/null)" ] || return 0
+  fi
   raft_tables > "$WORK/tables"
   cmp -s "$WORK/tables" "$TABLES/replaced" || finish 26 '{"problem":"tables-changed"}'
   as_file_storage "$TABLES/files"

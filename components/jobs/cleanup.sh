@@ -32,7 +32,8 @@ rm -rf -- core/_lock core/leader 2> /dev/null || read_only
 sed 's/^[0-9a-f]*  //' "$KEEP/carried.manifest" | cut -d/ -f1 | sort -u | while IFS= read -r name; do
   case $name in '' | . | .. | raft | lost+found) ;; *) [ ! -d "$name" ] || no_empty_folders "$name" ;; esac
 done
-rm -rf "$KEEP/backup" "$KEEP/tables" "$KEEP/tables.replaced" "$KEEP/trial" "$KEEP/backup.begun" "$KEEP/backup.manifest" \
+rm -rf "$KEEP/backup" "$KEEP/tables" "$KEEP/tables.replaced" "$KEEP/trial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum" \
+  "$KEEP/backup.begun" "$KEEP/backup.manifest" \
   "$KEEP/backup.partial" "$KEEP/backup.partial.begun" "$KEEP/backup.partial.manifest" 2> /dev/null || read_only
 sync
 finish 0 "{\"removed\":$removed,\"kept\":$kept}"

@@ -8,7 +8,7 @@ const SCRIPTS = join(PROJECT_ROOT, "components/jobs");
 const SHARED = ["prelude.sh", "bashTools.sh"];
 
 /** Prefix of the annotations that hold the files. */
-const FILE_ANNOTATION = "openbao-raft-migration/";
+export const FILE_ANNOTATION = "openbao-raft-migration/";
 
 /** The pod's annotations that hold a Job's files, given as name -> text. */
 export function fileAnnotations(files: Readonly<Record<string, string>>): Record<string, string> {

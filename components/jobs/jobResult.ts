@@ -173,6 +173,17 @@ export async function hasSidecar({ kube, input }: StepContext, job: KubeObject):
   return pods.some(({ spec }) => (spec?.containers.length ?? 0) > 1);
 }
 
+/** The Job's pod while its script runs; "ended" once it has, and undefined before it starts. */
+export async function runningPod(
+  { kube, input }: StepContext,
+  job: KubeObject,
+): Promise<(V1Pod & KubeObject) | "ended" | undefined> {
+  const [pod] = await kube.list<V1Pod & KubeObject>(podsPath(input.namespace), podsOf(job));
+  const isOver = pod?.status?.phase === "Failed" || pod?.metadata?.deletionTimestamp !== undefined;
+  if (isOver || scriptEnd(pod) !== undefined) return "ended";
+  return scriptState(pod)?.running === undefined ? undefined : pod;
+}
+
 /** By the Job's own uid: the pod of an earlier Job of this name may have been left behind. */
 function podsOf(job: KubeObject): { readonly labelSelector: string } {
   return { labelSelector: `controller-uid=${job.metadata?.uid}` };

@@ -6,12 +6,14 @@
 VIEW=$WORK/view
 
 view() { # folder of the file storage
-  mkdir -p "$VIEW"
+  mkdir -p "$VIEW/core"
   for path in "$1"/*/; do
     name=$(basename "$path")
-    case $name in lost+found | raft) ;; *) ln -s "$1/$name" "$VIEW/$name" ;; esac
+    case $name in lost+found | raft | core) ;; *) ln -s "$1/$name" "$VIEW/$name" ;; esac
   done
-  unfold core
+  for entry in "$1"/core/*; do
+    [ ! -e "$entry" ] || [ -e "$VIEW/core/${entry##*/}" ] || ln -s "$entry" "$VIEW/core/"
+  done
 }
 
 unfold() { # path below the view: from one link to a folder of links, and so are the folders above it
@@ -81,6 +83,11 @@ replace_tables() { # folder with other tables: they stand in for those of the vi
     unfold "${table%/*}"
     ln -s "$path" "$VIEW/$table"
   done
+}
+
+# Of Raft's TLS keyring that the trial has kept, and of the keys under which it is encrypted.
+tls_sums() { # folder of the file storage
+  { sha256sum < "$KEEP/raft-tls" && sha256sum < "$1/core/_keyring"; } 2> /dev/null
 }
 
 migrate() { # config, log: judged by its own words and by content, never by its exit status, which is 0 for a failure, too

@@ -178,10 +178,19 @@ export function buildJob(statefulSet: V1StatefulSet, job: NodeJob, settings: Job
 export async function runJob(
   ctx: StepContext,
   job: NodeJob,
+  onLine?: (line: string) => void,
+): Promise<JobResult> {
+  return finishJob(ctx, job, await startJob(ctx, job), onLine);
+}
+
+/** The second half of runJob, for a Job that startJob has made. */
+export async function finishJob(
+  ctx: StepContext,
+  job: NodeJob,
+  started: KubeObject,
   onLine: (line: string) => void = showProgress(ctx.log),
 ): Promise<JobResult> {
   const { kube, input } = ctx;
-  const started = await startJob(ctx, job);
   const over = new AbortController();
   const wait = { timeoutSeconds: job.timeoutSeconds + 30, signal: over.signal };
   try {

@@ -105,7 +105,7 @@ if [ "$ROLE" = first ]; then
   # A server refuses a store with the lock of a killed migrate.
   aside "$DATA/core/_migration"
   # Of the marks of step set-aside a later one would think that what lies here by then is its own.
-  for name in promoting carried.partial carried carried.sum carried.manifest fresh setting-aside $stray; do aside "$KEEP/$name"; done
+  for name in promoting carried.partial carried carried.sum carried.manifest carried.raft fresh setting-aside $stray; do aside "$KEEP/$name"; done
 fi
 # Not the whole disk: the node's other volumes may have gigabytes to write, and the server is down.
 sync "$DATA" "$ASIDE" "$KEEP" 2> /dev/null || sync

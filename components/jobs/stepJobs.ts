@@ -167,6 +167,17 @@ export function carryJob(
   };
 }
 
+/** The same Job, started beside the server: it waits until its file `server` says that the server is gone. */
+export function carryAheadJob(carry: NodeJob): NodeJob {
+  return {
+    ...carry,
+    reads: [...(carry.reads ?? []), "carryAhead.sh"],
+    files: { ...carry.files, server: "runs" },
+    // Its two waits.
+    timeoutSeconds: carry.timeoutSeconds + 120,
+  };
+}
+
 /** @param aside the Job that sets Raft's files aside: it first carries their entries back into a new file storage */
 export function carryBackJob(aside: NodeJob, memory: boolean): NodeJob {
   const env = { KEEP_WRITES: "yes", ...(memory && FEWER_COLLECTIONS) };

@@ -2,7 +2,8 @@
 # Tries the move on a copy of the file storage: carries it to Raft in the work folder, and lets a server open it twice.
 # Before: /openbao/data is the file storage. The real server may run.
 # After:  it is untouched. .openbao-raft-migration/tables holds the mount tables as the second start has left them,
-#         still encrypted, where a namespace has tables of its own.
+#         still encrypted, where a namespace has tables of its own. Beside it, raft-tls is the TLS keyring that the server has
+#         made for Raft, encrypted too.
 # The caller opens the server each time that the log says "@start N", and ends that start by sealing it after "@open N".
 # With TRIAL_ON=file nothing is carried: the server opens the copy once, as file storage.
 # It changes nothing outside: the server listens on loopback; the leases of secrets engines, which it would revoke at real
@@ -60,7 +61,7 @@ served=$(date +%s)
 
 # --- keep the mount tables, where a namespace has some of its own ---
 kept=0
-rm -rf "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/tables.replaced"
+rm -rf "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/tables.replaced" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
 tables "$COPY" > "$WORK/tables"
 if grep -q '  namespaces/' "$WORK/tables"; then
   migrate /job/back.hcl "$WORK/back.log" || finish 31 "{\"problem\":\"tables-not-read\",\"why\":\"$(why "$WORK/back.log")\"}"
@@ -73,6 +74,13 @@ if grep -q '  namespaces/' "$WORK/tables"; then
   mv "$KEEP/tables.partial" "$KEEP/tables"
   kept=$(cd "$KEEP/tables" && find . -type f | wc -l)
   sync
+else
+  # Only core/raft is wanted: migrate goes by the alphabet, and ends at the first folder that it cannot make.
+  for name in logical sys; do : > "$WORK/back/$name"; done
+  bao operator migrate -config=/job/back.hcl -start=core/raft/ -max-parallel=1 > /dev/null 2>&1 || true
 fi
+
+# --- keep Raft's TLS keyring, with the sums by which carry.sh tells whether it fits; the move needs neither ---
+{ cp "$WORK/back/core/raft/_tls" "$KEEP/raft-tls" && tls_sums "$COPY" > "$KEEP/raft-tls.sum"; } 2> /dev/null || true
 mounts=$(tables "$COPY" | sha256sum | cut -d' ' -f1)
 finish 0 "{\"copied\":$copied,\"mounts\":\"$mounts\",\"carrySeconds\":$((carried - started)),\"serveSeconds\":$((served - carried)),\"tables\":$kept}"

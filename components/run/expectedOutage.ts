@@ -1,5 +1,5 @@
-/** Seconds to stop, start, elect and unseal, whatever the size. */
-const BASE_SECONDS = 9;
+/** Seconds to stop, start and unseal, whatever the size. */
+const BASE_SECONDS = 6;
 /** Entries that are copied, compared and written to the volume in a second. */
 const ENTRIES_A_SECOND = 5_400;
 

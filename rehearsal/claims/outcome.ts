@@ -236,13 +236,13 @@ function carriedClaim(outcome: Outcome, carry: RehearsalOptions["carry"], { kind
   const path = REHEARSED_PATHS[carry];
   if (path.fromFileStorage) {
     const carried = observedOf(outcome, "carry");
-    // Where the trial put the mount tables right, there are more of them than the file storage has.
-    const [entries, tables] = [Number(carried.entries), Number(carried.tables ?? 0)];
+    // Raft's TLS keyring, and the mount tables where the trial put them right.
+    const [entries, more] = [Number(carried.entries), (carried.tables ?? 0) + (carried.keyrings ?? 0)];
     return {
       claim: "the Raft store equals the file storage, entry by entry",
       ofContent: true,
-      holds: entries > 0 && entries + tables === carried.copied,
-      seen: `${entries} entries in both manifests, ${String(carried.copied)} copied${tables === 0 ? "" : `, ${tables} more for the mount tables`}`,
+      holds: entries > 0 && entries + more === carried.copied,
+      seen: `${entries} entries in both manifests, ${String(carried.copied)} copied${more === 0 ? "" : `, ${more} of them from the trial`}`,
     };
   }
   const taken = observedOf(outcome, path.finalSnapshot ? "final-snapshot" : "snapshot");

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { symlinkSync } from "node:fs";
+import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { DEFAULT_MAX_ENTRY_BYTES, maxEntryBytes } from "../../components/run/entrySize";
 import { migrateConfigs } from "../../components/jobs/migrateConfigs";
@@ -28,12 +28,12 @@ describe("the carry by the real OpenBao (hazards F18, F20)", () => {
   });
 
   /** @param bao how migrate is run */
-  function carried(bao = `exec ${toolPath("bao")} "$@"`, maxEntry = DEFAULT_MAX_ENTRY_BYTES) {
+  function carried(bao = `exec ${toolPath("bao")} "$@"`, maxEntry = DEFAULT_MAX_ENTRY_BYTES, more = {}) {
     const configs = Object.entries(migrateConfigs("openbao", maxEntry)).map(([name, text]) => [
       name,
       text.replaceAll("/scratch", join(script.dir, "work")),
     ]);
-    return script.run(bao, Object.fromEntries(configs) as Record<string, string>);
+    return script.run(bao, { ...Object.fromEntries(configs), ...more } as Record<string, string>);
   }
 
   it("proves each entry, and passes over files that are not the file storage's", () => {
@@ -42,6 +42,26 @@ describe("the carry by the real OpenBao (hazards F18, F20)", () => {
     assert.deepEqual([result["entries"], result["copied"]], [6, 6]);
     assert.equal(script.read("audit/audit.log"), "{}");
   });
+
+  /** Started beside a server that writes one more entry after migrate's election, and stops. @param first runs before migrate */
+  function carriedAhead(first = "", beforeStop = "true") {
+    const bao = `case "$*" in *forth.hcl*) [ -f $DATA/logical/m1/_last ] || { ${first}
+  (for try in $(seq 600); do grep -q 'entering leader state' $WORK/forth.log && ${beforeStop} && break; sleep 0.1; done
+  echo '{"Value":"eA=="}' > $DATA/logical/m1/_last; echo gone > $WORK/../job/server) > /dev/null 2>&1 & } ;;
+esac
+echo "$*" >> $WORK/calls
+exec ${toolPath("bao")} "$@"`;
+    const { code, result, output } = carried(bao, undefined, { server: "stops" });
+    assert.equal(code, 0, output);
+    assert.deepEqual([result["entries"], result["copied"]], [7, 7]);
+    return readFileSync(join(script.dir, "work/calls"), "utf8").match(/forth.hcl/g)?.length;
+  }
+
+  it("holds a migrate that was started before the stop, and copies the server's last write with it", () =>
+    assert.equal(carriedAhead(), 1));
+
+  it("starts migrate again after the stop if the first has not waited", () =>
+    assert.equal(carriedAhead("rm $WORK/view/core/_migration.temp", "[ -s $WORK/forth.log.out ]"), 2));
 
   /** Gets the signal once it has copied so many entries; the way back is left alone. */
   const endedAt = (entries: number, signal: string) => `

@@ -81,6 +81,7 @@ describe("the trial with the real OpenBao", () => {
       Object.fromEntries(configs) as Record<string, string>,
     );
     assert.equal(carried.code, 0, carried.output.slice(-2000));
+    assert.equal(carried.result["keyrings"], 1);
     const moved = new RealBao(script.dir);
     for (let start = 1; start <= 3; start++) {
       await moved.start(PLAIN);

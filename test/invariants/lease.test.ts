@@ -102,10 +102,14 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
       "release/external/externalDelivery.ts",
       "release/flux/fluxDelivery.ts",
       "release/helm/strayObjects.ts",
+      // leaderOnly.test.ts
+      "server/leaderOnly.ts",
       "server/restartInTurn.ts",
       "server/serverState.ts",
       "steps/backup/trial.ts",
       "steps/backup/trial.ts",
+      // carryAhead.test.ts
+      "steps/cutover/carryAhead.ts",
       "steps/cutover/gitKeys.ts",
       "steps/cutover/gitKeys.ts",
       "steps/land/landGit.ts",

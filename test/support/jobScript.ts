@@ -122,6 +122,7 @@ export class JobScript {
         "serve.sh",
         "guards.sh",
         "bashTools.sh",
+        "carryAhead.sh",
         "carryBack.sh",
         "fromRaft.sh",
       ].map((name) => [name, moved(name)]),

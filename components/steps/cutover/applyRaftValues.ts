@@ -57,7 +57,7 @@ async function goOnIfDown(ctx: StepContext, failure: Refused): Promise<void> {
 }
 
 /** True when the StatefulSet is ready for Raft, and the old server is gone or is being replaced. */
-function isGoingDown(ctx: StepContext, current: ServerState): boolean {
+export function isGoingDown(ctx: StepContext, current: ServerState): boolean {
   const { statefulSet, pod0 } = current;
   if (!hasNodeId(statefulSet.spec?.template)) return false;
   const isReplaced = statefulSet.spec?.updateStrategy?.type === "RollingUpdate" && !hasNodeId(pod0);

@@ -1,4 +1,3 @@
-import { lastDone } from "../../cluster/journal";
 import { DEFAULT_MAX_ENTRY_BYTES, largestFile, limitTooLow, maxEntryBytes } from "../../run/entrySize";
 import {
   CLOSED_FOLDER,
@@ -8,7 +7,7 @@ import {
   refuseOnCode,
   type JobResult,
 } from "../../jobs/jobResult";
-import { runJob } from "../../jobs/nodeJob";
+import { runJob, type NodeJob } from "../../jobs/nodeJob";
 import { tryStopped } from "../backup/trial";
 import { Refused, type StepContext } from "../../run/step";
 import { nodeAtStop } from "../../server/serverPods";
@@ -16,6 +15,7 @@ import { migrateConfigs } from "../../jobs/migrateConfigs";
 import { carryJob, fitsMemory } from "../../jobs/stepJobs";
 import { AGAIN_ON_DISK } from "../../server/outOfMemory";
 import { readServerState } from "../../server/serverState";
+import { finishAhead } from "./carryAhead";
 
 /** Exit code of the Job where the mount tables are not those that the trial has put right. */
 const OTHER_TABLES = 27;
@@ -66,46 +66,40 @@ const CARRY_REFUSALS: Readonly<Record<number, [text: string, hazard: string]>> =
  * the StatefulSet's generation of before, by which a later step sees whether the server was started since.
  */
 export async function runMigrateJob(ctx: StepContext): Promise<JobResult> {
-  const { generation } = (await readServerState(ctx)).statefulSet.metadata ?? {};
-  const [entries, copied, node] = await Promise.all([
-    ctx.journal.entries(),
-    ctx.journal.done("file-copy"),
-    nodeAtStop(ctx),
-  ]);
+  const [{ statefulSet }, job] = await Promise.all([readServerState(ctx), migrateJob(ctx)]);
+  const { generation } = statefulSet.metadata ?? {};
+  let result = (await finishAhead(ctx, job)) ?? (await runJob(ctx, job));
+  if (job.memory === true && ranOutOfMemory(result)) {
+    ctx.log(AGAIN_ON_DISK);
+    result = await runJob(ctx, await migrateJob(ctx, { onDisk: true }));
+  }
+  if (result.exitCode === OTHER_TABLES) {
+    ctx.log("a mount was changed since the trial, so the trial is repeated while the server is stopped");
+    await ctx.journal.append({ step: "trial-cutover", beat: "done", observed: await tryStopped(ctx) });
+    result = await runJob(ctx, await migrateJob(ctx));
+  }
+  return generation === undefined ? result : { ...result, facts: { ...result.facts, generation } };
+}
+
+/** The Job of step carry, by what the steps before it have found. @throws Refused when an entry is larger than planned */
+export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Promise<NodeJob> {
+  const [entries, node] = await Promise.all([ctx.journal.entries(), nodeAtStop(ctx)]);
   const needed = maxEntryBytes(largestFile(entries));
   const planned = ctx.input.maxEntryBytes ?? DEFAULT_MAX_ENTRY_BYTES;
   if (needed > planned) {
     throw new Refused(limitTooLow(needed, planned), "I13");
   }
-  const run = async (memory: boolean) =>
-    runJob(
-      ctx,
-      carryJob(ctx.input, {
-        files: migrateConfigs(ctx.input.release, planned),
-        env: await tablesEnv(ctx),
-        memory,
-        node,
-      }),
-    );
-  const tried = lastDone(entries, "trial-cutover");
-  const memory = fitsMemory(copied?.observed) && tried?.observed.onDisk !== true;
-  let result = await run(memory);
-  if (memory && ranOutOfMemory(result)) {
-    ctx.log(AGAIN_ON_DISK);
-    result = await run(false);
-  }
-  if (result.exitCode === OTHER_TABLES) {
-    ctx.log("a mount was changed since the trial, so the trial is repeated while the server is stopped");
-    await ctx.journal.append({ step: "trial-cutover", beat: "done", observed: await tryStopped(ctx) });
-    result = await run(memory);
-  }
-  return generation === undefined ? result : { ...result, facts: { ...result.facts, generation } };
-}
-
-/** Where the trial had to put the mount tables right, its tables are carried over in place of the store's own. */
-async function tablesEnv(ctx: StepContext): Promise<Record<string, string>> {
-  const tried = await ctx.journal.done("trial-cutover");
-  return Number(tried?.observed.repaired ?? 0) > 0 ? { TABLES: "repaired" } : {};
+  const [copied, tried] = await Promise.all([
+    ctx.journal.done("file-copy"),
+    ctx.journal.done("trial-cutover"),
+  ]);
+  return carryJob(ctx.input, {
+    files: migrateConfigs(ctx.input.release, planned),
+    // Where the trial had to put the mount tables right, its tables are carried over in place of the store's own.
+    env: Number(tried?.observed.repaired ?? 0) > 0 ? { TABLES: "repaired" } : {},
+    memory: !onDisk && fitsMemory(copied?.observed) && tried?.observed.onDisk !== true,
+    node,
+  });
 }
 
 /** @throws Refused where the Job refused, or has proved nothing; Error when it failed */

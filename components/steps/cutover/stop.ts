@@ -1,6 +1,7 @@
 // Before: the other writers are paused, a backup is stored, and the held key is proven on this store.
 // After: no pod of the server exists; the journal names the node that had the volume. Where files are copied, the values for
-// Raft are applied, and a guard on the volume ends each start of a server until the data is there.
+// Raft are applied, and a guard on the volume ends each start of a server until the data is there. The Job of step
+// carry waits on the volume, if it could be started beside the server.
 import { DEFAULT_MAX_ENTRY_BYTES, largestFile, limitTooLow, maxEntryBytes } from "../../run/entrySize";
 import { assertProven } from "../../server/unseal/unseal";
 import { holdsProvenKey } from "../../server/unseal/provenKey";
@@ -11,12 +12,14 @@ import { isPaused, pauseBroken } from "../../release/pause/pauseRecord";
 import { outageSteps, preStopSteps, type StepName } from "../../run/plan";
 import { actAndRecord } from "../runStep";
 import { serverPods, stopPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods";
-import { applyRaftValues } from "./applyRaftValues";
+import { applyRaftValues, isGoingDown } from "./applyRaftValues";
+import { startAhead } from "./carryAhead";
+import { migrateJob } from "./runMigrateJob";
 import { refuseUnready } from "./readyToStop";
 import { DO_AGAIN, Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { notedDone } from "../../server/snapshotFile";
 import { isKeptDown } from "../../server/volumeGuard";
-import { readServerState, scale } from "../../server/serverState";
+import { readServerState, scale, type ServerState } from "../../server/serverState";
 import { cutoverInventory } from "./cutoverInventory";
 import { keyProof } from "../backup/keyProof";
 import { trial } from "../backup/trial";
@@ -38,7 +41,7 @@ const SCRIPTS: Readonly<Record<string, Step>> = {
   unseal,
 };
 
-export const stop: Step<"stop"> = {
+export const stop: Step<"stop", Facts<"stop"> | void> = {
   id: "stop",
   needsPause: true,
 
@@ -106,20 +109,29 @@ export const stop: Step<"stop"> = {
     if (isUp) await refuseUnlessRestartable(ctx, statefulSet);
     if (unsealMethod === "people")
       ctx.log("the server stops now. People are asked for their key shares as soon as its data is on Raft");
-    if (ctx.input.path.fromFileStorage) await applyRaftValues(ctx, current);
+    const waitingJob = ctx.input.path.fromFileStorage ? await prepareCarry(ctx, current) : undefined;
     await ctx.fence.assertHeld();
     await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
     await stopOthers(ctx);
+    return waitingJob === undefined ? {} : { waitingJob };
   },
 
-  async verify(ctx): Promise<Facts<"stop">> {
+  async verify(ctx, prepared): Promise<Facts<"stop">> {
     await waitUntilGone(ctx, [`${ctx.input.release}-0`]);
     await waitUntilStopped(ctx);
-    return { replicas: 0 };
+    return { replicas: 0, ...prepared };
   },
 
   next: (path) => outageSteps(path).map(stepOf),
 };
+
+/** All of the move that can be done while the server serves. @returns the uid of the Job that waits for the stop */
+async function prepareCarry(ctx: StepContext, current: ServerState): Promise<string | undefined> {
+  await applyRaftValues(ctx, current);
+  // Then clients wait already.
+  if (isGoingDown(ctx, await readServerState(ctx))) return undefined;
+  return startAhead(ctx, await migrateJob(ctx));
+}
 
 /** A store that a snapshot file replaces may have several servers: an ordered StatefulSet waits for one whose node is lost (F41). */
 async function stopOthers(ctx: StepContext): Promise<void> {

@@ -76,16 +76,17 @@ describe("a failpoint (fault matrix rows 1, 2, 12, 13)", () => {
       return true;
     };
     try {
-      // Two calls of one label, as a step writes its journal, or of two that are named anew in each run.
-      for (let run = 1; run <= 7; run++) {
+      // Two calls of one label, as a step writes its journal, and calls that are named anew in each run.
+      for (let run = 1; run <= 9; run++) {
         arm(EVERY_CALL);
         const work = async () => {
           for (const part of [0, 1]) await mutating(`write source.snap.final-${run}-${part}`, send);
+          await mutating(`PATCH /api/v1/namespaces/a/pods/openbao-raft-carry-x${run}`, send);
         };
-        if (run <= 4) await assert.rejects(work(), `run ${run}`);
+        if (run <= 6) await assert.rejects(work(), `run ${run}`);
         else await work();
       }
-      assert.deepEqual(deaths, ["SIGKILL", "SIGKILL", "SIGKILL", "SIGKILL"]);
+      assert.deepEqual(deaths, Array(6).fill("SIGKILL"));
     } finally {
       process.kill = kill;
     }

@@ -25,7 +25,7 @@ describe("what stage says before its question", () => {
     assert.equal(
       await briefed(beforeCutover(), { stage: "cutover", unseal: "people" }),
       "Stage cutover stops openbao-0, moves 6,184 entries to Raft, and compares the content." +
-        " Outage about 10 s on a local disk, then until it is unsealed by 3 key holders" +
+        " Outage about 7 s on a local disk, then until it is unsealed by 3 key holders" +
         " Key shares 1 round now, 6 until stage land, each with 3 of 5 shares" +
         " Way back rollback, with every write, until stage land Stop the server of",
     );

@@ -105,6 +105,19 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
     );
   });
 
+  it("takes the old file storage where Raft has the TLS keyring of the carry, and no write", () => {
+    const keys = [...KEYS, "core/mounts/m1", "core/raft/tls"];
+    const digest = (text: string) => createHash("sha256").update(text).digest("hex");
+    const carried = (hashed: string) => {
+      const script = served();
+      const lines = keys.map((key) => `${digest(hashed)}  ${key.replace(/([^/]*)$/, "_$1")}\n`).sort();
+      script.put(`${KEEP}/carried`, `{"copied":${keys.length},"seconds":1}`);
+      script.put(`${KEEP}/carried.raft`, `${digest(lines.join(""))}  -\n`);
+      return script.succeeds(fromRaft(keys)).result["kept"];
+    };
+    assert.deepEqual([carried("raft\n"), carried("what a client has replaced")], [undefined, 6]);
+  });
+
   for (const [why, code, bao, fakes] of [
     ["migrate has lost an entry", 21, fromRaft([...KEYS, ...OPENED], ["logical/m1/one.temp"]), {}],
     [

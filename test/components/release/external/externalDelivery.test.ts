@@ -32,6 +32,7 @@ describe("delivery by another tool", () => {
         fixture.noPod();
     });
     assert.equal((await fixture.runAs(stop)).result, "done");
+    fixture.kube.writes.length = 0;
     assert.equal((await fixture.runAs(carry)).result, "done");
     const carried = jobsMade(fixture, "openbao-raft-carry");
     fixture.onRaft();

@@ -23,7 +23,8 @@ import { guardOf } from "../../../support/jobsEnd";
 function told(fixture: StepFixture): string[] {
   return fixture.kube.writes.flatMap(({ verb, path, body }) => {
     if (path === SCALE) return [`scale to ${(body as { spec: { replicas: number } }).spec.replicas}`];
-    if (verb === "create" && path === JOBS) return ["guard"];
+    if (verb === "create" && path === JOBS)
+      return [(body as HelmRelease).metadata!.name!.replace("openbao-raft-", "")];
     if (verb === "mergePatch" && path === POD) return ["label"];
     const { values, suspend } = (path === RELEASE && (body as HelmRelease).spec) || {};
     return [...(values ? ["values"] : []), ...(suspend === false ? ["Flux applies them"] : [])];
@@ -53,7 +54,7 @@ describe("the values for Raft, which step stop has applied while the server stil
   it("come after the label of the active Service and the guard of the volume, and before the stop", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     await runPhases(stop, obeyed(fixture));
-    assert.deepEqual(told(fixture), ["label", "guard", "values", "Flux applies them", "scale to 0"]);
+    assert.deepEqual(told(fixture), ["label", "guard", "values", "Flux applies them", "carry", "scale to 0"]);
     assert.equal(guardOf(fixture), "raft");
     const { server } = fixture.kube.peek<HelmRelease>(RELEASE)!.spec!.values as typeof RAFT_VALUES;
     assert.match(
@@ -67,7 +68,7 @@ describe("the values for Raft, which step stop has applied while the server stil
       .release(RAFT_VALUES, true)
       .rendered("raft");
     await runPhases(stop, obeyed(fixture));
-    assert.deepEqual(told(fixture), ["label", "scale to 0"]);
+    assert.deepEqual(told(fixture), ["label", "carry", "scale to 0"]);
   });
 
   it("leave the release paused where a run died while Flux applied them (hazard F54)", async () => {

@@ -103,7 +103,7 @@ export const backupHazards: readonly PlantedHazard[] = [
     title: "a store whose copy keeps clients from writing for minutes (F23)",
     plant: ({ kube }) =>
       kube.put(JOURNAL, journalOf(["file-copy", "done", { entries: 1_000_000, bytes: 9 }])),
-    found: /about 194 s without writes for 1000000 entries/,
+    found: /about 191 s without writes for 1000000 entries/,
   },
   {
     check: "velero-readable",

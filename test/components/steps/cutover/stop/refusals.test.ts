@@ -110,8 +110,10 @@ describe("a node that is lost", () => {
     // Nobody is there to end the pod: it stays, whatever the StatefulSet says.
     fixture.kube.onWrite(({ path }) => void (path.endsWith("/scale") && fixture.statefulSet(0)));
     await assert.rejects(fixture.run(stop), /waited 1 s for openbao-0 to be gone/);
+    // The Job that was started beside the server does nothing until it is told to.
+    fixture.kube.writes.length = 0;
     await refuses(fixture.runAs(carry), "F22");
-    assert.deepEqual(fixture.kube.writesTo(JOBS), []);
+    assert.deepEqual(fixture.kube.writes, []);
   });
 });
 

@@ -1,0 +1,43 @@
+# The part of carry.sh that runs while the server still serves: the pod's start and Raft's election in `bao operator migrate`
+# lie before the outage. It does not look at the volume.
+# /job/server follows an annotation of the pod, by which the caller says "stops" and then "gone".
+# After: the server is gone. Where $copying is set, that migrate waits with an empty view until `let_go`.
+
+# The caller has died by then, or the server does not stop. A later Job does the work.
+WAIT_SECONDS=60
+
+until_server() { # word
+  deadline=$(($(date +%s) + WAIT_SECONDS))
+  while [ "$(cat /job/server)" != "$1" ]; do
+    [ "$(date +%s)" -lt "$deadline" ] || finish 40 '{"problem":"not-told"}'
+    sleep 0.05 2> /dev/null || sleep 1
+  done
+}
+
+# migrate writes its lock into the source after the election, and before it lists the first entry.
+HOLD=$VIEW/core/_migration.temp
+let_go() { # opened for both, so that this does not wait for migrate; what it writes fits into the pipe
+  [ ! -p "$HOLD" ] || exec 8<> "$HOLD"
+}
+
+mkdir -p "$VIEW/core"
+if mkfifo "$HOLD" 2> /dev/null; then
+  migrate_forth
+  # With nothing to copy, it ends at once.
+  before_finish() { let_go; }
+fi
+
+trap 'exit 143' TERM
+echo @waits
+# That this word has come shows that the next one will.
+until_server stops
+echo @ready
+until_server gone
+trap - TERM
+
+# A release of OpenBao that writes its lock in another way has not waited.
+if [ -n "$copying" ] && { [ ! -p "$HOLD" ] || [ -s "$WORK/forth.log.out" ] || ! kill -0 "$copying" 2> /dev/null; }; then
+  wait "$copying" || true
+  rm -rf "$VIEW" "$WORK/raft"
+  copying=
+fi
