@@ -1,6 +1,6 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { cpus, loadavg } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
 import { readJournal, isEntryOf } from "../../components/cluster/journal";
@@ -8,6 +8,7 @@ import { DEFAULT_PERFORMANCE_MULTIPLIER, raftClusterKeys } from "../../component
 import { until } from "../../components/run/until";
 import { cacheDir } from "../tools/cache";
 import { kubeconfigPath, up } from "../cluster/cluster";
+import { findOpenBao, type OpenBaoBuild } from "../cluster/openBaoBuild";
 import { endThrowAwayOnSignal } from "../scenarios/interrupt";
 import { leakedPlaces } from "../claims/leaks/leakedPlaces";
 import { readLoadLog, startLoad, type RunningLoad } from "../load/clientLoad";
@@ -16,6 +17,7 @@ import { reasonOf } from "../pulumi/errorLines";
 import { moveThroughStages } from "../pulumi/runStages";
 import { PulumiStack } from "../pulumi/pulumiStack";
 import { installSource, removeSource } from "../source/install";
+import { OPENBAO_VERSION } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { installCrds } from "../standins/crds/installCrds";
 import { startHelmController } from "../standins/helmController/start";
@@ -25,15 +27,18 @@ import { moveByHand, readServerConfig } from "./handMove";
 import { prepareRepeat } from "./repeatOutage";
 import { runCommand } from "../tools/runCommand";
 
-const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--performance-multiplier N]
-Measures the cutover at each number of KV keys on the throw-away cluster: the client's write outage and the copy
+const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
+  [--performance-multiplier N]
+Measures the cutover at each number of KV keys on the throw-away cluster: the client's outage and the copy
 rate, of this program and of the bare sequence by hand (scale 0, bao operator migrate, start, unseal, with OpenBao's own
 Raft timing); then the outage of the way back that keeps every write. --runs (1 to 100, default 1) repeats the program's move, each time on a new store; the median counts.
 --same-store makes one whole move, and then repeats only the steps from the stop to the unseal on its store.
+--beside repeats those steps after each run with another version of the program, whose packages are installed.
+--openbao is the version or the binary of another OpenBao.
 --performance-multiplier is the program's config key (1 to 10, default 1; 5 is OpenBao's own).`;
 const started = Date.now();
 /** The move by hand changes no Helm values, and so no Ingress: both moves are measured by OpenBao's own Service. */
-const SAME_ROAD = { byIngress: false };
+const SAME_ROAD = { byIngress: false, intervalMs: 50 };
 /** As docs/performance.md advises: otherwise the kubelet sets the owner of every file at each start. */
 const QUICK_START = {
   server: {
@@ -64,6 +69,9 @@ interface Wanted {
   readonly runs: number;
   /** The runs after the first repeat only its outage. */
   readonly sameStore: boolean;
+  /** Checkout of another version of the program. @default none */
+  readonly beside: string | undefined;
+  readonly openbao: OpenBaoBuild;
   /** Config of the program's stack. */
   readonly config: { readonly performanceMultiplier: number };
 }
@@ -76,6 +84,8 @@ function wantedOf(args: readonly string[]): Wanted {
       sizes: { type: "string", default: "1000,10000,100000" },
       runs: { type: "string", default: "1" },
       "same-store": { type: "boolean", default: false },
+      beside: { type: "string" },
+      openbao: { type: "string", default: OPENBAO_VERSION },
       "performance-multiplier": { type: "string", default: String(DEFAULT_PERFORMANCE_MULTIPLIER) },
     },
   });
@@ -95,6 +105,8 @@ function wantedOf(args: readonly string[]): Wanted {
       sizes,
       runs,
       sameStore: values["same-store"],
+      beside: values.beside === undefined ? undefined : checkoutAt(values.beside),
+      openbao: findOpenBao("--openbao", values.openbao, false),
       config: { performanceMultiplier: multiplier.data },
     };
   throw new Error(
@@ -102,9 +114,17 @@ function wantedOf(args: readonly string[]): Wanted {
   );
 }
 
+function checkoutAt(folder: string): string {
+  if (["components/steps/launch.mjs", "node_modules"].every((path) => existsSync(join(folder, path))))
+    return resolve(folder);
+  throw new Error(
+    `--beside ${JSON.stringify(folder)}: expected a checkout of this program; run npm ci in it`,
+  );
+}
+
 async function bench(wanted: Wanted): Promise<void> {
   await ensureTools(log);
-  await up(log);
+  await up(log, [wanted.openbao]);
   process.env["KUBECONFIG"] = kubeconfigPath();
   const config = loadKubeConfig();
   const kube = kubeClient(config);
@@ -126,17 +146,15 @@ async function bench(wanted: Wanted): Promise<void> {
   );
 }
 
-async function measure(
-  kube: KubeClient,
-  keys: number,
-  { runs, sameStore, config }: Wanted,
-): Promise<BenchRow> {
+async function measure(kube: KubeClient, keys: number, wanted: Wanted): Promise<BenchRow> {
+  const { runs, sameStore, beside, config } = wanted;
   const runDir = cacheDir("runs", `bench-${new Date().toISOString().replace(/[:.]/g, "-")}`);
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
-  await newSource(kube, keys);
+  await newSource(kube, keys, wanted);
   const hand = await byHand(kube, runDir);
   log(`${keys} keys by hand: outage ${(hand.outageMs / 1000).toFixed(1)} s, copy ${hand.copySeconds} s`);
   const program = [];
+  const other = [];
   const fileConfig = await readServerConfig(kube);
   let stack: PulumiStack | undefined;
   for (let run = 1; run <= runs; run++) {
@@ -144,16 +162,24 @@ async function measure(
     let move: () => Promise<unknown>;
     if (sameStore && stack !== undefined) move = await prepareRepeat(kube, stack, fileConfig);
     else {
-      if (run > 1) await newSource(kube, keys);
+      if (run > 1) await newSource(kube, keys, wanted);
       const fresh = (stack = newStack(folder, config));
       move = () => moveThroughStages(fresh, kube, { kill: false, carry: "migrate", until: "cutover" }, log);
     }
     const one = await byProgram(kube, folder, move);
     log(`${keys} keys by program: outage ${(one.outageMs / 1000).toFixed(1)} s, copy ${one.copySeconds} s`);
     program.push(one);
+    if (beside === undefined) continue;
+    const its = await byProgram(
+      kube,
+      `${folder}-beside`,
+      await prepareRepeat(kube, stack, fileConfig, beside),
+    );
+    log(`${keys} keys by the other version: outage ${(its.outageMs / 1000).toFixed(1)} s`);
+    other.push(its);
   }
   const wayBackMs = await keepingWrites(kube, join(runDir, "back"), stack!);
-  const row = { keys, entries: program[0]!.entries, hand, program, wayBackMs };
+  const row = { keys, entries: program[0]!.entries, hand, program, other, wayBackMs };
   writeFileSync(join(runDir, "bench.json"), JSON.stringify(row), { mode: 0o600 });
   return row;
 }
@@ -175,10 +201,18 @@ async function keepingWrites(kube: KubeClient, runDir: string, stack: PulumiStac
   return outage.lengthMs;
 }
 
-async function newSource(kube: KubeClient, keys: number): Promise<void> {
+async function newSource(kube: KubeClient, keys: number, { openbao, beside }: Wanted): Promise<void> {
   await removeSource({ kube });
   // Its hook tries at once, and ends with the unseal: `once` sleeps for 5 s of each outage.
-  await installSource({ keys, log, kube, hook: "retry", values: QUICK_START });
+  await installSource({
+    keys,
+    log,
+    kube,
+    hook: "retry",
+    openbao: openbao.version,
+    forReleased: beside !== undefined,
+    values: QUICK_START,
+  });
 }
 
 async function untilWritten(load: RunningLoad): Promise<void> {

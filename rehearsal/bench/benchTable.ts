@@ -11,12 +11,14 @@ export interface BenchRow {
   readonly hand: Measured;
   /** One for each run. */
   readonly program: readonly Measured[];
+  /** The same of another version of the program. @default none */
+  readonly other?: readonly Measured[];
   /** Outage of the way back that keeps every write, in milliseconds. */
   readonly wayBackMs: number;
 }
 
 export interface Measured {
-  /** Longest time without an acknowledged write around the cutover, in milliseconds. */
+  /** Longest time without a write, or without a read, around the cutover, in milliseconds. */
   readonly outageMs: number;
   /** Of the copy alone, in whole seconds. */
   readonly copySeconds: number;
@@ -25,10 +27,9 @@ export interface Measured {
 /** What the project aims at. */
 const GOAL_ENTRIES_PER_SECOND = 3_000;
 
-/** Longest write outage that the project aims at for a number of keys, in seconds. */
+/** The outage that the project aims at for a number of keys, as a part of the outage by hand. */
 export function outageGoal(keys: number): number {
-  if (keys <= 1_000) return 10;
-  return keys <= 10_000 ? 15 : 45;
+  return keys < 100_000 ? 0.22 : 0.2;
 }
 
 /** The run in the middle; of an even number the slower one of the two. */
@@ -49,14 +50,16 @@ export function benchTable(rows: readonly BenchRow[]): string {
       outages(row.program),
       expectedOutageSeconds(row.entries),
       rate(row, program),
+      (program.outageMs / row.hand.outageMs).toFixed(2),
       outageGoal(row.keys),
       GOAL_ENTRIES_PER_SECOND,
       seconds(row.wayBackMs),
+      (row.other ?? []).length === 0 ? "not run" : outages(row.other ?? []),
     ].join(" | ");
   });
   return [
-    "| KV keys | entries | by hand: outage s | by hand: entries/s | program: outage s | as the gate expects it | program: entries/s | goal: outage s | goal: entries/s | way back: outage s |",
-    "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |",
+    "| KV keys | entries | by hand: outage s | by hand: entries/s | program: outage s | as the gate expects it | program: entries/s | program to hand | goal: program to hand | goal: entries/s | way back: outage s | other version: outage s |",
+    "| --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |",
     ...lines.map((line) => `| ${line} |`),
   ].join("\n");
 }

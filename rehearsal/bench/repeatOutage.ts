@@ -33,14 +33,16 @@ interface CommandResource {
 /**
  * @param stack has passed stage cutover
  * @param fileConfig the server's config from before the move
+ * @param checkout of another version of the program, whose steps are run. @default this one
  * @returns what runs the steps from the stop to the unseal, each as Pulumi has started it
  */
 export async function prepareRepeat(
   kube: KubeClient,
   stack: PulumiStack,
   fileConfig: string,
+  checkout = stack.workspace,
 ): Promise<() => Promise<void>> {
-  const runStep = await stepRunner(stack);
+  const runStep = await stepRunner(stack, checkout);
   const raftConfig = await readServerConfig(kube);
   await removeJob(kube, NS, "openbao-raft-carry");
   await backToFiles(kube, fileConfig);
@@ -61,10 +63,13 @@ async function forget(kube: KubeClient, steps: readonly string[]): Promise<void>
   await kube.mergePatch(JOURNAL, { data: Object.fromEntries(keys.map((key) => [key, null])) });
 }
 
-async function stepRunner({ workspace: cwd, env }: PulumiStack): Promise<(step: string) => Promise<void>> {
+async function stepRunner(
+  { workspace, env }: PulumiStack,
+  cwd: string,
+): Promise<(step: string) => Promise<void>> {
   const run = promisify(execFile);
   const { stdout } = await run(toolPath("pulumi"), ["stack", "export", "--stack", "dev"], {
-    cwd,
+    cwd: workspace,
     env,
     ...BOUNDS,
   });

@@ -1,5 +1,6 @@
 #!/bin/sh
 # Removes what handMove.sh or step carry made: the file storage is as it was before.
 set -eu
-rm -rf /openbao/data/vault.db /openbao/data/raft /openbao/data/node-id /openbao/data/.openbao-raft-migration/carried*
+cd /openbao/data
+rm -rf vault.db raft node-id core/_migration .openbao-raft-migration/lock .openbao-raft-migration/carried*
 printf '{}' > /dev/termination-log

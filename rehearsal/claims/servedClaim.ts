@@ -10,7 +10,7 @@ const SWITCH_MS = 3_000;
 
 /**
  * Pure: before each stop, the client was never left without an answer while the server itself still answered. When it
- * last did so is the client's own observation, by the Service that always leads to it.
+ * last did so is told by the client's reads, which go through the Service that always leads to it.
  */
 export function servedClaim(load: LoadLog, journal: readonly JournalEntry[]): Claim {
   const moves = movesOf(journal).map((move) => beforeStop(load, move));
@@ -41,8 +41,11 @@ function movesOf(journal: readonly JournalEntry[]): Move[] {
 }
 
 function beforeStop(load: LoadLog, { fromMs, goneMs }: Move): Pick<Claim, "holds" | "seen"> {
-  const { attempts, roads = [], serverUpMs = [] } = load;
-  const up = serverUpMs.filter((ms) => ms >= fromMs && ms <= goneMs);
+  const { attempts, roads = [] } = load;
+  const up = attempts
+    .filter(({ op, ok, startMs }) => op === "read" && ok && startMs >= fromMs && startMs <= goneMs)
+    .map(({ startMs }) => startMs)
+    .sort((a, b) => a - b);
   const [firstMs = NaN, stopMs = NaN] = [up[0], up.at(-1)];
   const road = roads.findLast(({ sinceMs }) => sinceMs <= stopMs);
   if (road === undefined)

@@ -28,7 +28,7 @@ export interface LoadOptions {
   readonly kube?: KubeClient;
   /** @default PLATFORM_NAMES */
   readonly names?: SourceNames;
-  /** Milliseconds between two writes. @default 50 */
+  /** Milliseconds between two writes, and between two reads. @default 100 */
   readonly intervalMs?: number;
   /** Whether the server's listener has TLS. @default false */
   readonly tls?: boolean;
@@ -64,8 +64,8 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
     address: await serviceAddress(kube, names),
     ...(follows && { ingress: names.statefulSet }),
     prefix: `secret/load/${id}`,
-    intervalMs: options.intervalMs ?? 50,
-    timeoutMs: 500,
+    intervalMs: options.intervalMs ?? 100,
+    timeoutMs: 5000,
     ...(options.tls === true && { tls: true }),
   };
   mkdirSync(runDir, { recursive: true, mode: 0o700 });

@@ -2,7 +2,7 @@
 export interface Attempt {
   readonly op: "write" | "read";
   readonly sequence: number;
-  /** 1, or 2 for the one retry at once on a new connection. */
+  /** From 1; each retry has a new connection (client/retries.ts). */
   readonly try: number;
   readonly startMs: number;
   readonly endMs: number;
@@ -22,8 +22,6 @@ export interface LoadLog {
   readonly counted?: number;
   /** Each Service that the Ingress has named, in order; none where the client followed no Ingress. */
   readonly roads?: readonly Road[];
-  /** When a server answered by OpenBao's own Service, wherever the Ingress led; in ascending order. */
-  readonly serverUpMs?: readonly number[];
 }
 
 /** Where the Ingress led from a moment on. */
@@ -32,7 +30,7 @@ export interface Road {
   readonly service: string;
 }
 
-/** A time without an acknowledged write: from the end of the last one before to the end of the first one after. */
+/** A time without an acknowledged write, or without an answered read: from the end of the last one before to the end of the first one after. */
 export interface Outage {
   readonly startMs: number;
   readonly endMs: number;
@@ -50,7 +48,7 @@ export interface Availability {
 /** Numbers of a load, for the report. */
 export interface LoadSummary {
   readonly acknowledged: number;
-  /** Writes that failed in both tries. */
+  /** Writes that failed in each try. */
   readonly failedWrites: number;
 }
 
@@ -72,14 +70,12 @@ interface Line {
 export function parseLoadLog(lines: Iterable<string>): LoadLog {
   const attempts = new Map<string, Attempt>();
   const roads = new Map<number, Road>();
-  const up = new Set<number>();
   let counted: number | undefined;
   let prefix = "";
   for (const text of lines) {
     const line = parsed(text);
     if (line?.o === "start" && typeof line.prefix === "string") prefix = line.prefix;
     if (line?.o === "end" && typeof line.acknowledged === "number") counted = line.acknowledged;
-    if (line?.o === "up" && typeof line.s === "number") up.add(line.s);
     if (line?.o === "road" && typeof line.s === "number" && typeof line.address === "string")
       roads.set(line.s, { sinceMs: line.s, service: line.address.replace(/\..*/, "") });
     const attempt = line && attemptOf(line);
@@ -90,7 +86,6 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     prefix,
     attempts: ordered,
     roads: [...roads.values()],
-    serverUpMs: [...up].sort((a, b) => a - b),
     ...(counted !== undefined && { counted }),
   };
 }
@@ -106,24 +101,40 @@ export function acknowledged(log: LoadLog): number[] {
 }
 
 /**
- * Every time of `minimumMs` and more without an acknowledged write, the longest first. An end of the log without one
- * counts up to its last attempt. Only what overlaps `fromMs` to `toMs` is given. @default the whole log
+ * Every time of `minimumMs` and more without an acknowledged write, and every one without an answered read, the longest
+ * first. An end of the log without one counts up to its last attempt. Only what overlaps `fromMs` to `toMs` is given.
+ * @default the whole log
  */
 export function outages(log: LoadLog, minimumMs: number, fromMs = -Infinity, toMs = Infinity): Outage[] {
-  const all = writes(log);
-  const first = all.reduce((earliest, { startMs }) => Math.min(earliest, startMs), Infinity);
-  const last = all.at(-1)?.endMs;
-  if (last === undefined) return [];
-  const ends = [first, ...all.filter(({ ok }) => ok).map(({ endMs }) => endMs), last];
-  const gaps = ends.slice(1).map((endMs, at) => ({ startMs: ends[at]!, endMs, lengthMs: endMs - ends[at]! }));
-  return gaps
+  return [writes(log), log.attempts.filter(({ op }) => op === "read")]
+    .flatMap(gapsOf)
     .filter((gap) => gap.lengthMs >= minimumMs && gap.endMs > fromMs && gap.startMs < toMs)
     .sort((a, b) => b.lengthMs - a.lengthMs);
 }
 
-/** The longest time without an acknowledged write that overlaps `fromMs` to `toMs`; of length 0 when there is no write. */
+function gapsOf(attempts: readonly Attempt[]): Outage[] {
+  const first = attempts.reduce((earliest, { startMs }) => Math.min(earliest, startMs), Infinity);
+  const last = attempts.at(-1)?.endMs;
+  if (last === undefined) return [];
+  const ends = [first, ...attempts.filter(isServed).map(({ endMs }) => endMs), last];
+  return ends.slice(1).map((endMs, at) => ({ startMs: ends[at]!, endMs, lengthMs: endMs - ends[at]! }));
+}
+
+/** A standby of OpenBao 2.5 or later answers reads, and may lack the newest entry for a moment. */
+function isServed({ ok, why }: Attempt): boolean {
+  return ok || why === "lost";
+}
+
+/** The longest such time that overlaps `fromMs` to `toMs`; of length 0 when there is no attempt. */
 export function longestOutage(log: LoadLog, fromMs = -Infinity, toMs = Infinity): Outage {
   return outages(log, 0, fromMs, toMs)[0] ?? { startMs: 0, endMs: 0, lengthMs: 0 };
+}
+
+/** The first attempt of each request that no retry has saved. */
+export function failedRequests({ attempts }: LoadLog): Attempt[] {
+  const idOf = ({ op, sequence }: Attempt) => `${op}/${sequence}`;
+  const served = new Set(attempts.filter(isServed).map(idOf));
+  return attempts.filter((attempt) => attempt.try === 1 && !served.has(idOf(attempt)));
 }
 
 /** Write attempts by the time they ended, in buckets of `bucketMs` without a hole between the first and the last. @default 250 */

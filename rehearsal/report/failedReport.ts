@@ -10,6 +10,7 @@ import { measuresOf } from "./measures";
 import { standInsOf, type UsedParts } from "./standIns";
 import type { RunReport } from "./runReport";
 import type { Claim } from "../claims/claim";
+import { failedByStage } from "../claims/unnoticedClaim";
 import { stagesClaim } from "../claims/runClaims";
 
 /** What is known of a run at its beginning. */
@@ -41,6 +42,7 @@ export function bareReport(run: {
   const { facts, passed, claims, load = { prefix: "", attempts: [] }, journal } = run;
   const outage = longestOutage(load);
   const summary = summarise(load);
+  const failed = failedByStage(load, [...passed, ...afterLast(passed)]);
   // Of a load that wrote nothing there is no time to tell.
   const measured = outage.lengthMs > 0;
   return {
@@ -48,7 +50,11 @@ export function bareReport(run: {
     endedAt: new Date().toISOString(),
     claims,
     measures: measuresOf(passed),
-    stages: passed.map(({ gate: _gate, lookSeconds: _look, ...stage }) => stage),
+    stages: passed.map(({ gate: _gate, lookSeconds: _look, ...stage }, at) => ({
+      ...stage,
+      // The client has ended before stage harden, which has one of its own.
+      failedRequests: Date.parse(stage.startedAt) < (load.attempts.at(-1)?.endMs ?? 0) ? failed[at]! : NaN,
+    })),
     gate: passed.flatMap((stage) => [`stage ${stage.name}`, ...stage.gate]),
     peers: [],
     clusterId: { before: "not looked at", after: "not looked at" },
@@ -67,6 +73,11 @@ export function bareReport(run: {
     failoverSeconds: NaN,
     journal,
   };
+}
+
+/** What failed after the last stage that passed is not that stage's. */
+function afterLast(passed: readonly StageRun[]): StageRun[] {
+  return passed.slice(-1).map((last) => ({ ...last, startedAt: last.endedAt }));
 }
 
 export function runFacts(

@@ -10,7 +10,7 @@ export function documentOf(report: RunReport): ReportDocument {
   const { title, claims, outage, peers } = report;
   const tiles = [
     [`${claims.filter((claim) => claim.holds).length} of ${claims.length}`, "claims hold"],
-    [seconds(outage.longestMs / 1000), "longest write outage"],
+    [seconds(outage.longestMs / 1000), "longest outage"],
     [count(outage.lost), "acknowledged writes lost"],
     ...(outage.givenUp === undefined
       ? []
@@ -44,12 +44,14 @@ export function reportTables(report: RunReport): ReportTable[] {
         ]),
     {
       title: "Stages",
-      head: ["Stage", "Preview", "Up", "Changes"],
-      numbers: [1, 2],
+      about: "A request has failed if the retries of OpenBao's Go client have not saved it.",
+      head: ["Stage", "Preview", "Up", "Failed requests", "Changes"],
+      numbers: [1, 2, 3],
       rows: report.stages.map((stage) => [
         stage.name,
         seconds(stage.previewSeconds),
         seconds(stage.upSeconds),
+        count(stage.failedRequests ?? NaN),
         stage.summary,
       ]),
     },
@@ -63,11 +65,11 @@ export function reportTables(report: RunReport): ReportTable[] {
     {
       title: "Availability for clients",
       about:
-        "Measured by a client that writes all the time, through the Service that the chart's Ingress names.",
+        "Measured by a client that writes through the Service that the chart's Ingress names, and reads through OpenBao's own.",
       head: ["Measure", "Value"],
       numbers: [1],
       rows: [
-        ["Longest time without an acknowledged write", seconds(outage.longestMs / 1000)],
+        ["Longest time without a write or without a read", seconds(outage.longestMs / 1000)],
         ["from", clock(outage.from)],
         ["to", clock(outage.to)],
         ["Writes acknowledged", count(outage.acknowledged)],

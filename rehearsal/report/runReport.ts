@@ -53,10 +53,12 @@ export interface ReportStage {
   readonly upSeconds: number;
   /** What `pulumi up` says that it changed. */
   readonly summary: string;
+  /** Of the client's requests, after their retries. */
+  readonly failedRequests?: number;
 }
 
 export interface ReportOutage {
-  /** Longest time between two acknowledged writes. */
+  /** Longest time between two acknowledged writes, or two answered reads. */
   readonly longestMs: number;
   readonly from: string;
   readonly to: string;

@@ -15,6 +15,7 @@ import type { Rehearsal } from "./setUp";
 import { WayBack } from "./wayBack";
 import type { RunReport } from "../report/runReport";
 import { claimsAfterMove } from "../claims/claimsAfterMove";
+import { staysUnnoticed, unnoticedClaim } from "../claims/unnoticedClaim";
 import type { PulumiRun } from "../pulumi/pulumiStack";
 
 /** A move that keeps the content, under client load: data paths migrate, none and restore, then harden if wanted. */
@@ -36,6 +37,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const recovery = [...outside.recovery, ...hardened.keys];
   const moreClaims = [
     ...(wayBack?.claims ?? []),
+    ...(staysUnnoticed(options) ? [unnoticedClaim(load, stages)] : []),
     ...landed,
     ...hardened.claims,
     errorsClaim(stack.errors),

@@ -3,6 +3,8 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls, type SecureContext } from "node:tls";
 
 const ADDRESS_LIFETIME_MS = 5_000;
+/** A Service without an endpoint may give no sign. Connections that went on trying would all come at once after an outage. */
+const CONNECT_MS = 500;
 const MAX_ANSWER = 64 * 1024;
 
 /** What came of one call. */
@@ -12,6 +14,8 @@ export interface Answer {
   readonly body: string;
   /** A word for what went wrong: dns, refused, timeout, cut or status. */
   readonly why?: string;
+  /** HOST:PORT of the server to which a standby sends the client. */
+  readonly redirect?: string;
 }
 
 export interface CallerOptions {
@@ -48,11 +52,13 @@ export class Caller {
       `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
     return new Promise((resolve) => {
       let socket: Socket | undefined;
+      let connecting: NodeJS.Timeout | undefined;
       let isOver = false;
       let text = "";
       const end = (answer: Answer) => {
         isOver = true;
         clearTimeout(bound);
+        clearTimeout(connecting);
         socket?.destroy();
         resolve(answer);
       };
@@ -61,6 +67,11 @@ export class Caller {
       void this.resolve().then((host) => {
         if (host === undefined || isOver) return fail("dns");
         socket = this.open(host).setEncoding("latin1");
+        // After the events of this turn: on a busy machine the timer may be seen before the connection.
+        connecting = setTimeout(
+          () => setImmediate(() => socket?.connecting === true && fail("timeout")),
+          CONNECT_MS,
+        );
         socket.on("data", (chunk: string) => (text = (text + chunk).slice(0, MAX_ANSWER)));
         socket.on("end", () => end(answerOf(text)));
         socket.on("error", ({ code }: NodeJS.ErrnoException) =>
@@ -75,7 +86,7 @@ export class Caller {
     const { trust } = this.options;
     const { port, host: servername, session } = this;
     if (trust === undefined) return connect(port, host);
-    // A resumed session spares both sides the certificate's work, 20 times a second.
+    // A resumed session spares both sides the certificate's work, many times a second.
     const socket = connectTls({ host, port, servername, secureContext: trust, session });
     return socket.on("session", (next: Buffer) => (this.session = next));
   }
@@ -100,5 +111,12 @@ function answerOf(text: string): Answer {
   const code = Number(/^HTTP\/1\.\d (\d{3})/.exec(text)?.[1]);
   const headEnd = text.indexOf("\r\n\r\n");
   if (Number.isNaN(code) || headEnd < 0) return { code: 0, body: "", why: "cut" };
-  return { code, body: text.slice(headEnd + 4), ...(code !== 200 && { why: "status" }) };
+  const redirect =
+    code === 307 ? /^location: https?:\/\/([^/\r]+)/im.exec(text.slice(0, headEnd))?.[1] : undefined;
+  return {
+    code,
+    body: text.slice(headEnd + 4),
+    ...(code !== 200 && { why: "status" }),
+    ...(redirect !== undefined && { redirect }),
+  };
 }

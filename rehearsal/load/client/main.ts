@@ -1,17 +1,19 @@
 // The client load: writes and reads OpenBao at a steady pace, and prints one JSON line an attempt (../loadLog.ts reads them).
-// It goes through the Service that the Ingress names at each moment, and so meets what clients behind an ingress controller
-// meet. It runs in a pod with nothing but Node.
+// It writes through the Service that the Ingress names at each moment, as clients behind an ingress controller do, and reads
+// through OpenBao's own Service, as clients in the cluster do. It runs in a pod with nothing but Node.
+import { setMaxListeners } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { parseArgs } from "node:util";
 import { Caller, type Answer } from "./caller";
 import { followIngress } from "./ingress";
+import { withRetries } from "./retries";
 
-const TRIES = 2;
-const MAX_IN_FLIGHT = 64;
-/** An acknowledged entry is read after each so many writes. */
-const READ_EVERY = 5;
+/** Each request may take three timeouts and two pauses. */
+const MAX_IN_FLIGHT = 1000;
+/** No new read begins while so many wait for their answer: 64 at once can lock up a KV v2 mount on Raft (docs/troubleshooting.md). */
+const MAX_OPEN_READS = 16;
 /** In parts: the leak scan looks for this text in the ConfigMap that holds this program, too. */
 const MARK = ["canary", "load"].join("-");
 
@@ -35,9 +37,13 @@ const options = {
 
 /** OpenBao's own Service. */
 const server = new Caller(flags.address, options);
-/** Where writes and reads go; undefined until the Ingress was read. */
+/** Where writes go; undefined until the Ingress was read. */
 let road = flags.ingress === undefined ? server : undefined;
 const inFlight = new Set<Promise<void>>();
+const ended = new AbortController();
+const ending = { signal: ended.signal };
+setMaxListeners(MAX_IN_FLIGHT, ended.signal);
+let openReads = 0;
 let acknowledged = 0;
 /** The newest acknowledged entry, which a careless move would lose first. */
 let newest = 0;
@@ -46,39 +52,40 @@ function print(line: object): void {
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }
 
-function printAttempt(o: "W" | "R", n: number, t: number, s: number, { code, why }: Answer): void {
-  print({ o, n, t, s, e: Date.now(), ok: why === undefined, c: code, why });
-}
-
-function callEntry(method: string, seq: number, body?: string): Promise<Answer> {
-  return (road ?? server).call(method, `/v1/${flags.prefix}/${seq}`, body);
+/** One request with its retries. @param judge may find fault with an answer */
+async function request(
+  o: "W" | "R",
+  n: number,
+  call: (redirected?: Caller) => Promise<Answer>,
+  judge = (answer: Answer) => answer.why,
+): Promise<boolean> {
+  let t = 0;
+  const attempt = async (address?: string) => {
+    const s = Date.now();
+    const answer = await call(address === undefined ? undefined : new Caller(address, options));
+    const why = judge(answer);
+    print({ o, n, t: ++t, s, e: Date.now(), ok: why === undefined, c: answer.code, why });
+    return answer;
+  };
+  return (await withRetries(attempt, (ms) => delay(ms, true, ending).catch(() => false))).code === 200;
 }
 
 async function write(seq: number): Promise<void> {
   const body = JSON.stringify({ data: { seq, value: `${MARK}-${seq.toString(16).padStart(16, "0")}` } });
-  for (let attempt = 1; attempt <= TRIES; attempt++) {
-    const started = Date.now();
-    const answer = await callEntry("POST", seq, body);
-    printAttempt("W", seq, attempt, started, answer);
-    if (answer.code !== 200) continue;
-    acknowledged++;
-    newest = Math.max(newest, seq);
-    return;
-  }
+  const call = (to = road ?? server) => to.call("POST", `/v1/${flags.prefix}/${seq}`, body);
+  if (!(await request("W", seq, call))) return;
+  acknowledged++;
+  newest = Math.max(newest, seq);
 }
 
-async function read(seq: number): Promise<void> {
-  const started = Date.now();
-  const answer = await callEntry("GET", seq);
-  const isOther = answer.code === 200 && !answer.body.includes(`"seq":${seq},`);
-  const why = answer.code === 404 ? "lost" : isOther ? "other-data" : answer.why;
-  printAttempt("R", seq, 1, started, { ...answer, why });
-}
-
-/** Tells a server that is down from one to which the Ingress does not lead. */
-async function lookAtServer(): Promise<void> {
-  const asked = Date.now();
-  if ((await server.call("GET", "/v1/sys/health")).code === 200) print({ o: "up", s: asked });
+async function read(n: number, seq: number): Promise<void> {
+  const judge = ({ code, body, why }: Answer) =>
+    code === 404 ? "lost" : code === 200 && !body.includes(`"seq":${seq},`) ? "other-data" : why;
+  const call = (to = server) => {
+    openReads++;
+    return to.call("GET", `/v1/${flags.prefix}/${seq}`).finally(() => openReads--);
+  };
+  await request("R", n, call, judge);
 }
 
 function start(work: () => Promise<void>): void {
@@ -92,13 +99,12 @@ function start(work: () => Promise<void>): void {
 function tick(seq: number): void {
   if (road === undefined) return;
   start(() => write(seq));
-  if (seq % READ_EVERY !== 0) return;
-  start(lookAtServer);
-  if (newest > 0) start(() => read(newest));
+  if (newest > 0 && openReads < MAX_OPEN_READS) start(() => read(seq, newest));
 }
 
 async function end(): Promise<void> {
   clearInterval(ticker);
+  ended.abort();
   await Promise.all(inFlight);
   print({ o: "end", s: Date.now(), acknowledged });
   // Whoever follows this log gets the last line before the container is gone.

@@ -15,11 +15,12 @@ describe("npm run bench", () => {
       entries: 24_000,
       hand: { outageMs: 31_240, copySeconds: 12 },
       program: [{ outageMs: 24_960, copySeconds: 0 }],
+      other: [{ outageMs: 40_000, copySeconds: 1 }],
       wayBackMs: 33_000,
     };
     assert.equal(
       benchTable([row]).split("\n").at(-1),
-      "| 10000 | 24000 | 31.2 | 2000 | 25.0 | 13 | over 24000 | 15 | 3000 | 33.0 |",
+      "| 10000 | 24000 | 31.2 | 2000 | 25.0 | 10 | over 24000 | 0.80 | 0.22 | 3000 | 33.0 | 40.0 |",
     );
   });
 
@@ -29,7 +30,7 @@ describe("npm run bench", () => {
     const cell = (program: Measured[]) =>
       benchTable([{ keys: 10, entries: 5, hand: program[0]!, program, wayBackMs: 1 }])
         .split(" | ")
-        .at(-6);
+        .at(-8);
     assert.equal(cell(runs(12, 19, 15)), "15.0 (median of 3 runs: 12.0 to 19.0)");
     assert.equal(cell(runs(4, 1, 3, 2)), "3.0 (median of 4 runs: 1.0 to 4.0)");
   });
@@ -70,7 +71,7 @@ describe("npm run bench", () => {
 
   it("expects within a quarter what was measured at each size of docs/performance.md", () => {
     const measured = [
-      [6_184, 8.5],
+      [6_102, 6.0],
       [23_204, 11.1],
       [201_301, 42.2],
     ] as const;
@@ -79,6 +80,6 @@ describe("npm run bench", () => {
   });
 
   it("knows the outage to aim at for each size", () => {
-    assert.deepEqual([1_000, 10_000, 10_001, 100_000].map(outageGoal), [10, 15, 45, 45]);
+    assert.deepEqual([1_000, 10_000, 10_001, 100_000].map(outageGoal), [0.22, 0.22, 0.22, 0.2]);
   });
 });

@@ -17,7 +17,7 @@ function log(cutOff: readonly Span[], roads: Record<number, string> = { 0: "bao"
   }));
   for (let s = 0; s < 60_000; s += 100) {
     lines.push({ o: "W", n: s, t: 1, s, e: s + 10, ok: !within([down, ...cutOff], s), c: 0 });
-    if (!within([down], s)) lines.push({ o: "up", s });
+    lines.push({ o: "R", n: s, t: 1, s, e: s + 10, ok: !within([down], s), c: 0 });
   }
   return parseLoadLog(lines.map((line) => JSON.stringify(line)));
 }

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { scriptOf } from "../../../rehearsal/cluster/placeProgram";
 import { Caller } from "../../../rehearsal/load/client/caller";
+import { withRetries } from "../../../rehearsal/load/client/retries";
 import { acknowledged, parseLoadLog } from "../../../rehearsal/load/loadLog";
 import { CANARY } from "../../../rehearsal/source/content";
 import { tempFolder } from "../../support/tempFolder";
@@ -52,6 +53,32 @@ describe("the writing client", () => {
       ).why,
       "refused",
     );
+  });
+
+  it("retries as the Go client does: twice, after 3 to 4.5 s in all, and anew after one redirect", async () => {
+    const tried = async (...codes: number[]) => {
+      const asked: string[] = [];
+      let pausedMs = 0;
+      const attempt = (address = "service") => {
+        const code = codes[asked.push(address) - 1]!;
+        return Promise.resolve({ code, body: "", ...(code === 307 && { redirect: "leader" }) });
+      };
+      const { code } = await withRetries(attempt, (ms) => Promise.resolve((pausedMs += ms) > 0));
+      return { seen: `${code} after ${asked.join()}`, pausedMs };
+    };
+    const { seen, pausedMs } = await tried(0, 503, 500, 200);
+    assert.equal(seen, "500 after service,service,service");
+    assert.ok(pausedMs >= 3000 && pausedMs <= 4500);
+    assert.equal((await tried(403, 200)).seen, "403 after service");
+    assert.equal(
+      (await tried(0, 0, 307, 0, 0, 200)).seen,
+      "200 after service,service,service,leader,leader,leader",
+    );
+    assert.equal((await tried(307, 307, 200)).seen, "307 after service,leader");
+    const standby: RequestListener = (_, to) =>
+      to.writeHead(307, { location: "http://10.0.0.7:8200/v1/a" }).end();
+    const call = (address: string) => new Caller(address, { token: "t", timeoutMs: 20_000 }).call("GET", "/");
+    assert.equal((await withServer(standby, call)).redirect, "10.0.0.7:8200");
   });
 
   it("is one file without the mark of a secret, whose log has each write that it counts, and each lost one", async function () {

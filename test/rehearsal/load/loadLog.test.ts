@@ -80,6 +80,15 @@ describe("outage of a load", () => {
     assert.equal(longestOutage(log).lengthMs, 1000);
   });
 
+  it("is that of the reads where they wait longer than the writes", () => {
+    const reads = [
+      line(1, 0, true, { o: "R" }),
+      line(2, 50, false, { o: "R" }),
+      line(3, 900, true, { o: "R" }),
+    ];
+    assert.equal(longestOutage(parseLoadLog([...steady(20, 0), ...reads])).lengthMs, 900);
+  });
+
   it("counts up to the last attempt when no write is acknowledged any more, and from the first attempt", () => {
     const log = parseLoadLog([line(1, 0, false), line(2, 400), line(3, 800, false, { took: 500 })]);
     assert.deepEqual(

@@ -1,0 +1,41 @@
+import { deliveryInfo } from "../../components/release/deliveryInfo";
+import { failedRequests, type LoadLog } from "../load/loadLog";
+import type { RehearsalOptions } from "../options/options";
+import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import type { StageRun } from "../pulumi/runStages";
+import type { Claim } from "./claim";
+
+type Started = Pick<StageRun, "name" | "startedAt">;
+
+/** Pure: how many requests failed in each stage, which counts until the next one begins. */
+export function failedByStage(load: LoadLog, stages: readonly Started[]): number[] {
+  const starts = stages.map(({ startedAt }) => Date.parse(startedAt));
+  const places = failedRequests(load).map(({ startMs }) =>
+    Math.max(
+      0,
+      starts.findLastIndex((ms) => ms <= startMs),
+    ),
+  );
+  return stages.map((_, at) => places.filter((place) => place === at).length);
+}
+
+/** Pure: a client with the Go client's retries has noticed the cutover, and nothing else. */
+export function unnoticedClaim(load: LoadLog, stages: readonly Started[]): Claim {
+  const failed = failedByStage(load, stages);
+  const requests = load.attempts.filter((attempt) => attempt.try === 1).length;
+  const counts = stages.map(({ name }, at) => `${name} ${failed[at]}`).join(", ");
+  return {
+    claim: "no request failed outside the cutover",
+    holds: requests > 0 && stages.every(({ name }, at) => name === "cutover" || failed[at] === 0),
+    seen: `failed of ${requests}: ${counts}`,
+  };
+}
+
+/** False where the rehearsal causes outages of its own, or where the program does not decide what clients meet. */
+export function staysUnnoticed(options: RehearsalOptions): boolean {
+  const isDisturbed = options.kill || options.rollback !== undefined || options.replicas === 1;
+  // Another tool starts the followers; and a redirect leads to a pod's address, which a certificate may not name.
+  const isOthers = deliveryInfo(options).asksPeople || options.tls;
+  const isUsers = options.like !== undefined || options.values !== undefined;
+  return REHEARSED_PATHS[options.carry].fromFileStorage && !isDisturbed && !isOthers && !isUsers;
+}

@@ -1,0 +1,30 @@
+// What OpenBao's Go client does with its defaults, and so the CSI provider and most operators.
+import type { Answer } from "./caller";
+
+const TRIES = 3;
+/** The first pause is between these; the second is twice as long. */
+const [LEAST_PAUSE_MS, MOST_PAUSE_MS] = [1000, 1500];
+
+/**
+ * Tries a request up to three times, and follows one redirect, after which it has three tries again.
+ * @param attempt gets the HOST:PORT of the redirect, once there was one
+ * @param pause gives false if no further try is wanted
+ * @returns the last answer
+ */
+export async function withRetries(
+  attempt: (address?: string) => Promise<Answer>,
+  pause: (ms: number) => Promise<boolean>,
+  address?: string,
+): Promise<Answer> {
+  for (let tries = 1; ; tries++) {
+    const answer = await attempt(address);
+    if (answer.redirect !== undefined && address === undefined)
+      return withRetries(attempt, pause, answer.redirect);
+    const ms = tries * (LEAST_PAUSE_MS + Math.random() * (MOST_PAUSE_MS - LEAST_PAUSE_MS));
+    if (tries === TRIES || !mayPass(answer.code) || !(await pause(ms))) return answer;
+  }
+}
+
+function mayPass(code: number): boolean {
+  return [0, 412, 429].includes(code) || (code >= 500 && code !== 501);
+}
