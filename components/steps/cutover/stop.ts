@@ -89,7 +89,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     return (await otherWriters(ctx)) ?? { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"stop"> | void> {
     const current = await readServerState(ctx);
     const { statefulSet, pod0 } = current;
     // An earlier run died while it stopped the server, which no longer answers.

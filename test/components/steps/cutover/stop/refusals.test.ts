@@ -3,7 +3,7 @@ import { stop } from "../../../../../components/steps/cutover/stop";
 import { runPhases } from "../../../../../components/steps/runStep";
 import { carry } from "../../../../../components/steps/cutover/carry";
 import { refusesToAct, refuses } from "../../../../support/refuses";
-import { StepFixture, RELEASE, SCALE, JOBS, pausedOnRaft } from "../../../../support/fixtures/stepContext";
+import { StepFixture, RELEASE, SCALE, pausedOnRaft } from "../../../../support/fixtures/stepContext";
 import { pausedFixture, resumeAs } from "../../../../support/fixtures/pausedFixture";
 import { OWNER } from "../../../../support/fixtures/ownedRelease";
 import { threeNodes } from "../../../../support/fixtures/rollbackFixture";
