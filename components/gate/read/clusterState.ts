@@ -165,11 +165,14 @@ export interface ClusterAccess {
   /** Reads this stack's own output. @default it has had no update */
   readonly stackTarget?: () => Promise<StackTarget | undefined>;
   readonly now?: Date;
-  /** Bound of each group of requests, in milliseconds. @default 5000 */
+  /** Bound of each group of requests, in milliseconds. @default GROUP_MS */
   readonly groupTimeoutMs?: number;
-  /** Bound of the whole look: groups that wait for one another add up. @default 30000 */
+  /** Bound of the whole look: groups that wait for one another add up. @default 45000 */
   readonly lookTimeoutMs?: number;
 }
+
+/** A busy machine stalls for seconds. What is not read in time stops the run, or makes its update differ from its preview. */
+export const GROUP_MS = 15_000;
 
 /** Takes the look: parts in parallel, each with its own bound. Never throws: a part that cannot be read is unknown. */
 export async function readClusterState(
@@ -199,7 +202,7 @@ export async function readClusterState(
     rehearsal,
     stackTarget: observe("this stack's outputs", reader.timeoutMs, async () => access.stackTarget?.()),
   };
-  const values = await withinBound(parts, access.lookTimeoutMs ?? 30_000);
+  const values = await withinBound(parts, access.lookTimeoutMs ?? 45_000);
   return deepFreeze({
     takenAt,
     path: dataPath(config),
@@ -232,7 +235,7 @@ type Part = Exclude<keyof ClusterState, "takenAt" | "path" | "replicas" | "tookM
 export type Pending<K extends Part> = { readonly [P in K]: Promise<ClusterState[P]> };
 
 export function readerWith(config: MigrationConfig, access: ClusterAccess): Reader {
-  const timeoutMs = access.groupTimeoutMs ?? 5000;
+  const timeoutMs = access.groupTimeoutMs ?? GROUP_MS;
   const { kube } = access;
   return {
     config,

@@ -7,10 +7,8 @@ import { parseConfig, type ConfigResult } from "../../config/readConfig";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { openBaoInPod } from "../../openbao/openBaoStatus";
 import { locateRelease, renderedName } from "../../release/locateRelease";
-import type { ClusterAccess } from "./clusterState";
+import { GROUP_MS, type ClusterAccess } from "./clusterState";
 import { observe } from "./observed";
-
-const READ_MS = 5_000;
 
 /** Runs `read` on the cluster of the kubeconfig, then closes each connection: an open one would keep the process alive. */
 export async function withLiveAccess<T>(
@@ -53,7 +51,7 @@ export async function located(
   { kube, groupTimeoutMs }: ClusterAccess,
 ): Promise<MigrationConfig> {
   if (kube === undefined) return config;
-  const seen = await observe("the HelmRelease", groupTimeoutMs ?? READ_MS, async () => {
+  const seen = await observe("the HelmRelease", groupTimeoutMs ?? GROUP_MS, async () => {
     const named = await renderedName(kube, config);
     return { named, found: await locateRelease(kube, named) };
   });
