@@ -2,10 +2,13 @@ import { spawn } from "node:child_process";
 import { down, up } from "../rehearsal/cluster/cluster";
 import { ensureTools } from "../rehearsal/tools/tools";
 import { countOf, failureLines, failuresOf, leftOut, totalLine, type Count } from "./mochaCount";
+import { tooLate, type EndedPart } from "./timeLimit";
 
 /** Each runs the parts of those before it, too. `.ci/run` takes `--long`, which has to end within 75 minutes. */
 const SCOPES = ["", "--long", "--all"] as const;
 type Scope = (typeof SCOPES)[number];
+/** `--long` begins no part that may end later. The rest of CI's time is for `npm ci` and the cluster's removal. */
+const LONG_MINUTES = 69;
 
 /** One part of `npm test`; mocha parts are counted by their own summary, the others as one each. */
 interface Part {
@@ -13,24 +16,26 @@ interface Part {
   readonly command: readonly string[];
   /** The narrowest scope that runs it; a narrower one counts its tests as skipped. @default "" */
   readonly from?: Scope;
+  /** Minutes that it takes on two quiet cores, beside the parts that run with it. Without them it is always begun. */
+  readonly usual?: number;
 }
 
 function mocha(...words: string[]): readonly string[] {
   const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
-  return ["npx", "mocha", "--exit", ...load, "--timeout", "1800000", ...words];
+  return ["npx", "mocha", "--exit", ...load, "--timeout", "3600000", ...words];
 }
 
 const WITHOUT_TOOLS: readonly Part[] = [
   { name: "format", command: ["npm", "run", "-s", "format"] },
   { name: "lint", command: ["npm", "run", "-s", "lint"] },
   { name: "types", command: ["npm", "run", "-s", "typecheck"] },
-  { name: "tests that need no tools", command: ["npx", "mocha"] },
+  { name: "tests that need no tools", command: ["npx", "mocha"], usual: 3 },
 ];
 
 /** These need no cluster, so they use the time in which a move waits. */
 const BESIDE_THE_MOVES: readonly Part[] = [
-  { name: "contracts of the tools", command: mocha("test/contract/*.test.ts"), from: "--long" },
-  { name: "mutations", command: mocha("test/mutations/*.test.ts"), from: "--long" },
+  { name: "contracts of the tools", command: mocha("test/contract/*.test.ts"), from: "--long", usual: 16 },
+  { name: "mutations", command: mocha("test/mutations/*.test.ts"), from: "--long", usual: 3 },
 ];
 
 const UPGRADES = "test/e2e/upgrade.test.ts";
@@ -39,11 +44,16 @@ const UPGRADES_IN_CI = "729c86a.*(end of stage backup|server was stopped)|193e37
 /** One after the other: each owns the namespace `openbao`. */
 const ON_THE_CLUSTER: readonly Part[] = [
   { name: "the throw-away cluster", command: mocha("test/e2e/cluster.test.ts") },
-  { name: "contracts on the cluster", command: mocha("test/e2e/contract/*.test.ts"), from: "--long" },
-  { name: "three upgrades", command: mocha(UPGRADES, "--grep", UPGRADES_IN_CI), from: "--long" },
-  { name: "a restore, then harden", command: mocha("test/e2e/restore.test.ts"), from: "--long" },
-  { name: "a plain Helm release, rolled back once", command: mocha("test/e2e/plainHelm.test.ts") },
-  { name: "a move that is killed in each stage", command: mocha("test/e2e/rehearsal.test.ts") },
+  {
+    name: "contracts on the cluster",
+    command: mocha("test/e2e/contract/*.test.ts"),
+    from: "--long",
+    usual: 2,
+  },
+  { name: "three upgrades", command: mocha(UPGRADES, "--grep", UPGRADES_IN_CI), from: "--long", usual: 9 },
+  { name: "a restore, then harden", command: mocha("test/e2e/restore.test.ts"), from: "--long", usual: 5 },
+  { name: "a move that is killed in each stage", command: mocha("test/e2e/rehearsal.test.ts"), usual: 16 },
+  { name: "a plain Helm release, rolled back once", command: mocha("test/e2e/plainHelm.test.ts"), usual: 12 },
   {
     name: "the other upgrades",
     command: mocha(UPGRADES, "--invert", "--grep", UPGRADES_IN_CI),
@@ -78,16 +88,29 @@ function run(command: readonly string[], live: boolean): Promise<Pick<Result, "c
   });
 }
 
-async function runPart({ name, command, from = "" }: Part, scope: Scope, live: boolean): Promise<Result> {
-  if (SCOPES.indexOf(from) > SCOPES.indexOf(scope)) {
+const minutesNow = (): number => performance.now() / 60_000;
+const endedParts: EndedPart[] = [];
+
+function whyLeftOut({ from = "", usual }: Part, scope: Scope): string | undefined {
+  if (SCOPES.indexOf(from) > SCOPES.indexOf(scope)) return `left out; npm test -- ${from} runs it`;
+  if (scope !== "--long" || usual === undefined) return undefined;
+  return tooLate(usual, LONG_MINUTES - minutesNow(), endedParts);
+}
+
+async function runPart(part: Part, scope: Scope, live: boolean): Promise<Result> {
+  const { name, command, usual } = part;
+  const why = whyLeftOut(part, scope);
+  if (why !== undefined) {
     const { count, output } = await run([...command, "--dry-run"], false);
-    return { name, output, count: leftOut(count), summary: `left out; npm test -- ${from} runs it` };
+    return { name, output, count: leftOut(count), summary: why };
   }
-  const started = performance.now();
+  const started = minutesNow();
   if (live) console.log(`\n=== ${name}`);
   const ended = await run(command, live);
   if (!live) console.log(`\n=== ${name}\n${ended.output}`);
-  return { name, ...ended, summary: `${((performance.now() - started) / 60_000).toFixed(1)} minutes` };
+  const took = minutesNow() - started;
+  if (usual !== undefined) endedParts.push({ usual, took });
+  return { name, ...ended, summary: `${took.toFixed(1)} minutes` };
 }
 
 function thrown(name: string, error: unknown): Result {
