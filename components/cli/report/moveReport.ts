@@ -46,6 +46,7 @@ type Outage = readonly [cause: string, gone: string, unsealed: string, duration:
 export function moveReport({ status, config, history, leftovers }: Move): ReportDocument {
   const journal = currentEntries(history);
   const { served } = status.clients;
+  const { accepted } = config.inventory;
   const passed = status.stages.filter(({ state }) => state === "passed");
   const isComplete = passed.length > 0 && passed.length === status.stages.length;
   const outages = outagesOf(history);
@@ -97,6 +98,12 @@ export function moveReport({ status, config, history, leftovers }: Move): Report
         about: "Those in the stack's config when this report was written.",
         head: ["Check", "Reason", "Expires"],
         rows: config.waivers.map(({ check, reason, expires }) => [check, reason, expires]),
+      },
+      {
+        title: "Accepted differences",
+        about: "Entries that a comparison may find gone or changed, by the same config.",
+        head: ["Config key", "Ids"],
+        rows: accepted.length === 0 ? [] : [["inventory.accepted", accepted.join(", ")]],
       },
       {
         title: "What is left in the cluster",

@@ -32,9 +32,11 @@ export class Progress {
   /** Step stop does the steps after it, too: Pulumi then finds those done, which is no news. */
   private readonly shown = new Set<string>();
 
+  /** @param filled gives the commands in a message this user's context and stack */
   constructor(
     private readonly output: ProgressOutput,
     private readonly paint: Paint,
+    private readonly filled: (text: string) => string,
     private readonly now: () => number = () => performance.now(),
   ) {}
 
@@ -95,7 +97,9 @@ export class Progress {
     // A further line of a message, such as values to copy.
     if (message === undefined) return this.output.line(line);
     if (PROGRESS.test(message) && this.step !== undefined) return void (this.step.note = message);
-    const lines = messageLines(withPagePaths(message), "      ");
+    // Key holders have their own names for the context.
+    const isForOthers = message.includes(" exec -it ");
+    const lines = messageLines(isForOthers ? withPagePaths(message) : this.filled(message), "      ");
     const shares = FURTHER_SHARE.exec(message)?.[0];
     if (this.step !== undefined) this.step.note = shares ?? "";
     // The request with its command is on the screen already.

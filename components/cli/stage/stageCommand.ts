@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { createLogUpdate } from "log-update";
 import { currentEntries, readJournal, type JournalEntry } from "../../cluster/journal";
 import { clean } from "../../cluster/text";
-import { remedyFor } from "../../config/commands";
+import { remedyFor, withPagePaths } from "../../config/commands";
 import { STAGES } from "../../config/configSchema";
 import { DATA_PATHS } from "../../config/dataPath";
 import { VERBOSE } from "../../gate/report";
@@ -49,6 +49,13 @@ export function ioOf(
   const stream = json ? process.stderr : process.stdout;
   const tell = json ? say : print;
   const paint = paintFor(stream);
+  const filled = (text: string): string => {
+    const place = attempt(() => {
+      const config = stackConfig(folder, stack);
+      return placeOf(config, { stack, context: contextOf(config, {}) });
+    });
+    return place ? remedyFor(text, place) : withPagePaths(text);
+  };
   let progress: Progress | undefined;
   let isInterrupted = false;
   const loudly = (args: readonly string[], env: Readonly<Record<string, string>>) => {
@@ -64,7 +71,7 @@ export function ioOf(
       tell("Stopping. This takes a moment.");
     };
     process.once("SIGINT", interrupted);
-    progress = new Progress(args[0] === "up" ? outputOn(stream) : NOWHERE, paint);
+    progress = new Progress(args[0] === "up" ? outputOn(stream) : NOWHERE, paint, filled);
     return log.run(args, env, progress).finally(() => process.off("SIGINT", interrupted));
   };
   // The stage's result stands, whatever happens to these.
@@ -79,12 +86,7 @@ export function ioOf(
     sayErrors() {
       if (progress === undefined) return;
       if (isInterrupted) return tell("The run was interrupted. Another run goes on where this one ended.");
-      const place = attempt(() => {
-        const config = stackConfig(folder, stack);
-        return placeOf(config, { stack, context: contextOf(config, {}) });
-      });
       const errors = progress.errors.size > 0 ? [...progress.errors] : [log.lastError()];
-      const filled = (text: string) => (place ? remedyFor(text, place) : text);
       const lines = errors.flatMap((text) => filled(text).split("\n"));
       const said = lines.flatMap((line) => messageLines(clean(line, 4000)));
       tell(["", ...said, ...helpLines(errors).map(filled), `Pulumi's log: ${log.file}`].join("\n"));

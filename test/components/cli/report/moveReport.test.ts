@@ -37,6 +37,11 @@ describe("the report of a move", () => {
     assert.ok((await reportOf(fixture)).markdown.includes("| up to 300 s |"));
   });
 
+  it("lists the ids of the entries whose loss was accepted", async () => {
+    const { markdown } = await reportOf(landed(), { inventory: { accepted: ["aB3dE6gH", "12345678"] } });
+    assert.ok(markdown.includes("| inventory.accepted | aB3dE6gH, 12345678 |"), markdown);
+  });
+
   it("says that an outage has not ended", async () => {
     const { verdict, isGood, markdown } = await reportOf(sealedInCutover());
     assert.deepEqual([verdict, isGood, markdown.includes("| not ended |")], ["not serving", false, true]);

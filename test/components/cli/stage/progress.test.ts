@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { helpLines, Progress } from "../../../../components/cli/stage/progress";
 import { STEP_INPUT } from "../../../../components/run/stepInput";
+import { remedyFor } from "../../../../components/config/commands";
 
 const type = "command:local:Command";
 const urn = `urn:pulumi:prod::p::openbao-migration:steps:MigrationStep$${type}::cutover-stop`;
@@ -20,6 +21,7 @@ function followed(...events: object[]) {
   const progress = new Progress(
     { line: (text) => lines.push(text), working: (text) => working.push(text) },
     (_, text) => text,
+    (text) => remedyFor(text, { stack: "prod", kubeContext: "eu", namespace: "vault", release: "bao" }),
     () => 0,
   );
   for (const event of events) progress.take(JSON.stringify(event));
@@ -29,6 +31,14 @@ function followed(...events: object[]) {
 }
 
 describe("the progress of a stage", () => {
+  it("names the context in a command for the user, and not in one for key holders", () => {
+    const { lines } = followed(logs("ending: To keep it: kubectl patch pv one"), request(0));
+    assert.deepEqual(
+      lines.filter((line) => line.startsWith("kubectl")),
+      ["kubectl --context eu patch pv one", "kubectl -n vault exec -it bao-0 -- bao operator unseal"],
+    );
+  });
+
   it("has one line for each step that runs, also for those in the process of step stop", () => {
     const { lines } = followed(
       ...[
