@@ -1,0 +1,93 @@
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execFileSync } from "node:child_process";
+import { type LandPlan, land } from "../../../components/checkout/landing";
+import { HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles";
+import { LandingCheckout } from "../../support/fixtures/landingCheckout";
+
+describe("landing refuses a checkout in which a commit could surprise, and leaves it as it is (hazard F69)", () => {
+  let made: LandingCheckout;
+  let dir: string;
+  let checkout: string;
+  let plan: LandPlan;
+
+  beforeEach(async () => {
+    made = await LandingCheckout.make();
+    ({ dir, plan } = made);
+    ({ checkout } = plan);
+  });
+
+  const git = (...args: string[]) => made.git(...args);
+  const commitAll = () => made.commitAll();
+  const release = () => made.release;
+  const read = (file: string) => made.read(file);
+
+  const cases: Record<string, [prepare: () => void, words: RegExp]> = {
+    "a detached HEAD": [
+      () => git("switch", "--quiet", "--detach"),
+      /a detached HEAD.*git -C .* switch BRANCH/,
+    ],
+    "an unfinished merge": [
+      () => {
+        git("switch", "--quiet", "--create", "other");
+        writeFileSync(release(), read(HELM_RELEASE_FILE).replace("openbao", "other"));
+        commitAll();
+        git("switch", "--quiet", "main");
+        writeFileSync(release(), read(HELM_RELEASE_FILE).replace("openbao", "third"));
+        commitAll();
+        assert.throws(() => execFileSync("git", ["-C", checkout, "merge", "other"], { stdio: "ignore" }));
+      },
+      /an unfinished merge.*git merge --abort/,
+    ],
+    "an unfinished rebase": [
+      () => mkdirSync(join(checkout, ".git/rebase-merge")),
+      /an unfinished rebase.*--abort/,
+    ],
+    "a lock of another git": [
+      () => writeFileSync(join(checkout, ".git/index.lock"), ""),
+      /index\.lock.*remove the lock/,
+    ],
+    "the branch in another working tree": [
+      () => git("worktree", "add", "--quiet", "-b", "openbao-raft", join(dir, "tree")),
+      /openbao-raft is checked out in another working tree \(.*tree\).*git worktree remove/,
+    ],
+    "a branch behind its upstream": [
+      () => {
+        git("init", "--quiet", "--bare", join(dir, "origin.git"));
+        git("remote", "add", "origin", join(dir, "origin.git"));
+        git("switch", "--quiet", "--create", "openbao-raft");
+        writeFileSync(release(), `${read(HELM_RELEASE_FILE)}# theirs\n`);
+        commitAll();
+        git("push", "--quiet", "--set-upstream", "origin", "openbao-raft");
+        git("reset", "--quiet", "--hard", "HEAD~1");
+      },
+      /openbao-raft is behind its upstream \(origin\/openbao-raft \[behind 1\]\).* pull --rebase/,
+    ],
+    "a main that has moved on, where the branch is to begin": [
+      () => {
+        git("init", "--quiet", "--bare", join(dir, "origin.git"));
+        git("remote", "add", "origin", join(dir, "origin.git"));
+        writeFileSync(release(), `${read(HELM_RELEASE_FILE)}# theirs\n`);
+        commitAll();
+        git("push", "--quiet", "--set-upstream", "origin", "main");
+        git("reset", "--quiet", "--hard", "HEAD~1");
+      },
+      /main is behind its upstream \(.*behind 1.*\).* pull --rebase/,
+    ],
+  };
+  for (const [title, [prepare, words]] of Object.entries(cases)) {
+    it(title, async () => {
+      prepare();
+      const before = [git("rev-parse", "HEAD"), git("for-each-ref"), read(HELM_RELEASE_FILE)];
+      await assert.rejects(land(plan), { name: "LandRefusal", message: words });
+      assert.deepEqual([git("rev-parse", "HEAD"), git("for-each-ref"), read(HELM_RELEASE_FILE)], before);
+    });
+  }
+
+  it("and names all that is wrong at once", async () => {
+    git("switch", "--quiet", "--detach");
+    writeFileSync(join(checkout, ".git/index.lock"), "");
+    await assert.rejects(land(plan), /index\.lock.*Also .*a detached HEAD/);
+  });
+});

@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { execFileSync } from "node:child_process";
+import { type LandPlan, land } from "../../../components/checkout/landing";
+import { pushBranch, words } from "../../../components/checkout/git";
+import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout";
+
+describe("pushing the branch (hazard F69)", () => {
+  let made: LandingCheckout;
+  let dir: string;
+  let checkout: string;
+  let plan: LandPlan;
+
+  beforeEach(async () => {
+    made = await LandingCheckout.make();
+    ({ dir, plan } = made);
+    ({ checkout } = plan);
+  });
+
+  const git = (...args: string[]) => made.git(...args);
+
+  const origin = () => join(dir, "origin.git");
+  const there = () => execFileSync("git", ["-C", origin(), "for-each-ref"], { encoding: "utf8" });
+  beforeEach(() => {
+    git("init", "--quiet", "--bare", origin());
+    git("remote", "add", "origin", origin());
+  });
+
+  it("is not done by landing", async () => {
+    await land(plan);
+    assert.equal(there(), "");
+  });
+
+  it("puts the branch on origin, and does nothing the second time", async () => {
+    const { head } = await land(plan);
+    await pushBranch(checkout, plan.branch, head);
+    await pushBranch(checkout, plan.branch, head);
+    assert.match(there(), new RegExp(`^${head} commit\trefs/heads/openbao-raft\n$`));
+  });
+
+  it("never forces: what others have pushed there stays, and the refusal says so", async () => {
+    const { head } = await land(plan);
+    const other = git("commit-tree", "-m", "theirs", "main^{tree}");
+    git("push", "--quiet", "origin", `${other}:refs/heads/openbao-raft`);
+    await assert.rejects(pushBranch(checkout, plan.branch, head), {
+      name: "LandRefusal",
+      message: /origin did not take/,
+    });
+    assert.match(there(), new RegExp(other));
+  });
+
+  it("asks origin what it has: a push that was taken and undone is none", async () => {
+    const { head } = await land(plan);
+    putHook(origin(), "post-receive", "git update-ref -d refs/heads/openbao-raft");
+    await assert.rejects(pushBranch(checkout, plan.branch, head), {
+      name: "LandRefusal",
+      message: /openbao-raft is at no commit on origin.*See who else pushes to it/,
+    });
+  });
+
+  it("shows no password of the remote's address", () => {
+    const said = words({ stderr: "fatal: unable to access 'https://ann:s3cret@git.invalid/x.git/': no" });
+    assert.equal(said.includes("s3cret"), false);
+    assert.match(said, /git\.invalid/);
+  });
+});
