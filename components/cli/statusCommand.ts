@@ -1,6 +1,6 @@
 import { currentEntries, readJournal } from "../cluster/journal";
 import type { KubeObject } from "../cluster/kubeObject";
-import { isDeadHere, LEASE_NAME, runIdentity } from "../cluster/lease";
+import { isDeadHere, leasePath, runIdentity } from "../cluster/lease";
 import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { podView, statefulSetView } from "../cluster/readWorkload";
 import type { MigrationConfig } from "../config/configSchema";
@@ -78,12 +78,11 @@ export async function readStatus(
       .flatMap((pod) => podView(pod, release) ?? [])
       .sort((a, b) => a.ordinal - b.ordinal),
   );
-  const leases = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
   const [statefulSet, servers, journal, lease, storage] = await Promise.all([
     find("the StatefulSet", `${statefulSetsPath(namespace)}/${release}`, statefulSetView),
     pods.then((seen) => readEach(reader, valueOr(seen, []), access.openBao)),
     reader.read("the journal", async (kube) => currentEntries(await readJournal(kube, namespace))),
-    find("the Lease", `${leases}/${LEASE_NAME}`, (object) => leaseView(object, hasEnded)),
+    find("the Lease", leasePath(namespace), (object) => leaseView(object, hasEnded)),
     find(
       "the server's ConfigMap",
       `/api/v1/namespaces/${namespace}/configmaps/${release}-config`,

@@ -213,6 +213,10 @@ class HeldLease implements Fence {
   }
 }
 
+export function leasePath(namespace: string): string {
+  return `${collectionOf(namespace)}/${LEASE_NAME}`;
+}
+
 function collectionOf(namespace: string): string {
   return `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`;
 }

@@ -17,6 +17,7 @@ import { reasonOf } from "../pulumi/errorLines";
 import { moveThroughStages } from "../pulumi/runStages";
 import { PulumiStack } from "../pulumi/pulumiStack";
 import { installSource, removeSource } from "../source/install";
+import { unsealOnce } from "../source/sealValues";
 import { OPENBAO_VERSION } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { installCrds } from "../standins/crds/installCrds";
@@ -26,6 +27,7 @@ import { outageParts, benchTable, copyLine, type BenchRow, type Measured } from 
 import { moveByHand, readServerConfig } from "./handMove";
 import { prepareRepeat } from "./repeatOutage";
 import { runCommand } from "../tools/runCommand";
+import { amount } from "../../components/cluster/text";
 
 const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
   [--performance-multiplier N]
@@ -39,9 +41,10 @@ Raft timing); then the outage of the way back that keeps every write. --runs (1 
 const started = Date.now();
 /** The move by hand changes no Helm values, and so no Ingress: both moves are measured by OpenBao's own Service. */
 const SAME_ROAD = { byIngress: false, intervalMs: 50 };
-/** As docs/performance.md advises: otherwise the kubelet sets the owner of every file at each start. */
+/** As docs/performance.md advises: a hook that never sleeps long, and no change of every file's owner at each start. */
 const QUICK_START = {
   server: {
+    postStart: ["/bin/sh", "-c", unsealOnce(0.1)],
     statefulSet: {
       securityContext: {
         pod: {
@@ -142,7 +145,7 @@ async function bench(wanted: Wanted): Promise<void> {
   for (const who of ["hand", "program"] as const) log(copyLine(rows, who));
   const timing = `program with performance_multiplier ${wanted.config.performanceMultiplier}`;
   log(
-    `${cpus().length} cores, load average ${loadavg()[0]?.toFixed(1)}; ${timing}; ${wanted.runs} run(s) a size`,
+    `${cpus().length} cores, load average ${loadavg()[0]?.toFixed(1)}; ${timing}; ${amount(wanted.runs, "run")} a size`,
   );
 }
 
@@ -203,12 +206,10 @@ async function keepingWrites(kube: KubeClient, runDir: string, stack: PulumiStac
 
 async function newSource(kube: KubeClient, keys: number, { openbao, beside }: Wanted): Promise<void> {
   await removeSource({ kube });
-  // Its hook tries at once, and ends with the unseal: `once` sleeps for 5 s of each outage.
   await installSource({
     keys,
     log,
     kube,
-    hook: "retry",
     openbao: openbao.version,
     forReleased: beside !== undefined,
     values: QUICK_START,

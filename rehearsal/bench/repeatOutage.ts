@@ -5,6 +5,7 @@ import { promisify } from "node:util";
 import { Journal, JOURNAL_NAME, readJournal } from "../../components/cluster/journal";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
+import { leasePath } from "../../components/cluster/lease";
 import { removeJob } from "../../components/jobs/nodeJob";
 import { DATA_PATHS } from "../../components/config/dataPath";
 import { outageSteps } from "../../components/run/plan";
@@ -54,6 +55,8 @@ export async function prepareRepeat(
   await writeServerConfig(kube, raftConfig);
   return async () => {
     for (const step of OUTAGE_STEPS) await runStep(step);
+    // The steps name this process as the Lease's holder, and Pulumi's next run would wait for its end.
+    await kube.remove(leasePath(NS));
   };
 }
 

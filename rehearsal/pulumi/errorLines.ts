@@ -3,6 +3,7 @@ const SHOWN = 300;
 const SAYS_ERROR = /(?:^|[^\w"'`-])\w*error:/i;
 /** How Pulumi marks a resource that failed, counts the errors at one, and sums them up; "0 errors" is none. */
 const FAILED = /\*\*[^*]*\bfailed\b[^*]*\*\*|\w+:[\w/]+:\w+ .*\b[1-9]\d* errors?\b|^\s*[1-9]\d* errored\b/;
+const GATE_PROBLEM = /Fix these first:\s+- (.*)/;
 
 /** Pure: the lines of an output that tell of an error. */
 export function errorLines(output: string): string[] {
@@ -10,9 +11,10 @@ export function errorLines(output: string): string[] {
   return lines.map((line) => line.trim().slice(0, SHOWN));
 }
 
-/** Why a run did not go on, in the words that a person reads there: those of its step, or else its last lines. */
+/** Why a run did not go on, in the words that a person reads there: those of its step or of the gate, or else its last lines. */
 export function reasonOf(output: string): string {
   const whys = [...output.matchAll(/"why":("(?:[^"\\]|\\.)*")/g)];
   const why = whys.at(-1)?.[1];
-  return why === undefined ? output.trim().slice(-300) : String(JSON.parse(why));
+  if (why !== undefined) return String(JSON.parse(why));
+  return GATE_PROBLEM.exec(output)?.[1] ?? output.trim().slice(-300);
 }

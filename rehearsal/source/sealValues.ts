@@ -13,14 +13,16 @@ const CONFIG = [...SERVER, "standalone", "config"];
 const KEYS_FOLDER = "/openbao/unseal";
 const SEAL_FOLDER = "/openbao/seal";
 
-const HOOK_ONCE = `sleep 5
-until bao status >/dev/null 2>&1 || [ "$?" -eq 2 ]; do sleep 1; done
+/** A postStart hook that gives the key once, as soon as the server answers. @param everySeconds between two looks */
+export function unsealOnce(everySeconds: number): string {
+  return `until bao status >/dev/null 2>&1 || [ "$?" -eq 2 ]; do sleep ${everySeconds}; done
 key=${KEYS_FOLDER}/unseal-key
 if [ -s "$key" ] && [ "$(cat "$key")" != REPLACE_AFTER_INIT ]; then
   bao write -format=json sys/unseal key=@"$key" >/dev/null 2>&1
 fi
 exit 0
 `;
+}
 
 export const STATIC = `
 seal "static" {
@@ -56,7 +58,7 @@ export function withSeal(text: string, opening: Opening): string {
   const { seal = ONE_KEY } = opening;
   const hook = hookOf(opening);
   const document = parseDocument(text);
-  if (hook === "once") document.setIn([...SERVER, "postStart", 2], HOOK_ONCE);
+  if (hook === "once") document.setIn([...SERVER, "postStart", 2], `sleep 5\n${unsealOnce(1)}`);
   if (hook === "none") removeHook(document);
   else if (seal.shares > 1) giveShares(document, shareKeys(seal).slice(0, seal.threshold));
   if (seal.kind === "static" || seal.kind === "transit") {

@@ -122,6 +122,8 @@ describe("what a run must do under a cluster fault", () => {
     assert.match(wrongOutcome("key-server-off", held) ?? "", /no line says why/);
     assert.match(reasonOf(output), /^waited 120 s .* seal's key$/);
     assert.equal(reasonOf(String.raw`"why":"first" "why":"a \"b\""`), 'a "b"');
+    const gate = "Fix these first:\n    - no-other-run: ann@desk\n      Expected: nobody\nDuration: 3s";
+    assert.equal(reasonOf(gate), "no-other-run: ann@desk");
     assert.equal(reasonOf("exit status 1\n"), "exit status 1");
   });
 

@@ -2,7 +2,7 @@ import { CLAIM_NAME, readClaim } from "../../openbao/initClaim";
 import { currentEntries, JOURNAL_NAME, readJournalRun } from "../../cluster/journal";
 import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { isDeadHere, LEASE_NAME } from "../../cluster/lease";
+import { isDeadHere, leasePath } from "../../cluster/lease";
 import { readBesideConfig } from "../../openbao/config/configFiles";
 import { renderedStorage } from "../../release/external/liveRelease";
 import { findRelease } from "../../release/releaseReader";
@@ -118,9 +118,8 @@ export function readNamespaced(reader: Reader) {
     ciliumPolicies: reader.read("the CiliumNetworkPolicies", async (kube) =>
       readCilium(kube, namespace, await podLabels),
     ),
-    lease: then(
-      find("the Lease", `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${LEASE_NAME}`),
-      (object) => (object === undefined ? undefined : leaseView(object, isDeadHere)),
+    lease: then(find("the Lease", leasePath(namespace)), (object) =>
+      object === undefined ? undefined : leaseView(object, isDeadHere),
     ),
     journal,
     runId: then(book, (run) => run?.id),
