@@ -3,7 +3,7 @@ import { structuredPatch } from "diff";
 import { lastDone } from "../cluster/journal";
 import { at } from "../cluster/fields";
 import type { KubeClient } from "../cluster/kubeClient";
-import { clean } from "../cluster/text";
+import { amount, clean } from "../cluster/text";
 import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { holdsCredential, OWNED_VALUES } from "../openbao/config/targetValues";
@@ -196,7 +196,7 @@ function roundsOf(
   if (count(left) === 0) return undefined;
   const seal = sealOf(snapshot);
   const each = seal?.threshold ? `, each with ${seal.threshold} of ${seal.shares} shares` : "";
-  return `${count(due)} ${count(due) === 1 ? "round" : "rounds"} now, ${count(left)} until stage land${each}`;
+  return `${amount(count(due), "round")} now, ${count(left)} until stage land${each}`;
 }
 
 function wayBackOf({ path }: ClusterState, { stage }: MigrationConfig): string {

@@ -1,6 +1,6 @@
 import type { Stage } from "../config/configSchema";
 import type { Outcome, Row } from "./checks/check";
-import { clean } from "../cluster/text";
+import { amount, clean } from "../cluster/text";
 import { ownCommand, remedyFor } from "../config/commands";
 import { findingLines, problemCount, type Findings } from "./findingLines";
 import type { Status } from "./status";
@@ -101,10 +101,9 @@ function nextLines(report: GateReport): string[] {
 function verdictLine(report: GateReport): string {
   const subject = report.stage === "rollback" ? "the rollback" : `stage ${report.stage}`;
   if (!blocks(report)) return `Nothing stops ${subject}.`;
-  const count = problemCount(report);
   // With errors in the config, the stage may be a guess.
   const before = report.config.length === 0 ? ` before ${subject}` : "";
-  return `Stopped${before}: ${count} ${count === 1 ? "problem" : "problems"}. Nothing was changed.`;
+  return `Stopped${before}: ${amount(problemCount(report), "problem")}. Nothing was changed.`;
 }
 
 function stageLines({ rows, blind, status }: GateReport): string[] {

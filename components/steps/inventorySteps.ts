@@ -16,6 +16,7 @@ import { writeNames } from "./namesFile";
 import { withinMemory } from "../server/outOfMemory";
 import { provedByAct, Refused, type Facts, type Step, type StepContext, type Observation } from "../run/step";
 import { activePod, answeredStatus, readServerState, podNames } from "../server/serverState";
+import { amount } from "../cluster/text";
 
 /** So many are asked in one run; a cluster that elects more often has another fault. */
 const LEADERS = 4;
@@ -145,7 +146,7 @@ export function compareStep(
 export function assertKept(comparison: Comparison, left: string): void {
   if (comparison.lost.length + comparison.regressed.length === 0) return assertTokens(comparison, left);
   throw new Refused(
-    `${comparison.lost.length} entries are lost and ${comparison.regressed.length} are older than in the inventory; expected none. ` +
+    `found ${amount(comparison.lost.length, "entry")} lost and ${comparison.regressed.length} older than in the inventory; expected none. ` +
       `${HOW_TO_ACCEPT} clients removed or replaced on purpose go into inventory.accepted (docs/troubleshooting.md#the-content-differs has the commands). If there are others, stop here: ${left}`,
     "F23",
   );
@@ -157,7 +158,7 @@ function assertUnchanged({ changed }: Comparison): void {
   if (strange.length === 0) return;
   const kinds = [...new Set(strange.map(({ kind }) => kind))].sort().join(", ");
   throw new Refused(
-    `${strange.length} entries (${kinds}) changed since the inventory just before the stop. Only an administrator ` +
+    `${amount(strange.length, "entry")} (${kinds}) changed since the inventory just before the stop. Only an administrator ` +
       `can change these, or another version of the server shows them differently. ${HOW_TO_ACCEPT} changed on purpose go into inventory.accepted, ` +
       `or, for many, the path above them into inventory.volatile. If there are others, stop here: ${OLD_STORE}`,
     "F23",
@@ -238,10 +239,10 @@ function differenceLines(comparison: Comparison): string[] {
 
 /** What is not compared, by its number and by the types of the mounts: a path may be a secret of its own. */
 function notComparedLines(mounts: readonly string[], unreadable = 0): string[] {
-  const inMounts = `the content of ${mounts.length} mount(s) (${typesOf(mounts)}), which this program cannot read`;
+  const inMounts = `the content of ${amount(mounts.length, "mount")} (${typesOf(mounts)}), which this program cannot read`;
   return [
     ...(mounts.length === 0 ? [] : [`not compared: ${inMounts}. Check it yourself`]),
-    ...(unreadable === 0 ? [] : [`not compared: ${unreadable} entries that could not be read`]),
+    ...(unreadable === 0 ? [] : [`not compared: ${amount(unreadable, "entry")} that could not be read`]),
   ];
 }
 

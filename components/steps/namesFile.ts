@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { replacePrivateFile } from "../cluster/privateFile";
 import type { StepContext } from "../run/step";
+import { amount } from "../cluster/text";
 
 /**
  * Writes what differs, by name, to the file that `inventory.namesFile` asks for; a name may be a secret of its own, and
@@ -13,7 +14,7 @@ export function writeNames(ctx: StepContext, namesOf: () => readonly string[]): 
   const names = namesOf();
   try {
     replacePrivateFile(resolve(file), names.map((name) => `${name}\n`).join(""));
-    ctx.log(`the names of ${names.length} entries that differ are in "${file}"`);
+    ctx.log(`"${file}" names what differs: ${amount(names.length, "entry")}`);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? "unknown";
     ctx.log(

@@ -155,7 +155,7 @@ export function claimsOf(
       holds: outcome.starts.every(
         (starts, at) => starts === 1 || (starts === 2 && startsEmpty && usesSnapshot && at === 0),
       ),
-      seen: `${outcome.starts.join(", ")} start(s)`,
+      seen: `starts: ${outcome.starts.join(", ")}`,
     },
     carriedClaim(outcome, carry, seal),
     ...(outcome.seals === undefined ? [] : [sealClaim(outcome.seals, seal)]),

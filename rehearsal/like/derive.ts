@@ -17,6 +17,7 @@ import { sealOf, sealText, type SourceSeal } from "../options/seal";
 import { likePods } from "./likePods";
 import { likeServerConfig } from "./likeServerConfig";
 import type { Production } from "./production";
+import { amount } from "../../components/cluster/text";
 
 /** Storage entries of one generated secret, on average: most are of KV version 2, with metadata and versions. */
 const ENTRIES_PER_KEY = 2;
@@ -80,7 +81,7 @@ export function derive(production: Production, today = new Date().toISOString().
     [keys === MOST_KEYS, `more than ${MOST_KEYS} secrets`],
     [
       unreadFiles > 0,
-      `${unreadFiles} config file(s) in a Secret or in the pod. If one declares an audit device, add it to the values`,
+      `${amount(unreadFiles, "config file")} in a Secret or in the pod. If one declares an audit device, add it to the values`,
     ],
     [namesOf(release ?? PLATFORM_NAMES.helm).statefulSet !== config.release, "the name of the StatefulSet"],
     [!deliveryInfo(config).runsHelm, `the settings of ${deliveryInfo(config).who}, and your Git repository`],

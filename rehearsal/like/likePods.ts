@@ -4,6 +4,7 @@ import { statefulSetView } from "../../components/cluster/readWorkload";
 import { serverContainer } from "../../components/cluster/serverContainer";
 import type { Hook } from "../options/seal";
 import { named } from "./likeServerConfig";
+import { amount } from "../../components/cluster/text";
 
 const PROBE_NUMBERS = [
   "initialDelaySeconds",
@@ -68,10 +69,10 @@ export function likePods(statefulSet: unknown, replicas: number): LikePods {
     [liveness !== undefined && healthPath(liveness) === undefined, "the liveness probe"],
     [at(server, "lifecycle", "postStart") !== undefined, "the text of the postStart hook"],
     [listAt(server, "envFrom").length > 0, "variables from whole Secrets or ConfigMaps (envFrom)"],
-    [view.helpers.length > 0, `${view.helpers.length} sidecar(s) or init container(s)`],
+    [view.helpers.length > 0, `sidecars and init containers: ${view.helpers.length}`],
     [
       mounts.length > 0,
-      `${mounts.length} more mount(s), such as Secrets: the source's keys and certificates are new`,
+      `${amount(mounts.length, "more mount")}, such as Secrets: the source's keys and certificates are new`,
     ],
     [view.hostNetwork, "the host's network"],
     [replicas > NODES, `a node for each of the ${replicas} servers: they share ${NODES}`],

@@ -4,6 +4,7 @@ import { configBlocks, field, isMap, type ServerConfig } from "../../components/
 import { configMap } from "../../components/openbao/config/mergedConfig";
 import { apiListener, auditDevices, sourceStorage } from "../../components/openbao/config/serverConfig";
 import { AUDIT_SINK } from "../source/jwtIssuer";
+import { amount } from "../../components/cluster/text";
 
 const SWITCH = /^(?:true|false|[01])$/;
 const COUNT = /^\d{1,7}$/;
@@ -85,7 +86,7 @@ export function likeServerConfig(
       ...(devices.some(({ type }) => type !== "file")
         ? ["the receivers of audit entries: a pod of the rehearsal takes them"]
         : []),
-      ...(others > 0 ? [`${others} more listener(s)`] : []),
+      ...(others > 0 ? [amount(others, "more listener")] : []),
       ...(sourceStorage(config).path === DATA_FOLDER
         ? []
         : [`the storage's path: the source has ${DATA_FOLDER}`]),

@@ -11,6 +11,7 @@ import {
   VALUES_FILE,
   type SourceVariant,
 } from "./platformFiles";
+import { amount } from "../../components/cluster/text";
 
 const GIT_SECONDS = 30;
 const git = gitAs("Platform");
@@ -31,7 +32,7 @@ export async function makePlatformCheckout(folder: string, variant: SourceVarian
   if (found.includes(".git") && (await git(folder, "rev-list", "--all", "--max-count=1")) !== "") return;
   if (found.length > 0 && !existsSync(`${folder}/.git`)) {
     throw new Error(
-      `${folder} holds ${found.length} file(s) and no Git repository; expected an empty or new folder`,
+      `${folder} holds ${amount(found.length, "file")} and no Git repository; expected an empty or new folder`,
     );
   }
   await git(folder, "init", "--quiet", "--template=", "--initial-branch=main");

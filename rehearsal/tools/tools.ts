@@ -11,6 +11,7 @@ import { takeLock } from "./lock";
 import { layPlugins, pluginsAreLaid } from "./pluginHome";
 import { releaseOnSignal } from "./releaseOnSignal";
 import { partOf, toolList, type DebianSource, type GoSource, type ToolPart } from "./toolList";
+import { amount } from "../../components/cluster/text";
 
 export { pulumiHome, toolPath } from "./locate";
 export { commandPlugin, pulumiEnv } from "./pluginHome";
@@ -142,7 +143,7 @@ function obstacles(): Obstacles {
 async function make(parts: readonly ToolPart[], log: (line: string) => void): Promise<void> {
   const packages = parts.flatMap((part) => (part.source.kind === "debian" ? [part.source.package] : []));
   if (packages.length > 0) {
-    log(`Installing ${packages.length} Debian package(s): ${packages.join(", ")}`);
+    log(`Installing ${amount(packages.length, "Debian package")}: ${packages.join(", ")}`);
     await installPackages(packages, log);
     verifyMade(parts.filter((part) => part.source.kind === "debian"));
   }

@@ -5,6 +5,7 @@ import { isHeld } from "../read/readLease";
 import { valueOr } from "../read/observed";
 import { ROLLBACK_ASKS } from "../rights/rights";
 import type { ClusterState } from "../read/clusterState";
+import { amount } from "../../cluster/text";
 
 /** What this user may do, who else is at work, and the Git checkout. */
 export const accessChecks: readonly Check[] = [
@@ -43,7 +44,7 @@ export const accessChecks: readonly Check[] = [
     observe: "the journal of this program",
     judge: ({ journal }) => {
       const expected = "a journal that can be read, or none yet";
-      return seen(journal, expected, (entries) => pass(`${entries.length} entries`, expected));
+      return seen(journal, expected, (entries) => pass(amount(entries.length, "entry"), expected));
     },
     remedy: "kubectl auth can-i get configmaps -n NAMESPACE",
     source: "docs/codes.md F5, F66",
@@ -92,7 +93,7 @@ export const accessChecks: readonly Check[] = [
               ...absent.map((file) => `${file.path}: ${SAID[file.state]}`),
               ...(refused === undefined ? [] : [refused]),
             ],
-            `${files.length} file(s)`,
+            amount(files.length, "file"),
             expected,
           );
         },

@@ -17,6 +17,7 @@ import { hasMoved } from "../progress";
 import { claimNeeds, podNeeds, shortages, type Needs } from "../read/quota";
 import type { AdmissionView } from "../read/readAdmission";
 import type { ClusterState } from "../read/clusterState";
+import { amount } from "../../cluster/text";
 
 const JOB_REMEDY =
   "except the label app.kubernetes.io/managed-by: openbao-raft-migration from the policy; for a LimitRange or a quota, set openbao-migration:jobResources to what it allows, or raise it";
@@ -159,7 +160,9 @@ export const admissionChecks: readonly Check[] = [
 /** Whether the quotas have room for all of them at the same time. */
 function roomForAll({ quotas }: ClusterState, views: readonly AdmissionView[], expected: string): Judgement {
   const needs = views.flatMap((one) => one.needs ?? []);
-  return seen(quotas, expected, (all) => problems(shortages(all, needs), `${needs.length} pods`, expected));
+  return seen(quotas, expected, (all) =>
+    problems(shortages(all, needs), amount(needs.length, "pod"), expected),
+  );
 }
 
 function jobsAdmitted(snapshot: ClusterState, uses: readonly AdmissionView["use"][]): Judgement {

@@ -12,7 +12,7 @@ import {
   type Judgement,
 } from "./check";
 import { timeOf } from "../../cluster/fields";
-import { clean } from "../../cluster/text";
+import { amount, clean } from "../../cluster/text";
 import { FINAL_SNAPSHOT } from "../../jobs/stepJobs";
 import type { ClosedNamespace } from "../../openbao/namespaces";
 import { valueOr } from "../read/observed";
@@ -245,13 +245,14 @@ export const backupChecks: readonly Check[] = [
       const age = aged(snapshot, newest.completedAt, VELERO_HOURS, newest.name, expected);
       if (holds || age.verdict === "fail") return age;
       const { attempted, completed, errors, claims, own = [], narrowed } = newest.snapshots;
-      const found = `${newest.name} holds ${completed} of ${attempted} volume snapshot(s)`;
-      if (completed < attempted || errors > 0) return fail(`${found}, ${errors} error(s)`, expected);
+      const found = `${newest.name} holds ${completed} of ${amount(attempted, "volume snapshot")}`;
+      if (completed < attempted || errors > 0) return fail(`${found}, ${amount(errors, "error")}`, expected);
       // As many snapshots as bound claims, and nothing left out by the spec: this claim is among them.
       const taken = own.includes(`data-${release}-0`);
       if (claims !== undefined && taken && completed >= claims && narrowed.length === 0)
-        return pass(`${found}, one for each of ${claims} bound claim(s)`, expected);
-      const counted = claims === undefined ? "claims that could not be counted" : `${claims} bound claim(s)`;
+        return pass(`${found}, one for each of ${amount(claims, "bound claim")}`, expected);
+      const counted =
+        claims === undefined ? "claims that could not be counted" : amount(claims, "bound claim");
       const cut = narrowed.length === 0 ? "" : `, and its spec has ${narrowed.join(", ")}`;
       return unclear(`${found} for ${counted}${cut}: ${release}-0 may be none of them`, expected);
     },

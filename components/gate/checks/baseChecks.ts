@@ -12,7 +12,7 @@ import {
   type Check,
   type Judgement,
 } from "./check";
-import { shellWord } from "../../cluster/text";
+import { amount, shellWord } from "../../cluster/text";
 import { configKey, type MigrationConfig } from "../../config/configSchema";
 import { valueOr, type Observed } from "../read/observed";
 import type { ClusterState } from "../read/clusterState";
@@ -96,7 +96,7 @@ export const baseChecks: readonly Check[] = [
               ...fail(`no such StatefulSet${elsewhere(snapshot.release)}`, expected),
               ...rightNames(snapshot.serversNear, config),
             }
-          : pass(`${set.replicas} replica(s), ${set.readyReplicas} ready`, expected),
+          : pass(`${amount(set.replicas, "replica")}, ${set.readyReplicas} ready`, expected),
       );
     },
     remedy:

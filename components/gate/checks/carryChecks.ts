@@ -18,6 +18,7 @@ import {
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, newKeysAreMade } from "../progress";
 import { withServer } from "../withServer";
+import { amount } from "../../cluster/text";
 
 const HOUR_MS = 3_600_000;
 
@@ -127,7 +128,7 @@ export const carryChecks: readonly Check[] = [
                 (one) => !there[one.kind].includes(one.name) && !(one.kind === "Job" && isKept(one.name)),
               )
               .map((one) => `no ${one.kind} "${one.name}"`),
-            `${wanted.length} template(s)`,
+            amount(wanted.length, "template"),
             expected,
           );
         }),

@@ -1,6 +1,7 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
+import { amount } from "../../cluster/text";
 
 /** Who else writes, and what would undo or disturb the cutover. */
 export const fluxChecks: readonly Check[] = [
@@ -123,7 +124,7 @@ export const fluxChecks: readonly Check[] = [
                 .filter((job) => !job.suspended && job.initialises)
                 .map((job) => `CronJob ${job.name}`),
             ],
-            `${jobs.length} Job(s), ${cronJobs.length} CronJob(s), none that initialises`,
+            `${amount(jobs.length, "Job")}, ${amount(cronJobs.length, "CronJob")}, none that initialises`,
             expected,
           ),
         ),

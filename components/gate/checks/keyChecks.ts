@@ -1,5 +1,5 @@
 import { isEntryOf, lastDone } from "../../cluster/journal";
-import { shellWord } from "../../cluster/text";
+import { amount, shellWord } from "../../cluster/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import { fail, problems, notApplicable, pass, seen, unclear, type Check, type Judgement } from "./check";
 import { valueOr } from "../read/observed";
@@ -107,7 +107,7 @@ export const keyChecks: readonly Check[] = [
       if (!seal.initialized && snapshot.path.fromSnapshotFile)
         return notApplicable("the snapshot at hand takes the source's place");
       if (!seal.initialized) return unclear("the first server is not initialised", expected);
-      const found = `${seal.type}, ${seal.shares} share(s), threshold ${seal.threshold}`;
+      const found = `${seal.type}, ${amount(seal.shares, "share")}, threshold ${seal.threshold}`;
       return seal.threshold <= length ? pass(found, expected) : fail(found, expected);
     },
     remedy:
@@ -225,7 +225,7 @@ function unsealedByOthers({ path }: ClusterState, { type, threshold, shares }: S
   const expected = "a seal that the data path can move";
   return path.startsEmpty
     ? fail(`the servers unseal themselves (${type}), and carry ${path.name} needs an unseal key`, expected)
-    : pass(`${type}, ${shares} share(s), threshold ${threshold}`, expected);
+    : pass(`${type}, ${amount(shares, "share")}, threshold ${threshold}`, expected);
 }
 
 function keyProblem(shape: KeyShape): string | undefined {

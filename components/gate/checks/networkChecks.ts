@@ -16,6 +16,7 @@ import { POLICY_NAME, serverLabels } from "../../cluster/raftPolicyObjects";
 import { withFollowersDue } from "../withFollowersDue";
 import { openRaftPorts } from "../raftPorts";
 import type { PolicyView } from "../read/readPolicies";
+import { amount } from "../../cluster/text";
 
 /** Nodes, policies, names and addresses. */
 export const networkChecks: readonly Check[] = [
@@ -27,7 +28,7 @@ export const networkChecks: readonly Check[] = [
     waivable: true,
     observe: "nodes that are ready, open, tolerated and selected, by the StatefulSet's anti-affinity",
     judge: withFollowersDue(({ statefulSet, nodes }, config) => {
-      const expected = `a node for each of ${config.replicas} server(s)`;
+      const expected = `a node for each of ${amount(config.replicas, "server")}`;
       return seenObject(statefulSet, "the StatefulSet", expected, (set) =>
         seen(nodes, expected, (all) => {
           const fitting = fittingNodes(set, all);
@@ -41,7 +42,7 @@ export const networkChecks: readonly Check[] = [
             .find((one) => one.places < config.replicas);
           if (short === undefined) return pass(found, expected);
           const { key, places, unlabelled } = short;
-          const seenPlaces = `${found}, with ${places} value(s) of ${key} (required anti-affinity)`;
+          const seenPlaces = `${found}, with ${amount(places, "value")} of ${key} (required anti-affinity)`;
           return unlabelled.length > 0
             ? unclear(`${seenPlaces}; without that label: ${shortList(unlabelled)}`, expected)
             : fail(seenPlaces, expected);

@@ -3,6 +3,7 @@ import { rollbackState } from "../../run/rollbackState";
 import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, replicasAreUnderWay } from "../progress";
+import { amount } from "../../cluster/text";
 
 /** The Raft cluster, once there is one, and what its rollout needs. */
 export const raftChecks: readonly Check[] = [
@@ -100,7 +101,7 @@ export const raftChecks: readonly Check[] = [
           ];
           return problems(
             list.filter((peer) => !own.includes(peer)).map((peer) => peer.nodeId),
-            `${list.length} node(s)`,
+            amount(list.length, "node"),
             expected,
           );
         }),
@@ -131,7 +132,7 @@ export const raftChecks: readonly Check[] = [
         seen(peers, expected, (list) => {
           const voters = list.filter((peer) => peer.voter).length;
           const leaders = list.filter((peer) => peer.leader).length;
-          const found = `${voters} voter(s), ${leaders} leader(s)`;
+          const found = `${amount(voters, "voter")}, ${amount(leaders, "leader")}`;
           return voters === config.replicas && leaders === 1 ? pass(found, expected) : fail(found, expected);
         }),
       );

@@ -6,6 +6,7 @@ import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, server0 } from "../progress";
 import { shortages } from "../read/quota";
 import type { ClusterState } from "../read/clusterState";
+import { amount } from "../../cluster/text";
 
 /** What the chart and the server need on Raft, and not on file storage: they would be missed with the server down. */
 export const raftStartChecks: readonly Check[] = [
@@ -150,7 +151,7 @@ export const raftStartChecks: readonly Check[] = [
         return seen(snapshot.claimModes, expected, (modes) =>
           problems(
             shared.filter((name) => !(modes[name] ?? []).some((mode) => mode.endsWith("Many"))),
-            `${shared.length} claim(s)`,
+            amount(shared.length, "claim"),
             expected,
           ),
         );

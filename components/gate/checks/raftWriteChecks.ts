@@ -18,6 +18,7 @@ import {
   type Check,
   type Judgement,
 } from "./check";
+import { amount } from "../../cluster/text";
 
 /** What the API server says, before anything is stopped, of all that the values for Raft and a rollback will ask of it. */
 export const raftWriteChecks: readonly Check[] = [
@@ -202,7 +203,7 @@ function admitted(views: readonly WriteView[], expected: string): Judgement {
       expected,
     );
   }
-  return pass(`${tried.length} dry runs`, expected);
+  return pass(amount(tried.length, "dry run"), expected);
 }
 
 /** A quota that was lowered below what is in use lets no pod in, not even in the place of another. */

@@ -5,6 +5,7 @@ import { fail, problems, notApplicable, pass, seen, seenObject, type Check } fro
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, replicasAreUnderWay, sealIsChanging } from "../progress";
 import { withServer } from "../withServer";
+import { amount } from "../../cluster/text";
 
 const UNSEALED = "initialised and unsealed";
 
@@ -57,7 +58,7 @@ export const sourceChecks: readonly Check[] = [
         const replicas = valueOr(snapshot.statefulSet, undefined)?.replicas ?? 1;
         const token = valueOr(snapshot.token, undefined);
         const peers = token === undefined ? 1 : valueOr(token.peers, []).length;
-        const found = `storage "${storageType}"${oneNode ? `, ${replicas} replica(s), ${peers} Raft node(s)` : ""}`;
+        const found = `storage "${storageType}"${oneNode ? `, ${amount(replicas, "replica")}, ${amount(peers, "Raft node")}` : ""}`;
         const good = sources.includes(storageType) && (!oneNode || (replicas === 1 && peers === 1));
         if (!["file", "raft"].includes(storageType))
           return fail(
@@ -197,7 +198,7 @@ export const sourceChecks: readonly Check[] = [
         .map((one) => one.pod);
       if (ids.length > 1) return fail(`cluster ids ${ids.join(", ")}`, expected);
       if (leaders.length > 1) return fail(`leaders ${leaders.join(", ")}`, expected);
-      return pass(`${ids.length} cluster id(s), ${leaders.length} Raft leader(s)`, expected);
+      return pass(`${amount(ids.length, "cluster id")}, ${amount(leaders.length, "Raft leader")}`, expected);
     },
     remedy: "stop: find out which store holds the data, and keep both volumes",
     source: "mojaloop/project#4326; openbao#2274",

@@ -1,5 +1,5 @@
 import { retainCommand } from "../../cluster/claimUse";
-import { shellWord } from "../../cluster/text";
+import { amount, shellWord } from "../../cluster/text";
 import {
   fail,
   problems,
@@ -198,7 +198,7 @@ export const storageChecks: readonly Check[] = [
       return seen(snapshot.freeVolumes, expected, (free) => {
         const taken = valueOr(snapshot.pods, []).map(({ node }) => node);
         const left = claimsWithoutVolume(wanted, free, set, valueOr(snapshot.nodes, []), taken);
-        if (left[0] === undefined) return pass(`${wanted.length} volume(s)`, expected);
+        if (left[0] === undefined) return pass(amount(wanted.length, "volume"), expected);
         const { storageClass, template } = left[0];
         const apart =
           set.spreadKeys.length > 0
@@ -323,7 +323,7 @@ export const storageChecks: readonly Check[] = [
             .map((claim) => `no figures for ${claim.name}`);
           return full.length === 0 && unmeasured.length > 0
             ? unclear(shortList(unmeasured), expected)
-            : problems([...full, ...unmeasured], `${measured.length} volume(s) with room`, expected);
+            : problems([...full, ...unmeasured], `${amount(measured.length, "volume")} with room`, expected);
         });
       });
     },

@@ -4,6 +4,7 @@ import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
 import type { ClusterState } from "../read/clusterState";
 import { withServer } from "../withServer";
+import { amount } from "../../cluster/text";
 
 const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
 
@@ -197,7 +198,7 @@ export const versionChecks: readonly Check[] = [
           const without = fitting.filter((node) => !node.images.map(fullName).includes(image));
           return problems(
             without.map((node) => node.name),
-            `on ${fitting.length} node(s)`,
+            `on ${amount(fitting.length, "node")}`,
             expected,
           );
         }),

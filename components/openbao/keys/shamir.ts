@@ -1,3 +1,5 @@
+import { amount } from "../../cluster/text";
+
 /** GF(256) with OpenBao's polynomial x^8 + x^4 + x^3 + x + 1 (openbao sdk/helper/shamir). */
 function multiply(a: number, b: number): number {
   let product = 0;
@@ -21,7 +23,8 @@ function inverse(a: number): number {
  */
 export function combineShares(shares: readonly Buffer[]): Buffer {
   const length = shares[0]?.length ?? 0;
-  if (shares.length < 2) throw new Error(`${shares.length} key share(s), expected at least 2 to combine`);
+  if (shares.length < 2)
+    throw new Error(`${amount(shares.length, "key share")}, expected at least 2 to combine`);
   if (length < 2 || shares.some((share) => share.length !== length)) {
     throw new Error("the key shares differ in length: they are not of one key");
   }

@@ -9,6 +9,7 @@ import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
 import { podsPath } from "../../cluster/paths";
 import { until } from "../../run/until";
+import { amount } from "../../cluster/text";
 
 /** A key that the hook has given works within a second or two of the data's arrival. */
 const HOOK_SECONDS = 10;
@@ -56,7 +57,7 @@ export async function startedTwice(
     const query = { limitBytes: String(LOG_BYTES), ...(container !== undefined && { container }) };
     const log = await ctx.kube.text(`${path}/log`, query);
     const starts = startsIn(log);
-    return starts > 1 ? { value: true } : { seen: `${starts} start(s)` };
+    return starts > 1 ? { value: true } : { seen: amount(starts, "start") };
   };
   try {
     await until(`a second start of ${pod}`, seconds, twice);

@@ -28,6 +28,7 @@ import { readUnmoved, tryMove, type TrialOptions } from "../../server/trialRun";
 import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, takeFrom } from "../inventorySteps";
 import { writeNames } from "../namesFile";
+import { amount } from "../../cluster/text";
 
 const TRIALS = ["trial", "trial-cutover"] as const;
 /** The copy has none: it must write no audit log. */
@@ -118,7 +119,7 @@ async function tryServed(ctx: StepContext): Promise<Facts<"trial">> {
   const differing = wrong.length;
   if (differing > 0) {
     ctx.log(
-      `${differing} entries differ on the copy. A second copy, which is not moved, shows whether the move is the cause`,
+      `the copy differs in ${amount(differing, "entry")}. A second copy, which is not moved, shows whether the move is the cause`,
     );
     wrong = stillWrong(await readUnmoved(ctx, options));
     writeNames(ctx, () => differenceNames(now, copy, allowed));
@@ -164,7 +165,7 @@ function refuseChanged(wrong: readonly Difference[]): void {
   if (wrong.length === 0) return;
   const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
   throw new Refused(
-    `the move would change this store: ${wrong.length} entries were missing or different on a copy after its second start on Raft, and not on a copy that stayed on file storage (${shown.join("; ")}). ` +
+    `the move would change this store: after its second start on Raft a copy had ${amount(wrong.length, "entry")} missing or different, unlike a copy that stayed on file storage (${shown.join("; ")}). ` +
       `The server keeps running, and nothing was moved. ${HOW_TO_ACCEPT} you can do without, or will write again after the move, go into inventory.accepted. ` +
       "If there are others, this release of OpenBao cannot move this store safely: update it, then run again",
     "F23",

@@ -7,7 +7,7 @@ import { JOURNAL_NAME, lastDone, type JournalEntry } from "../../cluster/journal
 import { KubeError, removeIfThere } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { retainCommand } from "../../cluster/claimUse";
-import { shellWord } from "../../cluster/text";
+import { amount, shellWord } from "../../cluster/text";
 import { hasEnded, isOwnJob } from "../../jobs/nodeJob";
 import { provedSnapshotOf } from "../../run/provedSnapshot";
 import { provedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
@@ -28,7 +28,7 @@ export const ending: Step<"ending", Facts<"ending">> = {
     const entries = await ctx.journal.entries();
     const obstacles = await readObstacles(ctx);
     const lines = [
-      `The move has landed, and its ${removedJobs} finished Job(s) are removed. These stay:`,
+      `The move has landed. It removed ${amount(removedJobs, "finished Job")}. These stay:`,
       ...staying(ctx, entries).map((one) => `- ${one}`),
       ...(await volumeWarnings(ctx)),
       ...(provedSnapshotOf(entries) === undefined

@@ -11,6 +11,7 @@ import { commitOf, findSource, sourceOf } from "../../release/flux/fluxSources";
 import { namespaceOf, variablesOf } from "./followedSource";
 import { Refused, type StepContext } from "../../run/step";
 import { type HelmRelease, wantedReplicas, wantsRaft } from "../../release/helmRelease";
+import { amount } from "../../cluster/text";
 
 /** The Kustomization that applies the HelmRelease, while it does. */
 export interface RunningOwner {
@@ -86,7 +87,9 @@ export async function valuesLook(
 function notRaft({ input }: StepContext, release: HelmRelease, { kind }: DeliveryFacts): Drift[] {
   if (wantsRaft(release) && wantedReplicas(release) === input.replicas) return [];
   const object = `${kind} ${release.metadata?.name}`;
-  return [{ part: "values", object, field: "server.ha", how: `not Raft with ${input.replicas} node(s)` }];
+  return [
+    { part: "values", object, field: "server.ha", how: `not Raft with ${amount(input.replicas, "node")}` },
+  ];
 }
 
 function key({ path }: ValueDifference): string {

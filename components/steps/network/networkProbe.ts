@@ -12,6 +12,7 @@ import { probePods, PROBE_PORTS } from "../../jobs/probePods";
 import { Refused, throwAll, type Step, type Facts, type Observation } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import { statefulSetsPath } from "../../cluster/paths";
+import { amount } from "../../cluster/text";
 
 export const networkProbe: Step<"network-probe"> = {
   id: "network-probe",
@@ -49,7 +50,7 @@ export const networkProbe: Step<"network-probe"> = {
     // Check nodes-for-replicas judges whether that is enough: servers may share a node, and a pool may grow.
     if (probed.length < replicas)
       ctx.log(
-        `only ${probed.length} node(s) fit the server now, so the way to nodes that come later is not probed`,
+        `the server fits only ${amount(probed.length, "node")} now, so the way to nodes that come later is not probed`,
       );
     ctx.log(
       replicas === 1

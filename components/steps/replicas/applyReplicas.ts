@@ -16,6 +16,7 @@ import { hasRun } from "../../run/setAside";
 import { membership, release } from "./votes";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { podUids, restartedPods } from "../../server/serverPods";
+import { amount } from "../../cluster/text";
 
 const MOST_NODES = 7;
 
@@ -130,7 +131,9 @@ async function onlyBudget(ctx: StepContext, statefulSet: V1StatefulSet): Promise
   }
   const away = allowedDisruptions(budgetView(only, labels), ctx.input.replicas);
   if (!(away >= 1 && away <= allowed)) {
-    const found = Number.isNaN(away) ? "names no number of servers" : `lets ${away} server(s) go at once`;
+    const found = Number.isNaN(away)
+      ? "names no number of servers"
+      : `lets ${amount(away, "server")} go at once`;
     throw new Refused(
       `PodDisruptionBudget "${only.metadata?.name}" ${found}, expected 1 to ${allowed}`,
       "I36",

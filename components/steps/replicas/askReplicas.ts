@@ -10,6 +10,7 @@ import { until } from "../../run/until";
 import { readServerState } from "../../server/serverState";
 import { refuseLeftovers } from "./follower";
 import { holdBack } from "./votes";
+import { amount } from "../../cluster/text";
 
 export const askReplicas: Step<"ask-replicas"> = {
   id: "ask-replicas",
@@ -41,12 +42,12 @@ export const askReplicas: Step<"ask-replicas"> = {
     await disown(ctx);
     await resumeSync(ctx);
     if (before === replicas) return;
-    const why = `OpenBao serves from Raft with ${before} node(s).`;
+    const why = `OpenBao serves from Raft with ${amount(before, "node")}.`;
     await showValues(ctx, why, "set", { server: { ha: { replicas } } });
     const what = `your tool to apply server.ha.replicas: ${replicas} (OpenBao keeps running; take your time, and run pulumi up again when it is applied)`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {
       const now = await replicasNow(ctx);
-      return now === replicas ? { value: true } : { seen: `the StatefulSet has ${now} replica(s)` };
+      return now === replicas ? { value: true } : { seen: `the StatefulSet has ${amount(now, "replica")}` };
     });
   },
 

@@ -12,6 +12,7 @@ import { assertKept, factsOf, takeFrom } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { rollbackState } from "../../run/rollbackState";
 import { provedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
+import { amount } from "../../cluster/text";
 
 export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">> = {
   id: "rollback-compare",
@@ -54,7 +55,7 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
     const missing = comparison.lost.length + comparison.regressed.length;
     if (missing > 0) {
       ctx.log(
-        `${missing} entries of the inventory are missing or older. Clients may have removed them before the stop. Look at the journal's counts [F23]`,
+        `the store has ${amount(missing, "entry")} of the inventory missing or older. Clients may have removed them before the stop. Look at the journal's counts [F23]`,
       );
     }
     const leftBehind = left && { entries: left.lost.length, newerVersions: left.regressed.length };

@@ -20,6 +20,7 @@ import type { Membership } from "../replicas/votes";
 import { actAndRecord } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
 import { refuseUnfitNames } from "./unfitNames";
+import { amount } from "../../cluster/text";
 
 const SHOWN = 10;
 
@@ -93,7 +94,7 @@ async function tryAndCompare(ctx: StepContext, options: TrialBackOptions): Promi
     writeNames(ctx, () => differenceNames(onRaft, onFiles, allowed));
     const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
     throw new Refused(
-      `the way back would change this store: ${wrong.length} entries were missing or different on a copy after its second start on file storage (${shown.join("; ")}). ` +
+      `the way back would change this store: after its second start on file storage, a copy had ${amount(wrong.length, "entry")} missing or different (${shown.join("; ")}). ` +
         `${HOW_TO_ACCEPT} you can do without go into inventory.accepted`,
       "F23",
     );

@@ -24,6 +24,7 @@ import { activePod, answeredStatus, podNames } from "../../server/serverState";
 import { HOW_TO_ACCEPT, takeFromLeader } from "../inventorySteps";
 import { keepFile, observeKept } from "../keptFile";
 import { writeNames } from "../namesFile";
+import { amount } from "../../cluster/text";
 
 /** The copy has none: it must write no audit log. */
 const AUDIT = "sys/audit";
@@ -136,7 +137,7 @@ export async function compareCopy(
   writeNames(ctx, () => differenceNames(before, copy, allowed));
   const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
   throw new Refused(
-    `the snapshot is not proved: ${wrong.length} entries of the real server were missing or different after its restore (${shown.join("; ")}). ` +
+    `the snapshot is not proved: its restore had ${amount(wrong.length, "entry")} of the real server missing or different (${shown.join("; ")}). ` +
       `The servers were not touched. Run again. ${HOW_TO_ACCEPT} clients delete and write again go into inventory.accepted`,
     "F28",
   );

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { cutLines, reportLine } from "../../../components/cluster/text";
+import { amount, cutLines, reportLine } from "../../../components/cluster/text";
 
 /** Bytes: Go's bufio.Scanner, by which Pulumi's command plugin reads a step, takes no longer line and then reads no more. */
 const SCANNER = 64 * 1024;
@@ -18,5 +18,14 @@ describe("what a step prints", () => {
     const report = { step: "flip", result: "done", observed: { replicas: 1 } };
     assert.equal(reportLine(report), JSON.stringify(report));
     assert.equal(cutLines("one\ntwo"), "one\ntwo");
+  });
+});
+
+describe("a count with its noun", () => {
+  it("has the plural for every count but one", () => {
+    assert.deepEqual(
+      [amount(0, "node"), amount(1, "entry"), amount(2, "entry"), amount(3, "unseal key")],
+      ["0 nodes", "1 entry", "2 entries", "3 unseal keys"],
+    );
   });
 });

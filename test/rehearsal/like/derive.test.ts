@@ -111,7 +111,7 @@ describe("a source like production", () => {
       "the liveness probe",
       "postStart hook",
       "envFrom",
-      "1 sidecar",
+      "sidecars and init containers: 1",
       "1 more mount",
     ])
       assert.ok(listed.includes(left), `${left} in\n${listed}`);

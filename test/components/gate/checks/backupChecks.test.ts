@@ -27,7 +27,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
       const { outcome, found } = await judge(backedUp(status));
       assert.deepEqual(
         [outcome, found],
-        ["PASS", "daily holds 2 of 2 volume snapshot(s), one for each of 2 bound claim(s)"],
+        ["PASS", "daily holds 2 of 2 volume snapshots, one for each of 2 bound claims"],
       );
     }
     assert.equal((await judge(backedUp(WHOLE, {}))).outcome, "PASS");
@@ -49,7 +49,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
     });
     const { outcome, found } = await judge(fixture);
     assert.equal(outcome, "UNKNOWN");
-    assert.match(found, /for 3 bound claim\(s\): openbao-0 may be none of them$/);
+    assert.match(found, /for 3 bound claims: openbao-0 may be none of them$/);
   });
 
   it("is not known where its spec may leave a volume out", async () => {

@@ -46,11 +46,11 @@ describe("step apply-replicas asks for one disruption budget on the server's pod
     assert.rejects(applyReplicas.verify(threeVoters(["injector", others]).context), /0 Pod.*\[I37\]/));
 
   for (const [spec, found] of [
-    [{ maxUnavailable: 0 }, "lets 0 server(s) go at once"],
-    [{ maxUnavailable: "0%" }, "lets 0 server(s) go at once"],
-    [{ minAvailable: 3 }, "lets 0 server(s) go at once"],
-    [{ maxUnavailable: 2 }, "lets 2 server(s) go at once"],
-    [{ minAvailable: "20%" }, "lets 2 server(s) go at once"],
+    [{ maxUnavailable: 0 }, "lets 0 servers go at once"],
+    [{ maxUnavailable: "0%" }, "lets 0 servers go at once"],
+    [{ minAvailable: 3 }, "lets 0 servers go at once"],
+    [{ maxUnavailable: 2 }, "lets 2 servers go at once"],
+    [{ minAvailable: "20%" }, "lets 2 servers go at once"],
     [{}, "names no number of servers"],
   ] as const)
     it(`is not done with one that ${found}: ${JSON.stringify(spec)} (F43, F58)`, async () => {

@@ -32,7 +32,7 @@ describe("the drill's comparison (hazard F28)", () => {
   it("counts what is equal", async () =>
     assert.deepEqual(await compared(LIVE), { equal: 3, notCompared: 0 }));
   it("refuses a secret with another value", () =>
-    refuses(compared({ ...LIVE, "kv/a": "2" }), "F28", /1 entries/));
+    refuses(compared({ ...LIVE, "kv/a": "2" }), "F28", /1 entry /));
   it("refuses a missing secret, and a missing setting", () =>
     refuses(compared({ "kv/a": "1" }), "F28", /2 entries/));
 

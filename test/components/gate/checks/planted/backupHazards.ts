@@ -103,7 +103,7 @@ export const backupHazards: readonly PlantedHazard[] = [
     title: "a store whose copy keeps clients from writing for minutes (F23)",
     plant: ({ kube }) =>
       kube.put(JOURNAL, journalOf(["file-copy", "done", { entries: 1_000_000, bytes: 9 }])),
-    found: /about 191 s without writes for 1000000 entries/,
+    found: /about 308 s without writes for 1000000 entries/,
   },
   {
     check: "velero-readable",
@@ -158,6 +158,6 @@ export const backupHazards: readonly PlantedHazard[] = [
           ...{ volumeSnapshotsAttempted: 1, volumeSnapshotsCompleted: 1 },
         },
       }),
-    found: /daily holds 1 of 1 volume snapshot\(s\) for 0 bound claim\(s\): openbao-0 may be none/,
+    found: /daily holds 1 of 1 volume snapshot for 0 bound claims: openbao-0 may be none/,
   },
 ];

@@ -38,7 +38,7 @@ export const keyHazards: readonly PlantedHazard[] = [
     check: "seal-one-share",
     title: "three shares, two needed, and one in the Secret",
     plant: ({ servers }) => Object.assign(servers["openbao-0"]!.seal, { n: 3, t: 2 }),
-    found: /3 share\(s\), threshold 2/,
+    found: /3 shares, threshold 2/,
   },
   {
     check: "unseal-key-shape",

@@ -65,13 +65,13 @@ export const networkHazards: readonly PlantedHazard[] = [
     check: "nodes-for-replicas",
     title: "two zones for three servers that must lie in three (I42)",
     plant: (fixture) => zoned(fixture, "a", "b", "b"),
-    found: /3 of 3 nodes fit, with 2 value\(s\) of topology\.kubernetes\.io\/zone/,
+    found: /3 of 3 nodes fit, with 2 values of topology\.kubernetes\.io\/zone/,
   },
   {
     check: "nodes-for-replicas",
     title: "a node whose zone nobody knows (I42)",
     plant: (fixture) => zoned(fixture, "a", "b", undefined),
-    found: /2 value\(s\) of .*; without that label: node-2/,
+    found: /2 values of .*; without that label: node-2/,
   },
   {
     check: "raft-ports",

@@ -43,7 +43,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
     config: NONE,
     fixture: soleRaftFixture,
     plant: (fixture) => fixture.patch(STATEFUL_SET, { spec: { replicas: 3 } }),
-    found: /3 replica\(s\)/,
+    found: /3 replicas/,
   },
   {
     check: "values-match-store",
