@@ -199,7 +199,9 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   if (sealOf(seal) === undefined) problems.push(`--seal ${JSON.stringify(seal)}: expected ${SEALS}`);
   const backend = read.backend === undefined ? undefined : backendProblem(read.backend);
   if (backend !== undefined) problems.push(`--backend: ${backend}`);
-  problems.push(...clashes(read), ...sealProblems(read), ...hardenRollbackProblems(read));
+  // A wrong value stands in `read` as its default, which may clash where the value that was meant does not.
+  if (problems.length === 0)
+    problems.push(...clashes(read), ...sealProblems(read), ...hardenRollbackProblems(read));
   if (problems.length > 0) throw new Error([...problems, USAGE].join("\n"));
   return read;
 }

@@ -22,14 +22,25 @@ describe("the rehearsal's options", () => {
   });
 
   it("are refused all at once, each by its name and what is expected, with the list of all", () => {
-    const wrong = ["--keys", "9", "--seed", "a b", "--carry", "x", "--rollback", "land", "--sops"];
+    const wrong = ["--keys", "9", "--seed", "a b", "--carry", "x", "--rollback", "land"];
     assert.throws(
       () => parseOptions(wrong),
       ({ message }: Error) =>
-        ["--keys", "--seed", "--carry", "--rollback", "--sops"].every((flag) =>
+        ["--keys", "--seed", "--carry", "--rollback"].every((flag) =>
           message.split("\n").some((line) => line.startsWith(`${flag} `) && line.includes(": ")),
         ) && message.endsWith(USAGE),
     );
+  });
+
+  it("have one finding for a wrong value, and none for what clashes with its default", () => {
+    for (const wrong of [
+      ["--way", "sideways"],
+      ["--carry", "resed", "--sops"],
+    ])
+      assert.throws(
+        () => parseOptions(wrong),
+        ({ message }: Error) => message.replace(`\n${USAGE}`, "").split("\n").length === 1,
+      );
   });
 
   it("give each data path its source: only a reseed starts from either storage", () => {
