@@ -257,11 +257,14 @@ describe("helm-controller contract", function () {
     await until("observed warning", observed);
     assert.equal((await statefulSet()).spec?.replicas, 2);
     await patch({ spec: { driftDetection: { mode: "enabled" } } });
-    for (const end = Date.now() + boundMs; (await statefulSet()).spec?.replicas !== 5; await delay(50))
-      assert.ok(Date.now() < end, `not put back within ${boundMs / 1000} s`);
+    await until("observed correction", observed);
+    assert.equal((await statefulSet()).spec?.replicas, 5);
   });
 
   it("frees a release that a killed Helm left pending", async () => {
+    // A reconciliation that found the pending revision before the new values would add a revision of its own.
+    await patch({ spec: { suspend: true } });
+    await until("observed suspension", observed);
     const labelSelector = "owner=helm,status=deployed";
     const [stored] = (await core.listNamespacedSecret({ namespace, labelSelector })).items;
     const payload = stored?.data?.["release"];
@@ -273,7 +276,7 @@ describe("helm-controller contract", function () {
     const metadata = { name: `sh.helm.release.v1.${name}.v${pending.version}`, labels };
     const data = { release: encodeRelease(pending) };
     await core.createNamespacedSecret({ namespace, body: { type: stored.type, metadata, data } });
-    await patch({ spec: { values: { server: { ha: { replicas: 3 } } } } });
+    await patch({ spec: { suspend: false, values: { server: { ha: { replicas: 3 } } } } });
     const release = await ready("UpgradeSucceeded");
     assert.equal(release.status?.history?.[0]?.version, pending.version + 1);
     assert.equal((await statefulSet()).spec?.replicas, 3);
