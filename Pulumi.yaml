@@ -109,6 +109,9 @@ config:
   trial:
     description: "object: containers, the names of the server's sidecars and init containers that run in the trial"
     default: {}
+  readTimeoutSeconds:
+    description: "integer: how long the checks wait for an answer, in seconds, from 3 to 600"
+    default: 30
   podTimeoutSeconds:
     description: "integer: bound of each wait for a pod, in seconds, from 10 to 3600"
     default: 300

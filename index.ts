@@ -7,7 +7,13 @@ import { passGate } from "./components/gate/gate";
 import { valueOr } from "./components/gate/read/observed";
 import { planPartsOf } from "./components/gate/planParts";
 import { hasMoved } from "./components/gate/progress";
-import { exportEarly, readEvidence, targetOf } from "./components/stages/stackOutputs";
+import {
+  exportAfter,
+  exportEarly,
+  outageWarning,
+  readEvidence,
+  targetOf,
+} from "./components/stages/stackOutputs";
 import { readLiveConfig } from "./components/stages/liveConfig";
 import { restrictedDirections, unusualLabels } from "./components/stages/restrictedDirections";
 import { BackupStage, keySecretVersion } from "./components/stages/backupStage";
@@ -33,11 +39,13 @@ async function plan() {
   // `journal` begins after the last rollback, `history` with the first run.
   const history = await readJournal(kube, config.namespace);
   if (config.rollback) {
+    exportEarly({ stage: "rollback", target, ...(config.rollback !== "one-node" && outageWarning(config)) });
     // In place of all else. The stages' resources leave Pulumi's state; nothing in the cluster goes with them.
-    new RollbackStage("rollback", { config, movedAt: lastForward(history) });
-    return { stage: "rollback", target };
+    const rollback = new RollbackStage("rollback", { config, movedAt: lastForward(history) });
+    return { stage: "rollback", target: exportAfter(rollback.finished, target) };
   }
-  const live = await readLiveConfig(kube, config, journal);
+  // Only from the cutover on: check server-config lets the earlier stages run with a config that cannot be converted.
+  const live = reaches(config.stage, "cutover") ? await readLiveConfig(kube, config, journal) : undefined;
 
   const provider = clusterProvider(config);
   const parts = planPartsOf(snapshot, config);
@@ -56,7 +64,10 @@ async function plan() {
     previous = [passed];
     evidence = pulumi.all([passed.finished, evidence]).apply(async () => {
       const read = await readEvidence(gate, id);
-      if (id !== config.stage) exportEarly({ target, evidence: read });
+      const stopsNext =
+        id === "backup" && !snapshot.path.keepsStore && lastDone(journal, "unseal-0") === undefined;
+      if (id !== config.stage)
+        exportEarly({ target, evidence: read, ...(stopsNext && outageWarning(config)) });
       return read;
     });
   };
@@ -70,7 +81,11 @@ async function plan() {
     (name, o) =>
       new BackupStage(name, { config, ...keySecretVersion(snapshot), moved: hasMoved(snapshot) }, o),
   );
-  stage("cutover", (name, o) => new CutoverStage(name, { config, ...live, applied: hasMoved(snapshot) }, o));
+  if (live !== undefined)
+    stage(
+      "cutover",
+      (name, o) => new CutoverStage(name, { config, ...live, applied: hasMoved(snapshot) }, o),
+    );
   stage("replicas", (name, o) => new ReplicasStage(name, { config }, o));
   stage(
     "verify",

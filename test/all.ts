@@ -34,7 +34,7 @@ const WITHOUT_TOOLS: readonly Part[] = [
 
 /** These need no cluster, so they use the time in which a move waits. */
 const BESIDE_THE_MOVES: readonly Part[] = [
-  { name: "contracts of the tools", command: mocha("test/contract/*.test.ts"), from: "--long", usual: 16 },
+  { name: "contracts of the tools", command: mocha("test/contract/*.test.ts"), from: "--long", usual: 18 },
   { name: "mutations", command: mocha("test/mutations/*.test.ts"), from: "--long", usual: 3 },
 ];
 

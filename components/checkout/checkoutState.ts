@@ -2,19 +2,17 @@ import { existsSync, realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { git, gitRaw, words } from "./git";
 import { refusal, type LandRefusal } from "../run/landRefusal";
+import { remedyOf, withRemedy } from "../config/remedy";
+import { git as gitCommand } from "../config/commands";
 
 /** What git leaves in its folder while something is not finished, and how a person goes on. */
 const UNFINISHED: readonly [file: string, what: string, fix: string][] = [
-  ["MERGE_HEAD", "an unfinished merge", "Finish it (git commit), or run git merge --abort"],
-  ["CHERRY_PICK_HEAD", "an unfinished cherry-pick", "Run git cherry-pick --continue, or --abort"],
-  ["REVERT_HEAD", "an unfinished revert", "Run git revert --continue, or --abort"],
-  ["rebase-merge", "an unfinished rebase", "Run git rebase --continue, or --abort"],
-  [
-    "rebase-apply",
-    "an unfinished rebase or am",
-    "Run git rebase --continue or git am --continue, or --abort",
-  ],
-  ["BISECT_LOG", "an unfinished bisect", "Run git bisect reset"],
+  ["MERGE_HEAD", "an unfinished merge", "Finish or abort the merge"],
+  ["CHERRY_PICK_HEAD", "an unfinished cherry-pick", "Finish or abort the cherry-pick"],
+  ["REVERT_HEAD", "an unfinished revert", "Finish or abort the revert"],
+  ["rebase-merge", "an unfinished rebase", "Finish or abort the rebase"],
+  ["rebase-apply", "an unfinished rebase or am", "Finish or abort it"],
+  ["BISECT_LOG", "an unfinished bisect", "End the bisect"],
   ["index.lock", "a lock of another git process (index.lock)", "Wait for it; if none runs, remove the lock"],
 ];
 
@@ -93,27 +91,36 @@ export async function readCheckoutState(checkout: string, branch: string): Promi
 /** @throws LandRefusal for a checkout in which a commit could surprise, with everything found at once (hazard F69). */
 export function assertUsable(state: CheckoutState, branch: string): void {
   const { checkout } = state;
+  const howToEnd = [
+    "Git shows the commands that finish or abort an operation:",
+    gitCommand("-C", checkout, "status"),
+  ];
   const found = [
     ...state.unfinished.map(([what, fix]) =>
-      refusal(checkout, `there is ${what}, which has to end before anything is committed`, fix),
+      refusal(checkout, `there is ${what}, which has to end before anything is committed`, fix, howToEnd),
     ),
     ...elsewhere(state, branch),
     ...outdated(state, branch),
   ];
   if (state.current === "") {
     const wrong = "no branch is checked out (a detached HEAD), so it is not clear what to start from";
-    found.push(refusal(checkout, wrong, `Switch to one: git -C ${checkout} switch BRANCH`));
+    found.push(refusal(checkout, wrong, "Switch to a branch"));
   }
   const [first, ...more] = found;
   if (first === undefined) return;
   first.message = [first, ...more].map(({ message }) => message).join(". Also ");
-  throw first;
+  throw withRemedy(first, [...new Set(found.flatMap(remedyOf))]);
 }
 
 function elsewhere({ checkout, worktree, top }: CheckoutState, branch: string): LandRefusal[] {
   if (worktree === "" || !existsSync(worktree) || realpathSync(worktree) === realpathSync(top)) return [];
   const wrong = `branch ${branch} is checked out in another working tree (${worktree}), so git does not switch to it here`;
-  return [refusal(checkout, wrong, `Name that folder in the config, or run git worktree remove ${worktree}`)];
+  return [
+    refusal(checkout, wrong, "Name that folder in the config, or remove that working tree", [
+      "To remove it:",
+      gitCommand("-C", checkout, "worktree", "remove", worktree),
+    ]),
+  ];
 }
 
 /** By what was fetched last: nothing is fetched here. */
@@ -123,7 +130,8 @@ function outdated({ checkout, known, current, track }: CheckoutState, branch: st
     refusal(
       checkout,
       `branch ${known ? branch : current} is behind its upstream (${track}), so a push would be refused`,
-      `Run git -C ${checkout} pull --rebase, or name another branch in "openbao-migration:git.branch"`,
+      'Pull it, or name another branch in "openbao-migration:git.branch"',
+      ["To pull it:", gitCommand("-C", checkout, "pull", "--rebase")],
     ),
   ];
 }

@@ -13,11 +13,7 @@ export async function switchTo(checkout: string, branch: string, known: boolean)
   try {
     await changeGit(checkout, "switch", "--quiet", ...(known ? [branch] : ["--create", branch]));
   } catch (error) {
-    throw refusal(
-      checkout,
-      `git cannot switch to branch ${branch} (${words(error)})`,
-      "Correct that, and run again",
-    );
+    throw refusal(checkout, `git cannot switch to branch ${branch} (${words(error)})`, "Correct that");
   }
 }
 
@@ -50,7 +46,7 @@ export async function commitFiles(
     throw refusal(
       files.join(", "),
       `git refused the commit (${words(error)}), and the change was taken back`,
-      "Correct that, and run again",
+      "Correct that",
     );
   }
 }

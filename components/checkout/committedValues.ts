@@ -2,6 +2,7 @@ import { normalize, resolve } from "node:path";
 import { gitRaw as git } from "./git";
 import { refusal } from "../run/landRefusal";
 import { allVariables, renderValues, variablesOf, type ReleaseFiles } from "./renderedValues";
+import { git as gitCommand } from "../config/commands";
 
 /** The commit in a line of `git ls-remote`. */
 const COMMIT = /^([0-9a-f]{40,64})\t/;
@@ -35,7 +36,8 @@ export async function valuesAt(files: CommittedFiles, commit: string): Promise<R
     throw refusal(
       checkout,
       `this clone has no commit ${commit.slice(0, 12)}, which the cluster was given, and cannot fetch it`,
-      `Run git -C ${checkout} fetch, or name the right clone in "openbao-migration:git.checkout"`,
+      'Fetch it, or name the right clone in "openbao-migration:git.checkout"',
+      ["To fetch it:", gitCommand("-C", checkout, "fetch")],
     );
   }
   return rendered(checkout, files, commit);
@@ -104,7 +106,7 @@ async function commitOfFlux(checkout: string, branch: string): Promise<{ commit:
       throw refusal(
         checkout,
         `branch ${branch} is checked out, and there is no remote, so it is not clear what is merged`,
-        `Switch to the branch that is applied: git -C ${checkout} switch BRANCH`,
+        "Switch to the branch that is applied to the cluster",
       );
     }
     return { commit: "HEAD", from: current === "" ? "HEAD" : `branch ${current}` };
@@ -113,7 +115,10 @@ async function commitOfFlux(checkout: string, branch: string): Promise<{ commit:
   const commit = COMMIT.exec(said)?.[1] ?? "";
   if (!(await isAtHand(checkout, commit, remote))) {
     const wrong = `the newest commit of ${remote} cannot be fetched, so it is not clear what is merged`;
-    throw refusal(checkout, wrong, `Run git -C ${checkout} fetch ${remote} to see why`);
+    throw refusal(checkout, wrong, "Make sure that this clone can fetch from it", [
+      "This command shows why it cannot:",
+      gitCommand("-C", checkout, "fetch", remote),
+    ]);
   }
   return { commit, from: `${remote} at ${commit.slice(0, 12)}` };
 }

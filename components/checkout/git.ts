@@ -85,7 +85,7 @@ export async function pushBranch(checkout: string, branch: string, head: string)
   throw refusal(
     checkout,
     `after the push, branch ${branch} is at ${there || "no commit"} on origin, and at ${head} here`,
-    "See who else pushes to it, and run again",
+    "Find out who else pushes to it",
   );
 }
 
@@ -134,7 +134,7 @@ async function ofOrigin<T>(checkout: string, found: string, ask: () => Promise<T
     throw refusal(
       checkout,
       `${found} (${words(error)})`,
-      'Correct that and run again, or set "openbao-migration:git.push" to false and push by hand',
+      'Correct that, or set "openbao-migration:git.push" to false and push by hand',
     );
   }
 }

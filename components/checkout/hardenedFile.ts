@@ -43,6 +43,6 @@ function editsOf(values: object, wanted: HardenedValues, line: string): ReturnTy
     return hardenedValues(values, wanted);
   } catch (error) {
     if (!(error instanceof ServerConfigError)) throw error;
-    throw refusal(line, error.message, "Then run again");
+    throw refusal(line, error.message, "Commit that change");
   }
 }

@@ -7,6 +7,7 @@ import { changeGit, git } from "./git";
 import { refusal } from "../run/landRefusal";
 import { plannedCommits } from "./commits";
 import { draftOf } from "../cluster/privateFile";
+import { git as gitCommand } from "../config/commands";
 
 /** What a killed run of this program left in the tree. */
 export interface Leftovers {
@@ -56,7 +57,8 @@ export function refuseOthers(checkout: string, { others }: Pick<Leftovers, "othe
   throw refusal(
     checkout,
     `there are changes that are not committed (${others.slice(0, 10).join(", ")}${more}), which could get into the new commits`,
-    `Commit or stash them: git -C ${checkout} stash --include-untracked`,
+    "Commit or stash them",
+    ["To stash them:", gitCommand("-C", checkout, "stash", "--include-untracked")],
   );
 }
 

@@ -12,6 +12,7 @@ import {
   type RaftPolicyObject,
 } from "../cluster/raftPolicyObjects";
 import { refusal } from "../run/landRefusal";
+import { pulumi as pulumiCommand } from "../config/commands";
 
 type Policy = KubeObject & { spec?: { policyTypes?: readonly string[]; ingress?: object; egress?: object } };
 
@@ -48,7 +49,8 @@ function same(
   throw refusal(
     `${wanted.kind} ${wanted.metadata.namespace}/${POLICY_NAME}`,
     "somebody has changed its rules in the cluster, and stage land would undo that with the next merge",
-    "Put your rules into a policy of another name. Then run pulumi up --refresh, which restores this one",
+    "Put your rules into a policy of another name, and have Pulumi restore this one",
+    ["To restore it:", pulumiCommand("up", "--refresh")],
   );
 }
 

@@ -127,5 +127,5 @@ function wordsOf(stderr: string, input: string): string {
 }
 
 function refused(file: string, found: string): LandRefusal {
-  return refusal(file, found, "Correct the file, or the rules in .sops.yaml, and run again");
+  return refusal(file, found, "Correct the file, or the rules in .sops.yaml");
 }

@@ -22,6 +22,7 @@ import {
   type Keys,
   type SecretManifest,
 } from "./sopsSecret";
+import { git as gitCommand } from "../config/commands";
 
 export const SOPS_KEY_SUBJECT = "feat(openbao): keep the new unseal key, encrypted by SOPS";
 
@@ -115,7 +116,11 @@ export async function writeSopsKeyFile(
     throw refusal(
       place.file,
       "the new commit does not hold the keys that OpenBao has now, so nobody could unseal with them",
-      `See what changed the file on its way: git log -p -1 -- ${place.file}. Then run again`,
+      "Find out what changed the file during the commit",
+      [
+        "This command shows what was committed:",
+        gitCommand("-C", place.checkout, "log", "-p", "-1", "--", place.file),
+      ],
     );
   return seen;
 }

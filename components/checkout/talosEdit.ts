@@ -55,6 +55,6 @@ function faultOf(object: unknown): readonly [wrong: string, fix: string] | undef
   return [
     "Talos' firewall blocks nothing by default here (NetworkDefaultActionConfig without ingress: block). A rule would close " +
       "its ports to all but the nodes",
-    'Nothing has to be opened: pulumi config rm --path "openbao-migration:git.talosPatch"',
+    'Nothing has to be opened, so remove "openbao-migration:git.talosPatch" from the config',
   ];
 }

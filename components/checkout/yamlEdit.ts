@@ -50,7 +50,7 @@ export function verifyEdit(
   throw refusal(
     lineOf(file, index, path),
     `the way this is written leaves no safe way to change ${path.join(".")} by program`,
-    "Change it by hand, commit that, and run again",
+    "Change it by hand, and commit that",
   );
 }
 
@@ -78,7 +78,7 @@ function encrypted(file: YamlFile, index: number): Error {
   return refusal(
     lineOf(file, index, ["sops"]),
     "the file is encrypted by SOPS, and after an edit by this program nothing could decrypt it",
-    `Make the change with sops (sops ${file.name}), commit it, and run again`,
+    "Make the change with sops, and commit it",
   );
 }
 
@@ -156,6 +156,6 @@ function refuseUnfit(file: YamlFile, index: number, path: YamlPath, old: unknown
   const found = isTagged
     ? "has a tag (!!), which would change the new value, too"
     : "is a map or a list, not one value";
-  const fix = "Remove that, commit the file, and run again";
+  const fix = "Remove that, and commit the file";
   throw refusal(lineOf(file, index, path), `${path.join(".")} ${found}`, fix);
 }

@@ -25,7 +25,7 @@ export function yamlRemove(
       ? outOfBrackets(file.text, parent, key as number)
       : withoutLines(file.text, isMap(parent) ? keyNode(parent, key) : nodes.at(-1), nodes.at(-1), about);
   if (text === undefined) {
-    const fix = `Take ${path.join(".")} out by hand, commit that, and run again`;
+    const fix = `Take ${path.join(".")} out by hand, and commit that`;
     throw refusal(
       lineOf(file, index, path),
       "other text or a comment stands too close to remove this alone",

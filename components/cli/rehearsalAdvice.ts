@@ -1,6 +1,7 @@
-import { ownCommand } from "../config/commands";
+import { own } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
-import type { Advice, Status } from "../gate/status";
+import type { Advice } from "../gate/advice";
+import type { Status } from "../gate/status";
 import { readEvidenceFile } from "../run/evidence/evidenceFile";
 import { programDigest } from "../run/evidence/programDigest";
 
@@ -13,9 +14,10 @@ const HOUR_MS = 3_600_000;
 export function rehearsalAdvice(
   folder: string,
   { rehearsal, waivers }: MigrationConfig,
-  { stack, stages, takenAt, run, clients }: Status,
+  { stack, stages, takenAt, run, diagnosis }: Status,
 ): Advice | undefined {
-  const due = stages.find(({ state }) => state !== "passed");
+  // A stage that runs again to add nodes needs no new rehearsal, so only the stages after the last passed one count.
+  const due = stages[stages.findLastIndex(({ state }) => state === "passed") + 1];
   const isWaived = waivers.some(
     ({ check, expires }) => check === "rehearsal-evidence" && expires >= takenAt.slice(0, 10),
   );
@@ -25,12 +27,12 @@ export function rehearsalAdvice(
     isWaived ||
     due?.state !== "to do" ||
     run !== undefined ||
-    clients.served !== true
+    diagnosis.state !== "available"
   )
     return undefined;
   const advice = (why: string) => ({
     text: `${why} Rehearse first:`,
-    commands: [ownCommand("rehearse", `--like ${stack}`)],
+    commands: [own("rehearse")],
   });
   const kept = readEvidenceFile(folder, stack);
   // Whoever has passed a stage without the file has evidence in another stack.

@@ -5,10 +5,10 @@ import { parse } from "yaml";
 import { at, isMap } from "../cluster/fields";
 import { clean } from "../cluster/text";
 import { readTextFile } from "../cluster/textFile";
-import { ownCommand } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
 import { parseConfig, plainConfig } from "../config/readConfig";
-import { PLACE_KEYS, readableConfig, topKey } from "../gate/read/liveAccess";
+import { PLACE_KEYS, readableConfig, topKey } from "../config/readableConfig";
+import { own, pulumi, stackCommandLine } from "../config/commands";
 
 /** The one word that names a stack. It becomes part of a file's name, and an argument of pulumi. @throws Error */
 export function stackName([name, ...more]: readonly (string | undefined)[], usage: string): string {
@@ -27,7 +27,7 @@ export function stackFile(folder: string, stack: string): string {
 export function stackValues(folder: string, stack: string): Record<string, unknown> {
   const file = stackFile(folder, stack);
   if (!existsSync(file)) {
-    const init = ownCommand("init", `--stack ${stack.split("/").at(-1)}`);
+    const init = stackCommandLine(own("init"), stack.split("/").at(-1) ?? stack);
     throw new Error(
       `There is no ${basename(file)} in ${folder}. Go to your project's folder, or make one:\n  ${init}`,
     );
@@ -37,9 +37,12 @@ export function stackValues(folder: string, stack: string): Record<string, unkno
     config = at(parse(readTextFile(file)), "config");
   } catch (cause) {
     // The parser's message quotes the file.
-    throw new Error(`${file} cannot be read as YAML. This shows where:\n  pulumi config --stack ${stack}`, {
-      cause,
-    });
+    throw new Error(
+      `${file} cannot be read as YAML. This shows where:\n  ${stackCommandLine(pulumi("config"), stack)}`,
+      {
+        cause,
+      },
+    );
   }
   const texts = Object.entries(isMap(config) ? config : {}).map(
     ([key, value]) => [key, typeof value === "object" ? JSON.stringify(value ?? {}) : String(value)] as const,

@@ -1,5 +1,6 @@
 import { OUR_MANAGERS } from "./fieldOwners";
 import { at, booleanAt, listAt, textAt } from "./fields";
+import { kubectl, type Command } from "../config/commands";
 
 /**
  * What the containers of a pod can do on a claim; undefined where none mounts it.
@@ -42,7 +43,10 @@ export function podUse(pod: unknown, claim: string): ReturnType<typeof claimUse>
   return claimUse(spec, claim, runningContainers(spec));
 }
 
-/** The command by which a volume outlives its claim. */
-export function retainCommand(volume: string): string {
-  return `kubectl patch pv ${volume} -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`;
+/** The command that makes a volume outlive its claim. */
+export function retainVolume(volume: string): Command {
+  return kubectl(
+    ["patch", "pv", volume, "-p", '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'],
+    "cluster",
+  );
 }

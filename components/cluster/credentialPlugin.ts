@@ -87,7 +87,7 @@ async function kept(run: () => Promise<Credential | null>, user: PluginUser): Pr
   if (user.exec?.interactiveMode === "Always") {
     throw new PluginError(
       `${plugin} wants to ask on a terminal (interactiveMode: Always), and Pulumi has none for it. Set its interactiveMode ` +
-        `to IfAvailable, log in by kubectl version, and run again`,
+        "to IfAvailable, and log in by using kubectl once",
     );
   }
   try {
@@ -102,7 +102,7 @@ async function kept(run: () => Promise<Credential | null>, user: PluginUser): Pr
     throw new PluginError(
       missing
         ? `${plugin} was not found: ${install}`
-        : `${plugin} failed; kubectl version, with the same context, shows why`,
+        : `${plugin} failed. Any kubectl command with the same context shows why`,
     );
   }
 }

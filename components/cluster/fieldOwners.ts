@@ -52,6 +52,22 @@ export function ownersOf(object: unknown, path: FieldPath): FieldOwner[] {
     .map(ownerIn);
 }
 
+/**
+ * Pure: a merge patch that removes this program from the field managers of an object and changes no field. Undefined if
+ * there is nothing to remove. Helm 4 and other server-side appliers refuse to change a field that another manager owns.
+ */
+export function disowningPatch({
+  metadata,
+}: {
+  metadata?: { managedFields?: readonly ManagedFields[] };
+}): object | undefined {
+  const all = metadata?.managedFields ?? [];
+  const others = all.filter(({ manager = "" }) => !isOurs({ manager }));
+  return others.length === all.length || others.length === 0
+    ? undefined
+    : { metadata: { managedFields: others } };
+}
+
 export function isOurs({ manager }: Pick<FieldOwner, "manager">): boolean {
   return (Object.values(OUR_MANAGERS) as string[]).includes(manager);
 }

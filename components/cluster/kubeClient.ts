@@ -82,7 +82,7 @@ export function loadKubeConfig(context?: string): KubeConfig {
     const names = config.getContexts().map((c) => c.name);
     if (!names.includes(context)) {
       throw new Error(
-        `the kubeconfig has no context "${context}", only: ${names.join(", ") || "none"}. Choose one: pulumi config set openbao-migration:context NAME`,
+        `the kubeconfig has no context "${context}", only: ${names.join(", ") || "none"}. Set openbao-migration:context to one of them`,
       );
     }
     config.setCurrentContext(context);
@@ -315,8 +315,7 @@ export function lastSeen(object: KubeObject | undefined): string {
   );
   if (why.length === 0) return JSON.stringify(status).slice(0, MOST);
   // Some causes, such as a volume that does not attach, are only in the pod's events.
-  const { namespace, name } = object.metadata ?? {};
-  return `${why.join("; ").slice(0, MOST)} (kubectl -n ${namespace} describe pod ${name} says more)`;
+  return `${why.join("; ").slice(0, MOST)} (the events of pod ${object.metadata?.name} say more)`;
 }
 
 /**
@@ -332,8 +331,7 @@ function allowLocalHttp(config: KubeConfig): void {
   if (!isLoopback(hostname)) {
     throw new Error(
       `the kubeconfig's cluster "${cluster.name}" has an http:// address without insecure-skip-tls-verify: anybody on the ` +
-        `way could read the credentials. Give it its https:// address, or accept that by: kubectl config set-cluster ` +
-        `${cluster.name} --insecure-skip-tls-verify=true`,
+        "way could read the credentials. Give it its https:// address, or accept the risk by setting insecure-skip-tls-verify: true for it",
     );
   }
   const user = config.getCurrentUser()?.name;

@@ -115,7 +115,7 @@ function parsed(file: string, text: string): Written {
   } catch (error) {
     if (error instanceof YAMLParseError) line = ` (line ${error.linePos?.[0].line})`;
   }
-  throw new Error(`"${file}" is not a kubeconfig${line}; kubectl config view says why`);
+  throw new Error(`"${file}" is not a kubeconfig${line}. Any kubectl command says what is wrong with it`);
 }
 
 /** Paths in a kubeconfig are relative to its own folder, and count only if the content does not stand beside them. */

@@ -118,7 +118,7 @@ export class KubeTransport {
       const why =
         error instanceof PluginError
           ? error.message
-          : `the credentials of the kubeconfig's user "${user}" cannot be used; kubectl version, with the same context, shows why`;
+          : `the credentials of the kubeconfig's user "${user}" cannot be used. Any kubectl command with the same context shows why`;
       throw new KubeError(why, 0, "NoCredentials");
     }
   }
@@ -202,7 +202,11 @@ export class KubeTransport {
 function noCluster(config: KubeConfig): string {
   const context = config.getCurrentContext();
   const what = context ? `no cluster for its context "${context}"` : "no current context";
-  return `the kubeconfig has ${what}. Choose a context: pulumi config set openbao-migration:context NAME (kubectl config get-contexts lists them)`;
+  const names = config
+    .getContexts()
+    .map(({ name }) => name)
+    .join(", ");
+  return `the kubeconfig has ${what}. Set openbao-migration:context to one of its contexts: ${names || "it has none"}`;
 }
 
 /** Whether the kubeconfig's cluster is reached through a proxy. @throws Error for a `proxy-url` that cannot be used */

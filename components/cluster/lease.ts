@@ -137,7 +137,7 @@ class HeldLease implements Fence {
       if (await this.take(seen)) return;
     }
     throw new LeaseHeld(
-      `the Lease "${LEASE_NAME}" was taken by other runs five times in a row. Wait until they have ended, then run again`,
+      `the Lease "${LEASE_NAME}" was taken by other runs five times in a row. Wait until they have ended`,
     );
   }
 
@@ -146,7 +146,7 @@ class HeldLease implements Fence {
     const holder = lease?.spec?.holderIdentity;
     if (holder === this.holder && lease?.spec?.leaseTransitions === this.value) return;
     throw new LeaseHeld(
-      `this run (${this.holder}) lost the Lease "${LEASE_NAME}" to ${holder ?? "nobody, since it was deleted"}, and stops here. Run again when no other run is at work`,
+      `this run (${this.holder}) lost the Lease "${LEASE_NAME}" to ${holder ?? "nobody, since it was deleted"}, and stops here. Wait until no other run is active`,
     );
   }
 
@@ -206,7 +206,7 @@ class HeldLease implements Fence {
       if (now === undefined || isDeadHere(holder)) return;
       if (now.metadata?.resourceVersion !== seen.metadata?.resourceVersion) {
         throw new LeaseHeld(
-          `another run is at work: ${now.spec?.holderIdentity ?? holder} renewed the Lease "${LEASE_NAME}" at ${now.spec?.renewTime ?? "?"}. Wait until it has ended, then run again`,
+          `another run is at work: ${now.spec?.holderIdentity ?? holder} renewed the Lease "${LEASE_NAME}" at ${now.spec?.renewTime ?? "?"}. Wait until it has ended`,
         );
       }
     }

@@ -17,12 +17,12 @@ export function guardEnvironment(env: NodeJS.ProcessEnv = process.env, printed =
   spawnSync("prlimit", ["--core=1:", "--pid", String(process.pid)], { timeout: 2_000 });
   if ([env["NODE_OPTIONS"] ?? "", ...process.execArgv].some((option) => option.includes("--heapsnapshot-"))) {
     throw new Error(
-      "Node is started with --heapsnapshot-...: it would write its memory, and so the keys, into a file. Remove that from NODE_OPTIONS, and run again",
+      "Node is started with --heapsnapshot-...: it would write its memory, and so the keys, into a file. Remove that from NODE_OPTIONS",
     );
   }
   if (printed.length === 0) return;
   throw new Error(
-    `NODE_DEBUG is "${env["NODE_DEBUG"]}": Node would print each request with its token. Unset it, and run again`,
+    `NODE_DEBUG is "${env["NODE_DEBUG"]}": Node would print each request with its token. Unset it`,
   );
 }
 

@@ -1,8 +1,10 @@
 import { PortForward, type KubeConfig } from "./kubernetesLibrary";
+import { setMaxListeners } from "node:events";
 import * as http from "node:http";
 import { Duplex, PassThrough, Writable } from "node:stream";
 import * as tls from "node:tls";
 import { identityError } from "./certificateNames";
+import { docsPath } from "../config/commands";
 
 /** The part of a WebSocket that is used here. */
 interface WebSocketLike {
@@ -123,17 +125,24 @@ export function podAgent(
   port: number,
   secure?: () => Promise<PodTls>,
 ): http.Agent {
-  return streamAgent(`${pod}:${port} in ${namespace}`, async () => {
+  return streamAgent(`${pod}:${port} in ${namespace}`, async (closed) => {
     const trust = await secure?.();
     const raw = await openPodSocket(config, namespace, pod, port);
     if (raw.errored !== null) throw raw.errored;
-    return trust === undefined ? raw : secured(raw, trust);
+    return trust === undefined ? raw : secured(raw, trust, closed);
   });
 }
 
-/** TLS over an open stream. @throws Error if the certificate is not valid; the stream is closed then. */
-export function secured(raw: Duplex, { ca, servername }: PodTls): Promise<Duplex> {
-  return new Promise((resolve, reject) => {
+/**
+ * TLS over an open stream.
+ * @param closed ends a handshake that is under way. A frozen server never finishes it, and the stream would keep the process alive.
+ * @throws Error if the certificate is not valid; the stream is closed then.
+ */
+export function secured(raw: Duplex, { ca, servername }: PodTls, closed?: AbortSignal): Promise<Duplex> {
+  const abort = (): void => void raw.destroy();
+  closed?.addEventListener("abort", abort);
+  if (closed?.aborted === true) abort();
+  return new Promise<Duplex>((resolve, reject) => {
     // Set here, so that NODE_TLS_REJECT_UNAUTHORIZED in the environment cannot switch the check off.
     const check = {
       servername,
@@ -156,26 +165,29 @@ export function secured(raw: Duplex, { ca, servername }: PodTls): Promise<Duplex
         ),
       ),
     );
-  });
+  }).finally(() => closed?.removeEventListener("abort", abort));
 }
 
 /**
  * An http.Agent over streams that `connect` opens. A stream that opens after the agent was destroyed is closed at once, because
  * it would keep the process alive.
  * @param where the pod and port, for messages
+ * @param connect gets a signal that is aborted when the agent is destroyed
  */
-export function streamAgent(where: string, connect: () => Promise<Duplex>): http.Agent {
+export function streamAgent(where: string, connect: (closed: AbortSignal) => Promise<Duplex>): http.Agent {
   const agent = new http.Agent({ keepAlive: true, maxSockets: 8 });
   const destroy = agent.destroy.bind(agent);
-  let ended = false;
+  const closing = new AbortController();
+  // Each pending connection listens to it, and a server that is frozen collects many.
+  setMaxListeners(0, closing.signal);
   agent.destroy = () => {
-    ended = true;
+    closing.abort();
     destroy();
   };
   agent.createConnection = ((_options: unknown, callback: (error: Error | null, stream?: Duplex) => void) => {
-    connect().then(
+    connect(closing.signal).then(
       (stream) => {
-        if (!ended) return callback(null, stream);
+        if (!closing.signal.aborted) return callback(null, stream);
         stream.destroy();
         callback(new Error(`no connection to ${where} (the client is closed)`));
       },
@@ -190,6 +202,6 @@ function reasonOf(cause: unknown): string {
   const message = (cause as { message?: unknown })?.message;
   // The only sign that the user lacks the right (F59).
   if (typeof message === "string" && message.endsWith("server response: 403"))
-    return "HTTP 403: a port-forward needs the rights get and create on pods/portforward; see docs/role.yaml";
+    return `HTTP 403: a port-forward needs the rights get and create on pods/portforward; see ${docsPath("role.yaml")}`;
   return typeof message === "string" && message !== "" ? message : "the API server closed the connection";
 }

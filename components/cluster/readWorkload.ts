@@ -1,4 +1,5 @@
 import { at, booleanAt, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
+import { restartControllers } from "./restartMarkers";
 import { selectorTakes } from "./selector";
 import { serverContainer, serverToken } from "./serverContainer";
 
@@ -28,6 +29,8 @@ export interface StatefulSetView {
   readonly currentRevision: string;
   readonly updateRevision: string;
   readonly updateStrategy: string;
+  /** Controllers such as Reloader, which change the pod template when a ConfigMap or Secret changes. */
+  readonly restartControllers: readonly string[];
   readonly podManagementPolicy: string;
   readonly serviceName: string;
   readonly selector: Readonly<Record<string, string>>;
@@ -45,6 +48,8 @@ export interface StatefulSetView {
   readonly hook?: HookView;
   /** Topology keys that keep the servers apart: of required pod anti-affinity between them, and of a port of the host. */
   readonly spreadKeys: readonly string[];
+  /** True if preferred pod anti-affinity or a topology spread constraint asks the scheduler to keep them apart. */
+  readonly prefersSpread: boolean;
   readonly nodeSelector: Readonly<Record<string, string>>;
   readonly nodeName?: string;
   /** Required node affinity: a node must match all terms of one of the lists. */
@@ -103,6 +108,7 @@ export function statefulSetView(object: unknown): StatefulSetView {
     currentRevision: textAt(object, "status", "currentRevision") ?? "",
     updateRevision: textAt(object, "status", "updateRevision") ?? "",
     updateStrategy: textAt(spec, "updateStrategy", "type") ?? "RollingUpdate",
+    restartControllers: restartControllers(object),
     podManagementPolicy: textAt(spec, "podManagementPolicy") ?? "OrderedReady",
     serviceName: textAt(spec, "serviceName") ?? "",
     selector: labelsAt(spec, "selector", "matchLabels"),
@@ -127,6 +133,14 @@ export function statefulSetView(object: unknown): StatefulSetView {
       )
       .map((term) => textAt(term, "topologyKey") ?? "")
       .concat(takesHostPort(pod) ? ["kubernetes.io/hostname"] : []),
+    prefersSpread: [
+      ...listAt(pod, "affinity", "podAntiAffinity", "preferredDuringSchedulingIgnoredDuringExecution").map(
+        (one) => at(one, "podAffinityTerm"),
+      ),
+      ...listAt(pod, "topologySpreadConstraints"),
+    ].some(
+      (term) => at(term, "labelSelector") !== undefined && selectorTakes(at(term, "labelSelector"), labels),
+    ),
     nodeSelector: labelsAt(pod, "nodeSelector"),
     nodeName: textAt(pod, "nodeName"),
     nodeTerms: nodeTermsOf(
@@ -138,7 +152,7 @@ export function statefulSetView(object: unknown): StatefulSetView {
       value: textAt(one, "value"),
       effect: textAt(one, "effect"),
     })),
-    setsNodeId: listAt(server, "env").some((one) => textAt(one, "name") === "BAO_RAFT_NODE_ID"),
+    setsNodeId: setsNodeId(server),
     evictionMarks: evictionMarks(labelsAt(spec, "template", "metadata", "annotations")),
     hostNetwork: booleanAt(pod, "hostNetwork") === true,
     dnsPolicy: textAt(pod, "dnsPolicy") ?? "ClusterFirst",
@@ -192,7 +206,14 @@ export interface PodView {
   readonly phase: string;
   readonly ready: boolean;
   readonly terminating: boolean;
+  /** Why the server's container has not started, such as ImagePullBackOff. Absent once it has. */
+  readonly waitingFor?: string;
+  /** True if the server has exited and has not become ready since. */
+  readonly isCrashing: boolean;
   readonly image: string;
+  /** The names of the PersistentVolumeClaims that the pod mounts. */
+  readonly claims: readonly string[];
+  readonly setsNodeId: boolean;
   /** That of its ServiceAccount, as the server sees it. */
   readonly token: ReturnType<typeof serverToken>;
   readonly labels: Readonly<Record<string, string>>;
@@ -205,6 +226,10 @@ export function podView(object: unknown, release: string): PodView | undefined {
   if (ordinal === undefined) return undefined;
   const labels = labelsAt(object, "metadata", "labels");
   const server = serverContainer(listAt(object, "spec", "containers"));
+  const status = listAt(object, "status", "containerStatuses").find(
+    (one) => textAt(one, "name") === textAt(server, "name"),
+  );
+  const waitingFor = textAt(status, "state", "waiting", "reason");
   return {
     name,
     uid: textAt(object, "metadata", "uid") ?? "",
@@ -216,10 +241,33 @@ export function podView(object: unknown, release: string): PodView | undefined {
       (one) => textAt(one, "type") === "Ready" && textAt(one, "status") === "True",
     ),
     terminating: at(object, "metadata", "deletionTimestamp") !== undefined,
+    ...(waitingFor !== undefined && { waitingFor }),
+    isCrashing: isCrashing(status),
     image: textAt(server, "image") ?? "",
+    claims: listAt(object, "spec", "volumes").flatMap(
+      (volume) => textAt(volume, "persistentVolumeClaim", "claimName") ?? [],
+    ),
+    setsNodeId: setsNodeId(server),
     token: serverToken(at(object, "spec")),
     labels,
   };
+}
+
+/** A container that has run for longer than this has started well, whatever ended it afterwards. */
+const START_MS = 60_000;
+
+/** In a crash loop the container runs for a moment now and then. Its previous run was a short one in that case. */
+function isCrashing(status: unknown): boolean {
+  if (at(status, "state", "terminated") !== undefined) return true;
+  const previous = at(status, "lastState", "terminated");
+  if (previous === undefined || booleanAt(status, "ready") === true) return false;
+  if (at(status, "state", "running") === undefined) return true;
+  const time = (field: string): number => Date.parse(textAt(previous, field) ?? "");
+  return time("finishedAt") - time("startedAt") < START_MS;
+}
+
+function setsNodeId(server: unknown): boolean {
+  return listAt(server, "env").some((one) => textAt(one, "name") === "BAO_RAFT_NODE_ID");
 }
 
 /** The number N in a name `<prefix>-N`. */

@@ -53,7 +53,7 @@ interface StepFacts {
     /** The uid of the Job of step carry, where that was started before the stop. */
     waitingJob: string;
   };
-  carry: Manifest & Generation & Copied & { keptDown: boolean };
+  carry: Manifest & Generation & Copied & Repair & { keptDown: boolean };
   "final-snapshot": Snapshot & Generation;
   "set-aside": { storage: Storage; moved: number; files: number; bytes: number; keyCopy: string };
   flip: Values;
@@ -118,6 +118,7 @@ interface StepFacts {
     differ: number;
     ranAgain: boolean;
   };
+  /** Only earlier releases wrote `obstacles`: what they knew to stand in the way of OpenBao 2.7. */
   ending: { removedJobs: number; obstacles: readonly string[]; lines: readonly string[] };
 
   "inventory-harden": Inventory;
@@ -140,11 +141,14 @@ interface StepFacts {
   "rollback-ask-values": OnNode & Values;
   "rollback-key": OnNode & { keys: string; terms: number };
   "rollback-stop": OnNode & { pods: readonly (string | undefined)[]; replicas: number };
-  "rollback-swap": RaftAside & {
-    keepsWrites: boolean;
-    /** How many entries came back from Raft; absent where the old file storage serves again. */
-    kept: number;
-  };
+  "rollback-swap": RaftAside &
+    Repair & {
+      /** Empty entries of the file storage that no verified copy has. */
+      emptyEntries: number;
+      keepsWrites: boolean;
+      /** How many entries came back from Raft; absent where the old file storage serves again. */
+      kept: number;
+    };
   "rollback-init": { keyCopy: string; claim: string };
   "rollback-values": Values;
   "rollback-unseal": { phase: string; sealed: boolean; storageType: string; clusterId: string };
@@ -171,10 +175,13 @@ type Inventory = { entries: number; clusterId: string; version: string };
 type Manifest = { entries: number; manifest: string };
 /** A file on the machine that ran the step, as the user has named it. */
 type KeptFile = { file: string; sha256: string; bytes: number };
-type Drill = KeptFile & { index: number; equal: number; notCompared: number };
+/** `image` is the one that the drill has tried in place of the server's. */
+type Drill = KeptFile & { image: string; index: number; equal: number; notCompared: number };
 type FileCounts = { bytes: number; largest: number; zeroByte: number; temp: number };
 /** `tables` and `keyrings` count the entries that Raft has from the trial, beyond those of the file storage. */
 type Copied = { copied: number; tables: number; keyrings: number; copySeconds: number; seconds: number };
+/** Damaged entries of the old file storage: how many a Job has restored, and how many it could not. */
+type Repair = { restoredEntries: number; damagedEntries: number };
 type RaftAside = { aside: string; moved: number; manifest: string };
 type RaftNode = { nodeId: string; address: string; peers: number };
 type ReseedCheck = { rebuilt: number; discarded: number; uncovered: number };

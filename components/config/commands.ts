@@ -1,4 +1,5 @@
-// Commands as the user has to type them: in a checkout they are npm scripts, elsewhere the installed package runs them.
+// Commands that the program asks a user to type. They are values until they are printed, so that each one gets this
+// user's context, namespace, stack and kind of installation, and so that tests can examine what a remedy would do.
 import { basename, dirname } from "node:path";
 import { configKey } from "./configSchema";
 import { PROJECT_ROOT } from "./projectRoot";
@@ -9,74 +10,167 @@ const PACKAGE = "openbao-raft-migration";
 /** True if this program runs as an installed package, and not from a checkout. */
 export const IS_INSTALLED = basename(dirname(PROJECT_ROOT)) === "node_modules";
 
-/** One of this program's commands, such as `stage prod cutover`. */
-export function ownCommand(verb: string, words: string, installed = IS_INSTALLED): string {
-  return installed ? `npx ${PACKAGE} ${verb} ${words}` : `npm run ${verb} -- ${words}`;
-}
-
-/** The command that takes a move back by this way. */
-export function rollbackCommand(stack: string, way: WayBack): string {
-  return ownCommand("rollback", way === "keep-writes" ? stack : `${stack} --${way}`);
-}
-
-/** Without --plaintext, Pulumi refuses any value that looks like a secret to it, such as the name of a Secret. */
-export function configCommand(stack: string, key: string, value: string): string {
-  return `pulumi config set --stack ${stack} --plaintext ${key.includes(".") ? "--path " : ""}${configKey(key)} ${value}`;
-}
-
-/** What a remedy may be about. A name that is absent keeps its placeholder. */
+/** What a command needs to know about the user who types it. */
 export interface Place {
   readonly stack: string;
-  /** Quoted for a shell. */
-  readonly kubeContext?: string;
+  /** The kubeconfig context. Absent if there is none, or if the command is for people who have their own names for it. */
+  readonly context?: string | undefined;
+  /** The namespace of the OpenBao server. */
   readonly namespace: string;
-  /** The StatefulSet. */
-  readonly release: string;
-  /** The Helm release, or Flux's HelmRelease. */
-  readonly installedAs?: { readonly name: string; readonly namespace: string };
-  readonly keySecret?: { readonly name: string };
   /** @default IS_INSTALLED */
   readonly installed?: boolean;
 }
 
-const KUBECTL =
-  /\bkubectl (?=-n |(?:annotate|auth|delete|describe|edit|exec|get|label|logs|patch|scale|uncordon) )/g;
-const HELM = /\bhelm (?=(?:get|history|list|rollback) )/g;
+/** A named namespace, all namespaces, or no namespace flag at all (for cluster-scoped objects). */
+export type Scope = { readonly namespace: string } | "all-namespaces" | "cluster";
 
-/** A text in which the manual's pages have the paths that they have here. */
-export function withPagePaths(text: string, installed = IS_INSTALLED): string {
-  return installed ? text.replace(/(?<![\w/])docs\//g, `node_modules/${PACKAGE}/docs/`) : text;
+export type OwnVerb = "status" | "stage" | "rollback" | "snapshot" | "report" | "rehearse" | "init";
+
+export type Command =
+  | {
+      readonly tool: "kubectl" | "helm";
+      readonly args: readonly string[];
+      /** @default the namespace of the OpenBao server */
+      readonly scope?: Scope;
+      /** True if other people type the command, who have their own names for the context. @default false */
+      readonly withoutContext?: boolean;
+    }
+  | { readonly tool: "own"; readonly verb: OwnVerb; readonly args: readonly string[] }
+  | { readonly tool: "config-set"; readonly values: Readonly<Record<string, string>> }
+  | {
+      readonly tool: "config-rm";
+      readonly key: string;
+      /** The key was stored without --path, so its dots and brackets are part of its name. */
+      readonly literal?: boolean;
+    }
+  | { readonly tool: "pipe"; readonly commands: readonly Command[] }
+  | { readonly tool: "pulumi" | "bao" | "git"; readonly args: readonly string[] };
+
+export function kubectl(args: readonly string[], scope?: Scope): Command {
+  return { tool: "kubectl", args, ...(scope && { scope }) };
 }
 
-/** A remedy with the real names in place of its placeholders, and with commands and pages as they are called here. */
-export function remedyFor(text: string, place: Place): string {
-  const { stack, kubeContext, namespace, release, installedAs, keySecret, installed = IS_INSTALLED } = place;
-  const fills: readonly (readonly [RegExp, string | undefined])[] = [
-    [
-      /(?<=helmrelease |helm history |helm get manifest )(?:RELEASE|NAME) -n NAMESPACE/g,
-      installedAs && `${installedAs.name} -n ${installedAs.namespace}`,
-    ],
-    // An Application of Argo CD is in another namespace.
-    [/(?<=(?<!application NAME) -n |get namespace |--include-namespaces )NAMESPACE\b/g, namespace],
-    [/\bRELEASE(?=-)/g, release],
-    [/(?<=--like )STACK\b/g, stack],
-    [/(?<=kubectl logs )POD\b/g, `-n ${namespace} ${release}-0`],
-    [/(?<=kubectl describe pvc )CLAIM\b/g, `-n ${namespace} data-${release}-0`],
-    [/(?<=kubectl scale statefulset )NAME\b/g, `-n ${namespace} ${release}`],
-    [/(?<=kubectl annotate secret )NAME\b/g, keySecret && `-n ${namespace} ${keySecret.name}`],
-    [/(?<=kubectl --context )CONTEXT\b/g, kubeContext],
-    [KUBECTL, kubeContext && `kubectl --context ${kubeContext} `],
-    [HELM, kubeContext && `helm --kube-context ${kubeContext} `],
-    [/\bpulumi config set (?!--stack )(?:--plaintext )?/g, `pulumi config set --stack ${stack} --plaintext `],
-    [/\bpulumi config rm (?!--stack )/g, `pulumi config rm --stack ${stack} `],
-  ];
-  return fills
-    .reduce(
-      (filled, [placeholder, name]) => filled.replace(placeholder, (found) => name ?? found),
-      withPagePaths(text, installed),
-    )
-    .replace(/(?<=\bnpm run rollback -- )STACK\b/g, stack)
-    .replace(/\bnpm run (stage|status|rehearse|rollback|snapshot) -- /g, (_, verb: string) =>
-      ownCommand(verb, "", installed),
-    );
+/** A kubectl command that the user passes on to the key holders. It names no context. */
+export function keyHolderKubectl(args: readonly string[]): Command {
+  return { tool: "kubectl", args, withoutContext: true };
+}
+
+/** Only for users whose delivery is `helm`: the others may not have Helm. */
+export function helm(args: readonly string[], scope?: Scope): Command {
+  return { tool: "helm", args, ...(scope && { scope }) };
+}
+
+/** One of this program's commands for the user's stack, such as `own("stage", "cutover")`. */
+export function own(verb: OwnVerb, ...args: readonly string[]): Command {
+  return { tool: "own", verb, args };
+}
+
+export function rollback(mode: WayBack): Command {
+  return mode === "keep-writes" ? own("rollback") : own("rollback", `--${mode}`);
+}
+
+/** Sets config keys, which are written without the project's prefix: `setConfig({ "tls.serverName": name })`. */
+export function setConfig(values: Readonly<Record<string, string>>): Command {
+  return { tool: "config-set", values };
+}
+
+export function removeConfig(key: string): Command {
+  return { tool: "config-rm", key };
+}
+
+/** A Pulumi command for the user's stack. Stages are run with `own("stage", ...)`, which checks against the preview. */
+export function pulumi(...args: readonly string[]): Command {
+  return { tool: "pulumi", args };
+}
+
+export function bao(...args: readonly string[]): Command {
+  return { tool: "bao", args };
+}
+
+export function git(...args: readonly string[]): Command {
+  return { tool: "git", args };
+}
+
+/** Commands of which each one reads the output of the one before. */
+export function pipe(...commands: readonly Command[]): Command {
+  return { tool: "pipe", commands };
+}
+
+/** The command as one line that can be pasted into a POSIX shell. */
+export function commandLine(command: Command, place: Place): string {
+  if (command.tool === "pipe") return command.commands.map((one) => commandLine(one, place)).join(" | ");
+  return argvOf(command, place).map(shellWord).join(" ");
+}
+
+/** The same for a command that needs nothing but the stack: one of this program, or of Pulumi. */
+export function stackCommandLine(command: Command, stack: string): string {
+  return commandLine(command, { stack, namespace: "" });
+}
+
+function argvOf(command: Exclude<Command, { tool: "pipe" }>, place: Place): readonly string[] {
+  const { stack, context, installed = IS_INSTALLED } = place;
+  switch (command.tool) {
+    case "kubectl":
+    case "helm": {
+      const { tool, args, scope = place } = command;
+      const flag = tool === "helm" ? "--kube-context" : "--context";
+      const start = [
+        tool,
+        ...(context === undefined || command.withoutContext === true ? [] : [flag, context]),
+      ];
+      if (scope === "all-namespaces") return [...start, ...args, "-A"];
+      return scope === "cluster" ? [...start, ...args] : [...start, "-n", scope.namespace, ...args];
+    }
+    case "own": {
+      const { verb, args } = command;
+      const start = installed ? ["npx", PACKAGE, verb] : ["npm", "run", verb, "--"];
+      const flag = { rehearse: ["--like"], init: ["--stack"] }[verb as string] ?? [];
+      return [...start, ...flag, stack, ...args];
+    }
+    case "config-set":
+      return configSetArgv(Object.entries(command.values), stack);
+    case "config-rm":
+      return [
+        "pulumi",
+        "config",
+        "rm",
+        "--stack",
+        stack,
+        ...(command.literal === true ? [] : pathFlag([command.key])),
+        configKey(command.key),
+      ];
+    case "pulumi":
+      return ["pulumi", ...command.args, "--stack", stack];
+    case "bao":
+    case "git":
+      return [command.tool, ...command.args];
+  }
+}
+
+/** Without --plaintext, Pulumi refuses any value that looks like a secret to it, such as the name of a Secret. */
+function configSetArgv(entries: readonly (readonly [string, string])[], stack: string): readonly string[] {
+  const path = pathFlag(entries.map(([key]) => key));
+  const [only] = entries;
+  if (only !== undefined && entries.length === 1 && !only[1].startsWith("-"))
+    return ["pulumi", "config", "set", "--stack", stack, "--plaintext", ...path, configKey(only[0]), only[1]];
+  const pairs = entries.flatMap(([key, value]) => ["--plaintext", `${configKey(key)}=${value}`]);
+  return ["pulumi", "config", "set-all", "--stack", stack, ...path, ...pairs];
+}
+
+/** Without --path, Pulumi stores "tls.serverName" as one key with a dot in its name. */
+function pathFlag(keys: readonly string[]): readonly string[] {
+  return keys.some((key) => /[.[]/.test(key)) ? ["--path"] : [];
+}
+
+/** Quotes one argument for a POSIX shell, unless it needs no quotes. */
+export function shellWord(word: string): string {
+  if (/^[\w./:=,@-]+$/.test(word)) return word;
+  // Double quotes are easier to read around single quotes, and are safe if the shell would expand nothing inside them.
+  if (word.includes("'") && !/["$`\\!]/.test(word)) return `"${word}"`;
+  return `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/** The path of a file of the manual, such as "rollback.md#by-hand", from the user's project folder. */
+export function docsPath(file: string, installed = IS_INSTALLED): string {
+  return `${installed ? `node_modules/${PACKAGE}/` : ""}docs/${file}`;
 }

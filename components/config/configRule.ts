@@ -1,4 +1,5 @@
 import type { MigrationConfig } from "./configSchema";
+import type { Remedy } from "./remedy";
 
 /** A rule between config keys. It is checked if the keys that it reads are valid, whatever else is wrong. */
 export interface ConfigRule {
@@ -20,5 +21,5 @@ export interface ConfigFinding {
   readonly key: string;
   readonly found: string;
   readonly expected: string;
-  readonly fix: string;
+  readonly fix: Remedy;
 }

@@ -1,8 +1,10 @@
 import { resolve } from "node:path";
+import { docsPath, removeConfig, setConfig } from "./commands";
 import { rule, type ConfigFinding } from "./configRule";
 import { reaches } from "./configSchema";
 import { DATA_PATHS } from "./dataPath";
 import { GIT_VALUES } from "./deliveryConfig";
+import { askToSet, type Remedy } from "./remedy";
 
 /** `carry` and the keys that belong to one data path. In findings, `key` is without the project's prefix. */
 export const CARRY_RULES = [
@@ -15,7 +17,7 @@ export const CARRY_RULES = [
           key: "snapshot",
           found: "nothing",
           expected: `the file of the snapshot, because carry is ${carry}`,
-          fix: "pulumi config set --path 'openbao-migration:snapshot.file' FILE",
+          fix: askToSet("snapshot.file", "the path of the snapshot file on this machine"),
         },
       ];
     }
@@ -25,7 +27,7 @@ export const CARRY_RULES = [
         key: "snapshot.from",
         found: '"file"',
         expected: '"source", because with carry none the running store stays, and the snapshot is its backup',
-        fix: "pulumi config set --path 'openbao-migration:snapshot.from' source",
+        fix: change("snapshot.from", "source"),
       },
     ];
   }),
@@ -38,19 +40,14 @@ export const CARRY_RULES = [
         key: "reseed",
         found: "nothing",
         expected: "the Jobs that fill the new store, or the paths to give up, because carry is reseed",
-        fix: "pulumi config set --path 'openbao-migration:reseed.jobs[0].name' CRONJOB",
+        fix: askToSet("reseed.jobs[0].name", "the name of a CronJob that fills the new store"),
       },
     ];
   }),
   rule(["carry", "backup"], ({ carry, backup }) =>
     backup?.file === undefined || DATA_PATHS[carry].fromFileStorage
       ? []
-      : [
-          {
-            ...unused("backup.file", carry, "migrate"),
-            fix: "pulumi config rm --path openbao-migration:backup.file",
-          },
-        ],
+      : [unused("backup.file", carry, "migrate")],
   ),
   rule(["backup", "snapshot"], ({ backup, snapshot }) => {
     const [own, ...others] = [backup?.snapshotFile, backup?.file, snapshot?.file].map(
@@ -62,7 +59,7 @@ export const CARRY_RULES = [
         key: "backup.snapshotFile",
         found: `the same file as ${others[0] === own ? "backup.file" : "snapshot.file"}`,
         expected: "a file of its own",
-        fix: "pulumi config set --path openbao-migration:backup.snapshotFile FILE",
+        fix: askToSet("backup.snapshotFile", "the path of another file"),
       },
     ];
   }),
@@ -73,7 +70,7 @@ function unused(key: string, carry: string, fits: string): ConfigFinding {
     key,
     found: `a value, but carry is ${carry}`,
     expected: `nothing, because this key only counts with carry ${fits}`,
-    fix: `pulumi config rm openbao-migration:${key}, or set openbao-migration:carry`,
+    fix: ["Change the config key carry, or remove this key:", removeConfig(key)],
   };
 }
 
@@ -91,7 +88,10 @@ export const LATE_RULES = [
           rollback === true
             ? "false or one-node, because the source has no file storage to go back to [F67]"
             : "another way back, because only a store that came from file storage by carry migrate goes back there with its writes [F67]",
-        fix: "pulumi config set openbao-migration:rollback one-node; docs/rollback.md has the ways back of each data path",
+        fix: [
+          `${docsPath("rollback.md")} lists the rollback modes of each data path. This one keeps every write:`,
+          setConfig({ rollback: "one-node" }),
+        ],
       },
     ];
   }),
@@ -134,13 +134,13 @@ export const LATE_RULES = [
       JSON.stringify(cleanup.fileData),
       `${claim}, the volume claim with the old file storage`,
     );
-    const fix = `pulumi config set --path 'openbao-migration:cleanup.fileData' ${claim}`;
+    const fix = change("cleanup.fileData", claim);
     return [{ ...wanted, key: "cleanup.fileData", fix }];
   }),
 ];
 
 function noCleanup(found: string, expected: string): ConfigFinding {
-  return { key: "cleanup", found, expected, fix: "pulumi config rm openbao-migration:cleanup" };
+  return { key: "cleanup", found, expected, fix: remove("cleanup") };
 }
 
 const NO_GIT: ConfigFinding = {
@@ -148,7 +148,7 @@ const NO_GIT: ConfigFinding = {
   found: "a checkout",
   expected:
     "nothing, because with delivery external you put the values where your tool takes them from, in stage cutover",
-  fix: "pulumi config rm openbao-migration:git",
+  fix: remove("git"),
 };
 
 /** Stage land edits the HelmRelease or the values file: which one depends on `delivery`. */
@@ -163,7 +163,7 @@ export const DELIVERY_RULES = [
         expected: isExternal
           ? "nothing, because your tool has the values before stage land"
           : "nothing, because stage land writes the values there",
-        fix: "pulumi config rm openbao-migration:valuesFile",
+        fix: remove("valuesFile"),
       },
     ];
   }),
@@ -175,7 +175,7 @@ export const DELIVERY_RULES = [
         key: "carry",
         found: JSON.stringify(carry),
         expected: "migrate or none, because delivery is external",
-        fix: "pulumi config set openbao-migration:carry migrate",
+        fix: change("carry", "migrate"),
       },
     ];
   }),
@@ -187,7 +187,7 @@ export const DELIVERY_RULES = [
       key: `git.${wanted}`,
       found: "nothing",
       expected: what,
-      fix: `pulumi config set --path 'openbao-migration:git.${wanted}' FILE`,
+      fix: askToSet(`git.${wanted}`, "the path of that file inside the checkout"),
     };
     return [
       ...(git[wanted] === undefined ? [missing] : []),
@@ -197,7 +197,7 @@ export const DELIVERY_RULES = [
           key: `git.${key}`,
           found: JSON.stringify(git[key]),
           expected: `nothing, because delivery is ${delivery}`,
-          fix: `pulumi config rm --path 'openbao-migration:git.${key}'`,
+          fix: remove(`git.${key}`),
         })),
     ];
   }),
@@ -212,7 +212,7 @@ export const TALOS_RULE = rule(["git", "talos"], ({ git, talos }) =>
           key: "talos",
           found: "nothing",
           expected: "the nodes' subnets, because git.talosPatch names a file for the firewall rule",
-          fix: "pulumi config set --path 'openbao-migration:talos.nodeSubnets[0]' SUBNET",
+          fix: askToSet("talos.nodeSubnets[0]", "a subnet of the nodes, such as 10.0.0.0/24"),
         },
       ],
 );
@@ -227,7 +227,10 @@ export const SEAL_RULES = [
             key: "unseal",
             found: `"people", but carry is ${carry}`,
             expected: `"secret", because carry ${carry} makes a new store and needs the unseal key for it`,
-            fix: "pulumi config set openbao-migration:carry migrate, or put the key shares into the key Secret until the move has landed, and name them in openbao-migration:keySecret.unsealKey",
+            fix: [
+              "Put the key shares into the key Secret until stage land is done, and name them in the config key keySecret.unsealKey. Or choose the data path that needs no stored key:",
+              setConfig({ carry: "migrate" }),
+            ],
           },
         ],
   ),
@@ -242,11 +245,10 @@ export const SEAL_RULES = [
               "keySecret.unsealKey",
               "a list",
               `one name, ${why}`,
-              "set --plaintext --path",
-              " unseal-key",
+              change("keySecret.unsealKey", "unseal-key"),
             ),
           ]),
-      ...(tokenFile === undefined ? [] : [finding("tokenFile", "a value", `nothing, ${why}`, "rm", "")]),
+      ...(tokenFile === undefined ? [] : [finding("tokenFile", "a value", `nothing, ${why}`)]),
     ];
   }),
   rule(["unseal", "git"], ({ unseal, git }) =>
@@ -257,8 +259,6 @@ export const SEAL_RULES = [
             "git.keySecret",
             'a value, but unseal is "people"',
             "nothing, because there is no unseal key in the cluster to compare the file with",
-            "rm --path",
-            "",
           ),
         ],
   ),
@@ -270,36 +270,56 @@ export const HARDEN_RULES = [
     const isAsked = harden?.seal ?? harden?.shares ?? harden?.rootToken;
     if (stage !== "harden" || isAsked !== undefined) return [];
     const expected = "seal, shares or rootToken, because stage is harden";
-    return [finding("harden", "nothing", expected, "set --path", ".seal.stanza FILE")];
+    return [
+      finding(
+        "harden",
+        "nothing",
+        expected,
+        askToSet(
+          "harden.seal.stanza",
+          `the path of a file with the new seal stanza (${docsPath("seals.md")})`,
+        ),
+      ),
+    ];
   }),
   rule(["harden", "git"], ({ harden, git }) => {
     if ((harden?.seal ?? harden?.shares) === undefined || git?.keySecret === undefined) return [];
     const expected = "nothing, because the old key is to leave the cluster, and Git would bring it back";
-    return [finding("git.keySecret", "a value beside stage harden", expected, "rm --path")];
+    return [finding("git.keySecret", "a value beside stage harden", expected)];
   }),
   rule(["harden"], ({ harden }) => {
     if (harden?.seal === undefined || harden.shares === undefined) return [];
     const expected = "one of the two: with auto-unseal no key share opens a server";
-    return [finding("harden.shares", "a value beside harden.seal", expected, "rm --path")];
+    return [finding("harden.shares", "a value beside harden.seal", expected)];
   }),
   rule(["harden", "unseal"], ({ harden, unseal }) => {
     if (harden?.seal === undefined || unseal === "secret") return [];
-    const expected = "nothing: docs/seals.md says how people change the seal";
-    return [finding("harden.seal", 'a value, but unseal is "people"', expected, "rm --path")];
+    const expected = `nothing: ${docsPath("seals.md")} says how people change the seal`;
+    return [finding("harden.seal", 'a value, but unseal is "people"', expected)];
   }),
   rule(["harden"], ({ harden }) => {
     if ((harden?.seal ?? harden?.shares) === undefined || harden?.keepKeyIn !== undefined) return [];
     const expected =
       "a file for the old key, which is then removed from the cluster: recovery and older backups still need it";
-    return [finding("harden.keepKeyIn", "nothing", expected, "set --path", " FILE")];
+    return [
+      finding("harden.keepKeyIn", "nothing", expected, askToSet("harden.keepKeyIn", "the path of that file")),
+    ];
   }),
   rule(["harden", "tokenFile"], ({ harden, tokenFile }) => {
     if (harden?.rootToken === undefined || tokenFile !== undefined) return [];
     const expected = "a file with another token, because harden.rootToken revokes the one in the key Secret";
-    return [finding("tokenFile", "nothing", expected, "set --plaintext", " FILE")];
+    return [finding("tokenFile", "nothing", expected, askToSet("tokenFile", "the path of that file"))];
   }),
 ];
 
-function finding(key: string, found: string, expected: string, verb: string, value = ""): ConfigFinding {
-  return { key, found, expected, fix: `pulumi config ${verb} openbao-migration:${key}${value}` };
+function finding(key: string, found: string, expected: string, fix = remove(key)): ConfigFinding {
+  return { key, found, expected, fix };
+}
+
+function remove(key: string): Remedy {
+  return ["Remove the key:", removeConfig(key)];
+}
+
+function change(key: string, value: string): Remedy {
+  return [`Set it to ${value}:`, setConfig({ [key]: value })];
 }

@@ -137,6 +137,8 @@ const rehearsal = z
     message: "false, or no rehearsal.stack: a stack is either the rehearsal, or names the stack that is",
   });
 
+export const MAX_READ_TIMEOUT_SECONDS = 600;
+
 /** The whole config, one key a member; unknown keys are errors so that a typo surfaces. */
 export const configSchema = z.strictObject({
   stage: z.enum(STAGES).describe("the furthest stage to reach (docs/concepts.md)"),
@@ -195,6 +197,15 @@ export const configSchema = z.strictObject({
       "requests and limits of the Jobs' containers, if a LimitRange gives too little or a quota asks for them",
     ),
   trial: trialSchema.optional().describe("what runs beside the copy in the trial"),
+  readTimeoutSeconds: z
+    .number()
+    .int()
+    .min(3)
+    .max(MAX_READ_TIMEOUT_SECONDS)
+    .default(30)
+    .describe(
+      "how long the checks wait for an answer from OpenBao or Kubernetes, in seconds; status waits a third of it",
+    ),
   podTimeoutSeconds: z
     .number()
     .int()

@@ -1,9 +1,12 @@
 import { z } from "zod";
 
-/** OpenBao's advice for production; it also shortens the outage (docs/adr/0010-rafts-timing-is-that-for-production.md). */
+/**
+ * OpenBao's advice for production (docs/adr/0010-rafts-timing-is-that-for-production.md). Stacks that never set the key have
+ * this value in their server config, so changing it would make them drift.
+ */
 export const DEFAULT_PERFORMANCE_MULTIPLIER = 1;
 /** OpenBao's own default: it is not written into the server config. */
-const SERVER_DEFAULT = 5;
+export const SERVER_DEFAULT_MULTIPLIER = 5;
 
 /** Config keys of the Raft cluster that the move ends with. */
 export const raftClusterKeys = {
@@ -28,7 +31,7 @@ export const raftClusterKeys = {
 
 /** What the server config gets: nothing for OpenBao's own default. */
 export function raftTiming(multiplier: number | undefined): { readonly performanceMultiplier?: number } {
-  return multiplier === undefined || multiplier === SERVER_DEFAULT
+  return multiplier === undefined || multiplier === SERVER_DEFAULT_MULTIPLIER
     ? {}
     : { performanceMultiplier: multiplier };
 }

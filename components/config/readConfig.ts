@@ -6,6 +6,10 @@ import type { ConfigFinding } from "./configRule";
 import { typedValue } from "./typedValue";
 import type { z } from "zod";
 import { knownKeys, pathOf } from "./configPath";
+import { docsPath, removeConfig, setConfig } from "./commands";
+import { askToSet, type Remedy } from "./remedy";
+import { isPathKey, withPathKeys } from "./pathKeys";
+import { secretKey } from "./keyConfig";
 
 export type ConfigResult =
   | { readonly ok: true; readonly config: MigrationConfig }
@@ -19,7 +23,7 @@ const RULES = [TALOS_RULE, ...LATE_RULES, ...CARRY_RULES, ...DELIVERY_RULES, ...
 
 /** Pure: checks plain values, and gives every fault at once. */
 export function parseConfig(raw: Readonly<Record<string, unknown>>): ConfigResult {
-  const values = measurable(typedValue(configSchema, raw) as Record<string, unknown>);
+  const values = configValues(raw);
   const parsed = configSchema.safeParse(values);
   const issues = parsed.success ? [] : parsed.error.issues;
   const broken = new Set(issues.map((issue) => String(issue.path[0])));
@@ -28,11 +32,18 @@ export function parseConfig(raw: Readonly<Record<string, unknown>>): ConfigResul
     rule.faults(sound),
   );
   const findings = [
+    ...Object.entries(raw).flatMap(([key, value]) => (isPathKey(key) ? [withoutPathFlag(key, value)] : [])),
     ...issues.flatMap((issue) => schemaFindings(issue, values)),
     ...faults.map((fault) => ({ ...fault, key: configKey(fault.key) })),
   ];
   if (parsed.success && findings.length === 0) return { ok: true, config: parsed.data };
   return { ok: false, findings, raw };
+}
+
+/** The values as the schema gets them: typed, and with keys that were set without --path in their intended place. */
+export function configValues(raw: Readonly<Record<string, unknown>>): Record<string, unknown> {
+  const typed = (values: unknown) => measurable(typedValue(configSchema, values) as Record<string, unknown>);
+  return Object.keys(raw).some(isPathKey) ? typed(withPathKeys(typed(raw))) : typed(raw);
 }
 
 /** The keys without a finding, with defaults, so that one broken key hides no fault between others. */
@@ -70,7 +81,10 @@ function schemaFindings(issue: Issue, values: unknown): ConfigFinding[] {
       key: configKey(pathOf([...at, key])),
       found: "an unknown key",
       expected: `one of: ${knownKeys(configSchema, at).join(", ")}`,
-      fix: "correct its spelling, or remove it",
+      fix: [
+        "Correct its spelling in the stack's config file, or remove it:",
+        at.length === 0 ? { tool: "config-rm", key, literal: true } : removeConfig(pathOf([...at, key])),
+      ],
     }));
   }
   const value = at.reduce<unknown>(
@@ -83,7 +97,7 @@ function schemaFindings(issue: Issue, values: unknown): ConfigFinding[] {
       key,
       found: at[0] === "keySecret" ? hidden(value) : shown(value),
       expected: expectedBy(issue, value),
-      fix: fixOf(issue, key),
+      fix: fixOf(issue, pathOf(at)),
     },
   ];
 }
@@ -120,11 +134,29 @@ function unitOf(origin: string): string {
   return origin === "array" ? " entries" : "";
 }
 
-function fixOf(issue: Issue, key: string): string {
+function fixOf(issue: Issue, key: string): Remedy {
   const wanted = issue.code === "invalid_type" ? issue.expected : "";
   if (["array", "object", "record"].includes(wanted))
-    return `write it in the stack's config file as docs/config.md shows`;
-  // Without this flag Pulumi may refuse a value whose key looks like that of a secret.
-  const plain = /secret|token/i.test(key) ? " --plaintext" : "";
-  return `pulumi config set${plain} ${/[.[]/.test(key) ? "--path " : ""}'${key}' VALUE`;
+    return `Write it in the stack's config file as ${docsPath("config.md")} shows.`;
+  if (key === "stage")
+    return ["Name a stage. A migration begins with this one:", setConfig({ stage: "network" })];
+  return askToSet(key, "a value of the expected kind");
+}
+
+function withoutPathFlag(key: string, value: unknown): ConfigFinding {
+  // Somebody may have put the unseal key itself into keySecret, and it must not end up in a log.
+  const isPrintable =
+    typeof value !== "object" &&
+    String(value).length <= 500 &&
+    !(key.startsWith("keySecret") && !secretKey.safeParse(String(value)).success);
+  return {
+    key: configKey(key),
+    found: "a key that was set without --path, so that Pulumi stored its whole path as one name",
+    expected: "a nested key",
+    fix: [
+      "Remove it, and set it again with --path:",
+      { tool: "config-rm", key, literal: true },
+      ...(isPrintable ? [setConfig({ [key]: String(value) })] : askToSet(key, "its value")),
+    ],
+  };
 }

@@ -4,6 +4,7 @@ import { lastDone } from "../cluster/journal";
 import { at } from "../cluster/fields";
 import type { KubeClient } from "../cluster/kubeClient";
 import { amount, clean } from "../cluster/text";
+import { docsPath } from "../config/commands";
 import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { holdsCredential, OWNED_VALUES } from "../openbao/config/targetValues";
@@ -16,6 +17,7 @@ import { expectedOutageSeconds } from "../run/expectedOutage";
 import { ageWords, rollbackState } from "../run/rollbackState";
 import type { ClusterState } from "./read/clusterState";
 import { valueOr } from "./read/observed";
+import { recordedNodeCount, repeatsForMoreNodes } from "./growth";
 import { hasMoved, server0 } from "./progress";
 import { sealOf, unsealMethodIn, unsealRounds } from "./seal";
 import { stagesOf } from "./status";
@@ -122,8 +124,12 @@ export function briefingRow(name: string, text: string | undefined): string[] {
   return [`  ${name.padEnd(12)}${first.trimStart()}`, ...more];
 }
 
-function copiedEntries({ journal, path }: ClusterState): number | undefined {
-  return path.fromFileStorage ? lastDone(valueOr(journal, []), "file-copy")?.observed.entries : undefined;
+/** The only count of the entries is that of stage backup, which may be days old. */
+function estimatedOutage({ journal, path }: ClusterState): string {
+  const copy = path.fromFileStorage ? lastDone(valueOr(journal, []), "file-copy") : undefined;
+  const entries = copy?.observed.entries;
+  if (entries === undefined) return "from the stop until the data is on Raft";
+  return `about ${expectedOutageSeconds(entries)} s on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} entries`;
 }
 
 function deedOf(
@@ -132,12 +138,15 @@ function deedOf(
   { release, replicas, git, backup }: MigrationConfig,
 ): string {
   const { fromFileStorage, keepsStore, makesNewKeys, fromSnapshotFile } = snapshot.path;
-  const entries = copiedEntries(snapshot)?.toLocaleString("en");
   const data = fromFileStorage
-    ? `moves ${entries === undefined ? "its data" : `${entries} entries`} to Raft`
+    ? "moves all its data to Raft"
     : makesNewKeys
       ? "starts an EMPTY store with new keys"
       : `restores ${fromSnapshotFile ? "the snapshot file" : "its last snapshot"} into a new store`;
+  const journal = valueOr(snapshot.journal, []);
+  if (stage === "verify" && repeatsForMoreNodes(stage, journal, replicas))
+    return "tests a failover, and restarts each node once";
+  const added = replicas - (recordedNodeCount(journal) ?? 1);
   const deeds: Readonly<Record<Stage, string>> = {
     network:
       "opens ports 8200 and 8201 between the servers where a policy closes them, and proves it with probe pods",
@@ -147,7 +156,7 @@ function deedOf(
     cutover: keepsStore
       ? "pauses what applies the chart"
       : `stops ${release}-0, ${data}, and compares the content`,
-    replicas: replicas === 1 ? "adds no node" : `adds ${replicas - 1} nodes, one at a time`,
+    replicas: added < 1 ? "adds no node" : `adds ${added} nodes, one at a time`,
     verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and restarts each node once${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and proves it`}`,
     land: `${git === undefined ? "gives you the values to keep" : "commits the change to your Git checkout"}, and resumes what was paused`,
     harden: "changes the seal or the root token, as the config key harden says",
@@ -156,14 +165,11 @@ function deedOf(
 }
 
 function outageOf(due: readonly Stage[], snapshot: ClusterState, config: MigrationConfig): string {
-  const entries = copiedEntries(snapshot);
   const people = peopleWords(snapshot, config, ", then until it is unsealed by ");
   if (due.includes("cutover") && !snapshot.path.keepsStore && !servesOnRaft(snapshot)) {
     if (lastDone(valueOr(snapshot.journal, []), "stop") !== undefined)
       return "it has begun, and this run ends it";
-    return entries === undefined
-      ? `from the stop until the data is on Raft${people}`
-      : `about ${expectedOutageSeconds(entries)} s on a local disk${people}`;
+    return `${estimatedOutage(snapshot)}${people}`;
   }
   if (!due.includes("verify") && !due.includes("harden")) return "none";
   return config.replicas === 1
@@ -204,7 +210,7 @@ function wayBackOf({ path }: ClusterState, { stage }: MigrationConfig): string {
   if (!reaches(stage, "cutover")) return "not needed: the server goes on as it is";
   return path.fromFileStorage
     ? "rollback, with every write, until stage land"
-    : 'see "Going back" in docs/data-paths.md';
+    : `see "Going back" in ${docsPath("data-paths.md")}`;
 }
 
 /** The changes of the chart's values and of the server config that the due stages make. */

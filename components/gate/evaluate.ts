@@ -2,14 +2,18 @@ import type { ConfigResult } from "../config/readConfig";
 import { type MigrationConfig, type Stage, reaches, STAGES } from "../config/configSchema";
 import { wayBackOf, type WayBack } from "../config/wayBack";
 import type { KubeClient } from "../cluster/kubeClient";
-import { type Check, notApplicable, type Judgement, type Row } from "./checks/check";
+import { type Check, notApplicable, remedyOf, type Judgement, type Row } from "./checks/check";
 import { checks as allChecks } from "./checks/checks";
+import { diagnose } from "./diagnosis/diagnosis";
+import { isOnlyFinding } from "./diagnosis/stopsRun";
 import { isDown, observedStage, isDone } from "./progress";
 import type { GateReport } from "./report";
 import type { ClusterState } from "./read/clusterState";
 import { describeSeal } from "./seal";
-import { waiverFindings, waiverOf } from "./waivers";
+import { unreadRemedy } from "./unreadRemedy";
+import { waiverFindings, waiverOf, withWaiverNotes } from "./waivers";
 import { clean } from "../cluster/text";
+import { isGuessed, UNREADABLE_WAIVER } from "../config/readableConfig";
 
 /** What the gate saw and said. */
 export interface Gate {
@@ -30,22 +34,28 @@ export function evaluate(
   snapshot: ClusterState,
   checks: readonly Check[] = allChecks,
 ): Gate {
+  const diagnosis = diagnose(snapshot, config);
   const observed = observedStage(snapshot);
   const rows = judgeAll(checksFor(checks, wayBackOf(config)), snapshot, config, observed);
   const findings = result.ok ? [] : result.findings;
   // A waiver that has expired, or is not needed any more, must not stand in the way back, nor keep a server down.
-  const urgent = config.rollback !== false || isDown(snapshot);
+  const isUnhealthy = isOnlyFinding(diagnosis, rows);
+  const urgent = isGuessed(result) || config.rollback !== false || isDown(snapshot) || isUnhealthy;
   const waivers = urgent ? [] : waiverFindings(config.waivers, checks, rows, snapshot.takenAt);
   const { takenAt, tookMs } = snapshot;
   const report = {
     stage: config.rollback ? ("rollback" as const) : config.stage,
+    rollbackMode: wayBackOf(config),
     observed,
     takenAt,
     tookMs,
-    rows,
-    waivers: config.waivers,
+    rows: withWaiverNotes(rows, waivers),
+    waivers: config.waivers.filter((waiver) => waiver !== UNREADABLE_WAIVER),
     config: [...findings, ...waivers],
-    seal: describeSeal(snapshot, config),
+    seal: isUnhealthy ? [] : describeSeal(snapshot, config),
+    diagnosis,
+    ...(isGuessed(result) && { isGuessed: true }),
+    ...(isUnhealthy && { unhealthy: diagnosis }),
     ...(!snapshot.api.known && { blind: snapshot.api.why }),
   };
   return { config, snapshot, observed, report };
@@ -67,9 +77,19 @@ function judgeAll(
   config: MigrationConfig,
   observed: Stage | "none",
 ): readonly Row[] {
-  return checks
+  const judged = checks
     .map((check) => judgeOne(check, snapshot, config, observed))
     .sort((a, b) => stageOrder(a.check) - stageOrder(b.check) || (a.check.id < b.check.id ? -1 : 1));
+  return judged.map((row) => {
+    const { unread, found, remedy } = row.judgement;
+    if (unread === undefined)
+      return { ...row, remedy: remedy ?? remedyOf(row.check, config, snapshot.takenAt, snapshot) };
+    const stopped = judged.filter(
+      ({ outcome, judgement }) => outcome === "UNKNOWN" && judgement.found === found,
+    );
+    const checks = row.outcome === "UNKNOWN" ? stopped.map(({ check }) => check) : [];
+    return { ...row, remedy: unreadRemedy(unread, checks, config, snapshot.takenAt) };
+  });
 }
 
 function judgeOne(
@@ -77,7 +97,7 @@ function judgeOne(
   snapshot: ClusterState,
   config: MigrationConfig,
   observed: Stage | "none",
-): Row {
+): Omit<Row, "remedy"> {
   const { stage } = check;
   const staged = stage !== "every" && stage !== "rollback";
   if (staged && isDone(observed, stage)) {
@@ -100,13 +120,13 @@ function judgeOne(
 /** A check that throws must not hide the others, nor let anything through. */
 function safely(check: Check, snapshot: ClusterState, config: MigrationConfig): Judgement {
   try {
-    const { verdict, found, expected, remedy, steps } = check.judge(snapshot, config);
+    const { verdict, found, expected, unread, remedy } = check.judge(snapshot, config);
     return {
       verdict,
       found: clean(found, 600),
       expected: clean(expected, 300),
-      ...(remedy !== undefined && { remedy: clean(remedy, 1200) }),
-      ...(steps !== undefined && { steps: steps.map((line) => clean(line, 1200)) }),
+      ...(unread !== undefined && { unread }),
+      ...(remedy !== undefined && { remedy }),
     };
   } catch (error) {
     const name = error instanceof Error ? error.name : typeof error;
@@ -114,6 +134,7 @@ function safely(check: Check, snapshot: ClusterState, config: MigrationConfig): 
       verdict: "unknown",
       found: `the check itself failed (${name}); this is a bug`,
       expected: check.observe,
+      unread: "other",
     };
   }
 }

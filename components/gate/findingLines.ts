@@ -1,70 +1,106 @@
+import { amount, clean } from "../cluster/text";
+import type { Place } from "../config/commands";
 import type { ConfigFinding } from "../config/configRule";
-import { clean } from "../cluster/text";
-import { remedyFor, type Place } from "../config/commands";
+import { remedyLines, type Remedy } from "../config/remedy";
 import { type Outcome, type Row, shortList, type Waiver } from "./checks/check";
+import type { Diagnosis } from "./diagnosis/diagnosis";
+import { SERVER_CHECKS } from "./diagnosis/stopsRun";
+import { prose } from "./statusText";
 
-/** What the checks have found. */
+/** What the gate has found. */
 export interface Findings {
   readonly rows: readonly Row[];
   /** Every waiver of the config; those that nothing needs are shown too, so that a reviewer sees them all. */
   readonly waivers: readonly Waiver[];
   /** Faults of the config and of its waivers. */
   readonly config: readonly ConfigFinding[];
+  /** Present if the server is not healthy and that stops the run. No check's finding is shown then. */
+  readonly unhealthy?: Diagnosis;
+  /** True if the cluster was judged by a default in place of a broken setting. Only the config's findings are shown then. */
+  readonly isGuessed?: boolean;
   /** Why the API server did not answer; every other check is unknown for that reason. */
   readonly blind?: string;
-  /** The real names for the remedies. */
+  /** The stack, context and namespace for the commands. */
   readonly place?: Place;
 }
 
+/** For a report that does not know its stack. */
+export const ANY_PLACE: Place = { stack: "STACK", namespace: "NAMESPACE" };
+
+export interface Layout {
+  /** Where sentences are wrapped. Commands never are. @default no wrapping */
+  readonly columns?: number;
+  /** Gives what does not block this run in fewer words. @default false */
+  readonly short?: boolean;
+}
+
+interface Printer extends Required<Layout> {
+  readonly place: Place;
+}
+
 const MAX_CONFIG_FINDINGS = 100;
+const MAX_LINE = 1200;
+const INDENT = "    ";
 const FOUND: readonly Outcome[] = ["FAIL", "UNKNOWN", "WARN", "LATER"];
 
-type Remedy = (text: string) => string;
-
-/**
- * What to act on, the most urgent first: what is wrong, what happens if it is ignored, and what to do.
- * @param short gives what does not block this run in fewer words
- */
-export function findingLines(report: Findings, short = false): string[] {
-  const known = knownRows(report);
-  const rows = (outcome: Outcome) => known.filter((row) => row.outcome === outcome);
-  const { place } = report;
-  const remedy: Remedy = (text) => (place === undefined ? text : remedyFor(text, place));
-  const hidden = report.rows.filter((row) => !known.includes(row) && FOUND.includes(row.outcome));
-  const later = (severity: "warn" | "block") =>
+/** What to act on, the most urgent first: what is wrong, what happens if it is ignored, and what to do. */
+export function findingLines(report: Findings, { columns = Infinity, short = false }: Layout = {}): string[] {
+  const brief: Printer = { place: report.place ?? ANY_PLACE, columns, short };
+  const full: Printer = { ...brief, short: false };
+  const ofConfig = configFindings(report.config, full);
+  const unhealthy = report.isGuessed === true ? undefined : report.unhealthy;
+  if (report.isGuessed === true || unhealthy !== undefined) {
+    const ofServer = unhealthy === undefined ? [] : serverFinding(unhealthy, full);
+    const waiting = report.rows.filter(({ outcome }) => outcome !== "DONE" && outcome !== "NONE").length;
+    return [
+      ...section("Fix these first:", [...ofConfig, ...ofServer]),
+      `${amount(waiting, "check")} wait for that.`,
+    ];
+  }
+  const shown = shownRows(report);
+  const rows = (outcome: Outcome): Row[] => shown.filter((row) => row.outcome === outcome);
+  const hidden = report.rows.filter((row) => !shown.includes(row) && FOUND.includes(row.outcome));
+  const later = (severity: "warn" | "block"): Row[] =>
     rows("LATER").filter(({ check }) => check.severity === severity);
+  const waived = [...rows("WAIVED").map((row) => waivedLine(row, short)), ...unusedWaivers(report)];
   return [
     ...section("Fix these first:", [
-      ...configFindings(report.config, remedy),
-      ...rowFindings(rows("FAIL"), remedy),
-      ...rowFindings(rows("UNKNOWN"), remedy),
+      ...ofConfig,
+      ...rowFindings([...rows("FAIL"), ...rows("UNKNOWN")], full),
     ]),
     ...(hidden.length === 0 || report.blind !== undefined
       ? []
       : [`${hidden.length} more ${hidden.length === 1 ? "check has" : "checks have"} to wait for that.`]),
+    ...section("Warnings, which stop nothing:", rowFindings([...rows("WARN"), ...later("warn")], brief)),
+    ...section("Fix these before the stage in brackets:", rowFindings(later("block"), brief)),
     ...section(
-      "Warnings, which stop nothing:",
-      rowFindings([...rows("WARN"), ...later("warn")], remedy, short),
+      "Waived:",
+      waived.flatMap((text) => bullet(text, brief)),
     ),
-    ...section("Fix these before the stage in brackets:", rowFindings(later("block"), remedy, short)),
-    ...section("Waived:", [...rows("WAIVED").map((row) => waivedLine(row, short)), ...unusedWaivers(report)]),
   ];
 }
 
 /** How many findings stand under "Fix these first". */
 export function problemCount(report: Findings): number {
-  const rows = knownRows(report).filter(({ outcome }) => outcome === "FAIL" || outcome === "UNKNOWN");
+  if (report.isGuessed === true) return report.config.length;
+  if (report.unhealthy !== undefined) return report.config.length + 1;
+  const rows = shownRows(report).filter(({ outcome }) => outcome === "FAIL" || outcome === "UNKNOWN");
   return report.config.length + new Set(rows.map(causeOf)).size;
 }
 
-/** The rows to show. One cause is one finding: rows that only repeat another row's cause are left out. */
-export function knownRows({ rows, blind }: Findings): readonly Row[] {
-  if (blind === undefined) return rows.filter((row) => !rows.some((cause) => explains(cause, row)));
-  const why = clean(blind, 600);
-  return rows.filter(
-    ({ check, judgement }) =>
-      check.id === "api-reachable" || (judgement.verdict !== "unknown" && !judgement.found.includes(why)),
-  );
+/** One cause is one finding: rows that only repeat another row's cause are left out. */
+function shownRows({ rows, blind }: Findings): readonly Row[] {
+  if (blind !== undefined) {
+    const why = clean(blind, 600);
+    return rows.filter(
+      ({ check, judgement }) =>
+        check.id === "api-reachable" || (judgement.verdict !== "unknown" && !judgement.found.includes(why)),
+    );
+  }
+  // Where the diagnosis is not the finding, a more basic one is, such as a wrong namespace or another run.
+  const isDiagnosis = ({ check, judgement }: Row): boolean =>
+    SERVER_CHECKS.includes(check.id) && judgement.unread === undefined;
+  return rows.filter((row) => !isDiagnosis(row) && !rows.some((cause) => explains(cause, row)));
 }
 
 /** Of two checks that both explain all others, neither hides the other. */
@@ -80,51 +116,86 @@ function section(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : ["", title, ...lines];
 }
 
-function configFindings(findings: readonly ConfigFinding[], remedy: Remedy): string[] {
+function serverFinding({ cause, evidence, remedy }: Diagnosis, printer: Printer): string[] {
+  return [
+    ...bullet(`server: ${cause}`, printer),
+    ...evidence.flatMap((sentence) => detail(sentence, printer)),
+    ...fixLines(remedy, printer),
+  ];
+}
+
+function configFindings(findings: readonly ConfigFinding[], printer: Printer): string[] {
   const more = findings.length - MAX_CONFIG_FINDINGS;
   return [
     ...findings
       .slice(0, MAX_CONFIG_FINDINGS)
       .flatMap((one) => [
-        `- ${clean(one.key)}: ${clean(one.found)}`,
-        `    Expected: ${clean(one.expected, 300)}`,
-        `    To fix it: ${remedy(clean(one.fix, 300))}`,
+        ...bullet(`${clean(one.key)}: ${clean(one.found)}`, printer),
+        ...detail(`Expected: ${clean(one.expected, 300)}`, printer),
+        ...fixLines(one.fix, printer),
       ]),
     ...(more > 0 ? [`- ${more} more errors in the config`] : []),
   ];
 }
 
-/** One cause, such as a server that does not answer, can keep many checks from being judged. It is reported once. */
-function rowFindings(rows: readonly Row[], remedy: Remedy, short = false): string[] {
+/** One failed read can keep many checks from running. It is reported once. */
+function rowFindings(rows: readonly Row[], printer: Printer): string[] {
   const byCause = new Map<string, Row[]>();
   for (const row of rows) byCause.set(causeOf(row), [...(byCause.get(causeOf(row)) ?? []), row]);
-  return [...byCause.values()].flatMap(([first, ...others]) => [
-    ...rowFinding(first!, remedy, short),
-    ...(others.length === 0
-      ? []
-      : [`    Not checked for the same reason: ${shortList(others.map((row) => row.check.id))}`]),
-  ]);
+  return [...byCause.values()].flatMap((group) =>
+    group[0]!.judgement.unread === undefined ? rowFinding(group[0]!, printer) : unreadFinding(group, printer),
+  );
 }
 
 function causeOf({ check, judgement }: Row): string {
-  return judgement.verdict === "unknown" ? judgement.found : check.id;
+  return judgement.unread === undefined ? check.id : judgement.found;
 }
 
-function rowFinding({ check, outcome, judgement }: Row, remedy: Remedy, short: boolean): string[] {
+/** A check that could not read its facts has found nothing, so neither its hazard nor its remedy is printed. */
+function unreadFinding(rows: readonly Row[], printer: Printer): string[] {
+  const { judgement, remedy, outcome, check } = rows[0]!;
   const stage = outcome === "LATER" ? ` (stage ${check.stage})` : "";
-  const unknown = judgement.verdict === "unknown" ? "could not be checked: " : "";
+  const ids = shortList(rows.map((row) => row.check.id));
   return [
-    `- ${check.id}${stage}: ${unknown}${judgement.found}`,
-    ...(short ? [] : [`    Expected: ${judgement.expected}`]),
-    `    If you ignore it: ${check.hazard.loss}`,
-    `    To fix it: ${remedy(judgement.remedy ?? check.remedy)}`,
-    ...(judgement.steps ?? []).map((line) => `      ${remedy(line)}`),
+    ...bullet(`not read${stage}: ${judgement.found}`, printer),
+    ...detail(`${amount(rows.length, "check")} could not run: ${ids}`, printer),
+    ...(printer.short ? [] : fixLines(remedy, printer)),
   ];
 }
 
+function rowFinding({ check, outcome, judgement, remedy }: Row, printer: Printer): string[] {
+  const stage = outcome === "LATER" ? ` (stage ${check.stage})` : "";
+  const unknown = judgement.verdict === "unknown" ? "could not be checked: " : "";
+  return [
+    ...bullet(`${check.id}${stage}: ${unknown}${judgement.found}`, printer),
+    ...(printer.short ? [] : detail(`Expected: ${judgement.expected}`, printer)),
+    ...detail(`If you ignore it: ${check.hazard.loss}`, printer),
+    ...fixLines(remedy, printer),
+  ];
+}
+
+function fixLines(remedy: Remedy, { place, columns }: Printer): string[] {
+  const [first, ...rest] = typeof remedy === "string" ? [remedy] : remedy;
+  if (first === undefined) return [];
+  const parts = typeof first === "string" ? [`To fix it: ${first}`, ...rest] : ["To fix it:", first, ...rest];
+  return remedyLines(parts, place, (text) => prose(clean(text, MAX_LINE), "", columns - INDENT.length)).map(
+    (line) => INDENT + clean(line, 2 * MAX_LINE),
+  );
+}
+
+function bullet(text: string, { columns }: Printer): string[] {
+  return prose(clean(text, 2 * MAX_LINE), "  ", columns).map((line, at) =>
+    at === 0 ? `-${line.slice(1)}` : line,
+  );
+}
+
+function detail(text: string, { columns }: Printer): string[] {
+  return prose(clean(text, MAX_LINE), INDENT, columns);
+}
+
 function waivedLine({ check, judgement, waiver }: Row, short: boolean): string {
-  if (short) return `- ${check.id} until ${waiver?.expires}. Reason: ${clean(waiver?.reason ?? "", 500)}`;
-  return `- ${check.id} until ${waiver?.expires}: ${clean(judgement.found)}. Reason: ${clean(waiver?.reason ?? "", 500)}. The risk: ${check.hazard.loss}`;
+  if (short) return `${check.id} until ${waiver?.expires}. Reason: ${clean(waiver?.reason ?? "", 500)}`;
+  return `${check.id} until ${waiver?.expires}: ${clean(judgement.found)}. Reason: ${clean(waiver?.reason ?? "", 500)}. The risk: ${check.hazard.loss}`;
 }
 
 /** Shown too, so that a reviewer sees every waiver of the config. */
@@ -134,7 +205,7 @@ function unusedWaivers({ rows, waivers }: Findings): string[] {
     .filter((waiver) => !used.includes(waiver))
     .map((waiver) => {
       const outcome = rows.find((one) => one.check.id === waiver.check)?.outcome;
-      return `- ${clean(waiver.check)} until ${waiver.expires}: not used, ${whyUnused(outcome)}. Reason: ${clean(waiver.reason, 500)}`;
+      return `${clean(waiver.check)} until ${waiver.expires}: not used, ${whyUnused(outcome)}. Reason: ${clean(waiver.reason, 500)}`;
     });
 }
 

@@ -3,11 +3,13 @@ import type { ConfigResult } from "../config/readConfig";
 import type { JournalEntry } from "../cluster/journal";
 import { kubeClient, type KubeClient } from "../cluster/kubeClient";
 import { messagesWarning } from "../cluster/nodeEnvironment";
+import type { Row } from "./checks/check";
 import { evaluate, type Gate } from "./evaluate";
 import { observe, valueOr } from "./read/observed";
-import { bindPlan, boundPlanFile, type Screen } from "./approval/boundPlan";
+import { bindPlan, boundPlanFile, noteRefusal, type Screen } from "./approval/boundPlan";
 import { briefingOf, readChanges } from "./briefing";
-import { contextOf, located, readableConfig, withLiveAccess } from "./read/liveAccess";
+import { readableConfig } from "../config/readableConfig";
+import { contextOf, located, withLiveAccess } from "./read/liveAccess";
 import { readRehearsal, readStackTarget } from "./read/readRehearsal";
 import { blocks, formatReport, shortReport, STOPPED, VERBOSE, type GateReport } from "./report";
 import { readClusterState, type ClusterAccess } from "./read/clusterState";
@@ -34,13 +36,21 @@ export async function passGate(result: ConfigResult, access?: ClusterAccess): Pr
   const status = statusOf(snapshot, config, { stack: run.stack, context: contextOf(config, gate) });
   const report = { ...gate.report, status, place: placeOf(config, status), isUpdate: !run.preview };
   const isAsked = run.preview && boundPlanFile() !== undefined;
-  const changed = bindPlan(gate, {
-    ...run,
-    ...(isAsked && { screen: await screenOf({ ...gate, report }, targetLine(status)) }),
-  });
-  await assertGate({ ...report, config: [...report.config, ...changed] });
+  const screen = isAsked ? await screenOf({ ...gate, report }, targetLine(status)) : undefined;
+  // A server that has stopped answering changes every fact since the preview. Only that cause is worth reading.
+  const isCause = !run.preview && blocks(report) && hasNoAnswers(report);
+  const changed = isCause ? [] : bindPlan({ ...gate, report }, { ...run, ...(screen && { screen }) });
+  const verdict = { ...report, config: [...report.config, ...changed] };
+  if (!run.preview && blocks(verdict)) noteRefusal(shortReport(verdict));
+  await assertGate(verdict);
   if (kube === undefined) throw new Error("the gate passed without a cluster; this is a bug");
   return { ...gate, kube, journal: valueOr(snapshot.journal, []) };
+}
+
+function hasNoAnswers({ unhealthy, rows }: GateReport): boolean {
+  const isUnread = ({ outcome, judgement }: Row): boolean =>
+    outcome === "UNKNOWN" && judgement.unread !== undefined;
+  return unhealthy !== undefined || rows.some(isUnread);
 }
 
 /** What the command `stage` shows of this preview. */

@@ -12,7 +12,8 @@ import { helmReleaseOf } from "../release/helmRelease";
 import type { StatefulSetView } from "../cluster/readWorkload";
 import type { ReleaseView } from "./read/readRelease";
 import type { ClusterState } from "./read/clusterState";
-import { isExact, plainVersion, tagOf } from "./checks/versionChecks";
+import { isExact, plainVersion } from "./checks/versionChecks";
+import { tagOf } from "./imageTag";
 
 /**
  * Pure: what a rehearsal must have in common with this stack. Names, sizes and addresses may differ; nothing is in it

@@ -61,7 +61,7 @@ export function replicasAreUnderWay(snapshot: ClusterState): boolean {
 }
 
 /** True from the first restart with a new seal to the last: a server may be sealed, or not reach its key, until its step opens it. */
-export function sealIsChanging(snapshot: ClusterState): boolean {
+export function sealIsChanging(snapshot: Pick<ClusterState, "journal">): boolean {
   const entries = valueOr(snapshot.journal, []);
   const ended = entries.findLastIndex(isEntryOf("seal-migration", "done", "found"));
   return entries.slice(ended + 1).some(isEntryOf("seal-migration", "act"));

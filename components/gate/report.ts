@@ -1,15 +1,29 @@
 import type { Stage } from "../config/configSchema";
 import type { Outcome, Row } from "./checks/check";
 import { amount, clean } from "../cluster/text";
-import { ownCommand, remedyFor } from "../config/commands";
-import { findingLines, problemCount, type Findings } from "./findingLines";
-import type { Status } from "./status";
-import { adviceLines, clientsSentence, targetLine } from "./statusText";
+import { docsPath, own, rollback, type Command } from "../config/commands";
+import { remedyText } from "../config/remedy";
+import type { WayBack } from "../config/wayBack";
+import type { Diagnosis } from "./diagnosis/diagnosis";
+import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines";
+import { diagnosisJson, type Status } from "./status";
+import {
+  adviceLines,
+  clientsSentence,
+  COLUMNS,
+  diagnosisLines,
+  prose,
+  targetLine,
+  warningLines,
+} from "./statusText";
 
 /** Everything that the gate has to say. */
 export interface GateReport extends Findings {
   readonly stage: Stage | "rollback";
+  /** Present if `stage` is "rollback". */
+  readonly rollbackMode?: WayBack | undefined;
   readonly observed: Stage | "none";
+  readonly diagnosis: Diagnosis;
   readonly takenAt: string;
   readonly tookMs: number;
   /** About a seal that people open, or the server itself. */
@@ -19,6 +33,9 @@ export interface GateReport extends Findings {
   /** True in `pulumi up`. */
   readonly isUpdate?: boolean;
 }
+
+/** Pulumi indents each line of a message by four spaces. */
+const IN_PULUMI = COLUMNS - 4;
 
 const BLOCKING: readonly Outcome[] = ["FAIL", "UNKNOWN"];
 
@@ -42,19 +59,17 @@ export function blocks(report: GateReport): boolean {
 export function formatReport(report: GateReport, verbose = false): string {
   const table = verbose ? ["", "All checks:", ...checkTable(report.rows)] : [];
   const more = verbose ? "" : ` To list all checks, use --verbose or set ${VERBOSE}=1.`;
-  const help = `docs/checks.md explains each check, and docs/codes.md each code of a step.${more}`;
+  const help = `${docsPath("checks.md")} explains each check, and ${docsPath("codes.md")} each code of a step.${more}`;
+  const seal = report.seal.flatMap((line) => prose(line, line.startsWith(" ") ? "    " : "  ", IN_PULUMI));
+  const passed = report.unhealthy === undefined ? ["", "Checks that passed:", ...stageLines(report)] : [];
   return [
     ...headLines(report),
-    ...(report.seal.length === 0
-      ? []
-      : ["", "How the servers are unsealed:", ...report.seal.map((line) => `  ${line}`)]),
-    ...findingLines(report),
-    "",
-    "Checks that passed:",
-    ...stageLines(report),
+    ...(seal.length === 0 ? [] : ["", "How the servers are unsealed:", ...seal]),
+    ...findingLines(report, { columns: IN_PULUMI }),
+    ...passed,
     ...table,
     "",
-    report.place ? remedyFor(help, report.place) : help,
+    ...(report.unhealthy === undefined ? prose(help, "", IN_PULUMI) : []),
     `The look at the cluster took ${(report.tookMs / 1000).toFixed(1)} s, at ${report.takenAt}.`,
     ...nextLines(report),
   ].join("\n");
@@ -63,39 +78,49 @@ export function formatReport(report: GateReport, verbose = false): string {
 /** The report for the command `stage`: the same first lines, and what does not block in fewer words. */
 export function shortReport(report: GateReport): string[] {
   const passed = report.rows.filter(({ outcome }) => outcome === "PASS").length;
-  const lines = [...headLines(report, ` ${passed} checks passed.`), ...findingLines(report, true)];
+  const lines = [
+    ...headLines(report, report.unhealthy === undefined ? ` ${passed} checks passed.` : ""),
+    ...findingLines(report, { columns: COLUMNS, short: true }),
+  ];
   return blocks(report) ? [...lines, "", ...nextLines(report)] : lines;
 }
 
-/** The target, whether clients are served unless they are, and the verdict. */
+/** The target, the state of the server unless it is available, and the verdict. */
 function headLines(report: GateReport, more = ""): string[] {
-  const { status } = report;
-  const verdict = verdictLine(report) + more;
-  if (status === undefined) return [verdict];
-  const outage =
-    status.clients.served === false ? [clientsSentence(status), ...adviceLines(status.waitsFor)] : [];
-  return [targetLine(status), ...outage, verdict];
+  const { status, unhealthy, place = ANY_PLACE } = report;
+  const verdict = prose(verdictLine(report) + more);
+  if (status === undefined) return verdict;
+  const sentence = [
+    ...prose(clientsSentence(status, unhealthy === undefined), "", IN_PULUMI),
+    ...warningLines(status.diagnosis, IN_PULUMI),
+  ];
+  // This run goes on although clients are not served: it ends the outage, or it is a rollback.
+  const outage = [
+    ...sentence,
+    ...diagnosisLines({ ...status.diagnosis, remedy: [] }, place),
+    ...adviceLines(status.waitsFor, place),
+  ];
+  const server =
+    unhealthy !== undefined
+      ? sentence
+      : status.clients.served === false || status.diagnosis.warning !== undefined
+        ? outage
+        : [];
+  return [targetLine(status), ...server, ...verdict];
 }
 
 /** Ends with the command to type next. */
 function nextLines(report: GateReport): string[] {
-  const { status, stage, isUpdate } = report;
+  const { status, stage, isUpdate, place = ANY_PLACE } = report;
   if (status === undefined) return [];
-  const advice = (text: string, command: string) => adviceLines({ text, commands: [command] });
+  const advice = (text: string, command: Command): string[] =>
+    adviceLines({ text, commands: [command] }, place);
   // A config without a stage has a finding, whose remedy sets one.
-  const again =
-    stage === "rollback" ? status.next.commands.at(-1) : ownCommand("stage", `${status.stack} ${stage}`);
-  if (blocks(report))
-    return advice(
-      'Fix what stands under "Fix these first", then:',
-      again ?? `pulumi preview --stack ${status.stack}`,
-    );
-  if (isUpdate === true)
-    return advice("To see where the move stands, now or later:", ownCommand("status", status.stack));
+  const again = stage === "rollback" ? rollback(report.rollbackMode ?? "keep-writes") : own("stage", stage);
+  if (blocks(report)) return advice('Fix what stands under "Fix these first", then:', again);
+  if (isUpdate === true) return advice("To see where the move stands, now or later:", own("status"));
   const isDue = !status.stages.some((one) => one.stage === stage && one.state === "passed");
-  return stage !== "rollback" && isDue && again !== undefined
-    ? advice("To carry it out, type pulumi up, or:", again)
-    : adviceLines(status.next);
+  return stage !== "rollback" && isDue ? advice("To carry it out:", again) : adviceLines(status.next, place);
 }
 
 function verdictLine(report: GateReport): string {
@@ -135,7 +160,8 @@ function checkTable(rows: readonly Row[]): string[] {
 
 /** The report for machines (CI): one JSON object, with all checks. */
 export function reportJson(report: GateReport): string {
-  const checks = report.rows.map(({ check, outcome, judgement, waiver }) => ({
+  const { place = ANY_PLACE } = report;
+  const checks = report.rows.map(({ check, outcome, judgement, remedy, waiver }) => ({
     id: check.id,
     stage: check.stage,
     outcome,
@@ -144,7 +170,7 @@ export function reportJson(report: GateReport): string {
     expected: judgement.expected,
     hazards: check.hazard.ids,
     risk: check.hazard.loss,
-    fix: [judgement.remedy ?? check.remedy, ...(judgement.steps ?? [])].join("\n"),
+    fix: remedyText(remedy, place),
     ...(waiver !== undefined && { waiver }),
   }));
   const { stage, observed, takenAt, tookMs, config, waivers, seal } = report;
@@ -155,7 +181,8 @@ export function reportJson(report: GateReport): string {
     observed,
     takenAt,
     tookMs,
-    config,
+    diagnosis: diagnosisJson(report.diagnosis, place),
+    config: config.map((finding) => ({ ...finding, fix: remedyText(finding.fix, place) })),
     waivers,
     ...(seal.length > 0 && { seal }),
     checks,

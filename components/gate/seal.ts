@@ -6,6 +6,7 @@ import type { SealStatus } from "../openbao/openBaoStatus";
 import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod";
 import { valueOr } from "./read/observed";
 import type { ClusterState } from "./read/clusterState";
+import { recordedNodeCount } from "./growth";
 import { isDone, observedStage, server0 } from "./progress";
 
 type Settings = Pick<
@@ -13,7 +14,7 @@ type Settings = Pick<
   "unseal" | "release" | "replicas" | "rollback" | "unsealTimeoutSeconds" | "harden" | "backup"
 >;
 
-type Answers = Pick<ClusterState, "servers" | "journal">;
+type Answers = Pick<ClusterState, "servers" | "journal" | "nextPod">;
 
 /** The seal, as any server says it; undefined while none answers. */
 export function sealOf(snapshot: Answers): SealStatus | undefined {
@@ -25,7 +26,9 @@ export function sealOf(snapshot: Answers): SealStatus | undefined {
 export function unsealMethodIn(snapshot: Answers, { unseal }: Pick<Settings, "unseal">): UnsealMethod {
   if (sharesAreOut(snapshot)) return "people";
   const seal = sealOf(snapshot);
-  return seal ? unsealMethodOf(unseal, seal) : recordedUnsealMethod(unseal, valueOr(snapshot.journal, []));
+  if (seal !== undefined) return unsealMethodOf(unseal, seal);
+  if (valueOr(snapshot.nextPod, undefined)?.autoUnseal !== undefined) return "itself";
+  return recordedUnsealMethod(unseal, valueOr(snapshot.journal, []));
 }
 
 /** Stage harden has given people key shares in place of the key in the Secret. */
@@ -62,7 +65,7 @@ export function describeSeal(snapshot: ClusterState, config: Settings): string[]
   return [
     `People hold the key shares.${counts} They are asked in stage`,
     ...times.map((time) => `  ${time}`),
-    `The run then shows the command to type, and waits for ${minutes} min each time. In a terminal, pulumi up cuts that line off: start it with --non-interactive --yes, or use the command stage. Where the pod's own hook unseals it, nobody is asked.`,
+    `The run then shows the command to type, and waits for ${minutes} min each time. Pulumi's own display in a terminal cuts that line off: start it with --non-interactive --yes, or use the command stage. Where the pod's own hook unseals it, nobody is asked.`,
   ];
 }
 
@@ -82,18 +85,19 @@ function timesOfPeople(snapshot: ClusterState, config: Settings): string[] {
 
 /** How often each stage unseals a server, and which. */
 export function unsealRounds(
-  { path, statefulSet }: ClusterState,
+  { path, statefulSet, journal }: ClusterState,
   { release, replicas, backup }: Settings,
 ): { readonly stage: Stage; readonly rounds: number; readonly what: string }[] {
   const pods = Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
   const outage = `${release}-0. ${OUTAGE}`;
   // A follower with a sidecar or an init container is restarted once before it may vote.
   const starts = (valueOr(statefulSet, undefined)?.helpers.length ?? 0) > 0 ? 2 : 1;
+  const followers = pods.slice(recordedNodeCount(valueOr(journal, [])) ?? 1);
   const inTurn = (names: readonly string[]) => `${names.join(", ")}, one after the other`;
   const all = [
     { stage: "backup", rounds: path.fromFileStorage ? 2 : 0, what: "a copy of the store, twice" },
     { stage: "cutover", rounds: path.keepsStore ? 0 : 1, what: outage },
-    { stage: "replicas", rounds: (replicas - 1) * starts, what: inTurn(pods.slice(1)) },
+    { stage: "replicas", rounds: followers.length * starts, what: inTurn(followers) },
     {
       stage: "verify",
       rounds: replicas,

@@ -1,25 +1,18 @@
 // Where a move stands, and what to type next. The `status` command and the gate's report both say it by this file.
 import { isEntryOf, type JournalEntry } from "../cluster/journal";
-import { clean, shellWord } from "../cluster/text";
-import { configCommand, ownCommand, remedyFor, rollbackCommand, type Place } from "../config/commands";
-import { MOVE_STAGES, reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
-import { wayBackOf, type WayBack } from "../config/wayBack";
-import { deliveryInfo } from "../release/deliveryInfo";
-import { helmReleaseOf } from "../release/helmRelease";
+import { clean } from "../cluster/text";
+import { commandLine, type Place } from "../config/commands";
+import { MOVE_STAGES, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
+import { remedyText } from "../config/remedy";
 import { planSteps } from "../run/plan";
-import { isTakenBack, pathRefusal, rollbackState, wayUnderWay } from "../run/rollbackState";
-import { oldValuesCure } from "./checks/targetChecks";
-import type { ClusterState } from "./read/clusterState";
+import { rollbackState } from "../run/rollbackState";
+import { nextAdvice, rollbackAdvice, waitedFor, type Advice } from "./advice";
+import { diagnose, type Diagnosis } from "./diagnosis/diagnosis";
+import { repeatsForMoreNodes } from "./growth";
 import { NO_CONTEXT } from "./read/liveAccess";
 import { valueOr } from "./read/observed";
 import { isHeld } from "./read/readLease";
-import { unsealMethodIn } from "./seal";
-
-/** The parts of the cluster's state that a status needs. */
-export type StatusFacts = Pick<
-  ClusterState,
-  "takenAt" | "path" | "statefulSet" | "pods" | "servers" | "journal" | "lease" | "renderedStorage"
->;
+import type { StatusFacts } from "./read/readStatusFacts";
 
 /** The stack, and the context that its config or the kubeconfig names. */
 export interface Target {
@@ -42,16 +35,11 @@ export interface ServerStatus {
 
 export interface StageStatus {
   readonly stage: Stage;
-  readonly state: "passed" | "running" | "interrupted" | "to do";
+  /** "refused": a step ended the last run on purpose and gave its reason. "interrupted": that run failed or was killed. */
+  readonly state: "passed" | "running" | "refused" | "interrupted" | "to do";
 }
 
-/** Something to do: a sentence, and the commands that do it, in their order. */
-export interface Advice {
-  readonly text: string;
-  readonly commands: readonly string[];
-}
-
-/** What `status --json` prints. */
+/** What `status` shows. `statusJson` gives it the form that `status --json` prints. */
 export interface Status extends Target {
   readonly format: 1;
   readonly takenAt: string;
@@ -67,6 +55,7 @@ export interface Status extends Target {
     /** When this program stopped the server, if that is why clients are not served. */
     readonly since?: string;
   };
+  readonly diagnosis: Diagnosis;
   /** The run that holds the Lease. */
   readonly run?: { readonly holder: string; readonly step?: string };
   /** What people have to do before the move can go on. */
@@ -77,15 +66,10 @@ export interface Status extends Target {
   readonly wayBack?: Advice;
 }
 
-/** The names that the remedies of a stack are about. */
-export function placeOf(config: MigrationConfig, { stack, context }: Target): Place {
-  const { namespace, release, keySecret } = config;
-  const kubeContext = context === NO_CONTEXT ? {} : { kubeContext: shellWord(clean(context, 500)) };
-  return { stack, ...kubeContext, namespace, release, keySecret, installedAs: helmReleaseOf(config) };
+/** Where the commands for a stack are typed. */
+export function placeOf({ namespace }: { readonly namespace: string }, { stack, context }: Target): Place {
+  return { stack, namespace, ...(context !== NO_CONTEXT && { context }) };
 }
-
-const STOPS = ["stop", "rollback-stop"] as const;
-const UNSEALS = ["unseal-0", "rollback-unseal"] as const;
 
 /** Pure. */
 export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Target): Status {
@@ -98,24 +82,44 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
       : undefined;
   const servers = serversOf(facts);
   const stages = facts.journal.known ? stagesOf(facts, config, run !== undefined) : [];
-  const clients = clientsOf(facts, config, servers);
-  const seen = { ...target, servers, stages, clients, ...(run && { run }) };
+  const diagnosis = diagnose(facts, config);
+  const { served, cause, since } = diagnosis;
+  const clients = { served, ...(served !== true && { why: cause }), ...(since !== undefined && { since }) };
+  const seen = { servers, stages, clients, diagnosis, ...(run && { run }) };
   const waitsFor = waitedFor(facts, config, seen);
-  const wayBack = facts.journal.known ? wayBackAdvice(facts, config, target.stack) : undefined;
-  const filled = (advice: Advice) => ({ ...advice, text: remedyFor(advice.text, placeOf(config, target)) });
+  const wayBack = facts.journal.known ? rollbackAdvice(facts, config) : undefined;
   return {
     format: 1,
     takenAt: facts.takenAt,
     namespace: config.namespace,
     release: config.release,
+    ...target,
     ...seen,
     ...(waitsFor && { waitsFor }),
-    next: filled(nextOf(facts, config, seen)),
-    ...(wayBack && { wayBack: filled(wayBack) }),
+    next: nextAdvice(facts, config, seen),
+    ...(wayBack && { wayBack }),
   };
 }
 
-type Seen = Pick<Status, "stack" | "context" | "servers" | "stages" | "clients" | "run">;
+/** The status with each command as the line that a user would type. */
+export function statusJson(status: Status): string {
+  const { diagnosis, waitsFor, rehearsal, next, wayBack } = status;
+  const place = placeOf(status, status);
+  const printed = (advice: Advice | undefined): object | undefined =>
+    advice && { ...advice, commands: advice.commands.map((command) => commandLine(command, place)) };
+  return JSON.stringify({
+    ...status,
+    diagnosis: diagnosisJson(diagnosis, place),
+    waitsFor: printed(waitsFor),
+    rehearsal: printed(rehearsal),
+    next: printed(next),
+    wayBack: printed(wayBack),
+  });
+}
+
+export function diagnosisJson({ state, cause, warning, evidence, remedy }: Diagnosis, place: Place): object {
+  return { state, cause, warning, evidence, fix: remedyText(remedy, place) };
+}
 
 function serversOf({ pods, servers }: StatusFacts): ServerStatus[] {
   return valueOr(pods, []).map(({ name: pod, phase, terminating }): ServerStatus => {
@@ -137,7 +141,7 @@ function serversOf({ pods, servers }: StatusFacts): ServerStatus[] {
   });
 }
 
-/** By the journal alone. A stage is passed, too, once a later one has begun. */
+/** Derives each stage's state from the journal. A stage also counts as passed once a later one has begun. */
 export function stagesOf(
   { journal, path }: Pick<StatusFacts, "journal" | "path">,
   config: MigrationConfig,
@@ -145,166 +149,26 @@ export function stagesOf(
 ): StageStatus[] {
   const entries = valueOr(journal, []);
   const steps = planSteps(config.release, config.replicas, path);
-  const hasBegun = (stage: Stage) =>
-    steps.some((step) => step.stage === stage && entries.some(isEntryOf(step.id)));
+  const repeats = (stage: Stage) => repeatsForMoreNodes(stage, entries, config.replicas);
+  const entriesOf = (stage: Stage) =>
+    entries
+      .slice(repeats(stage) ? entries.findIndex(isEntryOf(`passed-${stage}`, "done", "found")) + 1 : 0)
+      .filter((entry) => steps.some(({ id, stage: own }) => own === stage && id === entry.step));
+  const hasBegun = (stage: Stage) => entriesOf(stage).length > 0;
   const isPassed = (stage: Stage) => entries.some(isEntryOf(`passed-${stage}`, "done", "found"));
   const shown = config.harden === undefined && !hasBegun("harden") ? MOVE_STAGES : STAGES;
   const isForwardRun = isRunning && !rollbackState(entries).underWay;
   return shown.map((stage, at) => {
-    if (isPassed(stage) || STAGES.slice(at + 1).some((later) => hasBegun(later) || isPassed(later)))
-      return { stage, state: "passed" };
-    return { stage, state: !hasBegun(stage) ? "to do" : isForwardRun ? "running" : "interrupted" };
+    const hasLaterBegun = STAGES.slice(at + 1).some((later) => hasBegun(later) || isPassed(later));
+    if ((isPassed(stage) || hasLaterBegun) && !repeats(stage)) return { stage, state: "passed" };
+    if (!hasBegun(stage)) return { stage, state: "to do" };
+    if (isForwardRun) return { stage, state: "running" };
+    return { stage, state: endsWithRefusal(entriesOf(stage)) ? "refused" : "interrupted" };
   });
 }
 
-function clientsOf(
-  facts: StatusFacts,
-  { namespace, release }: MigrationConfig,
-  servers: readonly ServerStatus[],
-): Status["clients"] {
-  const { statefulSet, pods } = facts;
-  if (!statefulSet.known) return { served: null, why: statefulSet.why };
-  if (!pods.known) return { served: null, why: pods.why };
-  if (statefulSet.value === undefined && servers.length === 0)
-    return { served: null, why: `namespace ${namespace} has no StatefulSet ${release}` };
-  const active = servers.find(({ state }) => state === "active");
-  if (isOnOldValues(facts) && active?.storage !== "raft") {
-    const effect = active ? "serves OUT-OF-DATE secrets from it" : "must not serve from it";
-    return {
-      served: false,
-      why: `somebody has applied the values for the old file storage again, and ${release}-0 ${effect}`,
-    };
-  }
-  if (active !== undefined) return { served: true };
-  // Kubernetes calls it ready, so the silence may be that of the port-forward.
-  const silent = servers.find(({ state }, at) => state === "no answer" && pods.value[at]?.ready === true);
-  if (silent !== undefined) return { served: null, why: silent.why ?? `${silent.pod} gave no answer` };
-  const since = stoppedAt(valueOr(facts.journal, []));
-  return { served: false, why: whyDown(servers), ...(since !== undefined && { since }) };
-}
-
-function whyDown(servers: readonly ServerStatus[]): string {
-  if (servers.length === 0) return "the server is stopped";
-  if (servers.some(({ state }) => state === "standby"))
-    return "no server leads, since too few are unsealed and in reach";
-  return servers
-    .map(({ pod, state }) => `${pod} ${state === "no answer" ? "gives" : "is"} ${state}`)
-    .join(", ");
-}
-
-function isOnOldValues({ journal, renderedStorage }: StatusFacts): boolean {
-  const hasLanded = rollbackState(valueOr(journal, [])).landedAt !== undefined;
-  return hasLanded && valueOr(renderedStorage, undefined) === "file";
-}
-
-/** The first stop since the last unseal. */
-function stoppedAt(journal: readonly JournalEntry[]): string | undefined {
-  const since = journal.slice(journal.findLastIndex(isEntryOf(UNSEALS, "done", "found")) + 1);
-  return (since.find(isEntryOf(STOPS, "done")) ?? since.findLast(isEntryOf(STOPS, "act")))?.time;
-}
-
-function waitedFor(facts: StatusFacts, config: MigrationConfig, seen: Seen): Advice | undefined {
-  const journal = valueOr(facts.journal, []);
-  const last = journal.at(-1);
-  if (deliveryInfo(config).asksPeople && last?.beat === "act" && /\bask-/.test(last.step))
-    return { text: "Somebody has to apply the values that the run shows.", commands: [] };
-  if (isOnOldValues(facts)) return undefined;
-  const isUnderWay = seen.stages.some(({ state }) => state === "running" || state === "interrupted");
-  // The next run brings the key of the Secret.
-  if (isUnderWay && unsealMethodIn(facts, config) !== "people") return undefined;
-  // A follower gets its key shares only when its step asks for them: until then it could cost the quorum.
-  if (seen.clients.served !== false && isUnderWay && seen.run === undefined) return undefined;
-  const sealed = seen.servers.filter(
-    ({ pod, state, storage, keyShares }) =>
-      state === "sealed" &&
-      keyShares !== undefined &&
-      valueOr(facts.servers[pod]!, undefined)?.seal.migrating !== true &&
-      // What clients wrote to Raft now, a rollback that discards them would lose.
-      (storage !== "raft" || !isDiscarding(config, journal)) &&
-      // What clients wrote to the file storage after the stop would not be on Raft.
-      (storage !== "file" ||
-        !journal.some(isEntryOf("stop", "act")) ||
-        journal.some(isEntryOf("rollback-values", "done"))),
-  );
-  const { given = 0, needed = 0 } = sealed[0]?.keyShares ?? {};
-  if (sealed.length === 0) return undefined;
-  const trust = config.tls === undefined ? "" : " -tls-skip-verify";
-  const kubectl = `kubectl --context ${shellWord(seen.context)} -n ${config.namespace}`;
-  return {
-    text: `${needed - given} ${given > 0 ? "more " : ""}key ${needed - given === 1 ? "share is" : "shares are"} needed. Each key holder types:`,
-    commands: sealed.map(({ pod }) => `${kubectl} exec -it ${pod} -- bao operator unseal${trust}`),
-  };
-}
-
-function isDiscarding(config: MigrationConfig, journal: readonly JournalEntry[]): boolean {
-  const begun = rollbackState(journal).underWay ? wayUnderWay(journal) : undefined;
-  return (wayBackOf(config) ?? begun) === "discard-writes";
-}
-
-function nextOf(facts: StatusFacts, config: MigrationConfig, { stack, stages, run, clients }: Seen): Advice {
-  const stage = (name: Stage) => ownCommand("stage", `${stack} ${name}`);
-  const journal = valueOr(facts.journal, []);
-  if (!facts.journal.known || valueOr(facts.statefulSet, undefined) === undefined)
-    return { text: "The preview says what is wrong, and changes nothing:", commands: [stage(config.stage)] };
-  if (run !== undefined)
-    return { text: "Let that run end. To look again:", commands: [ownCommand("status", stack)] };
-  if (isOnOldValues(facts)) {
-    const cause =
-      clients.served === true
-        ? "Somebody has applied the values for the old file storage again, so clients are about to lose the server. "
-        : "";
-    return { text: `${cause}To mend it, ${oldValuesCure(config)}.`, commands: [] };
-  }
-  if (isTakenBack(journal, config)) return afterRollback(config, stack);
-  const { underWay } = rollbackState(journal);
-  if (config.rollback || underWay)
-    return {
-      text: "To finish the rollback:",
-      commands: [rollbackCommand(stack, wayBackOf(config) ?? wayUnderWay(journal))],
-    };
-  const due = stages.find(({ state }) => state !== "passed");
-  if (due === undefined && clients.served === false)
-    return {
-      text: 'The move has landed, so no stage has to run. Help: "OpenBao is down" in docs/troubleshooting.md.',
-      commands: [],
-    };
-  if (due === undefined)
-    return { text: "The move is complete. To write its report:", commands: [ownCommand("report", stack)] };
-  const text =
-    due.state === "interrupted" ? `To go on with stage ${due.stage}:` : `Next is stage ${due.stage}:`;
-  if (reaches(config.stage, due.stage)) return { text, commands: [stage(config.stage)] };
-  return { text, commands: [configCommand(stack, "stage", due.stage), stage(due.stage)] };
-}
-
-function afterRollback({ rollback }: MigrationConfig, stack: string): Advice {
-  if (rollback !== "one-node")
-    return {
-      text: "The move was taken back. To begin again:",
-      commands: [ownCommand("stage", `${stack} network`)],
-    };
-  return {
-    text: "The move is back at the end of stage cutover. What that stage has paused stays paused until stage land. To stay with one node, first set the config key replicas to 1. To go on:",
-    commands: [ownCommand("stage", `${stack} replicas`)],
-  };
-}
-
-/** Undefined before the cutover, when there is nothing to take back, and during a rollback. */
-function wayBackAdvice(facts: StatusFacts, config: MigrationConfig, stack: string): Advice | undefined {
-  const journal = valueOr(facts.journal, []);
-  const state = rollbackState(journal);
-  if (state.landedAt !== undefined)
-    return { text: "The move has landed, so there is no way back.", commands: [] };
-  const isBegun = config.rollback !== false && !isTakenBack(journal, config);
-  if (isBegun || state.underWay || !journal.some(isEntryOf("pause"))) return undefined;
-  const advice = (text: string, way: WayBack) => ({ text, commands: [rollbackCommand(stack, way)] });
-  if (pathRefusal(facts.path, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
-    return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1
-      ? advice("To go back to one node on Raft, with every write:", "one-node")
-      : { text: "The way back is by hand: docs/rollback.md.", commands: [] };
-  }
-  if (facts.path.fromFileStorage)
-    return advice("To go back to file storage, with every write:", "keep-writes");
-  // From the flip on, people or a hook may unseal it at any time, and no step need have seen that.
-  const loss = journal.some(isEntryOf("flip")) ? " as it was at the stop, WITHOUT any writes since" : "";
-  return advice(`To go back to the file storage${loss}:`, "discard-writes");
+/** Steps of one stage can run in parallel, so the refusal need not be the last entry of its run. */
+function endsWithRefusal(entries: readonly JournalEntry[]): boolean {
+  const lastRun = entries.filter(({ holder }) => holder === entries.at(-1)?.holder);
+  return [...new Map(lastRun.map(({ step, beat }) => [step, beat])).values()].includes("refused");
 }

@@ -1,16 +1,21 @@
+import { isDeepStrictEqual } from "node:util";
 import wrapAnsi from "wrap-ansi";
 import { clean } from "../cluster/text";
-import type { Advice, ServerStatus, Status } from "./status";
+import { commandLine, type Place } from "../config/commands";
+import { remedyLines } from "../config/remedy";
+import type { Advice } from "./advice";
+import type { Diagnosis } from "./diagnosis/diagnosis";
+import { placeOf, type ServerStatus, type Status } from "./status";
 
-const COLUMNS = 80;
+export const COLUMNS = 80;
 
 /** Marks words that a terminal may colour. */
 export type Paint = (tone: "good" | "bad", text: string) => string;
 const PLAIN: Paint = (_, text) => text;
 
 /** Sentences within 80 columns. Never a command: a line break would cut it in two. */
-export function prose(text: string, indent = ""): string[] {
-  return wrapAnsi(text, COLUMNS - indent.length)
+export function prose(text: string, indent = "", columns = COLUMNS): string[] {
+  return wrapAnsi(text, columns - indent.length)
     .split("\n")
     .map((line) => indent + line);
 }
@@ -22,41 +27,83 @@ export function targetLine({ context, namespace, release }: Status): string {
 
 /** The whole status. If clients are not served, it begins with that. */
 export function statusLines(status: Status, paint = PLAIN): string[] {
-  const { clients, run, waitsFor, next, wayBack } = status;
+  const { diagnosis, run, waitsFor, next, wayBack } = status;
+  const place = placeOf(status, status);
+  // A run that is at work restarts and unseals servers itself. Otherwise the diagnosis has the command to unseal.
+  const hasRemedy = run === undefined && diagnosis.remedy.length > 0;
+  const remedy = hasRemedy ? diagnosis.remedy : [];
+  const advice = [
+    hasRemedy ? undefined : waitsFor,
+    status.rehearsal,
+    next,
+    run === undefined ? wayBack : undefined,
+  ];
+  const isRepeated = (one: Advice | undefined): boolean =>
+    one === next &&
+    next.commands.every((command) => remedy.some((part) => isDeepStrictEqual(part, command))) &&
+    hasRemedy;
   const at = run?.step === undefined ? "" : ` at step ${run.step}`;
   const stages = status.stages.map(({ stage, state }) => {
     if (state === "to do") return stage;
     const word =
-      state === "passed" ? paint("good", "ok") : state === "running" ? state : paint("bad", "INTERRUPTED");
+      state === "passed"
+        ? paint("good", "ok")
+        : state === "running"
+          ? state
+          : paint("bad", state.toUpperCase());
     return `${stage} ${word}`;
   });
   const width = Math.max(0, ...status.servers.map(({ pod }) => pod.length));
   return [
     targetLine(status),
-    ...prose(paint(clients.served === true ? "good" : "bad", clientsSentence(status))),
+    ...prose(paint(diagnosis.state === "available" ? "good" : "bad", clientsSentence(status))),
+    ...(run === undefined ? warningLines(diagnosis) : []),
     ...(stages.length === 0 ? [] : ["", ...prose(stages.join("  "), "  ")]),
     ...status.servers.map((server) => `  ${server.pod.padEnd(width)}  ${serverWords(server, paint)}`),
     "",
     ...(run === undefined ? [] : prose(`A run of ${run.holder} is at work${at}.`)),
-    ...[waitsFor, status.rehearsal, next, run === undefined ? wayBack : undefined].flatMap(adviceLines),
+    ...diagnosisLines({ ...diagnosis, remedy }, place),
+    ...advice.filter((one) => !isRepeated(one)).flatMap((one) => adviceLines(one, place)),
   ];
 }
 
-export function clientsSentence({ clients: { served, why, since }, takenAt }: Status): string {
-  if (served === true) return "Clients are served.";
-  if (served === null) return `It is not known whether clients are served: ${why}.`;
-  if (since === undefined) return `Clients are NOT served: ${why}.`;
+export function warningLines({ warning }: Diagnosis, columns = COLUMNS): string[] {
+  return warning === undefined ? [] : prose(warning, "", columns);
+}
+
+/** The evidence and the remedy. The cause is part of `clientsSentence`. */
+export function diagnosisLines({ evidence, remedy }: Diagnosis, place: Place): string[] {
+  return [
+    ...evidence.flatMap((sentence) => prose(clean(sentence, 1000))),
+    ...remedyLines(remedy, place, (sentence) => prose(clean(sentence, 1000))).map((line) =>
+      clean(line, 1000),
+    ),
+  ];
+}
+
+/** @param withCause false where the cause follows as a finding */
+export function clientsSentence(
+  { diagnosis, takenAt }: Pick<Status, "diagnosis" | "takenAt">,
+  withCause = true,
+): string {
+  const { state, served, cause, since } = diagnosis;
+  const end = withCause && state !== "available" ? `: ${clean(cause, 1000)}.` : ".";
+  if (served === true)
+    return state === "available" ? "Clients are served." : `Clients are served, but there is a problem${end}`;
+  if (served === null) return `It is not known whether clients are served${end}`;
+  if (since === undefined) return `Clients are NOT served${end}`;
   const seconds = Math.max(0, Math.round((Date.parse(takenAt) - Date.parse(since)) / 1000));
   const age = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
-  return `Clients are NOT served, since ${clean(since.slice(11, 19))} UTC (${age}): ${why}.`;
+  return `Clients are NOT served, since ${clean(since.slice(11, 19))} UTC (${age})${end}`;
 }
 
 /** Each command stands alone on its line. */
-export function adviceLines(advice: Advice | undefined): string[] {
+export function adviceLines(advice: Advice | undefined, place: Place): string[] {
   if (advice === undefined) return [];
-  const { text } = advice;
-  const commands = advice.commands.map((command) => `  ${clean(command, 1000)}`);
-  return [...(text.includes("kubectl ") ? [text] : prose(text)), ...commands];
+  return [
+    ...prose(advice.text),
+    ...advice.commands.map((one) => `  ${clean(commandLine(one, place), 1000)}`),
+  ];
 }
 
 function serverWords({ state, storage, version, seal, keyShares, why }: ServerStatus, paint: Paint): string {
@@ -67,5 +114,8 @@ function serverWords({ state, storage, version, seal, keyShares, why }: ServerSt
     isWell ? state : paint("bad", state.toUpperCase()),
     shares ?? (seal && `seal ${seal}`),
   ];
-  return [...words, version && `OpenBao ${version}`, why].filter(Boolean).join("  ");
+  // The diagnosis explains a server that gives no answer.
+  return [...words, version && `OpenBao ${version}`, state === "not running" && why]
+    .filter(Boolean)
+    .join("  ");
 }

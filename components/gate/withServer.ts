@@ -1,4 +1,4 @@
-import { unclear, type Judgement } from "./checks/check";
+import { unread, type Judgement } from "./checks/check";
 import { server0 } from "./progress";
 import type { NodeStatus } from "./read/readOpenBao";
 import type { ClusterState } from "./read/clusterState";
@@ -10,5 +10,5 @@ export function withServer(
   judge: (seal: NodeStatus["seal"]) => Judgement,
 ): Judgement {
   const status = server0(snapshot);
-  return status === undefined ? unclear("the first server gave no answer", expected) : judge(status.seal);
+  return status === undefined ? unread("the first server gave no answer", expected) : judge(status.seal);
 }

@@ -1,10 +1,26 @@
 #!/bin/sh
-# Carries file storage over to Raft, offline, on the volume of openbao-0.
-# Before: no server runs; /openbao/data is the file storage and holds no Raft state but our own.
-# After:  vault.db and raft/ lie in /openbao/data, proved equal to the file storage, which is fenced. Where the trial
-#         had to put the mount tables right (TABLES=repaired), its tables stand in for those of the file storage.
-#         Raft's TLS keyring of the trial comes along where it fits.
-# Prints no entry's name.
+# Copies the file storage of openbao-0 into a new Raft store on the same volume, while no server runs.
+#
+# 1. It examines what an earlier run has left. A verified Raft store is used as it is, unless the old server has written to the
+#    file storage since. Damage to the file storage is repaired from that store (carriedFiles.sh).
+# 2. `bao operator migrate` copies the entries into a Raft store in the work folder, and from there back into files. Those must
+#    have the same SHA-256 as the entries of the file storage. With TABLES=repaired, the trial's mount tables replace those of
+#    the file storage. The trial's TLS keyring for Raft is added if it was made under the current keys.
+# 3. Meanwhile it syncs the entries that were written since the backup, because file storage never calls fsync. Then it copies
+#    the Raft store to incoming/ on the volume, syncs it and compares it.
+# 4. Only then does it replace an outdated Raft store with the guard (guards.sh). It writes the markers, sets the fence, and
+#    renames the new vault.db into place.
+#
+# Markers in $KEEP that it writes, in this order:
+#   incoming/         The new Raft store, until it is renamed into place.
+#   promoting         The store in incoming/ is verified. Until `carried` exists, no server has used Raft's files at the root.
+#   carried.manifest  The SHA-256 and path of each entry of the file storage.
+#   carried.sum       The SHA-256 of vault.db. It no longer matches once a server has started on the store.
+#   carried.raft      The SHA-256 of the manifest of the entries on Raft.
+#   carried           The result of this script. The file storage and the Raft store were equal, and are on the disk.
+#   lock              A copy of the fence (guards.sh).
+# It also reads guard (guards.sh), backup.begun and backup.manifest (fileCopy.sh), and tables/, tables.replaced, raft-tls and
+# raft-tls.sum (trial.sh). It never prints the name of an entry.
 set -eu
 . /job/prelude.sh
 # The same volume, which nobody can write to here.
@@ -13,6 +29,7 @@ SOURCE=/openbao/source
 require_tools 29 awk basename cat cmp cp cut date df du find grep id ln mkdir mv readlink rm sha256sum sleep sort stat sync tail tr wc xargs
 . /job/migrate.sh
 . /job/guards.sh
+. /job/carriedFiles.sh
 
 # find and sha256sum name the entry that they cannot read: their words go nowhere.
 # Left out is what migrate leaves out, and files that are not the file storage's: it gives each of its own a name that starts
@@ -53,14 +70,28 @@ stamps() { # output: differs whenever somebody has written to an entry since; co
   done | sort > "$1"
 }
 
-# These alone: the node's other volumes may have gigabytes to write, and the server is down.
-flush() { # files and folders
-  sync "$@" 2> /dev/null || sync
+# Lists the entries and folders that have changed since the backup, which synced the whole volume. It fails if it cannot tell.
+changed_since_backup() { # in the folder with the entries
+  # Busybox's find compares whole seconds, so the comparison is with a slightly earlier time.
+  begun=$(stat -c %Y "$KEEP/backup.begun") && touch -d "@$((begun - 2))" "$WORK/since" || return 1
+  entries . | while IFS= read -r name; do
+    find "$name" -newer "$WORK/since" '(' -type d -o -name '_*' ')' -print0 || exit 1
+  done
 }
 
-# guard.sh has put a file there on which no Raft server starts: it stays until the whole store takes its place.
-guarded() {
-  cmp -s "$KEEP/guard" "$DATA/vault.db"
+# Each sync of a single file waits for the disk. Above this number, one sync of the whole file system is faster.
+MOST_SINGLE_SYNCS=200
+
+flush_entries() {
+  (cd "$DATA" && changed_since_backup > "$WORK/changed" &&
+    [ "$(tr -cd '\0' < "$WORK/changed" | wc -c)" -le "$MOST_SINGLE_SYNCS" ] &&
+    cat "$WORK/changed" | xargs -0 -r sync .) 2> /dev/null || flush_volume
+}
+
+# The guard replaces vault.db in one rename. A server that started while there was no such file would create an empty store.
+remove_raft_store() {
+  if [ -e "$DATA/vault.db" ] && ! guarded; then put guard "$DATA/vault.db"; fi
+  rm -rf "$DATA/raft" "$DATA/node-id" "$KEEP/carried"
 }
 
 copying=
@@ -76,40 +107,44 @@ migrate_forth() { # in the background
 # --- what is there already ---
 require_access 28
 mkdir -p "$KEEP"
+complete_promotion
 if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && [ -f "$DATA/raft/raft.db" ] && ! guarded; then
-  # Only the same source and a Raft store on which no server has run yet are our finished work.
   manifest "$DATA" "$WORK/source.manifest" || finish 34 '{"problem":"manifest-failed"}'
-  same=yes fresh=yes
-  cmp -s "$WORK/source.manifest" "$KEEP/carried.manifest" || same=no
-  sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 || fresh=no
-  case $same,$fresh in
-    yes,yes)
-      # Left by a run that was killed at its very end; it would have a later one remove what lies at the root.
-      rm -rf "$KEEP/promoting" "$KEEP/incoming" "$KEEP/guard"
-      fence
-      finish 0 "$(cat "$KEEP/carried")"
-      ;;
-    yes,no) finish 26 '{"problem":"raft-has-been-live"}' ;;
-    no,no) finish 25 '{"problem":"both-have-been-live"}' ;;
-  esac
-  # The old server has served since, and none has run on the copy: what it took lies in the file storage alone.
+  if ! sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1; then
+    compare_files "$KEEP/carried.manifest"
+    [ "$files_are" != written ] || finish 25 '{"problem":"both-have-been-live"}'
+    finish 26 '{"problem":"raft-has-been-live"}'
+  fi
+  repair_files "$DATA/vault.db"
+  # A run that was killed at its very end has left these.
+  rm -rf "$KEEP/promoting" "$KEEP/incoming" "$KEEP/guard"
+  if [ "$files_are" != written ]; then
+    # An earlier release may have made this store without syncing the entries.
+    flush_entries
+    fence
+    result=$(cat "$KEEP/carried")
+    finish 0 "${result%?}$(repair_facts)}"
+  fi
+  # The old server has taken writes since. The outdated Raft store stays until the new one is verified.
   echo "the file storage was written to after it was carried over: it is carried over again"
-  : > "$KEEP/promoting"
-  flush "$KEEP/promoting" "$KEEP"
+else
+  repair_from_incoming
+  # An earlier run died between its renames, and no server has used these files.
+  [ ! -f "$KEEP/promoting" ] || remove_raft_store
+  move_empty_raft_store
+  if { [ -e "$DATA/vault.db" ] && ! guarded; } || [ -e "$DATA/raft" ]; then finish 20 '{"problem":"foreign-raft-state"}'; fi
+  rm -rf "$KEEP/carried" "$KEEP/promoting" "$KEEP/incoming"
 fi
-if [ -f "$KEEP/promoting" ]; then
-  # Our own earlier run died between the renames; no server has run on these files since.
-  guarded || rm -rf "$DATA/vault.db"
-  rm -rf "$DATA/raft" "$DATA/node-id"
-fi
-if { [ -e "$DATA/vault.db" ] && ! guarded; } || [ -e "$DATA/raft" ]; then finish 20 '{"problem":"foreign-raft-state"}'; fi
-rm -rf "$KEEP/incoming" "$KEEP/carried" "$KEEP/promoting"
-# No Raft store is left, so the file storage is the one that counts; and migrate reads none that is fenced.
+# The file storage is the store that counts, and migrate refuses to read it while it is fenced.
 lift lock "$DATA/core/_migration"
 
 # --- is the source whole ---
 [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
 [ ! -e "$DATA/core/_migration" ] || finish 23 '{"problem":"migration-lock"}'
+
+# Until this ends, a power failure can take the server's last writes. It waits for the disk while migrate uses the processor.
+flush_entries &
+flushing=$!
 
 # --- what migrate reads ---
 view "$SOURCE"
@@ -155,6 +190,7 @@ known "$WORK/source.manifest" &
 hashing=$!
 migrate /job/back.hcl "$WORK/back.log" || finish 31 "{\"problem\":\"proof-failed\",\"why\":\"$(why "$WORK/back.log")\"}"
 wait "$hashing" || true
+wait "$flushing"
 
 # --- onto the volume, while the proof is made: the one waits for the disk, the other for the processor ---
 place() { # 1: there is no room, 2: the volume has other bytes
@@ -216,9 +252,16 @@ if ! { [ -s "$WORK/stamps" ] && cmp -s "$WORK/stamps" "$WORK/stamps.now"; }; the
   discard 36 '{"problem":"source-changed"}'
 fi
 
+# The outdated store of an earlier run has no guard, so a server may have started on it during this copy.
+if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && ! guarded; then
+  require_no_server 25
+  sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 || discard 25 '{"problem":"both-have-been-live"}'
+fi
+
 # --- into place by rename ---
 : > "$KEEP/promoting"
 flush "$KEEP/promoting" "$KEEP"
+remove_raft_store
 mv "$KEEP/incoming/raft" "$DATA/raft"
 mv "$KEEP/incoming/manifest" "$KEEP/carried.manifest"
 printf '%s  %s\n' "$(cut -d' ' -f1 "$WORK/vault.sum")" "$DATA/vault.db" > "$KEEP/carried.sum"
@@ -237,4 +280,4 @@ mv -f "$KEEP/incoming/vault.db" "$DATA/vault.db"
 flush "$DATA"
 rm -rf "$KEEP/promoting" "$KEEP/incoming" "$KEEP/guard"
 flush "$KEEP"
-finish 0 "$result"
+finish 0 "${result%?}$(repair_facts)}"

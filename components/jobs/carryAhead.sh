@@ -1,7 +1,9 @@
-# The part of carry.sh that runs while the server still serves: the pod's start and Raft's election in `bao operator migrate`
-# lie before the outage. It does not look at the volume.
-# /job/server follows an annotation of the pod, by which the caller says "stops" and then "gone".
-# After: the server is gone. Where $copying is set, that migrate waits with an empty view until `let_go`.
+# The part of carry.sh that runs while the old server is still running, to keep three things out of the outage: the start of
+# the pod, the sync of the entries that were written since the backup, and Raft's election in `bao operator migrate`.
+# It changes no file on the volume, and writes no marker.
+#
+# /job/server follows an annotation of the pod, which the caller sets to "stops" and then to "gone". This script returns at
+# "gone". If $copying is set then, that migrate process is waiting on an empty view until `let_go` is called.
 
 # The caller has died by then, or the server does not stop. A later Job does the work.
 WAIT_SECONDS=60
@@ -28,6 +30,7 @@ if mkfifo "$HOLD" 2> /dev/null; then
 fi
 
 trap 'exit 143' TERM
+flush_entries
 echo @waits
 # That this word has come shows that the next one will.
 until_server stops

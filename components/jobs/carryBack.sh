@@ -1,14 +1,20 @@
-# The part of rollbackAside.sh that keeps the writes. It moves no file of either store.
-# Before: no server runs; vault.db is that of the only voter, or absent.
-# After:  where a server has opened that store, .openbao-raft-migration/outgoing is a file storage with each of its entries,
-#         and the mark `returning` says that this one counts from now on.
-require_tools 29 awk cp df du grep tail wc
-. /job/migrate.sh
+# The part of rollbackAside.sh that keeps the writes. It builds a new file storage from vault.db of the only voter, and moves no
+# file of either store. It does nothing if no server has used the Raft store, because the old file storage has every write then.
+#
+# It copies Raft's entries into files, replaces the mount tables with those of the trial, copies the result to the volume, syncs
+# it, and compares it by SHA-256. Only then does it write the marker `returning`.
+#
+# Markers in $KEEP that it writes, in this order:
+#   outgoing/         The new file storage.
+#   outgoing.folders  Its top-level folders.
+#   returning         The new file storage is verified and on the disk. It lists the number of entries, and the folders to exchange.
+# It reads carried, carried.sum and carried.raft (carry.sh), guard (guards.sh), and file-tables/ (trialBack.sh).
+require_tools 29 du
 . /job/fromRaft.sh
 
 carry_back() {
   rm -rf "$KEEP/outgoing"
-  [ -f "$DATA/vault.db" ] && ! cmp -s "$KEEP/guard" "$DATA/vault.db" || return 0
+  [ -f "$DATA/vault.db" ] && ! guarded || return 0
   ! sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 || return 0
   require_no_server 20
   mkdir -p "$WORK/source"
@@ -30,7 +36,7 @@ carry_back() {
   manifest "$FILES" "$WORK/files.manifest" &
   cp -R "$FILES" "$KEEP/outgoing" 2> /dev/null || { rm -rf "$KEEP/outgoing" && finish 24 '{"problem":"no-space"}'; }
   wait "$!"
-  sync -f "$KEEP/outgoing" 2> /dev/null || sync &
+  flush_volume &
   manifest "$KEEP/outgoing" "$WORK/outgoing.manifest"
   wait "$!"
   kept=$(wc -l < "$WORK/outgoing.manifest")
@@ -39,9 +45,9 @@ carry_back() {
   # The number of entries, then the folders of both file storages. Others on the volume, as for plugins, stay where they are.
   { echo "$kept" && cut -c67- "$WORK/outgoing.manifest" "$WORK/source.manifest" | cut -d/ -f1 | sort -u; } > "$KEEP/returning.partial"
   entries "$KEEP/outgoing" > "$KEEP/outgoing.folders"
-  sync "$KEEP/returning.partial" "$KEEP/outgoing.folders" 2> /dev/null || sync
+  flush "$KEEP/returning.partial" "$KEEP/outgoing.folders" "$KEEP"
   mv "$KEEP/returning.partial" "$KEEP/returning"
-  sync "$KEEP" 2> /dev/null || sync
+  flush "$KEEP"
 }
 [ -f "$WORK/source.manifest" ] || manifest "$DATA" "$WORK/source.manifest"
 carry_back

@@ -1,8 +1,11 @@
 #!/bin/sh
-# Removes the kept file storage from the volume of openbao-0, on which the server runs on Raft.
-# Before: vault.db, raft/ and the manifest of what was carried over lie on the volume.
-# After:  every file of that manifest is gone, and so is its copy; Raft's files, the fence and all else stay.
-# Prints no entry's name.
+# Removes the old file storage and its copies from the volume of openbao-0, while the server runs on Raft.
+#
+# It removes each entry that has the path and SHA-256 of a line of $KEEP/carried.manifest, and so is known to have been copied
+# to Raft. Every other file stays, including Raft's files, the fence and $KEEP/damaged. It can be interrupted and run again.
+#
+# Markers in $KEEP: it reads carried.manifest (carry.sh), and removes those of fileCopy.sh and trial.sh.
+# It never prints the name of an entry.
 set -eu
 . /job/prelude.sh
 
@@ -32,8 +35,8 @@ rm -rf -- core/_lock core/leader 2> /dev/null || read_only
 sed 's/^[0-9a-f]*  //' "$KEEP/carried.manifest" | cut -d/ -f1 | sort -u | while IFS= read -r name; do
   case $name in '' | . | .. | raft | lost+found) ;; *) [ ! -d "$name" ] || no_empty_folders "$name" ;; esac
 done
-rm -rf "$KEEP/backup" "$KEEP/tables" "$KEEP/tables.replaced" "$KEEP/trial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum" \
-  "$KEEP/backup.begun" "$KEEP/backup.manifest" \
-  "$KEEP/backup.partial" "$KEEP/backup.partial.begun" "$KEEP/backup.partial.manifest" 2> /dev/null || read_only
+# Each marker goes before the data that it vouches for.
+rm -rf "$KEEP/backup.manifest" "$KEEP/backup.begun" "$KEEP/backup" "$KEEP/backup.partial.manifest" "$KEEP"/backup.partial* \
+  "$KEEP/tables.replaced" "$KEEP/tables" "$KEEP/trial" "$KEEP/raft-tls.sum" "$KEEP/raft-tls" 2> /dev/null || read_only
 sync
 finish 0 "{\"removed\":$removed,\"kept\":$kept}"

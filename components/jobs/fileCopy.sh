@@ -1,10 +1,16 @@
 #!/bin/sh
-# Copies the file storage beside itself on the same volume, while the server may be running.
-# Before: /openbao/data is the file storage.
-# After:  /openbao/data/.openbao-raft-migration/backup holds a copy; the source is untouched.
-#         The file storage gives each of its files a name that starts with "_", and reads no other. Others that lie there,
-#         such as an audit log, are counted, and neither copied nor compared: migrate does not see them either.
-# Prints no entry's name: the names of KV v1 secrets are plain.
+# Makes the backup copy of the file storage, on the same volume, while the server may be running. It does not change the source.
+#
+# It copies all entries, copies those again that have changed meanwhile, and syncs. The copy of an earlier run is replaced only
+# when the new one is on the disk and has no damaged entry. The name of each file of the file storage starts with "_". Other
+# files, such as an audit log, are counted, but neither copied nor compared, because migrate does not read them either.
+#
+# Markers in $KEEP that it writes, each first under the name backup.partial*:
+#   backup/          The copy.
+#   backup.begun     An empty file with the time at which the copy began. Every entry that is not newer is on the disk.
+#   backup.manifest  The SHA-256 and path of each entry of the copy. It is written last, and shows that the copy is complete.
+# It reads carried, promoting and guard, which show that Raft's files at the root are this program's.
+# It never prints the name of an entry, because the names of KV v1 secrets are not encrypted.
 set -eu
 . /job/prelude.sh
 PARTIAL=$KEEP/backup.partial
@@ -37,10 +43,22 @@ foreign() { # folders: how many files are not the file storage's, and their KiB
   find "$@" -type f ! -name '_*' -exec stat -c '%b' '{}' + 2> /dev/null | awk '{ n += $1 } END { printf "%d %.0f", NR, n / 2 }'
 }
 
+# Replaces the earlier copy with the complete new one. After an interruption it can be called again.
+publish() {
+  if [ -d "$PARTIAL" ]; then
+    rm -rf "$KEEP/backup.manifest" "$KEEP/backup.begun" "$KEEP/backup" 2> /dev/null || finish 24 "$read_only"
+    mv "$PARTIAL" "$KEEP/backup"
+  fi
+  [ ! -f "$PARTIAL.begun" ] || mv "$PARTIAL.begun" "$KEEP/backup.begun"
+  mv "$PARTIAL.manifest" "$KEEP/backup.manifest"
+  flush "$KEEP"
+}
+
 require_access 25
 [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
 # carry.sh refuses both, too, but while the server is down (hazards F17, F19).
 [ ! -e "$DATA/core/_migration" ] || finish 21 '{"problem":"migration-lock"}'
+move_empty_raft_store
 if [ ! -f "$KEEP/carried" ] && [ ! -f "$KEEP/promoting" ] && [ ! -f "$KEEP/guard" ] && { [ -e "$DATA/vault.db" ] || [ -e "$DATA/raft" ]; }; then
   finish 20 '{"problem":"foreign-raft-state"}'
 fi
@@ -49,6 +67,7 @@ set -- $(entries "$DATA" | sed "s|^|$DATA/|" | tr '\n' ' ')
 used=$(du -sk "$@" 2> /dev/null | awk '{ n += $1 } END { print n }')
 others=$(foreign "$@")
 used=$((used - ${others#* }))
+[ ! -s "$PARTIAL.manifest" ] || publish
 rm -rf "$PARTIAL" 2> /dev/null || finish 24 "$read_only"
 free=$(free "$DATA")
 # An earlier run's copy goes once the new one is whole.
@@ -112,10 +131,14 @@ temp=$(find "$PARTIAL" -type f -name '_*.temp' | leftovers "$PARTIAL" | while IF
 done | wc -l)
 # Not %d, which ends at 2 GiB in busybox.
 bytes=$(cd "$PARTIAL" && find . -type f -name '_*' -exec stat -c '%s' '{}' + | awk '{ n += $1; if ($1 > m) m = $1 } END { printf "%.0f %.0f", n, m }')
-cp "$WORK/copy" "$PARTIAL.manifest"
-rm -rf "$KEEP/backup" "$KEEP/backup.begun" "$KEEP/backup.manifest" 2> /dev/null || finish 24 "$read_only"
-mv "$PARTIAL" "$KEEP/backup"
-mv "$PARTIAL.manifest" "$KEEP/backup.manifest"
-mv "$PARTIAL.begun" "$KEEP/backup.begun"
-sync
+if [ "$((zero + temp))" -gt 0 ] && [ -f "$KEEP/backup.manifest" ]; then
+  # The step refuses this result, and the earlier copy may have the entries that are damaged now.
+  rm -rf "$PARTIAL" "$PARTIAL.begun"
+else
+  cp "$WORK/copy" "$PARTIAL.new"
+  flush "$PARTIAL.new"
+  mv "$PARTIAL.new" "$PARTIAL.manifest"
+  flush "$KEEP"
+  publish
+fi
 finish 0 "{\"entries\":$count,\"manifest\":\"$digest\",\"moving\":$moving,\"zeroByte\":$zero,\"temp\":$temp,\"bytes\":${bytes% *},\"largest\":${bytes#* },\"foreign\":${others% *},\"freeKiB\":$free}"

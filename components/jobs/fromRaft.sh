@@ -1,14 +1,12 @@
-# What the trial of the way back and the way back itself share: Raft's entries as file storage, in the work folder.
+# Shared by trialBack.sh and carryBack.sh. It turns the entries of a Raft store into a file storage in the work folder, checks
+# that none was lost or renamed, and replaces Raft's mount tables. It does not write to the volume.
 FILES=$WORK/files
 # The mount tables as file storage needs them, which the trial has made, and the list of Raft's own that they stand in for.
 TABLES=$KEEP/file-tables
 
 # migrate says "Success!" also where it has lost or renamed an entry, so each name that it has logged is looked for.
 from_raft() { # folder with a vault.db that may be changed; sets $copied
-  mkdir -p "$FILES"
-  printf 'storage_source "raft" {\n  path = "%s"\n  node_id = "copy"\n}\nstorage_destination "file" {\n  path = "%s"\n}\n' \
-    "$1" "$FILES" > "$WORK/files.hcl"
-  migrate "$WORK/files.hcl" "$WORK/files.log" || {
+  raft_to_files "$1" || {
     ! grep -v 'copied key' "$WORK/files.log" | grep -Eq 'name too long|parent references|(not|is) a directory|file exists' ||
       finish 21 '{"problem":"unfit-name"}'
     finish 23 "{\"problem\":\"migrate-failed\",\"why\":\"$(why "$WORK/files.log")\"}"

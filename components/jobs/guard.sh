@@ -1,20 +1,22 @@
 #!/bin/sh
-# Sets or lifts what keeps a server from starting on the wrong store (guards.sh).
-# Before: /openbao/data is the volume of openbao-0. A server may run, and takes no notice of the files.
-# After:  GUARD=raft: no server starts on Raft; carry.sh puts the real store there.
-#         GUARD=file: no server starts on file storage.
-#         GUARD=none: neither is kept from it.
+# Sets or removes the files that keep a server from starting on the wrong store of the volume of openbao-0. A server that is
+# already running ignores them.
+#   GUARD=raft  Sets the guard, so that no server starts on Raft until carry.sh has put the real store there.
+#   GUARD=file  Sets the fence, so that no server starts on the file storage.
+#   GUARD=none  Removes both.
+# Markers in $KEEP: it writes and removes guard and lock (guards.sh), and reads carried (carry.sh).
 set -eu
 . /job/prelude.sh
 
-require_tools 29 cmp cp mkdir mv rm sync
+require_tools 29 cat cmp cp date mkdir mv rm stat sync tr
 . /job/guards.sh
 
 # After stage cleanup the fence stands alone: it keeps an empty server from being initialised.
 [ "$GUARD" = file ] || [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
 case $GUARD in
   raft)
-    if [ -e "$DATA/vault.db" ] && ! cmp -s "$KEEP/guard" "$DATA/vault.db"; then
+    move_empty_raft_store
+    if [ -e "$DATA/vault.db" ] && ! guarded; then
       [ -f "$KEEP/carried" ] || finish 20 '{"problem":"foreign-raft-state"}'
       finish 0 '{"guard":"not needed"}'
     fi
@@ -24,7 +26,6 @@ case $GUARD in
   none)
     lift guard "$DATA/vault.db"
     lift lock "$DATA/core/_migration"
-    sync
     ;;
 esac
 finish 0 "{\"guard\":\"$GUARD\"}"

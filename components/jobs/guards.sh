@@ -1,21 +1,33 @@
 # The two files that keep a server from starting on the wrong store of the volume of openbao-0:
-#   guard  at vault.db, is no database: a server on Raft ends at its start, until the data is there.
-#   lock   at core/_migration, is the fence: a server on the old file storage logs why it does not start.
-# A copy of each in $KEEP tells that it is ours.
+#   The guard, at vault.db, is not a database. A server on Raft exits at its start until the real store replaces the guard.
+#   The fence, at core/_migration, is the lock of `bao operator migrate`. A server on file storage logs its text and waits.
+# The markers $KEEP/guard and $KEEP/lock are copies of the two, which show that this program wrote them.
 
-put() { # name in /job, path: by rename, so that it is there whole or not at all
-  { mkdir -p "$KEEP" "${2%/*}" && cp "/job/$1" "$KEEP/$1" && cp "/job/$1" "$KEEP/$1.new" && mv -f "$KEEP/$1.new" "$2"; } 2> /dev/null ||
-    finish 24 '{"problem":"no-space"}'
-  # Not the whole disk: the node's other volumes may have gigabytes to write, and the server may be down.
-  sync "$KEEP/$1" "$2" "$KEEP" "${2%/*}" 2> /dev/null || sync
+# A server ignores an empty guard or fence. So each file is synced under another name first, and then renamed.
+put() { # name in /job, path
+  {
+    mkdir -p "$KEEP" "${2%/*}" && cp "/job/$1" "$KEEP/$1.copy" && cp "/job/$1" "$KEEP/$1.new" &&
+      flush "$KEEP/$1.copy" "$KEEP/$1.new" && mv -f "$KEEP/$1.copy" "$KEEP/$1" && flush "$KEEP" "$DATA" &&
+      mv -f "$KEEP/$1.new" "$2"
+  } 2> /dev/null || finish 24 '{"problem":"no-space"}'
+  flush "$KEEP" "${2%/*}"
 }
 
 lift() { # name, path
-  if cmp -s "$KEEP/$1" "$2"; then rm -f "$2"; fi
+  [ -e "$KEEP/$1" ] || return 0
+  if cmp -s "$KEEP/$1" "$2"; then rm -f "$2" && flush "${2%/*}"; fi
   rm -f "$KEEP/$1"
 }
 
-# The lock of a `bao operator migrate` that was killed stays: it keeps the server away, too.
+# The lock of a killed `bao operator migrate` stays, because it also keeps the server from starting. An empty file does not.
 fence() {
-  [ -e "$DATA/core/_migration" ] || put lock "$DATA/core/_migration"
+  [ -s "$DATA/core/_migration" ] || put lock "$DATA/core/_migration"
+}
+
+fenced() {
+  [ -s "$KEEP/lock" ] && cmp -s "$KEEP/lock" "$DATA/core/_migration"
+}
+
+guarded() {
+  cmp -s "$KEEP/guard" "$DATA/vault.db"
 }

@@ -2,6 +2,8 @@ import type { V1ContainerState, V1ContainerStateTerminated, V1Job, V1Pod } from 
 import { setTimeout as delay } from "node:timers/promises";
 import { isTransient, KubeError, type Bound, type KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
+import { setConfig, bao as baoCommand, kubectl } from "../config/commands";
+import type { Remedy, RemedyPart } from "../config/remedy";
 import { Refused, type StepContext } from "../run/step";
 import { podsPath } from "../cluster/paths";
 
@@ -25,14 +27,11 @@ export interface JobResult {
   readonly facts: Readonly<Record<string, unknown>>;
 }
 
-/**
- * Throws unless the script ended with 0. Each exit code from 20 to 29 has its text: the script refused before it
- * changed anything.
- */
-export function refuseOnCode(
-  result: JobResult,
-  texts: Readonly<Record<number, [text: string, hazard: string]>>,
-): void {
+/** The refusal for each exit code with which a script stops without having changed a store. */
+export type JobRefusals = Readonly<Record<number, readonly [text: string, hazard: string, remedy?: Remedy]>>;
+
+/** Throws unless the script ended with 0. */
+export function refuseOnCode(result: JobResult, texts: JobRefusals): void {
   if (result.exitCode === 0) return;
   const known = texts[result.exitCode];
   const facts = JSON.stringify(result.facts);
@@ -40,14 +39,15 @@ export function refuseOnCode(
     throw new Refused(
       `the Job was killed (exit code ${result.exitCode}: ${facts}), ${TOO_LITTLE_MEMORY}`,
       "F59",
+      ["Give it more memory:", setConfig({ "jobResources.limits.memory": "2Gi" })],
     );
-  if (known !== undefined) throw new Refused(`${known[0]} (${facts})`, known[1]);
+  if (known !== undefined) throw new Refused(`${known[0]} (${facts})`, known[1], known[2]);
   throw new Error(`the Job ended with exit code ${result.exitCode}: ${facts}`);
 }
 
 const TOO_LITTLE_MEMORY =
   "most likely because it needs more memory than its limit, which comes from openbao-migration:jobResources or else from a " +
-  "LimitRange of the namespace. Give it more, then run again: pulumi config set --path openbao-migration:jobResources.limits.memory 2Gi";
+  "LimitRange of the namespace";
 
 /** As a whole or in part. */
 function wasKilled({ exitCode, facts }: JobResult): boolean {
@@ -59,25 +59,44 @@ export function ranOutOfMemory(result: JobResult): boolean {
   return wasKilled(result) || result.facts["why"] === "no space left";
 }
 
+/** The refusal of a script that finds the lock of a storage migration that was killed. */
+export const MIGRATION_LOCK: JobRefusals[number] = [
+  "the file storage has a migration lock, because an earlier storage migration was killed. With the lock the server cannot start again, and the data cannot be moved",
+  "F17",
+  [
+    "Make sure that no storage migration is running. Then clear the lock, adding the -config flag that the killed command had:",
+    baoCommand("operator", "migrate", "-reset"),
+  ],
+];
+
 /** Text for the exit code with which a script says that its image lacks a tool. */
 export const MISSING_TOOL: [text: string, hazard: string] = [
   "the Job's image lacks the tool that is named here. Nothing was changed. Set openbao-migration:jobImage to an image that " +
-    "has it, such as quay.io/openbao/openbao with the server's version, then run again",
+    "has it, such as quay.io/openbao/openbao with the server's version",
   "I18",
 ];
 
 /** What `leftovers` of migrate.sh and the count of empty files find, and what to do about it. */
 export const DAMAGED =
-  "the file storage has empty or .temp files that a crash or a full disk has left, which the move would drop silently or stop " +
+  "the file storage has empty or .temp files that a crash, a power failure or a full disk has left, which the move would drop silently or stop " +
   "at. Such a file NAME.temp does not end with }, lies beside a file NAME, or lies in core, sys/expire or sys/token. Every other " +
   ".temp file is an entry, which is moved: leave it alone. If you can read a secret NAME.temp beside a secret NAME, store it under " +
-  "another name and delete it, because the next write of NAME would destroy it. Move the other damaged files off the volume, then run again. " +
-  "In the server's pod, this lists the files to look at: find /openbao/data/* -type f '(' -name '_*.temp' -o -name '_*' -size 0 ')'";
+  "another name and delete it, because the next write of NAME would destroy it. Move the other damaged files off the volume";
+
+/** How to find the files that DAMAGED describes. */
+export function listDamaged(release: string): readonly RemedyPart[] {
+  const tests = ["-type", "f", "(", "-name", "_*.temp", "-o", "-name", "_*", "-size", "0", ")"];
+  const outsideOwnFolder = ["-path", "/openbao/data/.*", "-prune", "-o"];
+  return [
+    "While the server runs, this command lists the files to check:",
+    kubectl(["exec", `${release}-0`, "--", "find", "/openbao/data", ...outsideOwnFolder, ...tests, "-print"]),
+  ];
+}
 
 /** Text for the exit code with which a script says that it may not enter a folder of the file storage. */
 export const CLOSED_FOLDER: [text: string, hazard: string] = [
   "the server's user may not enter a folder of the volume, because it belongs to another user. Nothing was changed. Make " +
-    "the server's user its owner, then run again",
+    "the server's user its owner",
   "F20",
 ];
 
@@ -223,14 +242,14 @@ export async function resultOf(
       throw new KubeError(`Job ${name} never ran before its deadline: ${why}`, 0, "Timeout");
     const said = conditions?.map((c) => `${c.reason}: ${c.message}`).join("; ") ?? "no condition";
     throw new Error(
-      `Job ${name} left no result (${said}). Run pulumi up again: it checks the volume and repeats what is missing`,
+      `Job ${name} left no result (${said}). The next run checks the volume and repeats what is missing`,
     );
   }
   const facts = factsOf(state.message);
   // Exit status 0 proves nothing: a script that was cut short gives it, too.
   if (facts === undefined && state.exitCode === 0) {
     throw new Error(
-      `Job ${name} ended with exit status 0, but its script did not get to its end, so its work does not count. Look at the Job's log, then run pulumi up again: it checks the volume and repeats what is missing [F16]`,
+      `Job ${name} ended with exit status 0, but its script did not get to its end, so its work does not count. Look at the Job's log. The next run checks the volume and repeats what is missing [F16]`,
     );
   }
   return {

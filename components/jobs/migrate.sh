@@ -1,4 +1,5 @@
-# What the scripts that read the file storage share: a view of file storage for `bao operator migrate`, and migrate itself.
+# Shared by the scripts that run `bao operator migrate`: a view of the file storage for it to read, and the calls themselves.
+# It writes only into the work folder. Of the markers in $KEEP it reads raft-tls, which trial.sh writes.
 
 # A folder of links to the entries of SOURCE. migrate can set its lock there, and entries can be left out or stand in for
 # others, while nobody writes to the source. By a read-only mount: migrate deletes the zero-byte entries that it meets,
@@ -93,6 +94,14 @@ tls_sums() { # folder of the file storage
 migrate() { # config, log: judged by its own words and by content, never by its exit status, which is 0 for a failure, too
   bao operator migrate -config="$1" -max-parallel=256 > "$2.out" 2> "$2" || true
   grep -q '^Success! All of the keys have been migrated' "$2.out"
+}
+
+# Copies the entries of a Raft store into $WORK/files, as file storage. The log is $WORK/files.log.
+raft_to_files() { # folder with a vault.db that may be changed
+  mkdir -p "$WORK/files"
+  printf 'storage_source "raft" {\n  path = "%s"\n  node_id = "copy"\n}\nstorage_destination "file" {\n  path = "%s"\n}\n' \
+    "$1" "$WORK/files" > "$WORK/files.hcl"
+  migrate "$WORK/files.hcl" "$WORK/files.log"
 }
 
 why() { # log: in fixed words, since migrate's own hold the path of an entry

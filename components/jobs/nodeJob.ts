@@ -31,6 +31,7 @@ import { meshWords, OUTSIDE_MESH } from "./serviceMesh";
 import { podsPath, secretsPath } from "../cluster/paths";
 import { until } from "../run/until";
 import { OUR_LABELS } from "../cluster/fieldOwners";
+import { withRemedy } from "../config/remedy";
 
 const MOUNT = { name: "bao", mountPath: "/bao" };
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -70,6 +71,8 @@ export interface NodeJob {
   readonly env?: Readonly<Record<string, string>>;
   /** Its pod is the server's pod, less what trialPod.ts takes away. @default it has only what its script needs */
   readonly trial?: TrialPod;
+  /** Takes the place of the server's image. @default the server's */
+  readonly serverImage?: string | undefined;
   /** It may talk to others, by a service mesh's proxy where the server has one. @default false */
   readonly network?: boolean;
   readonly timeoutSeconds: number;
@@ -89,7 +92,11 @@ const GONE_SECONDS = 120;
  */
 export function buildJob(statefulSet: V1StatefulSet, job: NodeJob, settings: JobSettings = {}): V1Job {
   const template = statefulSet.spec?.template.spec;
-  const server = serverContainer(template?.containers);
+  const rendered = serverContainer(template?.containers);
+  const server = rendered && {
+    ...rendered,
+    ...(job.serverImage !== undefined && { image: job.serverImage }),
+  };
   const volumes = job.volumes ?? ["data"];
   const pod = `${statefulSet.metadata?.name}-${job.ordinal ?? 0}`;
   const files = { ...ownScripts(job), ...job.files };
@@ -228,9 +235,9 @@ export async function endOfJob(
     { ...wait, what: `Job ${name} to end` },
   );
   if (job !== undefined && hasEnded(job)) return job;
-  throw new Error(
-    `Job ${name} was deleted by somebody else while it ran, so its work does not count. Find out who deletes ` +
-      `Jobs in namespace "${namespace}", then run pulumi up again: it waits for the Job's pods to end and starts the Job again [F17]`,
+  throw withRemedy(
+    new Error(`Job ${name} was deleted by somebody else while it ran, so its work does not count [F17]`),
+    `Find out who deletes Jobs in namespace "${namespace}", and stop that. The next run waits for the Job's pods to end, and starts a new Job.`,
   );
 }
 

@@ -1,16 +1,22 @@
 #!/bin/sh
-# Puts Raft's files aside on one volume of the server; deletes nothing but what a carry that was cut short has left.
-# Before: no server runs on the volume. /job/aside names the folder, /job/role is "first" (openbao-0) or "follower"; of the
-#         first, /job/source says what step set-aside found: "file", "raft" or "unknown".
-# After:  vault.db, raft/ and what the carry left lie in .openbao-raft-migration/rolled-back/<aside>. On the first
-#         volume the file storage is at the root, whole, equal to the manifest of the carry, and free of migrate's lock.
-#         With KEEP_WRITES it is the file storage of carryBack.sh instead, and the old one lies aside, too. Once that is begun,
-#         each run ends it, with or without KEEP_WRITES.
-# Prints no entry's name.
+# Moves Raft's files aside on one volume of the server, while no server runs on it. /job/aside names the folder for them,
+# $KEEP/rolled-back/NAME. /job/role is "first" (openbao-0) or "follower". /job/source is the storage type that step set-aside
+# found: "file", "raft" or "unknown". On a follower's volume, only step 4 has anything to do.
+#
+# 1. It compares the file storage with the manifest of the carry, and repairs damage (carriedFiles.sh).
+# 2. With KEEP_WRITES, carryBack.sh builds a new file storage from Raft, if a server has used the Raft store. Otherwise the
+#    old file storage will be used, and the script refuses if damage is left in it.
+# 3. If there is a new file storage, it is exchanged with the old one, folder by folder. Once the marker `returning` exists,
+#    every run completes this exchange, with or without KEEP_WRITES.
+# 4. It removes the guard, the fence and an unfinished copy, and renames Raft's files and the markers of the move into the folder.
+#
+# Markers in $KEEP that it reads and then moves aside: promoting and carried* (carry.sh), returning (carryBack.sh), fresh and
+# setting-aside (setOldRaftAside.sh). It removes guard, lock, incoming/, outgoing/, outgoing.folders and file-tables/.
+# It never prints the name of an entry.
 set -eu
 . /job/prelude.sh
 
-require_tools 29 basename cat cmp cut find id mkdir mv rm rmdir sha256sum sort stat sync xargs
+require_tools 29 awk basename cat cmp cp cut df find grep id mkdir mv rm rmdir sha256sum sort stat sync tail wc xargs
 
 ASIDE=$KEEP/rolled-back/$(cat /job/aside)
 ROLE=$(cat /job/role)
@@ -62,9 +68,25 @@ exchange_folder() { # name
   done
 }
 
+# Sets $files_are as compare_files does, or to "unknown" if the volume has no Raft store that the carry made from these files.
+check_files() {
+  manifest "$DATA" "$WORK/source.manifest"
+  store=$DATA/vault.db
+  [ ! -f "$ASIDE/vault.db" ] || store=$ASIDE/vault.db
+  # After step set-aside, both the store at the root and the fence belong to another data path.
+  if [ -f "$KEEP/carried" ] && [ -f "$store" ] && ! guarded && [ ! -f "$KEEP/fresh" ] && [ ! -f "$KEEP/setting-aside" ]; then
+    repair_files "$store"
+  fi
+}
+
 digest=none
+files_are=unknown
+facts=
 stray=
 if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning" ]; then
+  . /job/migrate.sh
+  . /job/guards.sh
+  . /job/carriedFiles.sh
   [ -f "$DATA/core/_keyring" ] || finish 22 '{"problem":"no-keyring"}'
   # Step set-aside was here. What lies in its folder was the source, and file storage beside it is older, unless the source
   # is known to have been on that: then it is what a carry or somebody else had left.
@@ -74,22 +96,33 @@ if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning
       stray=old-raft
     fi
   fi
+  complete_promotion
+  repair_from_incoming
   if [ -f "$KEEP/carried.manifest" ]; then
-    manifest "$DATA" "$WORK/source.manifest"
-    # What the old server took after the carry is in no other place and stays; only when Raft was live, too, is either lost.
-    # vault.db goes first: where it is gone, or aside, a killed try has been past this.
-    cmp -s "$WORK/source.manifest" "$KEEP/carried.manifest" || [ ! -e "$DATA/vault.db" ] || [ -e "$ASIDE/vault.db" ] ||
-      sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 ||
+    check_files
+    # Refuse only if both stores have writes. Raft has none if its vault.db is still the guard, or is as the carry left it.
+    # If vault.db is gone, or is aside already, an earlier try has passed this check.
+    [ "$files_are" = damaged ] || cmp -s "$WORK/source.manifest" "$KEEP/carried.manifest" ||
+      [ ! -e "$DATA/vault.db" ] || [ -e "$ASIDE/vault.db" ] || guarded || sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 ||
       finish 27 '{"problem":"both-have-been-live"}'
     digest=$(sha256sum < "$WORK/source.manifest" | cut -d' ' -f1)
   fi
   [ -z "${KEEP_WRITES:-}" ] || . /job/carryBack.sh
+  if [ ! -f "$KEEP/returning" ]; then
+    [ "$files_are" != damaged ] || refuse_damaged
+    facts=$(repair_facts)
+    # These have no copy to be restored from: the power failed before a carry had read them. The server can start all the same.
+    [ "$files_are" = intact ] || empty=$(($(cd "$DATA" && entries . | while IFS= read -r name; do
+      find "$name" -type f -name '_*' ! -name '*.temp' ! -path 'core/_migration' -size 0 2> /dev/null
+    done | wc -l)))
+    [ "${empty:-0}" -eq 0 ] || facts="$facts,\"emptyEntries\":$empty"
+  fi
 fi
 
 if [ -f "$KEEP/returning" ]; then
   for name in vault.db raft node-id; do aside "$DATA/$name"; done
   exchange
-  sync "$DATA" "$ASIDE" "$ASIDE/file-storage" 2> /dev/null || sync
+  flush "$DATA" "$ASIDE" "$ASIDE/file-storage" "$KEEP/rolled-back" "$KEEP/outgoing"
   aside "$KEEP/returning"
 fi
 
@@ -107,9 +140,8 @@ if [ "$ROLE" = first ]; then
   # Of the marks of step set-aside a later one would think that what lies here by then is its own.
   for name in promoting carried.partial carried carried.sum carried.manifest carried.raft fresh setting-aside $stray; do aside "$KEEP/$name"; done
 fi
-# Not the whole disk: the node's other volumes may have gigabytes to write, and the server is down.
-sync "$DATA" "$ASIDE" "$KEEP" 2> /dev/null || sync
-[ "$ROLE" != first ] || sync "$DATA/core" 2> /dev/null || sync
+flush "$DATA" "$ASIDE" "$KEEP/rolled-back" "$KEEP"
+[ "$ROLE" != first ] || flush "$DATA/core"
 kept=
 [ ! -f "$ASIDE/returning" ] || read -r kept < "$ASIDE/returning"
-finish 0 "{\"aside\":\"$(basename "$ASIDE")\",\"moved\":$moved,\"manifest\":\"$digest\"${kept:+,\"kept\":$kept}}"
+finish 0 "{\"aside\":\"$(basename "$ASIDE")\",\"moved\":$moved,\"manifest\":\"$digest\"${kept:+,\"kept\":$kept}$facts}"

@@ -1,8 +1,12 @@
 #!/bin/sh
-# Moves an old Raft store aside on the volume of openbao-0, so that a server starts on an empty one beside it.
-# Before: no server runs. MIGRATION is the id of this migration. With LOOK_ONLY a server may run, and only tools are looked for.
-# After:  .openbao-raft-migration/old-raft holds what was Raft's, whole; the root holds no Raft state. Nothing is deleted;
-#         file storage at the root stays, and is fenced. The file "fresh" says by whose hand, and how many files lie there.
+# Moves an old Raft store aside on the volume of openbao-0, so that the next server starts on an empty one. No server may run.
+# It fences a file storage that is at the root, and renames Raft's files into $KEEP/old-raft. It deletes nothing.
+# MIGRATION is the id of this migration. With LOOK_ONLY it only checks the image's tools, and a server may run.
+#
+# Markers in $KEEP that it reads and writes, in this order:
+#   setting-aside  The renames have begun, so old-raft/ belongs to this migration. It is removed at the end.
+#   lock           A copy of the fence (guards.sh).
+#   fresh          The renames are complete. It contains the id of the migration and the number of files in old-raft/.
 set -eu
 . /job/prelude.sh
 : "${MIGRATION:?}"
@@ -13,6 +17,8 @@ require_tools 29 awk cmp cp find mkdir mv rm sleep stat sync wc
 [ -z "${LOOK_ONLY:-}" ] || finish 0 '{"tools":"all"}'
 . /job/guards.sh
 
+# Earlier releases did not sync this marker, so a power failure at the end of their run can have left it empty.
+if [ -f "$KEEP/fresh" ] && [ ! -s "$KEEP/fresh" ] && [ -d "$OLD" ]; then mv -f "$KEEP/fresh" "$KEEP/setting-aside"; fi
 if [ -f "$KEEP/fresh" ]; then
   by= files=
   read -r by files < "$KEEP/fresh" || :
@@ -50,7 +56,9 @@ kept=$(find "$OLD" -type f | wc -l)
 # Not %d, which ends at 2 GiB in busybox.
 bytes=$(find "$OLD" -type f -exec stat -c '%s' '{}' + | awk '{ n += $1 } END { printf "%.0f", n }')
 printf '%s %d\n' "$MIGRATION" "$kept" > "$KEEP/fresh.new"
+flush "$KEEP/fresh.new"
 mv "$KEEP/fresh.new" "$KEEP/fresh"
+flush "$KEEP"
 rm -f "$KEEP/setting-aside"
 sync
 finish 0 "{\"moved\":$moved,\"files\":$kept,\"bytes\":$bytes}"

@@ -100,10 +100,22 @@ export function trialBackJob(...args: Parameters<typeof trialJob>): NodeJob {
 /** It has the trial's name and label, by which users let a copy reach its seal. Its store lies on the node's disk. */
 export function drillJob(
   bounds: Parameters<typeof trialJob>[0],
-  { ordinal, ...rest }: Parameters<typeof trialJob>[1] & Pick<NodeJob, "ordinal">,
+  {
+    ordinal,
+    serverImage,
+    ...rest
+  }: Parameters<typeof trialJob>[1] & Pick<NodeJob, "ordinal" | "serverImage">,
 ): NodeJob {
   const { sourceAt: _source, ...job } = trialJob(bounds, rest);
-  return { ...job, script: "drill.sh", reads: ["serve.sh"], ordinal, readOnly: true, memory: false };
+  return {
+    ...job,
+    script: "drill.sh",
+    reads: ["serve.sh"],
+    ordinal,
+    serverImage,
+    readOnly: true,
+    memory: false,
+  };
 }
 
 /** The store on which no server may start; "none" lifts the guards of both. */
@@ -157,8 +169,8 @@ export function carryJob(
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    reads: ["migrate.sh", "guards.sh"],
-    files: { ...files, lock: FENCE },
+    reads: ["migrate.sh", "guards.sh", "carriedFiles.sh"],
+    files: { ...files, guard: NO_DATABASE, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },
     timeoutSeconds: copyTimeoutSeconds,
@@ -181,7 +193,7 @@ export function carryAheadJob(carry: NodeJob): NodeJob {
 /** @param aside the Job that sets Raft's files aside: it first carries their entries back into a new file storage */
 export function carryBackJob(aside: NodeJob, memory: boolean): NodeJob {
   const env = { KEEP_WRITES: "yes", ...(memory && FEWER_COLLECTIONS) };
-  return { ...aside, reads: ["carryBack.sh", "fromRaft.sh", "migrate.sh"], env, memory };
+  return { ...aside, reads: [...(aside.reads ?? []), "carryBack.sh", "fromRaft.sh"], env, memory };
 }
 
 /** Name of that Job, and the label `app` of its pod. */

@@ -1,14 +1,18 @@
 #!/bin/sh
-# Tries the move on a copy of the file storage: carries it to Raft in the work folder, and lets a server open it twice.
-# Before: /openbao/data is the file storage. The real server may run.
-# After:  it is untouched. .openbao-raft-migration/tables holds the mount tables as the second start has left them,
-#         still encrypted, where a namespace has tables of its own. Beside it, raft-tls is the TLS keyring that the server has
-#         made for Raft, encrypted too.
-# The caller opens the server each time that the log says "@start N", and ends that start by sealing it after "@open N".
-# With TRIAL_ON=file nothing is carried: the server opens the copy once, as file storage.
-# It changes nothing outside: the server listens on loopback; the leases of secrets engines, which it would revoke at real
-# databases, are left out, and so are the audit devices and the data of all mounts but those that /job/quiet names.
-# The log has no entry's name.
+# Tries the migration on a copy of the file storage, while the real server may be running. It does not change the source.
+#
+# It migrates the copy to Raft in the work folder, and starts a server on it twice. The caller unseals that server each time
+# the log says "@start N", and seals it after "@open N" to end that start. With TRIAL_ON=file nothing is migrated, and the
+# server starts once on the copy as file storage.
+#
+# The server must not act outside the pod. It listens on loopback, and the copy lacks the leases of secrets engines (which it
+# would revoke at real databases), the audit devices, and the data of all mounts but those that /job/quiet lists.
+#
+# Markers in $KEEP that it writes for carry.sh. Their content is still encrypted:
+#   tables/                 The mount tables after the second start, if a namespace has its own.
+#   tables.replaced         The SHA-256 and path of the tables that those replace. It is written once tables/ is on the disk.
+#   raft-tls, raft-tls.sum  The TLS keyring that the server made for Raft, and the checksums that show whether it is usable.
+# The copy, trial/, is removed at the end. The log never contains the name of an entry.
 set -eu
 . /job/prelude.sh
 # The same volume, which nobody can write to here.
@@ -61,7 +65,7 @@ served=$(date +%s)
 
 # --- keep the mount tables, where a namespace has some of its own ---
 kept=0
-rm -rf "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/tables.replaced" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
+rm -rf "$KEEP/tables.replaced" "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
 tables "$COPY" > "$WORK/tables"
 if grep -q '  namespaces/' "$WORK/tables"; then
   migrate /job/back.hcl "$WORK/back.log" || finish 31 "{\"problem\":\"tables-not-read\",\"why\":\"$(why "$WORK/back.log")\"}"
@@ -70,10 +74,11 @@ if grep -q '  namespaces/' "$WORK/tables"; then
       [ ! -d "$folder/$name" ] || { mkdir -p "$KEEP/tables.partial/$folder" && cp -R "$folder/$name" "$KEEP/tables.partial/$folder/"; }
     done
   done) || finish 24 '{"problem":"no-space"}'
-  cp "$WORK/tables" "$KEEP/tables.replaced"
+  flush_volume
   mv "$KEEP/tables.partial" "$KEEP/tables"
+  cp "$WORK/tables" "$KEEP/tables.replaced"
+  flush "$KEEP/tables.replaced" "$KEEP"
   kept=$(cd "$KEEP/tables" && find . -type f | wc -l)
-  sync
 else
   # Only core/raft is wanted: migrate goes by the alphabet, and ends at the first folder that it cannot make.
   for name in logical sys; do : > "$WORK/back/$name"; done

@@ -1,10 +1,14 @@
 #!/bin/sh
-# Tries the way back on a copy of the Raft store, and makes the mount tables that file storage needs.
-# Before: /openbao/data has the Raft store. With COPY_OF=snapshot it may be in use: the caller sends a snapshot of it to the
-#         empty server of start 0, which has keys of its own and so cannot open it. Otherwise no server runs on it.
-# After:  it is untouched. .openbao-raft-migration/file-tables holds the tables, still encrypted.
-# Start 1 is on Raft, where the caller joins the tables. Starts 2 and 3 are on file storage. All three are shut in as in trial.sh.
-# The log has no entry's name.
+# Tries the rollback to file storage on a copy of the Raft store, and makes the mount tables that file storage needs.
+#
+# With COPY_OF=snapshot the store may be in use: the caller sends a snapshot of it to the empty server of start 0, which has
+# other keys and cannot unseal it. Otherwise no server runs, and vault.db is copied. Start 1 is on Raft, where the caller joins
+# the mount tables. Starts 2 and 3 are on file storage. All three servers are isolated as in trial.sh.
+#
+# Markers in $KEEP that it writes for carryBack.sh:
+#   file-tables/files/    The mount tables for file storage, still encrypted.
+#   file-tables/replaced  The SHA-256 and path of Raft's tables that those replace. It is written once files/ is on the disk.
+# The log never contains the name of an entry.
 set -eu
 . /job/prelude.sh
 
@@ -51,7 +55,8 @@ serve 3
 tell
 
 # --- keep the tables; the list goes last, since it says that they are whole ---
-rm -rf "$TABLES"
-{ mkdir -p "$TABLES" && cp -R "$WORK/tables" "$TABLES/files" && sync && cp "$WORK/replaced" "$TABLES/replaced"; } 2> /dev/null ||
+rm -rf "$TABLES/replaced" "$TABLES"
+{ mkdir -p "$TABLES" && cp -R "$WORK/tables" "$TABLES/files" && flush_volume && cp "$WORK/replaced" "$TABLES/replaced"; } 2> /dev/null ||
   finish 24 '{"problem":"no-space"}'
+flush "$TABLES/replaced" "$TABLES"
 finish 0 "{\"entries\":$copied,\"tables\":$(find "$TABLES/files" -type f | wc -l)}"

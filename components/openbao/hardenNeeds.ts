@@ -4,6 +4,8 @@ import { clean } from "../cluster/text";
 import { listNamespaces } from "./namespaces";
 import type { OpenBao } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
+import { setConfig, docsPath, bao as baoCommand } from "../config/commands";
+import type { Remedy, RemedyPart } from "../config/remedy";
 
 /** A rule of a policy, and the path on which it shows. */
 export interface Need {
@@ -37,9 +39,15 @@ export function isMet({ capabilities }: Need, held: readonly string[]): boolean 
   return held.includes("root") || capabilities.every((one) => held.includes(one));
 }
 
-export function howToAllow({ rule, capabilities }: Need): string {
+/** How the program's token gets a permission that it lacks. */
+export function allowRemedy({ rule, capabilities }: Need): readonly RemedyPart[] {
   const list = capabilities.map((one) => `"${one}"`).join(", ");
-  return `add path "${rule}" { capabilities = [${list}] } to the token's policy; docs/openbao-policy.hcl has it: bao policy write raft-migration docs/openbao-policy.hcl`;
+  return [
+    "Add this rule to the token's policy:",
+    { snippet: [`path "${rule}" { capabilities = [${list}] }`] },
+    "The policy in the manual contains it. To install that policy:",
+    baoCommand("policy", "write", "raft-migration", docsPath("openbao-policy.hcl")),
+  ];
 }
 
 export async function mayDo(bao: OpenBao, token: string, need: Need): Promise<boolean> {
@@ -52,9 +60,11 @@ export async function mayDo(bao: OpenBao, token: string, need: Need): Promise<bo
   return isMet(need, textsAt(reply.body, "data", need.path));
 }
 
-export const LEASES_REMEDY =
-  "OpenBao does not tell which token a lease belongs to. Give whatever reads credentials with the root token a token of its own, and let it read new ones. " +
-  "If nothing that is in use came from the root token, type pulumi config set --path openbao-migration:harden.rootLeases revoke. Leases of other tokens stay";
+export const LEASES_REMEDY: Remedy = [
+  "OpenBao does not report which token a lease belongs to. Give each client that reads credentials with the root token a token of its own, and let it read new credentials. " +
+    "If nothing that is in use came from the root token, allow its leases to be revoked. The leases of other tokens stay:",
+  setConfig({ "harden.rootLeases": "revoke" }),
+];
 
 /** Folders that are listed of one mount. */
 const MAX_FOLDERS = 50;

@@ -78,12 +78,13 @@ export async function sealStatus(bao: OpenBao): Promise<SealStatus> {
 
 /**
  * While a cluster changes its seal, a node with another one than the store has serves, and answers 500 to sys/seal-status and
- * sys/health (seen with 2.5 and 2.6). @returns the type that it was started with; undefined for any other reply
+ * sys/health (2.5 and later). A node with a Shamir seal says "expected" for "loaded".
+ * @returns the type that it was started with; undefined for any other reply
  */
 function loadedSeal({ status, body }: OpenBaoReply): string | undefined {
   const errors = record(body)["errors"];
   const said = status === 500 && Array.isArray(errors) ? String(errors[0]) : "";
-  return /^barrier seal type of "[^"]+" does not match loaded type of "([^"]+)"/.exec(said)?.[1];
+  return /^barrier seal type of "[^"]+" does not match (?:loaded|expected) type of "([^"]+)"/.exec(said)?.[1];
 }
 
 /** What such a node does not say itself. Only one of several is ever in between, and these are on Raft. */
@@ -183,6 +184,15 @@ async function failedHealth(bao: OpenBao): Promise<number> {
 export async function isLeader(bao: OpenBao): Promise<boolean> {
   const reply = await leaderReply(bao);
   return reply.status === 200 && record(reply.body)["is_self"] === true;
+}
+
+/** The last index of the Raft log that the node has applied to its store; undefined while it is sealed. */
+export async function appliedIndex(bao: OpenBao): Promise<number | undefined> {
+  const reply = await leaderReply(bao);
+  if (reply.status === 503) return undefined;
+  if (reply.status !== 200) throw unexpected(bao, "its Raft index", reply);
+  // OpenBao omits the field when it is 0.
+  return Number(record(reply.body)["raft_applied_index"] ?? 0);
 }
 
 function leaderReply(bao: OpenBao): Promise<OpenBaoReply> {

@@ -42,10 +42,7 @@ export interface Mount {
   readonly path: string;
   /** Where its data lies in the storage, without a slash at its end. */
   readonly storage: string;
-  readonly table: "mounts" | "auth";
   readonly type: string;
-  /** It runs in the server's own binary, and not from a plugin's file. */
-  readonly isBuiltIn: boolean;
   /** It does nothing outside by itself. */
   readonly isQuiet: boolean;
 }
@@ -58,13 +55,11 @@ export async function listMounts(bao: OpenBao, token: string): Promise<Mount[]> 
       const reply = await bao.request("GET", `/v1/sys/${table}`, { token, namespace });
       if (reply.status !== 200) throw unexpected(bao, "the list of mounts", reply);
       for (const [path, about] of Object.entries(record(record(reply.body)["data"]))) {
-        const { type, uuid, running_sha256: binary } = record(about);
+        const { type, uuid } = record(about);
         mounts.push({
           path: namespace + prefix + path,
           storage: `${storage}${folder}/${String(uuid)}`,
-          table,
           type: String(type),
-          isBuiltIn: !binary,
           // Inside a namespace the types of the built-in mounts carry a prefix.
           isQuiet: types.includes(String(type).replace(/^ns_/, "")),
         });

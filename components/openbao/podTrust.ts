@@ -36,13 +36,18 @@ export function podTrust(
   };
 }
 
-/** @throws Error when the Secret or its key is absent, or holds no certificate. */
+/** The Secret that the config names has no certificate under the configured key. */
+export class NoCaCertificate extends Error {
+  override readonly name = "NoCaCertificate";
+}
+
+/** @throws KubeError if the Secret cannot be read; NoCaCertificate if it has no certificate. */
 async function readCa(kube: KubeClient, namespace: string, tls: TlsConfig): Promise<string> {
   type Secret = KubeObject & { data?: Record<string, string> };
   const secret = await kube.get<Secret>(`/api/v1/namespaces/${namespace}/secrets/${tls.caSecret}`);
   const text = Buffer.from(secret.data?.[tls.caKey] ?? "", "base64").toString("utf8");
   if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
-  throw new Error(
+  throw new NoCaCertificate(
     `key "${tls.caKey}" of Secret ${namespace}/${tls.caSecret} holds no certificate, expected the CA of the listener as PEM; set "openbao-migration:tls" [F61]`,
   );
 }

@@ -1,11 +1,14 @@
 // Autopilot makes a voter of each member that it has heard from for ten seconds, even if that member has died since. It spares
-// the ids that `sys/storage/raft/demote` has named, and such an id can be named before its node joins.
+// the ids that `sys/storage/raft/demote` has named. Up to OpenBao 2.6.2 an id can be named before its node joins. Later
+// versions accept only the id of a member.
 import { at, booleanAt, textsAt } from "../cluster/fields";
 import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
 
 /** A token needs "update" on each, to keep a follower from voting and to take it out. */
 export const VOTE_PATHS = ["demote", "promote", "remove-peer"].map((verb) => `sys/storage/raft/${verb}`);
+
+const NO_MEMBER = "not found in raft configuration";
 
 /** The paths of `VOTE_PATHS` that a token with these capabilities may not use. */
 export function missingVotePaths(held: (path: string) => readonly string[]): string[] {
@@ -19,7 +22,16 @@ export async function mayHoldVotes(bao: OpenBao, token: string): Promise<boolean
   return missingVotePaths((path) => textsAt(reply.body, "data", path)).length === 0;
 }
 
-/** Keeps a node from voting. @returns true if it was held already; only that answer shows that the mark is stored */
+/** Whether the server marks only members. It is asked to remove the mark of an id that no node has, which changes nothing. */
+export async function marksOnlyMembers(bao: OpenBao, token: string): Promise<boolean> {
+  const reply = await write(bao, token, "promote", "openbao-raft-migration-no-such-node");
+  return textsAt(reply.body, "errors").some((one) => one.includes(NO_MEMBER));
+}
+
+/**
+ * Keeps a node from voting.
+ * @returns true if there was nothing to write: the mark is stored already, or the server cannot mark a node that is no member
+ */
 export function holdVote(bao: OpenBao, token: string, nodeId: string): Promise<boolean> {
   return wasSoAlready(bao, token, "demote", nodeId, "already a non-voter");
 }
@@ -54,7 +66,8 @@ async function wasSoAlready(
 ): Promise<boolean> {
   const reply = await write(bao, token, verb, nodeId);
   if (reply.status < 300) return false;
-  if (textsAt(reply.body, "errors").some((one) => one.includes(words))) return true;
+  if (textsAt(reply.body, "errors").some((one) => one.includes(words) || one.includes(NO_MEMBER)))
+    return true;
   throw unexpected(bao, verb, reply);
 }
 

@@ -3,6 +3,7 @@ import { readRelease } from "./releaseReader";
 import { isPaused } from "./pause/pauseRecord";
 import { Refused, type StepContext } from "../run/step";
 import { APPLYING_ANNOTATION, helmReleaseOf, type HelmRelease } from "./helmRelease";
+import { kubectl } from "../config/commands";
 
 /**
  * Has the release's values applied once, by whoever delivers it, and waits until `missing` finds nothing missing in the
@@ -17,9 +18,16 @@ export async function applyRelease(
   if (!isPaused(await readRelease(ctx.kube, ctx.input))) {
     const { namespace, name } = helmReleaseOf(ctx.input);
     throw new Refused(
-      `somebody resumed the HelmRelease while this program worked on it, and Flux may undo that. ` +
-        `Type flux suspend helmrelease ${name} -n ${namespace}, then run pulumi up again`,
+      "somebody resumed the release while this program was changing it, so the change may be undone",
       "F53",
+      deliveryOf(ctx.input).hasHelmRelease
+        ? [
+            "Suspend the HelmRelease again:",
+            kubectl(["patch", "helmrelease", name, "--type=merge", "-p", '{"spec":{"suspend":true}}'], {
+              namespace,
+            }),
+          ]
+        : [],
     );
   }
 }
@@ -29,8 +37,8 @@ export async function applyRelease(
  * @throws Refused when whoever applies the chart could not do it now (F54)
  */
 export async function refuseObstacle(ctx: StepContext): Promise<void> {
-  const why = await deliveryOf(ctx.input).obstacle(ctx);
-  if (why !== undefined) throw new Refused(why, "F54");
+  const obstacle = await deliveryOf(ctx.input).obstacle(ctx);
+  if (obstacle !== undefined) throw new Refused(obstacle.why, "F54", obstacle.remedy);
 }
 
 /** True when a run has died while it let Flux apply the HelmRelease: Flux still may. */

@@ -1,5 +1,5 @@
 import type { PauseRecord } from "./pause/pauseRecord";
-import type { StepContext } from "../run/step";
+import type { StepContext, Obstacle } from "../run/step";
 import type { DeliveryFacts } from "./deliveryFacts";
 import type { HelmRelease } from "./helmRelease";
 
@@ -8,7 +8,7 @@ export interface Delivery extends DeliveryFacts {
   /** True when `pause` has nothing left to do on a release that carries its marks. */
   isHeld(release: HelmRelease): boolean;
   /** Why the chart could not be applied now, in words; undefined when nothing speaks against it. Only looks. */
-  obstacle(ctx: StepContext): Promise<string | undefined>;
+  obstacle(ctx: StepContext): Promise<Obstacle | undefined>;
   /** Proves the same before the pause, while the server runs. @throws Refused when it could not be applied (F54) */
   prove(ctx: StepContext): Promise<void>;
   /** Holds the release, marks it as held by this program, and records its old values. */

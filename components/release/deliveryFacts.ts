@@ -1,5 +1,7 @@
 import type { KubeClient } from "../cluster/kubeClient";
 import type { Right } from "../cluster/right";
+import { setConfig } from "../config/commands";
+import type { Remedy } from "../config/remedy";
 import type { HelmRelease, ReleaseName } from "./helmRelease";
 
 /** What can be asked of whoever applies the chart without a step at work; what steps have them do is `Delivery`. */
@@ -8,6 +10,8 @@ export interface DeliveryFacts {
   readonly who: string;
   /** In messages: what the release is. */
   readonly kind: string;
+  /** In remedies: the sentence that follows a change to the values. */
+  readonly applyValues: string;
   /** What the evidence of a rehearsal says besides the data path: it says nothing about another delivery. */
   readonly rehearsedAs: string;
   /** Flux's HelmRelease asks for the values, and says what became of them. */
@@ -40,8 +44,8 @@ export interface DeliveryFacts {
   isApplied(release: HelmRelease): boolean;
   /** Whether the one that applies the chart here is this one. @param hasBegun a move is under way, which has to end as it began */
   fits(seen: SeenDelivery, name: ReleaseName, hasBegun?: boolean): Fit;
-  /** Command that has the values applied once more. */
-  reapply(name: ReleaseName): string;
+  /** How the user has the values applied once more. */
+  reapply(name: ReleaseName): Remedy;
 }
 
 export interface PatchedObject {
@@ -67,15 +71,26 @@ export interface Fit {
   readonly fits: boolean | undefined;
   /** What was found, in words. */
   readonly found: string;
-  readonly remedy?: string;
+  readonly remedy?: Remedy;
 }
 
 /** Another tool applies the chart. */
 export function appliedBy(tool: string): Fit {
   return {
     fits: false,
-    found: `${tool} applies the chart: set openbao-migration:delivery to external`,
-    remedy:
-      "pulumi config set openbao-migration:delivery external. The program then shows the values, and you give them to that tool",
+    found: `${tool} applies the chart`,
+    remedy: [
+      "Set the delivery to external. The program then shows the values, and you give them to that tool:",
+      setConfig({ delivery: "external" }),
+    ],
+  };
+}
+
+/** Flux applies the chart. @param helmRelease as namespace/name */
+export function appliedByFlux(helmRelease: string): Fit {
+  return {
+    fits: false,
+    found: `HelmRelease ${helmRelease} installs the server`,
+    remedy: ["Set the delivery to flux:", setConfig({ delivery: "flux" })],
   };
 }

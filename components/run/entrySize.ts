@@ -26,7 +26,7 @@ export function largestFile(journal: readonly JournalEntry[]): number {
 
 /** What a step refuses with when the planned server config takes less than the largest entry needs (hazard I13). */
 export function limitTooLow(needed: number, planned: number): string {
-  return `the largest entry needs max_entry_size ${needed}, the planned server config has ${planned}. Run \`pulumi up\` again: the size is known now and goes into both`;
+  return `the largest entry needs max_entry_size ${needed}, but the planned server config has ${planned}. The size is known now, so the next run will plan with it`;
 }
 
 /** The setting for the server config; none if the server's own limit is enough. */

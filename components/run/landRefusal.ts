@@ -1,3 +1,5 @@
+import { withRemedy, type Remedy } from "../config/remedy";
+
 /** The checkout is not in a shape that can be landed in; says what is wrong, what comes of it, and what to do. */
 export class LandRefusal extends Error {
   override readonly name = "LandRefusal";
@@ -6,10 +8,11 @@ export class LandRefusal extends Error {
 /**
  * @param where file and line, or the checkout.
  * @param wrong what is wrong and what would come of it: whole sentences, but for the last full stop.
- * @param fix what to do, with the command or the lines to type.
+ * @param fix what to do, without the last full stop. It has to be enough by itself: some screens show only the message.
+ * @param commands the commands for that, each after a sentence that introduces it
  */
-export function refusal(where: string, wrong: string, fix: string): LandRefusal {
-  return new LandRefusal(`${where}: ${wrong}. ${fix}`);
+export function refusal(where: string, wrong: string, fix: string, commands: Remedy = []): LandRefusal {
+  return withRemedy(new LandRefusal(`${where}: ${wrong}. ${fix}`), commands);
 }
 
 export function noFile(file: string): LandRefusal {

@@ -9,6 +9,8 @@ import {
 import type { MigrationConfig } from "../config/configSchema";
 import type { DataPath } from "../config/dataPath";
 import type { WayBack } from "../config/wayBack";
+import { docsPath, rollback } from "../config/commands";
+import type { Obstacle } from "./step";
 
 /**
  * "now": it has changed nothing. "when-serving": it has stopped the server and moved no file, so Raft can serve again.
@@ -133,15 +135,21 @@ export function isInOutage(entries: readonly JournalEntry[]): boolean {
 }
 
 /** Why this way cannot end the rollback that another way has begun; undefined if it can. */
-export function otherWayRefusal(entries: readonly JournalEntry[], way: WayBack): string | undefined {
+export function otherWayRefusal(entries: readonly JournalEntry[], way: WayBack): Obstacle | undefined {
   const acts = lastingActs(entries);
   const swap = acts.find(isEntryOf("rollback-swap"));
   if (way === "keep-writes" && swap !== undefined && swap.observed.keepsWrites !== true)
-    return "a rollback that discards the writes on Raft has begun to move files. Let it end: npm run rollback -- STACK --discard-writes";
+    return {
+      why: "a rollback that discards the writes on Raft has already begun to move files",
+      remedy: ["It has to be finished in that mode:", rollback("discard-writes")],
+    };
   const asked = entries.some(isEntryOf("rollback-ask-values", "act"));
   if (way !== "one-node" || (swap === undefined && !asked)) return undefined;
-  const flag = wayUnderWay(entries) === "discard-writes" ? " --discard-writes" : "";
-  return `a rollback to file storage has gone too far to stay on Raft. Let it end: npm run rollback -- STACK${flag}`;
+  const mode = wayUnderWay(entries) === "discard-writes" ? "discard-writes" : "keep-writes";
+  return {
+    why: "a rollback to file storage has gone too far to stay on Raft",
+    remedy: ["Finish that rollback:", rollback(mode)],
+  };
 }
 
 /** The way by which the last try of the present rollback went. */
@@ -157,10 +165,6 @@ export function ageWords(time: string | undefined, now: Date): string {
   const age = minutes < 120 ? `${Math.round(minutes)} minutes` : `${(minutes / 60).toFixed(1)} hours`;
   return `${time}, ${age} ago`;
 }
-
-/** What to do where a way back that keeps the writes finds no leader. */
-export const NEEDS_LEADER =
-  "Only a leader knows which volume has every write: scale the StatefulSet to the replicas it had, and unseal the servers. If Raft is beyond repair, this gives up its writes: npm run rollback -- STACK --discard-writes";
 
 /** Of the key Secret, before a rollback stops the server. */
 export const OTHER_KEY =
@@ -181,8 +185,7 @@ export function pathRefusal(
 }
 
 /** Holds for every source, and makes clear that the old store still exists. */
-const OTHER_PATH =
-  'rollback: true works only for a move from file storage, with the same carry in the config as for the move. The old store is still complete on the volume of the first server: file storage at its root, a Raft store in .openbao-raft-migration/old-raft (with carry none it never moved). Do not delete it; docs/data-paths.md, "Going back", has the way by hand';
+const OTHER_PATH = `a rollback works only for a move from file storage, with the same carry in the config as for the move. The old store is still complete on the volume of the first server: file storage at its root, a Raft store in .openbao-raft-migration/old-raft (with carry none it never moved). Do not delete it. ${docsPath("data-paths.md#going-back")} describes how to roll back by hand`;
 
 /** What to do where Raft serves, and neither a pause nor the journal tells of a move by carry migrate. */
 export const ALREADY_MOVED =

@@ -2,7 +2,7 @@ import { isEntryOf, type JournalEntry } from "../cluster/journal";
 
 /** Refusal of rollbackAside.sh and wipeFresh.sh, which move files by rename and need room for one folder. */
 export const VOLUME_FULL: [text: string, hazard: string] = [
-  "no folder can be made on the volume, because it is full or read-only. Enlarge it, or remove files that are not OpenBao's, then run again",
+  "no folder can be made on the volume, because it is full or read-only. Enlarge it, or remove files that are not OpenBao's",
   "F33",
 ];
 
@@ -11,7 +11,7 @@ export const VOLUME_FULL: [text: string, hazard: string] = [
  * node.
  */
 export const SERVER_RUNS: [text: string, hazard: string] = [
-  "somebody has started the server, so the store is in use and cannot be moved. Nothing was changed. Run again",
+  "somebody has started the server, so the store is in use and cannot be moved. Nothing was changed",
   "F22",
 ];
 

@@ -1,3 +1,4 @@
+import type { Place } from "../config/commands";
 import type { Journal } from "../cluster/journal";
 import type { DataPath } from "../config/dataPath";
 import type { Facts } from "../cluster/stepFacts";
@@ -6,6 +7,8 @@ import type { KubeClient } from "../cluster/kubeClient";
 import type { Fence } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
 import type { StepInput } from "./stepInput";
+import { partsOf, type Remedy, type RemedyPart } from "../config/remedy";
+import { pulumi as pulumiCommand, docsPath } from "../config/commands";
 
 export type { Facts };
 
@@ -15,7 +18,15 @@ export type Observation<S extends string = string> =
   | { readonly state: "todo"; readonly observed: Facts<S> }
   | Refusal;
 
-export type Refusal = { readonly state: "refuse"; readonly why: string; readonly hazard: string };
+export type Refusal = {
+  readonly state: "refuse";
+  readonly why: string;
+  readonly hazard: string;
+  readonly remedy?: Remedy;
+};
+
+/** What keeps a step from acting, and what the user can do about it. */
+export type Obstacle = Pick<Refusal, "why" | "remedy">;
 
 /**
  * A step that is done once: it observes, then skips, refuses or acts, and verifies what it did.
@@ -49,23 +60,35 @@ export interface StepContext {
   readonly kube: KubeClient;
   readonly journal: Journal;
   readonly fence: Fence;
+  /** The stack, context and namespace that printed commands refer to. */
+  readonly place: Place;
   /** OpenBao of one pod; one connection pool a pod. @param port of a copy that does not have the usual one */
   bao(pod: string, port?: number): OpenBao;
   /** The unseal key that is in the key Secret now: somebody may change it in the middle of a step (hazard F26). */
   keys(): Promise<UnsealKey>;
   /** The token, of the key Secret or of the config's file. */
   token(): Promise<string>;
-  /** Progress for people, on standard error. */
-  log(message: string): void;
+  /** Writes a message for the user to standard error. Commands belong into `remedy`, never into the message. */
+  log(message: string, remedy?: Remedy): void;
+}
+
+/** The part of a step's context with which the server's objects are read. The gate can provide it, too. */
+export interface ServerAccess {
+  readonly kube: KubeClient;
+  readonly input: Pick<StepInput, "namespace" | "release">;
 }
 
 /** A finding that stops the step before it acts, or in the middle with nothing half done. */
 export class Refused extends Error {
   override readonly name: string = "Refused";
-  /** @param hazard its code, which the message ends with */
+  /**
+   * @param hazard its code, which the message ends with
+   * @param remedy what the user has to do about the cause. It does not say how to continue afterwards.
+   */
   constructor(
     readonly why: string,
     readonly hazard: string,
+    readonly remedy: Remedy = [],
   ) {
     super(`${why} [${hazard}]`);
   }
@@ -76,15 +99,23 @@ export function throwAll(refusals: readonly Refused[], separator: string): void 
   const last = refusals.at(-1);
   if (last === undefined) return;
   const others = refusals.slice(0, -1).map(({ message }) => message);
-  throw new Refused([...others, last.why].join(separator), last.hazard);
+  const remedy = [...new Set(refusals.flatMap((one) => partsOf(one.remedy)))];
+  throw new Refused([...others, last.why].join(separator), last.hazard, remedy);
 }
 
 /**
  * What to do if Pulumi's state has a step that the journal lacks, because the journal was lost or the cluster is new
  * (F5).
  */
-export const DO_AGAIN =
-  "if Pulumi believes that this step is done, run `pulumi destroy` first: it removes the steps from Pulumi's state and leaves OpenBao as it is";
+export const FORGET_STEPS: readonly RemedyPart[] = [
+  "If Pulumi's state lists that step as done, clear the state first. This removes the steps from the state, and leaves OpenBao as it is:",
+  pulumiCommand("destroy"),
+];
+
+/** What to do if Pulumi's state has one step of a rollback that the cluster lacks. */
+export function runByHand(step: string): Remedy {
+  return `Run step ${step} by hand, as ${docsPath("steps.md")} describes.`;
+}
 
 /** What a step logs first if it runs in the process of another: Pulumi does not know of it. */
 export const BEGINS = "begins";

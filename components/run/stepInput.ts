@@ -11,6 +11,7 @@ import { helmReleaseSchema, tlsSchema } from "../config/platformConfig";
 import { raftTiming } from "../config/raftClusterConfig";
 import { KEEPING_WAYS } from "../config/wayBack";
 import type { PlanStage } from "./stepRecord";
+import { docsPath } from "../config/commands";
 
 /** Environment variable that carries a step's values, as JSON. None of them is a secret. */
 export const STEP_INPUT = "OPENBAO_MIGRATION_STEP";
@@ -179,7 +180,9 @@ function comparingInput({
 export function readStepInput(environment: NodeJS.ProcessEnv): StepInput {
   const text = environment[STEP_INPUT];
   if (text === undefined) {
-    throw new Error(`${STEP_INPUT} is not set; a step gets its values from it as JSON (see docs/steps.md)`);
+    throw new Error(
+      `${STEP_INPUT} is not set; a step gets its values from it as JSON (see ${docsPath("steps.md")})`,
+    );
   }
   return schema.parse(JSON.parse(text));
 }

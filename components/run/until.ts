@@ -3,6 +3,7 @@ import { KubeError, isTransient } from "../cluster/kubeTransport";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { UnexpectedReply } from "../openbao/openBaoStatus";
 import { assertMayWait } from "./waitGuard";
+import { withRemedy, type Remedy, remedyOf, partsOf } from "../config/remedy";
 
 /**
  * Looks again and again until `look` gives something; for states that have no watch, such as OpenBao's. A look that
@@ -27,6 +28,14 @@ export async function until<T>(
     await delay(pauseMs);
   } while (performance.now() < end);
   throw new KubeError(`waited ${timeoutSeconds} s for ${what}; last seen: ${seen}`, 0, "Timeout");
+}
+
+/** A `catch` handler for a wait. It rethrows every error, and attaches the remedy if the wait has timed out. */
+export function adviseOnTimeout(remedy: Remedy): (error: unknown) => never {
+  return (error) => {
+    const isTimeout = error instanceof KubeError && error.reason === "Timeout";
+    throw isTimeout ? withRemedy(error, [...remedyOf(error), ...partsOf(remedy)]) : error;
+  };
 }
 
 function seenFailure(error: unknown): { readonly seen: string } {

@@ -6,6 +6,7 @@ import { podsPath } from "../cluster/paths";
 import { ACTIVE_LABEL } from "../release/values/raftObjects";
 import type { StepContext } from "../run/step";
 import type { ServerState } from "./serverState";
+import { kubectl } from "../config/commands";
 
 /** Pure: the write that sets the label, or removes it. */
 export function activeLabelWrite(release: string, value: "true" | null = "true"): Required<PlannedWrite> {
@@ -29,12 +30,13 @@ export async function labelActive(ctx: StepContext, current: ServerState, active
     await ctx.kube.mergePatch(`${podsPath(namespace)}/${release}-0`, patch);
   } catch (error) {
     if (!(error instanceof KubeError) || ![400, 403, 404, 422].includes(error.status)) throw error;
-    const command = `kubectl -n ${namespace} label pod ${release}-0 ${ACTIVE_LABEL}${active ? "=true" : "-"}`;
+    const command = kubectl(["label", "pod", `${release}-0`, `${ACTIVE_LABEL}${active ? "=true" : "-"}`]);
     const effect = active
       ? `Service ${release}-active has no endpoint until the server runs on Raft`
       : "the label stays";
     ctx.log(
-      `the label of ${release}-0 could not be changed (HTTP ${error.status}), so ${effect}. To change it: ${command}`,
+      `the label of ${release}-0 could not be changed (HTTP ${error.status}), so ${effect}. To change it yourself:`,
+      [command],
     );
   }
 }

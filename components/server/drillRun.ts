@@ -1,4 +1,5 @@
 import { isEntryOf } from "../cluster/journal";
+import { clean } from "../cluster/text";
 import { drillJob } from "../jobs/stepJobs";
 import { drillConfigs } from "../openbao/config/loopbackConfig";
 import { unsealMethodOf } from "../openbao/keys/unsealMethod";
@@ -9,7 +10,7 @@ import { forceSnapshot } from "../openbao/snapshot/snapshotTransfer";
 import { Refused, type StepContext } from "../run/step";
 import { openCopy } from "./copyServer";
 import { answeredStatus } from "./serverState";
-import { openEmptyServer, planCopyPod, serveCopy, type Copy, type RunningCopy } from "./shutInCopy";
+import { endStart, openEmptyServer, planCopyPod, serveCopy, type Copy, type RunningCopy } from "./shutInCopy";
 
 /** Seconds after a refused restore until the store counts as not restored. */
 const DOUBT_SECONDS = 30;
@@ -20,6 +21,8 @@ export interface DrillOptions<T> {
   readonly beside: string;
   /** Storage paths of the mounts whose data the copy may have. */
   readonly quiet: readonly string[];
+  /** Another image than the server's. The store is then opened twice, and read after the second start. */
+  readonly image?: string | undefined;
   readonly read: (bao: OpenBao) => Promise<T>;
 }
 
@@ -29,7 +32,7 @@ export interface DrillOptions<T> {
  */
 export async function runDrill<T>(
   step: StepContext,
-  { file, beside, quiet, read }: DrillOptions<T>,
+  { file, beside, quiet, image, read }: DrillOptions<T>,
 ): Promise<T> {
   // After step harden-shares people have the key, whatever the config says of the time before.
   const hasShares = (await step.journal.entries()).some(isEntryOf("harden-shares", "done"));
@@ -41,22 +44,37 @@ export async function runDrill<T>(
     unsealMethod: method,
     trial,
     ordinal: Number(beside.split("-").at(-1)),
-    secretFiles: { "start-1.hcl": restoring, "start-2.hcl": opening },
+    serverImage: image,
+    secretFiles: {
+      "start-1.hcl": restoring,
+      "start-2.hcl": opening,
+      ...(image !== undefined && { "start-3.hcl": opening }),
+    },
     env: { TRIAL_ADDRESS: `127.0.0.1:${pod.port}` },
   });
   const copy: Copy = { name: "drill", job, ...pod, isDropped: true };
   const { found } = await serveCopy(ctx, copy, async (running) => {
     await restore(ctx, running, file, quiet);
-    await openCopy(ctx, running.pod, () => ctx.keys(), pod.port).catch((error: unknown) => {
-      if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
-      throw new Refused(
-        `the key in Secret "${ctx.input.keySecret.name}" does not open the snapshot, so it will not open a server after a restart either. Put the right key there, then run again`,
-        "F29",
-      );
-    });
+    await unsealCopy(ctx, running, pod.port);
+    if (image !== undefined) {
+      ctx.log(`${clean(image)} has opened the store. It is now started a second time`);
+      await endStart(ctx, running, 2);
+      await running.told("@start 3", ctx.input.podTimeoutSeconds);
+      await unsealCopy(ctx, running, pod.port);
+    }
     return read(running.bao);
   });
   return found;
+}
+
+function unsealCopy(ctx: StepContext, { pod }: RunningCopy, port: number): Promise<void> {
+  return openCopy(ctx, pod, () => ctx.keys(), port).catch((error: unknown) => {
+    if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
+    throw new Refused(
+      `the key in Secret "${ctx.input.keySecret.name}" does not open the snapshot, so it will not open a server after a restart either. Put the right key there`,
+      "F29",
+    );
+  });
 }
 
 async function restore(
@@ -78,7 +96,7 @@ async function restore(
   await told("@start 2", status < 300 ? copyTimeoutSeconds : DOUBT_SECONDS).catch((cause: unknown) => {
     if (status < 300) throw cause;
     throw new Refused(
-      `the server of the drill answered HTTP ${status} to the snapshot, and has not restored it. Make sure that its node has room for twice the snapshot, then run again`,
+      `the server of the drill answered HTTP ${status} to the snapshot, and has not restored it. Make sure that its node has room for twice the snapshot`,
       "F28",
     );
   });

@@ -12,6 +12,8 @@ import { SERVER_RUNS, timeName, VOLUME_FULL } from "../run/setAside";
 import { finalSnapshotJob } from "../jobs/stepJobs";
 import { untilServer } from "./crashLog";
 import { answeredStatus, readServerState, scale, waitForPod } from "./serverState";
+import { kubectl, docsPath } from "../config/commands";
+import { remedyOf, type RemedyPart } from "../config/remedy";
 
 const WIPE = "openbao-raft-wipe-fresh";
 /** An init takes a few seconds; a busy node may need longer. */
@@ -49,10 +51,12 @@ export async function observeEmptyStore(ctx: StepContext): Promise<Observation<I
   if (status.storageType !== "raft") return refuse("I4", `${pod} runs on storage "${status.storageType}"`);
   const claim = await readClaim(ctx.kube, ctx.input.namespace);
   if (status.initialized && (claim === undefined || claim.state === "not-made")) {
-    return refuse(
-      "F57",
-      `${pod} was initialised by another program, such as the Job vault-config. Look at its content. If you need nothing of it, suspend that Job, ${byHand(ctx)}, then run again`,
-    );
+    const why = `${pod} was initialised by another program, such as the Job vault-config`;
+    const remedy = [
+      "Check what its store contains. If you need none of it, suspend that Job.",
+      ...removeEmptyStore(ctx),
+    ];
+    return { state: "refuse", hazard: "F57", why, remedy };
   }
   return { status, claim };
 }
@@ -87,13 +91,17 @@ export async function migrationEnv(ctx: StepContext): Promise<{ readonly MIGRATI
 
 /** The message about a mark on the volume of openbao-0 that another migration has left. */
 export function strangeMark(id: string): string {
-  return `the file .openbao-raft-migration/fresh on the volume is not from this migration (${id}). Nothing was moved or removed. If an earlier migration left it and you went back: finish that by docs/data-paths.md, "Going back", which removes it. If only the journal was lost and the old store lies in old-raft: put this id in place of the first word of that file`;
+  return `the file .openbao-raft-migration/fresh on the volume is not from this migration (${id}). Nothing was moved or removed. If an earlier migration left it and you rolled back, finish that rollback as ${docsPath("data-paths.md#going-back")} describes, which removes the file. If only the journal was lost and the old store is in old-raft, replace the first word of that file with this id`;
 }
 
 /** How an empty store whose keys are lost is emptied by hand. */
-export function byHand(ctx: StepContext): string {
-  const { namespace, release } = ctx.input;
-  return `remove its store by name with kubectl -n ${namespace} exec ${release}-0 -- rm -rf /openbao/data/vault.db /openbao/data/raft /openbao/data/node-id, and delete the pod`;
+export function removeEmptyStore({ input: { release } }: StepContext): readonly RemedyPart[] {
+  const files = ["vault.db", "raft", "node-id"].map((name) => `/openbao/data/${name}`);
+  return [
+    "Then remove that store, and restart the pod:",
+    kubectl(["exec", `${release}-0`, "--", "rm", "-rf", ...files]),
+    kubectl(["delete", "pod", `${release}-0`]),
+  ];
 }
 
 /**
@@ -108,7 +116,7 @@ export async function emptyAgain(ctx: StepContext): Promise<void> {
   const claim = await readClaim(ctx.kube, ctx.input.namespace);
   if (claim?.state === "kept") {
     throw new Refused(
-      `the key in the key Secret does not open ${pod}. Its store was filled by this migration and clients write to it, so nothing was removed. Put back the key that opens it, then run again`,
+      `the key in the key Secret does not open ${pod}. Its store was filled by this migration and clients write to it, so nothing was removed. Put back the key that opens it`,
       "F26",
     );
   }
@@ -199,13 +207,16 @@ export async function heldAsRefusal<T>(ctx: StepContext, work: () => Promise<T>)
     return await work();
   } catch (error) {
     if (error instanceof InitHeld) {
-      const next =
+      const remedy =
         error.hazard === "F15"
-          ? "run again: the program sets it aside and makes a new one"
-          : `find out whether another program initialises it. Then ${byHand(ctx)}, and run again`;
-      throw new Refused(`${error.message}. That store has no data of yours: ${next}`, error.hazard);
+          ? "The next run sets that store aside, and creates a new one."
+          : [
+              "Find out whether another program initialises it, and stop that program.",
+              ...removeEmptyStore(ctx),
+            ];
+      throw new Refused(`${error.message}. That store has no data of yours`, error.hazard, remedy);
     }
-    if (error instanceof SinkTaken) throw new Refused(error.message, "F26");
+    if (error instanceof SinkTaken) throw new Refused(error.message, "F26", remedyOf(error));
     if (error instanceof ClaimLost) throw new Refused(error.message, "F51");
     throw error;
   }

@@ -6,21 +6,37 @@ import { opensByItself } from "./unseal/doubleUnseal";
 import { readUnsealMethod, ensureUnsealed } from "./unseal/unseal";
 import { JOINING_SECONDS } from "./unseal/giveKey";
 import { SILENT_WITHOUT_KEY } from "./serverState";
+import { assertNotStuck, explainingStuck } from "./stuckFollower";
+import { kubectl } from "../config/commands";
+import { adviseOnTimeout } from "../run/until";
+import type { Remedy } from "../config/remedy";
+
+const NO_ANSWER = "no answer";
 
 /**
  * Waits until a Raft node has joined, and unseals it where its own hook does not.
  * @param hookSeconds how long its hook may take; 0 for an only node, which a second key does no harm. @default 10
  * @returns true if this program gave it the key
+ * @throws StuckFollower; KubeError with reason Timeout
  */
-export async function joinPod(ctx: StepContext, pod: string, hookSeconds?: number): Promise<boolean> {
+export function joinPod(ctx: StepContext, pod: string, hookSeconds?: number): Promise<boolean> {
+  return explainingStuck(ctx, pod, () => joinAndUnseal(ctx, pod, hookSeconds));
+}
+
+async function joinAndUnseal(ctx: StepContext, pod: string, hookSeconds?: number): Promise<boolean> {
   const what = `${pod} to join (initialized: true)`;
-  const silent = silenceOf(ctx, pod, await readUnsealMethod(ctx));
-  const look = () => joinedStatus(ctx, pod, silent);
-  const joined = await untilServer(ctx, pod, what, ctx.input.podTimeoutSeconds, look).catch(
-    async (error: unknown) => {
+  const unsealMethod = await readUnsealMethod(ctx);
+  let isSilent = false;
+  const look = async () => {
+    const found = await joinedStatus(ctx, pod, unsealMethod === "itself" ? SILENT_WITHOUT_KEY : NO_ANSWER);
+    isSilent = "seen" in found && found.seen === NO_ANSWER;
+    return found;
+  };
+  const joined = await untilServer(ctx, pod, what, ctx.input.podTimeoutSeconds, look)
+    .catch((error: unknown) => adviseOnTimeout(isSilent ? wrongKeyRemedy(ctx, pod, unsealMethod) : [])(error))
+    .catch(async (error: unknown) => {
       throw await withLogLine(ctx, pod, error, notJoined(ctx));
-    },
-  );
+    });
   if (!joined.sealed) return false;
   // People, and a server that opens itself, are waited for all the same.
   const isGivenKey = unsealMethodOf(ctx.input.unseal, joined) === "secret";
@@ -40,15 +56,19 @@ function notJoined({ input }: StepContext): RegExp {
   );
 }
 
-/** What may be wrong with a node that gives no answer: one that opens itself has no key to be wrong. */
-function silenceOf(
-  { input: { namespace, keySecret } }: StepContext,
+/** For a node that gives no answer, and that does not unseal itself. */
+function wrongKeyRemedy(
+  { input: { keySecret } }: StepContext,
   pod: string,
   unsealMethod: UnsealMethod,
-): string {
-  if (unsealMethod === "itself") return SILENT_WITHOUT_KEY;
-  const right = unsealMethod === "secret" ? `put the right key into Secret "${keySecret.name}", then ` : "";
-  return `no answer. If the node got a wrong key while it joined, it answers only after its pod was deleted: ${right}kubectl -n ${namespace} delete pod ${pod}`;
+): Remedy {
+  return [
+    "If the node got a wrong key while it joined, it answers only after a restart.",
+    unsealMethod === "secret"
+      ? `Put the right key into Secret "${keySecret.name}", and then restart the node:`
+      : "Restart it:",
+    kubectl(["delete", "pod", pod]),
+  ];
 }
 
 async function joinedStatus(
@@ -57,7 +77,10 @@ async function joinedStatus(
   silent: string,
 ): Promise<{ value: SealStatus } | { seen: string }> {
   const status = await sealStatusIfUp(ctx.bao(pod));
-  if (status === undefined) return { seen: silent };
+  if (status === undefined) {
+    await assertNotStuck(ctx, pod);
+    return { seen: silent };
+  }
   if (status.storageType !== "raft") {
     throw new Refused(`${pod} runs on storage "${status.storageType}", expected "raft"`, "I4");
   }

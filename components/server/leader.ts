@@ -1,10 +1,20 @@
 import { Refused, type StepContext } from "../run/step";
 import { activePod } from "./serverState";
 import { podUids } from "./serverPods";
+import { kubectl } from "../config/commands";
+import { withRemedy } from "../config/remedy";
 
 /** The pod that leads, once an election is over. @throws Refused F70 if none does */
 export async function leaderOf(ctx: StepContext): Promise<string> {
   const leader = await activePod(ctx, [...(await podUids(ctx)).keys()]);
   if (leader !== undefined) return leader;
   throw new Refused("there is no leader, so nothing was done. Look at the logs of the servers", "F70");
+}
+
+/** The error for a cluster in which none of `pods` says that it leads. */
+export function noActiveNode(pods: readonly string[]): Error {
+  return withRemedy(new Error("no pod says that it is the active node"), [
+    "Check the status of each server:",
+    ...pods.map((pod) => kubectl(["exec", pod, "--", "bao", "status"])),
+  ]);
 }

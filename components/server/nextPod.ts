@@ -7,7 +7,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import { Refused, type StepContext } from "../run/step";
 
 export const NEXT_POD_REMEDY =
-  "change the chart's values so that the pod meets the rule that is named, and apply them; or exempt the server from that rule. Do not delete the running pod before the preview passes";
+  "Change the Helm values so that the pod meets the rule that is named, and apply them. Or exempt the server from that rule. Do not delete the running pod before the preview passes.";
 
 /** Pure: the pod that the StatefulSet's controller makes for `ordinal`. */
 export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObject {
@@ -69,7 +69,8 @@ export async function refuseUnlessRestartable(ctx: StepContext, set: V1StatefulS
   const { answer, what, words } = await nextPodDryRun(ctx.kube, ctx.input.namespace, set);
   if (answer !== "refused") return;
   throw new Refused(
-    `the server was not stopped, because it could not be started again. The API server refuses ${what}: ${words}. To fix it, ${NEXT_POD_REMEDY}`,
+    `the server was not stopped, because it could not be started again. The API server refuses ${what}: ${words}`,
     "F59",
+    NEXT_POD_REMEDY,
   );
 }

@@ -3,6 +3,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
 import { podsPath } from "../cluster/paths";
+import { withRemedy } from "../config/remedy";
 
 /** What a step says before it runs a Job again that has run out of memory. */
 export const AGAIN_ON_DISK =
@@ -22,10 +23,10 @@ export async function withinMemory<T>(ctx: StepContext, pod: string, read: () =>
     const { status, limit } = await serverOf(ctx, pod).catch(() => before);
     const restarted = (status?.restartCount ?? 0) > (before.status?.restartCount ?? 0);
     if (!restarted || status?.lastState?.terminated?.reason !== "OOMKilled") throw error;
-    throw new Error(
-      `${pod}: its server was killed for memory (OOMKilled, limit ${limit ?? "none of its own"}) while the content was read, which all goes into ` +
-        "its cache. Raise server.resources.limits.memory in the HelmRelease's values, unseal the server where it is sealed, then run again",
-      { cause: error },
+    const why = `${pod}: its server ran out of memory (OOMKilled, limit ${limit ?? "none of its own"}) while the content was read, all of which goes into its cache`;
+    throw withRemedy(
+      new Error(why, { cause: error }),
+      "Raise server.resources.limits.memory in the Helm values, and unseal the server if it is sealed.",
     );
   }
 }

@@ -6,7 +6,7 @@ import { readBesideConfig } from "../openbao/config/configFiles";
 import { hasStorage, mergedConfig } from "../openbao/config/mergedConfig";
 import { withAuditOf } from "../openbao/config/chartPlaceholders";
 import { sourceStorage } from "../openbao/config/serverConfig";
-import type { StepContext } from "../run/step";
+import type { ServerAccess, StepContext } from "../run/step";
 
 const CONFIG_KEY = "extraconfig-from-values.hcl";
 
@@ -17,7 +17,7 @@ export async function rendersRaft(ctx: StepContext): Promise<boolean> {
 }
 
 /** The config of the first server: the chart's, and the other files that the server is started with. */
-export async function serverConfig(ctx: StepContext): Promise<ServerConfig> {
+export async function serverConfig(ctx: ServerAccess): Promise<ServerConfig> {
   const { namespace, release } = ctx.input;
   const set = await ctx.kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
   const { files } = await readBesideConfig(ctx.kube, namespace, set);
@@ -26,7 +26,7 @@ export async function serverConfig(ctx: StepContext): Promise<ServerConfig> {
 }
 
 /** As the chart has put it into the server's ConfigMap. @throws Error when the ConfigMap lacks it. */
-export async function renderedText({ kube, input }: StepContext): Promise<string> {
+export async function renderedText({ kube, input }: ServerAccess): Promise<string> {
   const name = `${input.release}-config`;
   const map = await kube.get<V1ConfigMap & KubeObject>(
     `/api/v1/namespaces/${input.namespace}/configmaps/${name}`,

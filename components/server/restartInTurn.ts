@@ -3,12 +3,14 @@
 import { health, raftPeers } from "../openbao/openBaoStatus";
 import { Refused, type Facts, type StepContext } from "../run/step";
 import { until } from "../run/until";
+import { untilCaughtUp } from "./catchUp";
 import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { leaderOf } from "./leader";
 import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
+import { kubectl } from "../config/commands";
 
 /** Autopilot takes ten seconds to call a node stable again; the rest is head-room. */
 const SETTLED_SECONDS = 120;
@@ -44,24 +46,26 @@ async function restartAll(ctx: StepContext, left: Left): Promise<Facts<"restart-
     const waiting = await left(now);
     if (waiting.length === 0) return {};
     const again = waiting.find((pod) => restarted.has(pod));
-    if (again !== undefined) throw unchanged(ctx, again);
+    if (again !== undefined) throw unchanged(again);
     await allServe(ctx, now.size);
+    await untilCaughtUp(ctx, [...now.keys()]);
     const leader = await leaderOf(ctx);
     const next = waiting.find((pod) => pod !== leader) ?? leader;
     await ctx.fence.assertHeld();
     if (now.size === 1) return restartAlone(ctx, leader);
     // The leader is restarted once another one leads, or if it is elected again and again.
     const handsOver = next === leader && handedOver++ < HAND_OVERS;
-    if (handsOver && (await stepDown(ctx, [...now.keys()], leader)) !== leader) continue;
+    if (handsOver && (await stepDown(ctx, [...now.keys()], leader)).leader !== leader) continue;
     await restart(ctx, next);
     restarted.add(next);
   }
 }
 
-function unchanged({ input }: StepContext, pod: string): Refused {
+function unchanged(pod: string): Refused {
   return new Refused(
-    `${pod} was restarted, and runs as it did before. No other server was restarted after it. Find out why it has not taken up the new values (kubectl -n ${input.namespace} logs ${pod}), then run again`,
+    `${pod} was restarted, and runs as it did before. No other server was restarted after it`,
     "I45",
+    ["Find out why it has not taken up the new values:", kubectl(["logs", pod])],
   );
 }
 

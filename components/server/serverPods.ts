@@ -3,10 +3,12 @@ import { isEntryOf } from "../cluster/journal";
 import { KubeError } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { nodeView } from "../cluster/readWorkload";
-import type { StepContext } from "../run/step";
+import type { ServerAccess, StepContext } from "../run/step";
 import { scale } from "./serverState";
 import { podsPath } from "../cluster/paths";
-import { until } from "../run/until";
+import { until, adviseOnTimeout } from "../run/until";
+import { kubectl } from "../config/commands";
+import type { RemedyPart } from "../config/remedy";
 
 export type ServerPod = V1Pod & KubeObject;
 
@@ -14,7 +16,7 @@ export type ServerPod = V1Pod & KubeObject;
  * The server's pods as they are, whatever replica count is asked for. By the StatefulSet's own selector: the chart's labels
  * have the name of Helm's release, which need not be the StatefulSet's.
  */
-export async function serverPods({ kube, input }: StepContext): Promise<ServerPod[]> {
+export async function serverPods({ kube, input }: ServerAccess): Promise<ServerPod[]> {
   const { spec } = await kube.get<V1StatefulSet & KubeObject>(
     `/apis/apps/v1/namespaces/${input.namespace}/statefulsets/${input.release}`,
   );
@@ -31,8 +33,11 @@ export async function isOnLostNode({ kube }: StepContext, pod: V1Pod | undefined
 }
 
 /** What to do if such a pod would hold up a wait or a refusal for ever. */
-export function lostNodeWords({ input: { namespace } }: StepContext, pod = "POD"): string {
-  return `if its node is lost, the pod stays: make sure that the node is off, then kubectl -n ${namespace} delete pod ${pod} --force`;
+export function lostNodeRemedy(pods: readonly string[]): readonly RemedyPart[] {
+  return [
+    "A pod on a lost node stays until it is deleted by force. Do that only after you have made sure that the node is off:",
+    ...pods.map((pod) => kubectl(["delete", "pod", pod, "--force"])),
+  ];
 }
 
 /**
@@ -49,13 +54,11 @@ export async function podsInTheWay(ctx: StepContext): Promise<ServerPod[]> {
 
 /** Bounded wait until no pod is in the way. */
 export async function waitUntilStopped(ctx: StepContext): Promise<void> {
-  const what = `the server's pods to be gone (${lostNodeWords(ctx)})`;
-  await until(what, ctx.input.podTimeoutSeconds, async () => {
-    const left = await podsInTheWay(ctx);
-    return left.length === 0
-      ? { value: true }
-      : { seen: left.map(({ metadata }) => metadata?.name).join(", ") };
-  });
+  let left: readonly string[] = [];
+  await until("the server's pods to be gone", ctx.input.podTimeoutSeconds, async () => {
+    left = (await podsInTheWay(ctx)).map(({ metadata }) => metadata?.name ?? "");
+    return left.length === 0 ? { value: true } : { seen: left.join(", ") };
+  }).catch((error: unknown) => adviseOnTimeout(lostNodeRemedy(left))(error));
 }
 
 /**
@@ -95,10 +98,12 @@ export async function nodeAtStop(ctx: StepContext): Promise<string | undefined> 
 export async function waitUntilGone(ctx: StepContext, pods: readonly string[]): Promise<void> {
   await Promise.all(
     pods.map((pod) =>
-      ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, (object) => object === undefined, {
-        what: `${pod} to be gone (${lostNodeWords(ctx, pod)})`,
-        timeoutSeconds: ctx.input.podTimeoutSeconds,
-      }),
+      ctx.kube
+        .waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, (object) => object === undefined, {
+          what: `${pod} to be gone`,
+          timeoutSeconds: ctx.input.podTimeoutSeconds,
+        })
+        .catch(adviseOnTimeout(lostNodeRemedy([pod]))),
     ),
   );
 }

@@ -12,6 +12,9 @@ import type { StepContext } from "../run/step";
 import { type HelmRelease, wantsRaft } from "../release/helmRelease";
 import { untilServer, withServerLog } from "./crashLog";
 import { statefulSetsPath, podsPath } from "../cluster/paths";
+import { kubectl, keyHolderKubectl } from "../config/commands";
+import { adviseOnTimeout } from "../run/until";
+import type { RemedyPart } from "../config/remedy";
 
 /** How long openbao-0 may be silent before it counts as absent. */
 const BUSY_SECONDS = 60;
@@ -67,8 +70,8 @@ export function hasNodeId(pod: Pick<V1Pod, "spec"> | undefined): boolean {
 }
 
 /** What to type to stop the server, for a refusal while the old one runs. */
-export function stopByHand({ input: { namespace, release } }: StepContext): string {
-  return `Stop it with kubectl -n ${namespace} scale statefulset ${release} --replicas=0, and run again`;
+export function stopByHand({ input: { release } }: StepContext): readonly RemedyPart[] {
+  return ["Stop it:", kubectl(["scale", "statefulset", release, "--replicas=0"])];
 }
 
 function busyStatus(ctx: StepContext, pod: string): Promise<SealStatus | undefined> {
@@ -96,7 +99,10 @@ export function answeredStatus(ctx: StepContext, pod: string): Promise<SealStatu
  * @throws KubeError with reason Timeout.
  */
 export function openStatus(ctx: StepContext, pod: string): Promise<SealStatus> {
-  const byHand = `kubectl -n ${ctx.input.namespace} exec -it ${pod} -- bao operator unseal, then run again`;
+  const byHand = [
+    "If the server is sealed and no hook unseals it, unseal it by hand:",
+    keyHolderKubectl(["exec", "-it", pod, "--", "bao", "operator", "unseal"]),
+  ];
   return untilServer<SealStatus>(
     ctx,
     pod,
@@ -105,9 +111,9 @@ export function openStatus(ctx: StepContext, pod: string): Promise<SealStatus> {
     async () => {
       const seen = await sealStatusIfUp(ctx.bao(pod));
       if (seen === undefined) return { seen: "no answer" };
-      return seen.sealed ? { seen: `sealed; without a hook: ${byHand}` } : { value: seen };
+      return seen.sealed ? { seen: "sealed" } : { value: seen };
     },
-  );
+  ).catch(adviseOnTimeout(byHand));
 }
 
 /** Names of the server's pods up to the StatefulSet's replica count. */
@@ -129,6 +135,15 @@ export async function leaderPod(ctx: StepContext, pods: readonly string[]): Prom
     }),
   );
   return answers.find((pod) => pod !== undefined);
+}
+
+/** The leader among all pods that the StatefulSet asks for, or undefined. */
+export async function currentLeader(ctx: StepContext): Promise<string | undefined> {
+  const { namespace, release } = ctx.input;
+  const statefulSet = await ctx.kube.get<V1StatefulSet & KubeObject>(
+    `${statefulSetsPath(namespace)}/${release}`,
+  );
+  return leaderPod(ctx, podNames(statefulSet));
 }
 
 /** Like leaderPod, asked again while an election may be under way: it takes seconds, and is no fault. */

@@ -13,13 +13,14 @@ import { portOfCopy, renamed, type TrialPod } from "../jobs/trialPod";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { trialSettings } from "../openbao/config/loopbackConfig";
 import type { UnsealMethod } from "../openbao/keys/unsealMethod";
-import type { OpenBao } from "../openbao/openBaoClient";
+import { OpenBaoUnreachable, type OpenBao } from "../openbao/openBaoClient";
 import { health, sealStatusIfUp, unexpected, unseal } from "../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../run/step";
 import { until } from "../run/until";
 import { copyPod, podOfJob } from "./copyServer";
 import { AGAIN_ON_DISK } from "./outOfMemory";
 import { serverConfig } from "./renderedConfig";
+import { setConfig } from "../config/commands";
 
 /** Exit code of the Job where the server ended by itself. */
 const SERVER_ENDED = 28;
@@ -99,6 +100,17 @@ export async function openEmptyServer(
   return token;
 }
 
+/** Seals the copy, which tells the Job to end this start of its server. */
+export async function endStart(ctx: StepContext, { bao, told }: RunningCopy, start: number): Promise<void> {
+  const token = await ctx.token();
+  await told(`@open ${start}`, ctx.input.podTimeoutSeconds);
+  // The Job ends a server that has begun to seal, which may be before its answer. It also ends one that nobody asks.
+  const reply = await bao.request("PUT", "/v1/sys/seal", { token }).catch((error: unknown) => {
+    if (!(error instanceof OpenBaoUnreachable)) throw error;
+  });
+  if (reply !== undefined && reply.status >= 300) throw unexpected(bao, "the seal of the copy", reply);
+}
+
 function containersOf({ spec }: V1StatefulSet, trial: TrialPod): Copy["containers"] {
   const names = (found: ReturnType<typeof helpersOf>) =>
     [...found.inits, ...found.sidecars].map(({ name }) => name);
@@ -141,7 +153,7 @@ export async function serveCopy<T>(
       ctx.log(AGAIN_ON_DISK);
       next = { ...copy, job: { ...job, memory: false } };
     } else {
-      refuseFailed(end, copy);
+      refuseFailed(ctx, end, copy);
       return { facts: { ...end.facts, onDisk: job.memory === true ? undefined : true }, found: await opened };
     }
   } finally {
@@ -210,26 +222,31 @@ async function running(
   return { pod, bao: ctx.bao(pod, port), told };
 }
 
-function refuseFailed(result: JobResult, copy: Copy): void {
+function refuseFailed({ input }: StepContext, result: JobResult, copy: Copy): void {
   const { start, said } = result.facts;
   if (
     result.exitCode === SEAL_OUT_OF_REACH ||
     (copy.unsealMethod === "itself" && /\bseal\b/i.test(String(said)))
   ) {
     const { run, leftOut } = copy.containers;
-    const helpers = `${containerWords(copy)}. If the seal needs one of these, name all that are to run: pulumi config set openbao-migration:trial '${JSON.stringify({ containers: [...run, "NAME"] })}'. Otherwise: `;
+    const helpers = [
+      `${containerWords(copy)}. If the seal needs one of those that were left out, list every container that has to run. This command lists all of them:`,
+      setConfig({ trial: JSON.stringify({ ...input.trial, containers: [...run, ...leftOut] }) }),
+    ];
     throw new Refused(
-      `the server of the ${copy.name} could not unseal itself. Its message: ${String(said)}. ${UNTOUCHED}. ` +
-        "First make sure that the seal's key is there: the real server needs it at its next start, too. " +
-        `If it is, the copy does not reach it. ${leftOut.length === 0 ? "" : helpers}` +
-        `A NetworkPolicy or a cloud identity probably lets in the server's pods alone, by a label that their Services select: let in the pod with the label app=${TRIAL}, too. Then run again`,
+      `the server of the ${copy.name} could not unseal itself. Its message: ${String(said)}. ${UNTOUCHED}`,
       "I11",
+      [
+        "First make sure that the seal's key exists: the real server needs it at its next start, too. If it does, the copy cannot reach it.",
+        ...(leftOut.length === 0 ? [] : helpers),
+        `A NetworkPolicy or a cloud identity may admit only the server's pods, by a label that their Services select. Admit the pod with the label app=${TRIAL}, too.`,
+      ],
     );
   }
   if (result.exitCode === SERVER_ENDED && said !== undefined) {
     throw new Refused(
       `OpenBao cannot open this store${copy.name === "trial of the way back" ? "" : " on Raft"}: in the ${copy.name} on a copy, the server ended at start ${String(start)}. Its message: ${String(said)}. ` +
-        `${UNTOUCHED}. Fix what the message names, then run again`,
+        `${UNTOUCHED}. Fix what the message names`,
       "I11",
     );
   }
@@ -240,7 +257,7 @@ function refuseFailed(result: JobResult, copy: Copy): void {
     ],
     22: ["no core/_keyring was found: the volume does not hold the file storage at its root", "I17"],
     24: [
-      `the volume has no room for ${copy.name === "trial" ? "the mount tables" : "the new file storage"}. Enlarge it, then run again`,
+      `the volume has no room for ${copy.name === "trial" ? "the mount tables" : "the new file storage"}. Enlarge it`,
       "F33",
     ],
     29: MISSING_TOOL,

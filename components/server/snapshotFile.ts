@@ -45,10 +45,7 @@ export async function refuseUnwritable(file: string): Promise<void> {
 /** Reads the file to its end. @throws Refused (hazard F28) */
 export async function wholeSnapshot(file: string): Promise<SnapshotFacts> {
   if (!existsSync(file)) {
-    throw new Refused(
-      `there is no snapshot at "${file}" on this machine. Copy it there, then run again`,
-      "F28",
-    );
+    throw new Refused(`there is no snapshot at "${file}" on this machine. Copy it there`, "F28");
   }
   return refused(file, () => readSnapshot(file));
 }

@@ -1,7 +1,12 @@
+// A client must not reach a standby while the leader steps down. The standby fails to forward the request, and redirects the
+// client to the old leader. OpenBao's Go client follows only one redirect, and sends its retries to that same node. The old
+// leader answers 500 until it knows its successor, and then redirects too, until the successor has loaded its mounts. The
+// client does not retry that second redirect. A client that reached the leader still has its redirect for the successor.
 import { mutatingOpenBao } from "../openbao/openBaoClient";
 import { unexpected } from "../openbao/openBaoStatus";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
+import { untilLeaderOnly } from "./leaderOnly";
 import { leaderPod } from "./serverState";
 
 const ELECTION_SECONDS = 60;
@@ -9,16 +14,24 @@ const ELECTION_SECONDS = 60;
 const STEP_DOWN_SECONDS = 15;
 
 /**
- * Asks the leader to step down. @returns the node that leads then: Raft may elect the same one again, as when the others lag
+ * Asks the leader to step down. Call it inside `withLeaderOnly`.
+ * @returns the node that leads then, and how long the election took. Raft may elect the same node again
  * @throws KubeError with reason Timeout when nobody leads.
  */
-export async function stepDown(ctx: StepContext, pods: readonly string[], leader: string): Promise<string> {
+export async function stepDown(
+  ctx: StepContext,
+  pods: readonly string[],
+  leader: string,
+): Promise<{ readonly leader: string; readonly seconds: number }> {
   const rootToken = await ctx.token();
+  await untilLeaderOnly(ctx);
+  await ctx.fence.assertHeld();
+  const started = Date.now();
   const reply = await mutatingOpenBao("PUT /v1/sys/step-down", () =>
     ctx.bao(leader).request("PUT", "/v1/sys/step-down", { token: rootToken }),
   );
   if (reply.status !== 204 && reply.status !== 200) throw unexpected(ctx.bao(leader), "step-down", reply);
-  return nextLeader(ctx, pods, leader);
+  return { leader: await nextLeader(ctx, pods, leader), seconds: (Date.now() - started) / 1000 };
 }
 
 /**

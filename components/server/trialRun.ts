@@ -4,12 +4,11 @@ import { trialConfig } from "../openbao/config/loopbackConfig";
 import { repairMountTables } from "../openbao/mountTables";
 import type { UnsealKey } from "../openbao/keys/keySecret";
 import { newestProof } from "../openbao/keys/unsealMethod";
-import { OpenBaoUnreachable, type OpenBao } from "../openbao/openBaoClient";
-import { unexpected } from "../openbao/openBaoStatus";
+import type { OpenBao } from "../openbao/openBaoClient";
 import { largestFile, maxEntryBytes } from "../run/entrySize";
 import type { Facts, StepContext } from "../run/step";
 import { openCopy } from "./copyServer";
-import { planCopyPod, serveCopy, type Copy, type RunningCopy } from "./shutInCopy";
+import { endStart, planCopyPod, serveCopy, type Copy, type RunningCopy } from "./shutInCopy";
 import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
 
@@ -105,20 +104,16 @@ type During = <R>(start: number, work: Read<R>) => Promise<R>;
 export async function startsOf(
   ctx: StepContext,
   { port }: Copy,
-  { pod, bao, told }: RunningCopy,
+  running: RunningCopy,
   key: () => Promise<UnsealKey>,
 ): Promise<During> {
+  const { pod, bao, told } = running;
   const token = await ctx.token();
   return async (start, work) => {
     await told(`@start ${start}`, ctx.input.copyTimeoutSeconds);
     await openCopy(ctx, pod, key, port);
     const result = await work(bao, token);
-    await told(`@open ${start}`, ctx.input.podTimeoutSeconds);
-    // The Job ends a server that has begun to seal, which may be before its answer. It also ends one that nobody asks.
-    const reply = await bao.request("PUT", "/v1/sys/seal", { token }).catch((error: unknown) => {
-      if (!(error instanceof OpenBaoUnreachable)) throw error;
-    });
-    if (reply !== undefined && reply.status >= 300) throw unexpected(bao, "the seal of the copy", reply);
+    await endStart(ctx, running, start);
     return result;
   };
 }

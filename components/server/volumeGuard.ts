@@ -12,7 +12,7 @@ import type { ServerState } from "./serverState";
 export async function setGuard(ctx: StepContext, guard: Guard, node: string | undefined): Promise<void> {
   refuseOnCode(await runJob(ctx, guardJob(ctx.input, guard, node)), {
     20: [
-      "beside the file storage is a Raft store that this program did not make. If openbao-0 was restarted after the values for Raft were applied, that store is empty: look at it, move vault.db and raft elsewhere, then run again",
+      "beside the file storage is a Raft store that this program did not make, and that was initialised or is in use. Look at its content, and then move vault.db and raft elsewhere",
       "F19",
     ],
     22: ["no core/_keyring was found: the volume does not hold the file storage at its root", "I18"],

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import type { StepRecord } from "../run/stepRecord";
 import { STEP_INPUT, type WrittenInput } from "../run/stepInput";
 import { stepDigest } from "./stepDigest";
+import { STEP_STACK } from "../run/stepOutput";
 
 const TYPE = "openbao-migration:steps:MigrationStep";
 
@@ -45,6 +46,7 @@ export class MigrationStep extends pulumi.ComponentResource {
         create: args.record.script,
         environment: {
           [STEP_INPUT]: JSON.stringify(args.input),
+          [STEP_STACK]: pulumi.getStack(),
           // A change of the step, or of what it loads, shows in the preview.
           OPENBAO_MIGRATION_SCRIPT_SHA256: stepDigest(args.record.script),
         },

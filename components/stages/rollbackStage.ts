@@ -9,14 +9,18 @@ export interface RollbackStageArgs extends StageArgs {
 
 /** The way back to the standalone server, in place of every other stage; refused once the move has landed. */
 export class RollbackStage extends MigrationStage {
+  /** Resolves when every step of the rollback has finished. */
+  readonly finished: pulumi.Output<unknown>;
+
   constructor(name: string, args: RollbackStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("rollback", "openbao-migration:components:RollbackStage", name, args.config, opts);
     const { config, movedAt } = args;
     const own = stepsOf(config).filter(({ stage }) => stage === "rollback");
-    this.steps(
+    const steps = this.steps(
       undefined,
       Object.fromEntries(own.map(({ id }) => [id, movedAt === undefined ? {} : { movedAt }])),
     );
+    this.finished = pulumi.all(steps.map(({ finished }) => finished));
     this.registerOutputs({});
   }
 }

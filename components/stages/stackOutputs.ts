@@ -3,12 +3,15 @@ import * as pulumi from "@pulumi/pulumi";
 import { currentEntries, readJournalRun, isEntryOf, type JournalRun } from "../cluster/journal";
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import { STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
+import { boundPlanFile } from "../gate/approval/boundPlan";
 import type { PassedGate } from "../gate/gate";
 import { valueOr } from "../gate/read/observed";
 import type { StackTarget } from "../gate/read/readRehearsal";
 import { hasMoved, isDone } from "../gate/progress";
 import { evidenceOf, type Evidence } from "../run/evidence/evidence";
 import { stepsOf } from "../run/plan";
+import { commandLine, own, pulumi as pulumiCommand } from "../config/commands";
+import { remedyText } from "../config/remedy";
 
 /** The namespace that the gate has let this run work on. */
 export function targetOf({ config, snapshot, kube }: PassedGate): StackTarget {
@@ -27,6 +30,25 @@ export function exportEarly(outputs: pulumi.Inputs): void {
 }
 
 /**
+ * Delays the program's final outputs until `steps` have finished. Without the delay they race with those of `exportEarly`, and if
+ * the early ones arrive last, an update with a saved plan fails without a message. A preview exports nothing early.
+ */
+export function exportAfter<T>(steps: pulumi.Output<unknown>, value: T): T | pulumi.Output<T> {
+  // The result of a step that reads a key is a secret of the stack. `value` does not depend on it, and must not become one.
+  return pulumi.runtime.isDryRun() ? value : pulumi.unsecret(steps.apply(() => value));
+}
+
+/**
+ * An output that exists only while a run may have the server stopped. After Ctrl-C or a failure, Pulumi prints the outputs last,
+ * far below the step's own notice, and in alphabetical order. The command `stage` has a last screen of its own.
+ */
+export function outageWarning({ namespace }: MigrationConfig): { readonly warning?: string } {
+  if (boundPlanFile() !== undefined) return {};
+  const status = commandLine(own("status"), { stack: pulumi.getStack(), namespace });
+  return { warning: `OpenBao may be DOWN, because this run has not finished. To find out: ${status}` };
+}
+
+/**
  * What the journal proves once Pulumi has passed `stage`. The run fails where the journal lacks a step that Pulumi's state
  * has: the cluster is the truth (hazard F5).
  * @returns undefined where there is no journal, or with a warning where it cannot be read
@@ -40,12 +62,12 @@ export async function readEvidence(
     // A server that is on Raft shows by itself how far it is, also where its journal was lost.
     const shown = hasMoved(gate.snapshot) ? gate.observed : "none";
     const lacking = stage === gate.config.stage ? lackingSteps(gate.config, run, shown) : [];
-    if (lacking.length > 0) await pulumi.log.error(notDone(stage, lacking));
+    if (lacking.length > 0) await pulumi.log.error(notDone(stage, lacking, gate.config.namespace));
     return run && evidenceOf(run);
   } catch (error) {
     if (!(error instanceof KubeError)) throw error;
     await pulumi.log.warn(
-      `the journal cannot be read, so this run exports no evidence of stage ${stage}, and a production stack would miss it: ${error.message}. Run pulumi up again`,
+      `the journal cannot be read, so this run exports no evidence of stage ${stage}, and a production stack would miss it: ${error.message}. The next run that can read the journal exports it`,
     );
     return undefined;
   }
@@ -61,7 +83,14 @@ function lackingSteps(config: MigrationConfig, run: JournalRun | undefined, show
     .map(({ id }) => id);
 }
 
-function notDone(stage: Stage, [first, ...others]: readonly string[]): string {
+function notDone(stage: Stage, [first, ...others]: readonly string[], namespace: string): string {
   const more = others.length === 0 ? "" : ` and ${others.length} more`;
-  return `Stage ${stage} is NOT done. Pulumi's state says that it is, but the journal in this cluster lacks step ${first}${more}: the state belongs to another OpenBao, or the journal was deleted. Run \`pulumi destroy\`, which removes the steps from Pulumi's state and leaves OpenBao as it is. Then run pulumi up again [F5]`;
+  return remedyText(
+    [
+      `Stage ${stage} is NOT done. Pulumi's state says that it is, but the journal in this cluster lacks step ${first}${more}: the state belongs to another OpenBao, or the journal was deleted [F5]`,
+      "Clear the state. This removes the steps from Pulumi's state, and leaves OpenBao as it is:",
+      pulumiCommand("destroy"),
+    ],
+    { stack: pulumi.getStack(), namespace },
+  );
 }

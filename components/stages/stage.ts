@@ -35,9 +35,10 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
     until?: string,
     extra: Readonly<Record<string, Partial<WrittenInput>>> = {},
     keepsInput: readonly string[] = [],
-  ): void {
+  ): MigrationStep[] {
+    const steps: MigrationStep[] = [];
     for (const record of this.plan) {
-      if (record.id === until) return;
+      if (record.id === until) break;
       if (this.made.has(record.id)) continue;
       const input = { ...stepInput(record.id, this.config, this.stage), ...extra[record.id] };
       const step = new MigrationStep(
@@ -46,7 +47,9 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
         { parent: this, dependsOn: record.after.map((id) => this.resource(id)) },
       );
       this.made.set(record.id, step);
+      steps.push(step);
     }
+    return steps;
   }
 
   /** The resource of a step. @throws Error if it does not exist yet: this is a bug in the plan. */

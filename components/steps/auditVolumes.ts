@@ -13,6 +13,8 @@ import { Refused, throwAll, type Facts, type StepContext } from "../run/step";
 import { auditVolumeJob } from "../jobs/stepJobs";
 import { podNames } from "../server/serverState";
 import { podsPath, statefulSetsPath } from "../cluster/paths";
+import { kubectl } from "../config/commands";
+import type { Remedy } from "../config/remedy";
 
 const AUDIT = "audit";
 /** The volumes of each server, in the order in which a Job mounts them. */
@@ -45,8 +47,8 @@ export async function tryVolumes(ctx: StepContext, statefulSet: V1StatefulSet): 
     if (use === "none") return use;
     if (use === "shared") return untried ?? claims;
     ctx.log(
-      `the ${name} volumes (${claims.join(", ")}) are ReadWriteOncePod: only the server can mount them, so they were not tested. ` +
-        byHand(ctx),
+      `the ${name} volumes (${claims.join(", ")}) are ReadWriteOncePod: only the server can mount them, so they were not tested`,
+      byHand(pods),
     );
     return "not tried: ReadWriteOncePod";
   };
@@ -93,13 +95,17 @@ async function tryShared(
   // Such a cluster can waive the check `verify-jobs-admitted`, so this must not stop it.
   const why = clean(failures[0].message, 300);
   ctx.log(
-    `the volumes of ${failures.length} of ${pods.length} servers could not be tested: ${why}. ${byHand(ctx)}`,
+    `the volumes of ${failures.length} of ${pods.length} servers could not be tested: ${why}`,
+    byHand(pods),
   );
   return `${failures.length} of ${pods.length} not tried: ${why}`;
 }
 
-function byHand({ input }: StepContext): string {
-  return `Check yourself that each has free space and a log that its server can write: kubectl -n ${input.namespace} exec POD -- df /openbao/${AUDIT} /openbao/data [F34, F35]`;
+function byHand(pods: readonly string[]): Remedy {
+  return [
+    "Check yourself that each volume has free space, and that its server can write the audit log [F34, F35]:",
+    ...pods.map((pod) => kubectl(["exec", pod, "--", "df", `/openbao/${AUDIT}`, "/openbao/data"])),
+  ];
 }
 
 /**
@@ -120,7 +126,7 @@ async function tryVolumesOf(
   const job = auditVolumeJob(ctx.input, ordinal, volumes, { node: server?.spec?.nodeName, logs });
   const volume = `the audit volume ${AUDIT}-${pod}`;
   const fix = (how: string) =>
-    `Once ${pod} leads, each request would get HTTP 500 while its probes stay green. Nothing was changed. ${how}, then run again`;
+    `Once ${pod} leads, each request would get HTTP 500 while its probes stay green. Nothing was changed. ${how}`;
   try {
     refuseOnCode(await runJob(ctx, job), {
       24: [`${volume} is full, so the log cannot be written. ${fix("Free or enlarge it")}`, "F35"],
@@ -134,7 +140,7 @@ async function tryVolumesOf(
       ],
       27: [
         `the data volume data-${pod} has less than 32 MiB left. Once it is full, OpenBao refuses every write. Nothing was changed. ` +
-          `Enlarge its claim, or delete your own files there, but not the old file storage: you need it to go back until stage land. Then run again`,
+          `Enlarge its claim, or delete your own files there, but not the old file storage: you need it to go back until stage land`,
         "F34",
       ],
       29: MISSING_TOOL,

@@ -17,6 +17,8 @@ import { withinMemory } from "../server/outOfMemory";
 import { provedByAct, Refused, type Facts, type Step, type StepContext, type Observation } from "../run/step";
 import { activePod, answeredStatus, readServerState, podNames } from "../server/serverState";
 import { amount } from "../cluster/text";
+import { docsPath, bao as baoCommand } from "../config/commands";
+import { noActiveNode } from "../server/leader";
 
 /** So many are asked in one run; a cluster that elects more often has another fault. */
 const LEADERS = 4;
@@ -147,7 +149,7 @@ export function assertKept(comparison: Comparison, left: string): void {
   if (comparison.lost.length + comparison.regressed.length === 0) return assertTokens(comparison, left);
   throw new Refused(
     `found ${amount(comparison.lost.length, "entry")} lost and ${comparison.regressed.length} older than in the inventory; expected none. ` +
-      `${HOW_TO_ACCEPT} clients removed or replaced on purpose go into inventory.accepted (docs/troubleshooting.md#the-content-differs has the commands). If there are others, stop here: ${left}`,
+      `${HOW_TO_ACCEPT} clients removed or replaced on purpose go into inventory.accepted (${docsPath("troubleshooting.md#the-content-differs")} has the commands). If there are others, stop here: ${left}`,
     "F23",
   );
 }
@@ -171,15 +173,18 @@ function assertTokens({ tokensLost, counts: { tokens } }: Comparison, left: stri
   if (tokens.after > 0)
     throw new Refused(
       `the server lists one token, that in use, and listed ${tokens.before} for the inventory; expected more than one in ten of them. Where all ` +
-        `others have run out or were revoked, put "${TOKENS}" into openbao-migration:inventory.volatile, and run again. Else clients have ` +
+        `others have expired or were revoked, put "${TOKENS}" into openbao-migration:inventory.volatile. Otherwise clients have ` +
         `lost their tokens: stop here, ${left}`,
       "F23",
     );
   throw new Refused(
     `the server lists no token, and listed ${tokens.before} for the inventory; expected at least the one in use. Its list of tokens ` +
-      `cannot be read, or it is that of another store: look at \`bao list auth/token/accessors\` and at the server's log. (A batch ` +
-      `token is in no list: put a service token into the key Secret.) Then run again; ${left}`,
+      `cannot be read, or it is that of another store; ${left}`,
     "F23",
+    [
+      "A batch token is in no list: if the program uses one, give it a service token. Otherwise read the server's log, and list the tokens yourself:",
+      baoCommand("list", "auth/token/accessors"),
+    ],
   );
 }
 
@@ -191,8 +196,7 @@ export async function takeFromLeader(
 ): Promise<Inventory> {
   for (let left = LEADERS; ; left--) {
     const leader = await activePod(ctx, pods);
-    if (leader === undefined)
-      throw new Error("no pod says that it is the active node; look at `bao status` of each");
+    if (leader === undefined) throw noActiveNode(pods);
     try {
       const read = await takeFrom(ctx, leader, before && { before });
       // From OpenBao 2.5 on a standby answers reads itself, and may lag behind.
@@ -203,7 +207,7 @@ export async function takeFromLeader(
       if (!gone) throw error;
       if (left === 1)
         throw new Error(
-          `${LEADERS} times the active node changed while the content was read, the last time: ${error.message}. Look whether a node is sealed, or too slow to keep its vote (CPU, disk, network), then run again [F42]`,
+          `${LEADERS} times the active node changed while the content was read, the last time: ${error.message}. Check whether a node is sealed, or too slow to keep its vote (CPU, disk, network) [F42]`,
         );
       ctx.log(`${leader} is no longer the active node, so the content is read again from the next one`);
     }

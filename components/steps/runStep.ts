@@ -2,7 +2,7 @@ import type { EveryStep } from "../cluster/stepFacts";
 import { loadKubeConfig, kubeClient, KubeError, type KubeClient } from "../cluster/kubeClient";
 import { armFailpoint } from "../cluster/failpoint";
 import { Journal, isEntryOf } from "../cluster/journal";
-import { cutLines, reportLine } from "../cluster/text";
+import { reportLine } from "../cluster/text";
 import { readRootToken, readUnsealKey } from "../openbao/keys/keySecret";
 import { readTokenFile } from "../openbao/keys/tokenFile";
 import { LeaseHeld, runIdentity, withLease, type Fence } from "../cluster/lease";
@@ -13,6 +13,11 @@ import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
 import { readStepInput, type StepInput } from "../run/stepInput";
 import { assertMayWait } from "../run/waitGuard";
 import { BEGINS, NOTHING_TO_DO, type Step, Refused, type StepContext } from "../run/step";
+import { explainElections } from "../server/explainElections";
+import type { Place } from "../config/commands";
+import { remedyOf } from "../config/remedy";
+import { failureText, messageText, STEP_STACK } from "../run/stepOutput";
+import { repeatOutageNotice, withdrawOutageNotice } from "../run/outageNotice";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
 
@@ -29,7 +34,18 @@ export function main(step: Step): void {
     atWork = next;
     process.stderr.write(`${next.id}: ${BEGINS}\n`);
   };
-  run(step, onNext)
+  // It is complete as soon as the input and the kubeconfig are read. Errors before that print no kubectl command.
+  let place: Place = { stack: process.env[STEP_STACK] ?? "STACK", namespace: "" };
+  const run = async (): Promise<StepResult> => {
+    const input = readStepInput(process.env);
+    armFailpoint(input.step);
+    const kube = kubeClient(loadKubeConfig(input.context));
+    place = { ...place, context: kube.config.getCurrentContext(), namespace: input.namespace };
+    return withContexts(kube, input, runIdentity(), place, (contextOf) =>
+      runWithNext(step, input.step, contextOf, onNext),
+    );
+  };
+  run()
     .then(
       (result) => {
         if (result.result === "already-done") process.stderr.write(`${step.id}: ${NOTHING_TO_DO}\n`);
@@ -38,19 +54,13 @@ export function main(step: Step): void {
       (error: unknown) => {
         const code = exitCodeOf(error);
         const why = error instanceof Error ? error.message : String(error);
-        report({ step: atWork.id, result: code === EXIT.refused ? "refused" : "failed", why }, code);
+        const result = code === EXIT.refused ? "refused" : "failed";
+        process.stderr.write(`${failureText(atWork.id, result, why, remedyOf(error), place)}\n`, () =>
+          report({ step: atWork.id, result, why }, code),
+        );
       },
     )
     .catch(() => undefined);
-}
-
-async function run(step: Step, onNext: (next: Step) => void): Promise<StepResult> {
-  const input = readStepInput(process.env);
-  armFailpoint(input.step);
-  const kube = kubeClient(loadKubeConfig(input.context));
-  return withContexts(kube, input, runIdentity(), (contextOf) =>
-    runWithNext(step, input.step, contextOf, onNext),
-  );
 }
 
 /** Holds the Lease as `holder`, and gives `work` the context of a step by the step's id. */
@@ -58,13 +68,14 @@ export function withContexts<T>(
   kube: KubeClient,
   input: StepInput,
   holder: string,
+  place: Place,
   work: (contextOf: (id: string) => StepContext) => Promise<T>,
 ): Promise<T> {
   return withLease(kube, input.namespace, holder, async (fence) => {
     const pods = new Map<string, OpenBao>();
     const journal = new Journal(kube, input.namespace, fence.holder, programDigest());
     try {
-      return await work((id) => context({ ...input, step: id }, kube, journal, fence, pods));
+      return await work((id) => context({ ...input, step: id }, kube, journal, fence, pods, place));
     } finally {
       for (const bao of pods.values()) bao.close();
     }
@@ -100,9 +111,11 @@ async function runJournalled(step: Step, ctx: StepContext): Promise<StepResult> 
   const { journal, input } = ctx;
   try {
     const result = await runPhases(step, ctx);
-    if (result.result === "already-done") await noteFound(journal, input.step, result.observed);
+    if (result.result === "done" || (await noteFound(journal, input.step, result.observed)))
+      withdrawOutageNotice(ctx);
     return result;
-  } catch (error) {
+  } catch (thrown) {
+    const error = await explainElections(ctx, thrown);
     const beat = error instanceof Refused ? "refused" : "failed";
     await journal
       .append({ step: input.step, beat, observed: { why: (error as Error).message } satisfies EveryStep })
@@ -114,9 +127,10 @@ async function runJournalled(step: Step, ctx: StepContext): Promise<StepResult> 
 /** The beats in their order; exported for tests, which bring their own context. */
 export async function runPhases(step: Step, ctx: StepContext): Promise<StepResult> {
   const seen = await step.observe(ctx);
-  if (seen.state === "refuse") throw new Refused(seen.why, seen.hazard);
+  if (seen.state === "refuse") throw new Refused(seen.why, seen.hazard, seen.remedy);
   if (seen.state === "done") return { result: "already-done", observed: { ...seen.observed } };
   await ctx.fence.assertHeld();
+  await repeatOutageNotice(ctx);
   if (step.needsPause !== true) return acted(step, ctx, seen.observed, () => Promise.resolve());
   return whilePaused(ctx, (watched, stillPaused) => acted(step, watched, seen.observed, stillPaused));
 }
@@ -145,10 +159,11 @@ export async function actAndRecord(step: Step, ctx: StepContext, stillPaused?: S
   return observed;
 }
 
-/** The evidence asks who did a step: one whose work was found done after a kill is told once, as such. */
-async function noteFound(journal: Journal, step: string, observed: object): Promise<void> {
+/** The evidence asks who did a step: one whose work was found done after a kill is told once, as such. @returns true if that is new */
+async function noteFound(journal: Journal, step: string, observed: object): Promise<boolean> {
   const told = (await journal.entries()).some(isEntryOf(step, "done", "found"));
   if (!told) await journal.append({ step, beat: "found", observed });
+  return !told;
 }
 
 function context(
@@ -157,9 +172,11 @@ function context(
   journal: Journal,
   fence: Fence,
   pods: Map<string, OpenBao>,
+  place: Place,
 ): StepContext {
   return {
     input,
+    place,
     kube,
     journal,
     fence,
@@ -173,7 +190,8 @@ function context(
       input.tokenFile === undefined
         ? readRootToken(kube, input.namespace, input.keySecret)
         : readTokenFile(input.tokenFile),
-    log: (message) => void process.stderr.write(`${cutLines(`${input.step}: ${message}`)}\n`),
+    log: (message, remedy = []) =>
+      void process.stderr.write(`${messageText(`${input.step}: ${message}`, remedy, place)}\n`),
   };
 }
 

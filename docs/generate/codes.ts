@@ -60,16 +60,16 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Give the Jobs more memory by `jobResources`, and run the stage again.",
   ],
   F18: [
-    "The node lost power during the copy.",
-    "Run the stage again when the node is back. Only a proved copy is used.",
+    "The node lost power during or soon after the copy, or its disk is damaged.",
+    "Remove no file from the volume, and run the stage again when the node is back. Only a verified copy is used: docs/concepts.md#after-a-power-failure.",
   ],
   F19: [
     "The volume has a Raft store that this move did not make.",
     "Find out who made it and whether clients wrote to it. Move `vault.db` and `raft/` into another folder only if you can do without it.",
   ],
   F20: [
-    "The file storage has empty, unreadable or half-written files.",
-    "Mend the owner of the files that the message names, or remove what a crash has left. Then run the stage again.",
+    "The file storage has empty, unreadable or half-written files, for instance after a power failure.",
+    "Correct the owner of the files that the message names, or move the damaged files off the volume. Then run the stage again.",
   ],
   F21: [
     "An entry is larger than Raft takes by default.",
@@ -243,6 +243,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   F70: [
     "No server leads, or the leader does not hand over.",
     "Unseal all voters. Restart the server that the message names.",
+  ],
+  F71: [
+    "A mount does not come up with the image that was tried, because that image lacks its plugin or cannot run it.",
+    "Install the plugin, or disable the mount if nobody uses it, before you upgrade.",
   ],
   H1: [
     "New keys are stored in the key Secret, and then a snapshot is restored that needs the old key. Every later restart stays sealed.",

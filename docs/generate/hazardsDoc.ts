@@ -1,7 +1,11 @@
 // docs/checks.md and docs/codes.md.
-import { STAGES } from "../../components/config/configSchema";
-import type { Check } from "../../components/gate/checks/check";
+import { commandLine } from "../../components/config/commands";
+import { configSchema, STAGES, type MigrationConfig } from "../../components/config/configSchema";
+import { DELIVERIES } from "../../components/config/deliveryConfig";
+import { partsOf, type RemedyPart } from "../../components/config/remedy";
+import { remedyOf, type Check } from "../../components/gate/checks/check";
 import { checks } from "../../components/gate/checks/checks";
+import { applyValues } from "../../components/gate/checks/remedyParts";
 import { CODES } from "./codes";
 import { escaped, head, links, writePages, type Page } from "./markdown";
 import { everyStep } from "./stepsDoc";
@@ -15,8 +19,9 @@ export const CHECKS_PAGE: Page = {
     "stops the run if it fails, and also if the cluster does not give the answer. If you have not reached a check's stage",
     "yet, it is only reported. While the cutover has the server down, checks of later stages do not stop it either.",
     "",
-    "The finding on your screen has the remedy with your own names in it. You can [waive](migrating.md#waivers) a check",
-    "unless this page says otherwise.",
+    "The remedies on this page are for a stack `prod` with the default config, and their dates are examples. The finding on",
+    "your screen has your own names, and commands for the objects that were found. You can [waive](migrating.md#waivers) a",
+    "check unless this page says otherwise.",
     "",
     ...(["every", ...STAGES, "rollback"] as const).flatMap(stageSection),
   ],
@@ -57,14 +62,48 @@ function stageSection(stage: Check["stage"]): string[] {
       "",
       `- Looks at: ${escaped(check.observe)}`,
       `- If ignored: ${escaped(check.hazard.loss)} (${links("codes.md", check.hazard.ids)})`,
-      `- To fix it: ${escaped(check.remedy)}`,
       `- When it fails: ${check.severity === "block" ? "blocks" : "warns"}${check.waivable ? "" : "; cannot be waived"}`,
       ...(check.alsoRollback === true ? ["- Also before a rollback"] : []),
       ...(check.ways === undefined ? [] : [`- Ways back: ${check.ways.join(", ")}`]),
       ...(check.followersOnly === true ? ["- Not with `replicas: 1`"] : []),
+      ...remedyMarkdown(check),
       "",
     ]),
   ];
+}
+
+/** The remedy with Flux, followed by what differs with the other deliveries. */
+function remedyMarkdown(check: Check): string[] {
+  const flux = remedyParts(check, "flux");
+  const others = DELIVERIES.map((delivery) => ({ delivery, parts: remedyParts(check, delivery) })).filter(
+    ({ parts }) => JSON.stringify(parts) !== JSON.stringify(flux),
+  );
+  return [
+    ...listItem("To fix it:", flux),
+    ...others.flatMap(({ delivery, parts }) => listItem(`To fix it with \`delivery: ${delivery}\`:`, parts)),
+  ];
+}
+
+/** For the default config. One neutral sentence stands for each delivery's way to apply the values. */
+function remedyParts(check: Check, delivery: MigrationConfig["delivery"]): readonly RemedyPart[] {
+  const config = configSchema.parse({ stage: "network", delivery });
+  const parts = partsOf(remedyOf(check, config, "2030-01-01T00:00:00Z"));
+  return parts.map((part) =>
+    part === applyValues(config) ? "Apply the values in the way of your delivery." : part,
+  );
+}
+
+function listItem(label: string, parts: readonly RemedyPart[]): string[] {
+  const place = { stack: "prod", namespace: "openbao", installed: true };
+  const lines = [`- ${label}`];
+  for (const part of parts) {
+    if (typeof part !== "string") {
+      const [language, code] = "tool" in part ? ["sh", [commandLine(part, place)]] : ["text", part.snippet];
+      lines.push(...[`\`\`\`${language}`, ...code, "```"].map((line) => `  ${line}`));
+    } else if (lines.at(-1) === "  ```") lines.push(`  ${escaped(part)}`);
+    else lines.push(`${lines.pop()} ${escaped(part)}`);
+  }
+  return lines;
 }
 
 function title(stage: Check["stage"]): string {

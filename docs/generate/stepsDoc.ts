@@ -37,7 +37,8 @@ export const STEPS_PAGE: Page = {
 const BY_HAND = `## A step by hand
 
 A step takes its values as JSON from the variable \`OPENBAO_MIGRATION_STEP\`; none of them is a secret. The schema is in
-\`components/run/stepInput.ts\`. Run it in the project's folder, and never beside a \`pulumi up\`.
+\`components/run/stepInput.ts\`. Run it in the project's folder, and never beside a \`pulumi up\`. Set
+\`OPENBAO_MIGRATION_STACK\` to your stack's name, which the step uses in the commands that it prints.
 
 \`\`\`sh
 OPENBAO_MIGRATION_STEP='{"step":"services","namespace":"openbao","release":"openbao","replicas":3,

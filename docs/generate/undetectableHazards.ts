@@ -146,6 +146,12 @@ export const UNDETECTABLE_HAZARDS: readonly {
       "step failover-drill makes one leader step down, and waits, in a bound, for another one and for all voters",
   },
   {
+    ids: ["F71"],
+    why: "which plugins another image has shows only when it runs",
+    instead:
+      "the command snapshot with --image starts that image on a copy, and sends a request to each mount",
+  },
+  {
     ids: ["I47", "F62", "F64", "F65"],
     why: "they are faults of a program like this one, not of a cluster",
     instead:

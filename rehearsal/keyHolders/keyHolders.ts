@@ -13,6 +13,7 @@ const COMMAND =
   /kubectl(?: [-\w./:=@]+)* exec -it ([-\w.]+) -c [-\w.]+ -- bao operator unseal(?: -[-\w]+(?:=[-\w./:]+)?)*/;
 /** The run says the command again with each key share that is in: only then they have to begin. */
 const BEGIN = /\b0 of \d+ key shares are in\b/;
+const SHARES = /\b\d+ of \d+ key shares are in\b/;
 /** Of each question: `bao` reads a key share from a terminal alone. */
 const PROMPT = "will be hidden";
 /** At its end a run of Pulumi repeats all that was said. */
@@ -46,6 +47,8 @@ export class KeyHolders {
   private readonly busy = new Set<string>();
   private rest = "";
   private repeats = false;
+  /** True if the last request said that no key share is in. Its command follows on the next line. */
+  private begins = false;
   private calls = 0;
   private hasErred = false;
   private isOneAway = false;
@@ -69,11 +72,12 @@ export class KeyHolders {
     this.rest = lines.pop() ?? "";
     for (const line of lines) {
       if (REPEATS.test(line) || BEGINS.test(line)) this.repeats = REPEATS.test(line);
+      if (SHARES.test(line)) this.begins = BEGIN.test(line);
       const [command, pod = ""] = (!this.repeats && COMMAND.exec(line)) || [];
       if (command === undefined || this.busy.has(pod)) continue;
-      if (!BEGIN.test(line) && (this.isOneAway || !this.unfinished.has(pod))) continue;
+      if (!this.begins && (this.isOneAway || !this.unfinished.has(pod))) continue;
       this.busy.add(pod);
-      void this.unseal(command, pod, BEGIN.test(line))
+      void this.unseal(command, pod, this.begins)
         .catch((error: unknown) => this.options.log(`people could not unseal ${pod}: ${String(error)}`))
         .finally(() => this.busy.delete(pod));
     }
@@ -133,8 +137,7 @@ export function keyHoldersOf(
   if (token === undefined) return undefined;
   removeKeyHolderHomes();
   const kubeconfig = process.env["KUBECONFIG"] ?? "";
-  const type = terminalProblem() === undefined ? terminalWith(toolPath("kubectl")) : typeInPod;
-  return new KeyHolders({ shares, token, seal, folder: HOMES(), kubeconfig, log, type });
+  return new KeyHolders({ shares, token, seal, folder: HOMES(), kubeconfig, log, type: typistHere() });
 }
 
 /** Of the right form, and of the place of the right one. */
@@ -144,12 +147,15 @@ export function wrongShare(share: string): string {
   return bytes.toString("base64");
 }
 
-/** What keeps people from typing on this machine, in words. */
-export function terminalProblem(): string | undefined {
+/** Runs the printed command with kubectl where `script` can give it a terminal, and through the Kubernetes API elsewhere. */
+export function typistHere(): Typist {
+  return hasLinuxScript() ? terminalWith(toolPath("kubectl")) : typeInPod;
+}
+
+/** The `script` of macOS and BSD has other options than that of util-linux. */
+export function hasLinuxScript(): boolean {
   const { stdout } = spawnSync("script", ["--version"], { encoding: "utf8", timeout: 10_000 });
-  return (stdout ?? "").includes("util-linux")
-    ? undefined
-    : 'needs the program "script" of util-linux, which gives the typed command a terminal: install it (Debian: bsdutils)';
+  return (stdout ?? "").includes("util-linux");
 }
 
 /** Gives, for all that a terminal has shown, the secrets for the questions that are new. */

@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, rmSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execFileSync } from "node:child_process";
 import { cacheDir } from "../tools/cache";
-import { KeyHolders, terminalWith, type KeyHolderOptions } from "./keyHolders";
+import { KeyHolders, typistHere, type KeyHolderOptions } from "./keyHolders";
 import type { Hardening } from "../options/seal";
 import { ensureTools, toolPath } from "../tools/tools";
 
@@ -75,6 +75,8 @@ export class PgpHolders {
   private readonly holders: readonly PgpHolder[];
   private openers: KeyHolders | undefined;
   private heard = "";
+  /** The line before the current one: a command follows the request that it belongs to. */
+  private previous = "";
   private isBusy = false;
   private areAway = false;
 
@@ -97,7 +99,8 @@ export class PgpHolders {
     const lines = (this.heard + chunk).split("\n");
     this.heard = lines.pop() ?? "";
     for (const line of lines) {
-      const [command] = (BEGIN.test(line) && COMMAND.exec(line)) || [];
+      const [command] = (BEGIN.test(this.previous) && COMMAND.exec(line)) || [];
+      this.previous = line;
       if (command === undefined || this.isBusy) continue;
       this.isBusy = true;
       void this.check(command)
@@ -160,5 +163,5 @@ export async function pgpHoldersOf(
   rmSync(folder, { recursive: true, force: true });
   const { shares: count, threshold: needed } = wanted;
   const kubeconfig = process.env["KUBECONFIG"] ?? "";
-  return new PgpHolders({ count, needed, folder, kubeconfig, log, type: terminalWith(toolPath("kubectl")) });
+  return new PgpHolders({ count, needed, folder, kubeconfig, log, type: typistHere() });
 }

@@ -17,7 +17,9 @@ export function podCommandOf(command: string): PodCommand {
     / -n (\S+).* exec -it (\S+) -c (\S+) -- (.+)$/.exec(command) ?? [];
   if (namespace === undefined || pod === undefined || container === undefined || words === undefined)
     throw new Error(`found "${command}", expected kubectl -n NAMESPACE exec -it POD -c CONTAINER -- COMMAND`);
-  return { namespace, pod, container, words: words.split(" ") };
+  // The command that verifies a new key share passes a script in double quotes to `sh -c`.
+  const split = [...words.matchAll(/"([^"]*)"|\S+/g)].map(([word, quoted]) => quoted ?? word);
+  return { namespace, pod, container, words: split };
 }
 
 /**

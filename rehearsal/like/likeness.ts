@@ -5,7 +5,6 @@ import { parseArgs } from "node:util";
 import { stackConfig, stackName } from "../../components/cli/stackFile";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import { statefulSetsPath } from "../../components/cluster/paths";
-import { ownCommand } from "../../components/config/commands";
 import { withLiveAccess } from "../../components/gate/read/liveAccess";
 import { evidenceFile } from "../../components/run/evidence/evidenceFile";
 import { SOURCE_NAMESPACES } from "../source/install";
@@ -14,6 +13,7 @@ import { derive, type Derived } from "./derive";
 import { likeChart } from "./likeChart";
 import { readProduction, type Production } from "./production";
 import { keepValues } from "./valuesFile";
+import { own, stackCommandLine, docsPath } from "../../components/config/commands";
 
 /** For this project's tests, which have one cluster: production may then be in another namespace of it. */
 export const SAME_CLUSTER = "OPENBAO_RAFT_MIGRATION_TEST_SAME_CLUSTER";
@@ -31,7 +31,7 @@ export async function likenessOf(
 ): Promise<Likeness | undefined> {
   const { values } = parseArgs({ args: [...words], options: { like: { type: "string" } }, strict: false });
   if (values.like === undefined) return undefined;
-  const usage = `Name the stack of your server: ${ownCommand("rehearse", "--like prod")}`;
+  const usage = `Name the stack of your server: ${stackCommandLine(own("rehearse"), "prod")}`;
   const stack = stackName([typeof values.like === "string" ? values.like : undefined], usage);
   const fixed = FIXED.filter((flag) => flag in values).map((flag) => `--${flag}`);
   if (fixed.length > 0)
@@ -45,7 +45,7 @@ export async function likenessOf(
     (cause: unknown) => {
       const why = (cause as Error).message;
       throw new Error(
-        `--like ${stack}: its server cannot be read: ${why}\nThis says more:\n  ${ownCommand("status", stack)}`,
+        `--like ${stack}: its server cannot be read: ${why}\nThis says more:\n  ${stackCommandLine(own("status"), stack)}`,
         { cause },
       );
     },
@@ -69,7 +69,7 @@ export class Likeness {
     try {
       this.derived = derive(production);
     } catch (cause) {
-      const way = "Rehearse with your own release instead (docs/rehearsal.md#with-your-own-release)";
+      const way = `Rehearse with your own release instead (${docsPath("rehearsal.md#with-your-own-release")})`;
       throw new Error(
         `--like ${stack}: no source can be like this server: ${(cause as Error).message}. ${way}`,
         { cause },
@@ -107,7 +107,7 @@ export class Likeness {
     if (environment[SAME_CLUSTER] === "1" && !SOURCE_NAMESPACES.includes(config.namespace)) return;
     throw new Error(
       `--like ${this.stack}: the cluster for the rehearsal is the one of stack ${this.stack}, and nothing was done there. ` +
-        "Leave --context out, or name a cluster that you can throw away",
+        "Give --context the name of another cluster, which you can throw away",
     );
   }
 
@@ -116,7 +116,7 @@ export class Likeness {
     const file = evidenceFile(this.stack);
     writeFileSync(join(this.folder, file), `${JSON.stringify(evidence, undefined, 2)}\n`);
     for (const line of this.derived.notRehearsed) this.log(`not rehearsed: ${line}`);
-    const next = ownCommand("status", this.stack);
+    const next = stackCommandLine(own("status"), this.stack);
     this.log(
       `the evidence is in ${file}; commit it if another machine runs the stages. This says what is next:\n  ${next}`,
     );

@@ -3,7 +3,6 @@ import { existsSync } from "node:fs";
 import { clusterBinaries } from "../cluster/cluster";
 import { kubeconfigPath } from "../cluster/layout";
 import type { OpenBaoBuild } from "../cluster/openBaoBuild";
-import { terminalProblem } from "../keyHolders/keyHolders";
 import { parseOptions, type RehearsalOptions } from "../options/options";
 import { installCommand } from "../tools/installCommands";
 import { executablesOnPath } from "../tools/locate";
@@ -48,16 +47,13 @@ export function binariesFor({ context, flux }: RehearsalOptions, builds: readonl
 
 /** All that this machine lacks, and that the rehearsal cannot get by itself. */
 export function machineLacks(
-  options: RehearsalOptions,
+  _options: RehearsalOptions,
   binaries: readonly string[],
   onKind: boolean,
 ): Lack[] {
-  // Stage harden asks people for more than `kubectl exec`.
-  const terminal = options.harden?.kind === "people" ? terminalProblem() : undefined;
   return [
     ...(onKind ? kindLacks() : []),
     ...lackingTools(binaries),
     ...(executablesOnPath("git").length === 0 ? [{ what: "git", command: installCommand("git") }] : []),
-    ...(terminal === undefined ? [] : [{ what: `--harden shares ${terminal}` }]),
   ];
 }

@@ -12,6 +12,8 @@ import { PgpHolders } from "../../rehearsal/keyHolders/pgpHolders";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { baoBinary, initialised, type Keys, RealBao } from "../support/realBao";
 import { realStep } from "../support/realStep";
+import { messageText } from "../../components/run/stepOutput";
+import { PLACE } from "../support/printed";
 
 const VERIFY = "/v1/sys/rotate/root/verify";
 
@@ -44,9 +46,10 @@ describe("step harden-shares with the real OpenBao", () => {
   }
 
   /** With the key in the Secret, and with what hears the run. */
-  function contextOf(key: string, log: (line: string) => void, seconds = 60): StepContext {
+  function contextOf(key: string, hear: (text: string) => void, seconds = 60): StepContext {
     const harden = { shares: { ...people.shares, pgpKeys: [...people.shares.pgpKeys] } };
     const input = { step: "harden-shares", unsealTimeoutSeconds: seconds, harden };
+    const log: StepContext["log"] = (message, remedy = []) => hear(messageText(message, remedy, PLACE));
     return { ...realStep(server, { ...old, key }, input).context, log };
   }
 
@@ -87,7 +90,7 @@ describe("step harden-shares with the real OpenBao", () => {
         const wrong = wrongShare(Buffer.from(second!.share, "hex").toString("base64"));
         await typeHere(command, folder, token, wrong);
       },
-      (command: string) => Promise.resolve(people.hear(`0 of 2 key shares are in: ${command}\n`)),
+      (command: string) => Promise.resolve(people.hear(`0 of 2 key shares are in:\n  ${command}\n`)),
     ];
     const hear = (line: string): void => {
       said.push(line);
@@ -98,7 +101,7 @@ describe("step harden-shares with the real OpenBao", () => {
     // Nobody comes: the next run goes on with the same key shares.
     const told: string[] = [];
     const alone = contextOf(old.key, (line) => void told.push(line), 2);
-    await assert.rejects(runPhases(hardenShares, alone), /waited [\d.]+ s for people/);
+    await assert.rejects(runPhases(hardenShares, alone), /waited [\d.]+ s for the key holders/);
     assert.match(told[0]!, /Hand them out/);
     const { token } = people.read()[0]!;
     const context = contextOf(old.key, hear);

@@ -6,6 +6,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { peerOf, raftPeers, sealStatus, unseal } from "../../components/openbao/openBaoStatus";
 import {
   holdVote,
+  marksOnlyMembers,
   mayHoldVotes,
   memberHealth,
   releaseVote,
@@ -32,7 +33,7 @@ describe("a follower's vote, with the real OpenBao and the documented policy (F4
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("is held back from before it joins until it is released, and its node can be removed", async () => {
+  it("is held back from the earliest moment that the server allows until it is released, and its node can be removed", async () => {
     await first.start(withStorage(QUICK));
     const { key, token: root } = await initialised(first);
     const write = (path: string, body: object) =>
@@ -51,14 +52,24 @@ describe("a follower's vote, with the real OpenBao and the documented policy (F4
     );
     assert.equal(await releaseVote(first.bao, token, "openbao-1"), true);
     await holds("the hold", () => holdVote(first.bao, token, "openbao-1"));
+    // OpenBao 2.7 (BAO=PATH) has stored no mark for a node that is no member.
+    const isLate = await marksOnlyMembers(first.bao, token);
+    if (isLate) await write("sys/storage/raft/autopilot/configuration", { server_stabilization_time: "4s" });
 
     await second.start(withStorage(`retry_join { leader_api_addr = "${first.address}" }`));
     await holds("the challenge", async () => (await sealStatus(second.bao)).initialized);
     await unseal(second.bao, key);
     const isVoter = async () => peerOf(await raftPeers(first.bao, token), "openbao-1")?.voter === true;
+    if (isLate) {
+      await holds(
+        "its membership",
+        async () => peerOf(await raftPeers(first.bao, token), "openbao-1") !== undefined,
+      );
+      await holds("the late hold", () => holdVote(first.bao, token, "openbao-1"));
+    }
     await holds("its health", async () => (await memberHealth(first.bao, token))?.get("openbao-1") === true);
     await assert.rejects(
-      until("a vote", 5, async () => ((await isVoter()) ? { value: true } : { seen: "none" })),
+      until("a vote", isLate ? 8 : 5, async () => ((await isVoter()) ? { value: true } : { seen: "none" })),
       { reason: "Timeout" },
     );
 

@@ -11,6 +11,7 @@ import { runPhases } from "../../components/steps/runStep";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { initialised, type Keys, RealBao } from "../support/realBao";
 import { KEY_SECRET, realStep } from "../support/realStep";
+import { prints } from "../support/printed";
 
 describe("the steps rotate-key and revoke-root-token with the real OpenBao", () => {
   let folder: string;
@@ -82,7 +83,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
 
     const [own, lesser] = [await proved("raft-migration"), await proved("lesser")];
     for (const { kube } of [own, lesser]) kube.drop(KEY_SECRET);
-    await assert.rejects(runPhases(rotateKey, lesser.context), /add path "sys\/rotate" .*\[F27\]$/);
+    await assert.rejects(runPhases(rotateKey, lesser.context), prints(/\[F27\]$/m, /path "sys\/rotate" /));
     assert.equal((await runPhases(rotateKey, own.context)).result, "done");
     assert.equal((await runPhases(rotateKey, lesser.context)).result, "already-done");
   });
@@ -98,7 +99,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     const { context, kube } = withToken(await made("raft-migration"));
     const init = Buffer.from(JSON.stringify({ keys: [keys.key], root_token: keys.token })).toString("base64");
     kube.put(KEY_SECRET, { data: { "init.json": init } });
-    await assert.rejects(runPhases(revokeRootToken, context), /keySecret\.rootToken init\.json/);
+    await assert.rejects(runPhases(revokeRootToken, context), prints(/keySecret\.rootToken init\.json/));
   });
 
   it("refuses while a certificate is leased, also in a child namespace, and leaves it valid", async () => {
@@ -111,7 +112,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     const { context, kube } = withToken(await made("raft-migration"));
     await assert.rejects(
       runPhases(revokeRootToken, context),
-      /leases in team\/pki\/ \(1\).*harden\.rootLeases revoke/,
+      prints(/leases in team\/pki\/ \(1\)[^]*harden\.rootLeases revoke/),
     );
     assert.deepEqual(kube.writes, []);
     assert.equal((await asRoot("GET", `pki/cert/${serial}`, undefined, "team"))["revocation_time"], 0);

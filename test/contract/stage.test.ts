@@ -14,7 +14,6 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { stringify } from "yaml";
-import { remedyFor } from "../../components/config/commands";
 import { PROJECT } from "../../components/config/configSchema";
 import type { Evidence } from "../../components/run/evidence/evidence";
 import { BOUND_PLAN } from "../../components/gate/approval/boundPlan";
@@ -24,6 +23,7 @@ import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
 import { pulumiEnv } from "../../rehearsal/tools/tools";
 import { evidence } from "../support/fixtures/evidenceBuilder";
 import { configOf, standaloneFixture } from "../support/fixtures/gateFixture";
+import { removeConfig, setConfig, stackCommandLine } from "../../components/config/commands";
 
 const CHECKOUT = resolve(__dirname, "../..");
 const LAUNCHER = join(CHECKOUT, "components/cli/launch.cjs");
@@ -137,7 +137,11 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
   after(() => rmSync(stacks.dir, { recursive: true, force: true }));
   beforeEach(() => stacks.configure({ stage: "network", rehearsal: { stack: DEV } }));
 
-  const preview = () => stacks.pulumi(["preview", "--stack", "prod"]);
+  /** The preview, with its wrapped findings joined again. */
+  const preview = async () => {
+    const { code, text } = await stacks.pulumi(["preview", "--stack", "prod"]);
+    return { code, text: text.replace(/\s+/g, " ") };
+  };
 
   it("preview takes the other stack's evidence, and shows it", async () => {
     const run = await preview();
@@ -190,27 +194,25 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     rmSync(join(stacks.dir, "moved"));
     assert.notEqual(run.code, 0);
     assert.match(
-      run.text,
-      /- changed since the preview: key Secret: version .*\s+Expected: version .* as previewed at/,
+      run.text.replace(/\s+/g, " "),
+      /- changed since the preview: key Secret: version .* Expected: version .* as previewed at/,
     );
     assert.doesNotMatch(run.text, /local:Command act created/);
   });
 
-  it("takes each pulumi config command that a remedy prints", async () => {
-    const place = { stack: "prod", namespace: "vault", release: "bao" };
-    const sources = readdirSync(join(CHECKOUT, "components"), { recursive: true, encoding: "utf8" })
-      .filter((file) => file.endsWith(".ts") && !file.startsWith("config/commands"))
-      .map((file) => remedyFor(readFileSync(join(CHECKOUT, "components", file), "utf8"), place));
-    const command =
-      /pulumi config (set(?: --\w+| prod)+ '?openbao-migration:[\w.[\]]+'? [\w.]*\w|rm(?: --\w+| prod)+ '?openbao-migration:[\w.]*\w'?(?![.\w]))/g;
-    const printed = new Set(
-      sources.flatMap((text) => [...text.matchAll(command)].map(([, words = ""]) => words)),
-    );
-    assert.ok(printed.size > 20, [...printed].join("\n"));
-    for (const words of printed) {
-      // Pulumi takes such a value for a secret.
-      const typed = words.replace(/ [A-Z]+$/, " openbao-unseal-keys-7f9c2ba4e88f827d").replaceAll("'", "");
-      const run = await stacks.pulumi(["config", ...typed.split(" ")]);
+  it("takes each form of config command that a remedy prints", async () => {
+    // Without --plaintext, Pulumi takes such a value for a secret.
+    const name = "openbao-unseal-keys-7f9c2ba4e88f827d";
+    for (const command of [
+      setConfig({ tokenFile: name }),
+      setConfig({ "keySecret.name": name }),
+      setConfig({ "tls.caSecret": name, "tls.caKey": "ca.crt" }),
+      removeConfig("tokenFile"),
+      removeConfig("keySecret.name"),
+      removeConfig("tls"),
+    ]) {
+      const typed = stackCommandLine(command, "prod");
+      const run = await stacks.pulumi(typed.split(" ").slice(1));
       assert.equal(run.code, 0, `${typed}: ${run.text}`);
     }
   });

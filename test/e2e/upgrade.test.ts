@@ -180,6 +180,8 @@ describe("a move that a released version has begun", () => {
       });
   }
 
+  describe("9d4c711", () => goesOnFromMidway("9d4c711"));
+
   describe("729c86a", () => {
     it("goes on from the end of stage backup up to land: all content is there", async () => {
       const move = await Move.begin(kube, "729c86a");

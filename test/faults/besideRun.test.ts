@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { keyBackupName, putBack } from "../../components/openbao/keys/keySecretWriter";
 import { formatReport, STOPPED } from "../../components/gate/report";
 import { jobView } from "../../components/gate/read/readJobs";
-import { byHand } from "../../components/server/emptyStore";
 import { INIT_JOB, removeInitJob, startInitJob } from "./inject/initJob";
 import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import { doAsTold, toldCommand, InitJobBeside } from "./initJobBeside";
@@ -15,20 +14,25 @@ import { parseFault } from "./fault";
 import { SecondRun, sleepingRun, WokenRun } from "./secondRun";
 import { FakeKube } from "../support/fakes/fakeKube";
 import { tempFolder } from "../support/tempFolder";
+import { removeEmptyStore } from "../../components/server/emptyStore";
+import { PLACE } from "../support/printed";
+import { remedyText } from "../../components/config/remedy";
+import { commandLine } from "../../components/config/commands";
 
 const NS = "/api/v1/namespaces/openbao";
 /** As the program prints them. */
 const WIPE = /kubectl.*node-id/.exec(
-  byHand({ input: { namespace: "openbao", release: "openbao" } } as never),
+  remedyText(removeEmptyStore({ input: { release: "openbao" } } as never), PLACE),
 )![0];
 const KEYS = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
-const PUT_BACK = putBack("openbao", KEYS, keyBackupName(KEYS));
+const PUT_BACK = commandLine(putBack(KEYS, keyBackupName(KEYS)), PLACE);
 const ended = (code: number, output = ""): PulumiRun => ({ code, seconds: 1, output });
 
 /** While a run goes on, Pulumi shows only the first line of the gate's report. */
 const SHOWN_AT_ONCE = formatReport({
   stage: "land",
   observed: "none",
+  diagnosis: { state: "available", served: true, cause: "", evidence: [], remedy: [] },
   takenAt: "",
   tookMs: 1,
   seal: [],

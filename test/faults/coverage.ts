@@ -76,7 +76,7 @@ export const FAULT_ROWS: readonly FaultRow[] = [
   {
     row: 18,
     fault: "power loss in the copy",
-    also: "components/jobs/carry/powerLoss mounts the disk as it was in the middle of the carry, with the names that the file system had written and the bytes that were flushed; it takes root and a loop device",
+    also: "contract/powerFailure takes the disk as a power failure would leave it at each marker file of each script, and runs the next step and each rollback on it; it needs root and a loop device",
   },
   { row: 19, fault: "destination holds Raft state" },
   { row: 20, fault: "zero-byte entry, .temp, stray file" },

@@ -17,9 +17,9 @@ const REFUSALS = 3;
 const POD = "openbao-0";
 const SECONDS = 60;
 /** The commands that a refusal prints: an empty store is taken away, and keys are put back from their copy. */
-const EMPTY_STORE = /kubectl -n \S+ exec \S+ -- rm -rf(?: \/[-\w./]*\w)+/;
+const EMPTY_STORE = /kubectl (?:--context \S+ )?-n \S+ exec \S+ -- rm -rf(?: \/[-\w./]*\w)+/;
 const PUT_BACK =
-  /kubectl -n \S+ get secret \S+ -o jsonpath='[^']+' \| kubectl -n \S+ patch secret \S+ --type merge --patch-file \/dev\/stdin/;
+  /kubectl (?:--context \S+ )?-n \S+ get secret \S+ -o 'jsonpath=[^']+' \| kubectl (?:--context \S+ )?-n \S+ patch secret \S+ --type merge --patch-file \/dev\/stdin/;
 
 /** A vault-config style Job beside a run (hazards I2, F57), and afterwards a person who does what the run's refusal says. */
 export class InitJobBeside implements BesideRun {

@@ -5,6 +5,7 @@ import { keyProof } from "../../components/steps/backup/keyProof";
 import { rollbackSwap } from "../../components/steps/rollback/rollbackSwap";
 import { COPYING_BAO, JobScript, REAL } from "../support/jobScript";
 import { jobsEnd } from "../support/jobsEnd";
+import { refuses } from "../support/refuses";
 import { StepFixture } from "../support/fixtures/stepContext";
 
 describe("a data volume that is full (hazard F33)", () => {
@@ -47,15 +48,13 @@ describe("the steps on a full data volume (hazard F33)", () => {
   const stopped = (step: string) => new StepFixture(step).release({}, true).stopped();
   for (const [step, fixture, says] of [
     [keyProof, () => new StepFixture("key-proof-cutover"), /The server keeps running\. Enlarge the volume/],
-    [carry, () => stopped("carry"), /file storage is as it was\. Enlarge the volume.*rollback: true/],
+    [carry, () => stopped("carry"), /file storage is as it was.*Enlarge the volume.*npm run rollback/s],
     [
       rollbackSwap,
       () => stopped("rollback-swap"),
-      /read-only\. Enlarge it.*Nothing was moved\. To stay on Raft/,
+      /read-only\. Enlarge it.*Nothing was moved.*To stay on Raft/s,
     ],
   ] as readonly [Step, () => StepFixture, RegExp][])
-    it(`${step.id} says what to do`, () => {
-      const refused = new RegExp(`${says.source}.*"freeKiB":5.*\\[F33\\]$`);
-      return assert.rejects(jobsEnd(fixture(), 24, { freeKiB: 5 }).run(step), refused);
-    });
+    it(`${step.id} says what to do`, () =>
+      refuses(jobsEnd(fixture(), 24, { freeKiB: 5 }).run(step), "F33", says, /"freeKiB":5/));
 });

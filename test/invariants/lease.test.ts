@@ -104,6 +104,7 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
       "release/helm/strayObjects.ts",
       // leaderOnly.test.ts
       "server/leaderOnly.ts",
+      "server/leaderOnly.ts",
       "server/restartInTurn.ts",
       "server/serverState.ts",
       "steps/backup/trial.ts",

@@ -29,6 +29,7 @@ const ELSEWHERE = [
   ...["delete", "update"].map((verb) => `${verb} secrets`), // saveInventory
   ...["create", "get"].map((verb) => `${verb} pods/portforward`), // podSocket
   "get pods/log", // readProbe, resultInLog
+  "list controllerrevisions.apps", // readRevisions, for the diagnosis
   "list poddisruptionbudgets.policy", // applyReplicas, once all nodes are voters
 ].sort();
 

@@ -15,6 +15,7 @@ export interface Mutation {
 }
 
 const GATE = "test/components/gate/checks/checks.test.ts";
+const ADVICE = "test/components/gate/advice.property.test.ts";
 const CARRY = "components/jobs/carry.sh";
 const CARRY_TEST = "test/components/jobs/carry/script.test.ts";
 
@@ -52,8 +53,8 @@ export const MUTATIONS: readonly Mutation[] = [
     bug: "#1964",
     says: "a follower behind the Service stays sealed, and its clients get 503",
     guard: "components/gate/checks/sourceChecks.ts",
-    find: "return status.value.seal.sealed ? [`${pod} is sealed`] : [];",
-    by: "return [];",
+    find: "pods.flatMap((pod) => diagnosePod(snapshot, config, pod) ?? [])",
+    by: "pods.flatMap((): NonNullable<ReturnType<typeof diagnosePod>>[] => [])",
     test: GATE,
     red: /^gate checks servers-unsealed finds a sealed follower/,
   },
@@ -61,7 +62,7 @@ export const MUTATIONS: readonly Mutation[] = [
     bug: "#1982",
     says: "a second deploy source takes the values back in mid-move",
     guard: "components/release/pause/pauseWatch.ts",
-    find: "if (why === undefined) return;",
+    find: "if (obstacle === undefined) return;",
     by: "return;",
     test: "test/components/steps/cutover/stop/refusals.test.ts",
     red: /stops step stop before it scales/,
@@ -390,5 +391,41 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "if (replicas < 0) {",
     test: "test/components/steps/cutover/restore.test.ts",
     red: /more than one replica is asked for: an init could meet another's/,
+  },
+  {
+    bug: "wrong advice",
+    says: "a pod is replaced although its next start does not open the store",
+    guard: "components/gate/diagnosis/podDiagnosis.ts",
+    find: "return nextStartOf(facts).opensStore === true && claims.includes(`data-${name}`);",
+    by: "return claims.includes(`data-${name}`);",
+    test: ADVICE,
+    red: /restarts no pod whose next start/,
+  },
+  {
+    bug: "wrong advice",
+    says: "a rollback that keeps writes is finished as one that discards them",
+    guard: "components/gate/checks/rollbackRemedies.ts",
+    find: "return [FINISH[way], rollback(way)];",
+    by: 'return [FINISH[way], rollback("discard-writes")];',
+    test: ADVICE,
+    red: /discards no write/,
+  },
+  {
+    bug: "wrong advice",
+    says: "a user of plain Helm is told about Flux",
+    guard: "components/gate/checks/remedyParts.ts",
+    find: "return deliveryOf(config).applyValues;",
+    by: "return deliveryOf({}).applyValues;",
+    test: ADVICE,
+    red: /names no object of another delivery/,
+  },
+  {
+    bug: "wrong advice",
+    says: "nothing stops stage network, and the program then fails on the config of the cutover",
+    guard: "index.ts",
+    find: 'reaches(config.stage, "cutover") ? await readLiveConfig',
+    by: 'reaches(config.stage, "network") ? await readLiveConfig',
+    test: ADVICE,
+    red: /says that nothing stops a stage only if/,
   },
 ];

@@ -9,7 +9,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 
 /** The catalogue: incidents, faults of the matrix, hazards of the recipe. */
-const LAST = { I: 53, F: 70, H: 7 } as const;
+const LAST = { I: 53, F: 71, H: 7 } as const;
 const catalogue = Object.entries(LAST).flatMap(([kind, last]) =>
   Array.from({ length: last }, (_, n) => `${kind}${n + 1}`),
 );

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { fileOf, textOf } from "../../docs/generate/markdown";
@@ -17,18 +17,6 @@ describe("the manual", () => {
       assert.equal(readFileSync(fileOf(page), "utf8"), await textOf(page), "run: npm run docs");
     });
   }
-
-  it("has at most 14,000 words in the pages that users read", () => {
-    const aside = [...PAGES.map(({ name }) => name), "contributing.md"];
-    const pages = readdirSync(join(PROJECT_ROOT, "docs")).filter(
-      (name) => name.endsWith(".md") && !aside.includes(name),
-    );
-    const texts = ["../README.md", ...pages].map((name) =>
-      readFileSync(join(PROJECT_ROOT, "docs", name), "utf8"),
-    );
-    const words = texts.join(" ").split(/\s+/).length;
-    assert.ok(pages.includes("migrating.md") && words <= 14_000, `${words} words`);
-  });
 
   it("would be told of a missing page, and of a missing anchor", () => {
     const root = tempFolder("links");

@@ -4,6 +4,7 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -11,10 +12,11 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import assert from "node:assert/strict";
-import { FENCE } from "../../components/jobs/stepJobs";
+import { carryJob } from "../../components/jobs/stepJobs";
 import { tempFolder } from "./tempFolder";
 
 const JOBS = resolve(__dirname, "../../components/jobs");
+const GUARD_FILES = carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}).files;
 /** OpenBao's image has busybox's shell and tools; where this machine has none, its own have to do. */
 const SHELL = spawnSync("busybox", ["sh", "-c", ":"]).status === 0 ? ["busybox", "sh"] : ["sh"];
 
@@ -50,6 +52,8 @@ export class JobScript {
   readonly data = join(this.dir, "data");
   /** The volume's read-only mount: a link to `data`, unless a test puts a folder there. */
   readonly source = join(this.dir, "source");
+  /** The folder with the scripts. A test may replace it with that of an earlier release. */
+  scripts = JOBS;
 
   constructor(
     private readonly script:
@@ -63,6 +67,7 @@ export class JobScript {
       | "rollbackAside.sh"
       | "setOldRaftAside.sh"
       | "trial.sh"
+      | "trialBack.sh"
       | "wipeFresh.sh",
     /** Files beside the script, as name -> text. */
     private readonly files: Readonly<Record<string, string>> = {},
@@ -109,25 +114,15 @@ export class JobScript {
     const message = join(this.dir, "message");
     rmSync(message, { force: true });
     const moved = (name: string) =>
-      readFileSync(join(JOBS, name), "utf8")
+      readFileSync(join(this.scripts, name), "utf8")
         .replaceAll(/\/openbao\/(?:data|audit)\b/g, this.data)
         .replaceAll("/openbao/source", this.source)
         .replaceAll("WORK=/scratch", `WORK=${work}`)
         .replaceAll("/dev/termination-log", message)
         .replaceAll("/job/", `${job}/`);
-    const readIn = Object.fromEntries(
-      [
-        "prelude.sh",
-        "migrate.sh",
-        "serve.sh",
-        "guards.sh",
-        "bashTools.sh",
-        "carryAhead.sh",
-        "carryBack.sh",
-        "fromRaft.sh",
-      ].map((name) => [name, moved(name)]),
-    );
-    for (const [name, content] of Object.entries({ ...readIn, lock: FENCE, ...this.files, ...files }))
+    const names = readdirSync(this.scripts).filter((name) => name.endsWith(".sh"));
+    const readIn = Object.fromEntries(names.map((name) => [name, moved(name)]));
+    for (const [name, content] of Object.entries({ ...readIn, ...GUARD_FILES, ...this.files, ...files }))
       writeFileSync(join(job, name), content);
     for (const [name, body] of Object.entries({ ...tools?.fakes, bao })) {
       writeFileSync(join(bin, name), `#!/bin/sh\nWORK=${work}\nDATA=${this.data}\n${body}\n`);

@@ -26,7 +26,7 @@ keep`;
 }
 
 /** Two changes on end leave one state between them. */
-function distinct(folders: readonly string[]): string[] {
+export function distinct(folders: readonly string[]): string[] {
   const text = (folder: string) => JSON.stringify([filesOf(folder), foldersOf(folder)]);
   return [...new Map(folders.map((folder) => [text(folder), folder])).values()];
 }

@@ -35,7 +35,7 @@ interface Monitor {
 }
 
 /** Builds resources against a fresh recording monitor and gives them in the order of their registration. */
-export async function recordResources(preview: boolean, build: () => void): Promise<Recorded[]> {
+export async function recordResources(preview: boolean, build: () => unknown): Promise<Recorded[]> {
   const seen: Recorded[] = [];
   const mocks: pulumi.runtime.Mocks = {
     newResource: ({ name, inputs }) => ({ id: preview ? undefined : `${name}-id`, state: inputs as object }),
@@ -51,9 +51,9 @@ export async function recordResources(preview: boolean, build: () => void): Prom
       if (answer !== null && answer !== undefined) seen.push(recorded(request, answer.getUrn()));
       callback(error, answer);
     });
-  await pulumi.runtime.runInPulumiStack(() => {
-    build();
-    return Promise.resolve({});
+  await pulumi.runtime.runInPulumiStack(async () => {
+    await build();
+    return {};
   });
   // Registrations run on after the program's last line.
   await pulumi.runtime.disconnect();

@@ -3,6 +3,7 @@ import { Refused, type Step } from "../../components/run/step";
 import { runPhases } from "../../components/steps/runStep";
 import type { PathName } from "../../components/config/dataPath";
 import type { StepFixture, Input } from "./fixtures/stepContext";
+import { printed, prints } from "./printed";
 
 /** The error that the work ends with. Fails if it succeeds. */
 export async function rejection(work: Promise<unknown>): Promise<Error> {
@@ -10,12 +11,12 @@ export async function rejection(work: Promise<unknown>): Promise<Error> {
   return (await work.catch((error: unknown) => error)) as Error;
 }
 
-/** Holds if the work is refused for this hazard, with a message that has all these words. */
+/** Holds if the work is refused for this hazard, with a message and a remedy that have all these words. */
 export async function refuses(work: Promise<unknown>, hazard: string, ...words: RegExp[]): Promise<Refused> {
   const error = await rejection(work);
   assert.ok(error instanceof Refused, String(error));
   assert.equal(error.hazard, hazard, error.message);
-  for (const one of words) assert.match(error.message, one);
+  for (const one of words) assert.match(printed(error), one);
   return error;
 }
 
@@ -40,6 +41,6 @@ export async function findsDone(step: Step, fixture: StepFixture): Promise<void>
 
 /** The step ends with that error, and its work is not in the journal. */
 export async function notDone(step: Step, fixture: StepFixture, why: RegExp): Promise<void> {
-  await assert.rejects(fixture.run(step), why);
+  await assert.rejects(fixture.run(step), prints(why));
   assert.equal(await fixture.context.journal.done(step.id), undefined);
 }

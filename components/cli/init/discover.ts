@@ -6,8 +6,12 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { serverContainer } from "../../cluster/serverContainer";
+import { configSchema, type MigrationConfig } from "../../config/configSchema";
 import type { Delivery } from "../../config/deliveryConfig";
 import { tlsSchema, type TlsConfig } from "../../config/platformConfig";
+import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
+import { serverNameAmong } from "../../gate/diagnosis/silentServer";
+import type { ClusterAccess } from "../../gate/read/clusterState";
 import {
   likelyKeySecrets,
   listSecretNames,
@@ -15,16 +19,16 @@ import {
   type LikelyKeySecret,
   type SecretNames,
 } from "../../gate/read/findServers";
+import { withLiveAccess } from "../../gate/read/liveAccess";
 import { observe, valueOr } from "../../gate/read/observed";
+import { readStatusFacts } from "../../gate/read/readStatusFacts";
 import { listenerTls, sourceStorage } from "../../openbao/config/serverConfig";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { openBaoInPod, sealStatus, type SealStatus } from "../../openbao/openBaoStatus";
-import type { TrustedServer } from "../../openbao/podTrust";
+import type { SealStatus } from "../../openbao/openBaoStatus";
 import { renderedConfig } from "../../release/external/liveRelease";
 import { helmOwnerOf } from "../../release/helm/helmName";
 import { readDelivery } from "../../release/seenDelivery";
 
-const READ_MS = 5_000;
+const READ_MS = 10_000;
 
 type Ca = Pick<TlsConfig, "caSecret" | "caKey" | "caFile">;
 
@@ -36,18 +40,24 @@ export interface Discovered extends FoundServer {
   readonly delivery?: Delivery;
   readonly storage?: string;
   /** Present if the listener has TLS; empty if no Secret with its CA was found. */
-  readonly tls?: Partial<Ca>;
+  readonly tls?: Partial<TlsConfig>;
   /** Undefined if the server did not answer. */
   readonly seal?: SealStatus;
+  /** The type of the auto-unseal in the server config, which tells the unseal method of a server that does not answer. */
+  readonly autoUnseal?: string;
   readonly keySecret?: LikelyKeySecret;
+  readonly diagnosis: Diagnosis;
 }
 
-/** @param connect reaches the first server's API; tests bring their own */
+/** Runs `read` with connections to the servers that this config names. */
+type Connect = <T>(config: MigrationConfig, read: (access: ClusterAccess) => Promise<T>) => Promise<T>;
+
+/** @param connect tests bring their own */
 export async function discover(
   kube: KubeClient,
   context: string,
   server: FoundServer,
-  connect = (trusted: TrustedServer): OpenBao => openBaoInPod(kube, trusted, `${server.release}-0`),
+  connect: Connect = withLiveAccess,
 ): Promise<Discovered> {
   const { namespace, release } = server;
   // What cannot be read or understood is the gate's to explain.
@@ -61,13 +71,19 @@ export async function discover(
     read(() => listSecretNames(kube, namespace)),
     read(() => readDelivery(kube, { ...server, delivery: "helm" })),
   ]);
-  const storage = await read(() => sourceStorage(text).type);
+  const rendered = await read(() => sourceStorage(text).type);
   const hasTls = await read(() => listenerTls(text).enabled);
   const ca = hasTls === true ? caOf(set, secrets) : undefined;
-  const bao = connect({ ...server, ...(ca && { tls: ca }) });
-  const seal = await read(() => sealStatus(bao)).finally(() => bao.close());
   const delivery = seen?.flux ? "flux" : seen?.tool ? "external" : seen?.helm ? "helm" : undefined;
   const [keySecret] = likelyKeySecrets(secrets);
+  const hasKeys = (keySecret?.unsealKeys.length ?? 0) > 0;
+  const config = configSchema.parse({
+    ...{ stage: "network", context, namespace, release, delivery: delivery ?? "external", tls: ca },
+    ...(hasKeys ? { keySecret: { name: keySecret?.name } } : { unseal: "people" }),
+  });
+  const { tls, seal, autoUnseal, diagnosis } = await examine(config, connect);
+  // The server config may select another storage than the one that has the data. The diagnosis says so.
+  const storage = seal === undefined ? rendered : seal.initialized ? seal.storageType : undefined;
   const helmRelease = helmOwnerOf(set);
   return {
     ...server,
@@ -75,9 +91,36 @@ export async function discover(
     ...(helmRelease && { helmRelease }),
     ...(delivery && { delivery }),
     ...(storage && { storage }),
-    ...(hasTls === true && { tls: ca ?? {} }),
+    ...(hasTls === true && { tls: tls ?? {} }),
     ...(seal && { seal }),
+    ...(autoUnseal && { autoUnseal }),
     ...(keySecret && { keySecret }),
+    diagnosis,
+  };
+}
+
+type Examined = Pick<Discovered, "tls" | "seal" | "autoUnseal" | "diagnosis">;
+
+/** Diagnoses the server. If its certificate lacks the pod's name, this chooses a name that it has, and tries again. */
+async function examine(asked: MigrationConfig, connect: Connect): Promise<Examined> {
+  const { facts, config } = await connect(asked, (access) => readStatusFacts(asked, access, () => false));
+  const answer = facts.servers[`${config.release}-0`];
+  const { tls } = asked;
+  if (
+    answer?.known === false &&
+    answer.silence?.kind === "certificate-name" &&
+    tls?.serverName === undefined
+  ) {
+    const serverName = serverNameAmong(answer.silence.dnsNames, config);
+    if (tls !== undefined && serverName !== undefined)
+      return examine({ ...asked, tls: { ...tls, serverName } }, connect);
+  }
+  const autoUnseal = valueOr(facts.nextPod, undefined)?.autoUnseal;
+  return {
+    ...(tls && { tls }),
+    ...(answer?.known === true && { seal: answer.value.seal }),
+    ...(autoUnseal !== undefined && { autoUnseal }),
+    diagnosis: diagnose(facts, config),
   };
 }
 

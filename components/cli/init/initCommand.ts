@@ -2,13 +2,16 @@ import { existsSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { clean } from "../../cluster/text";
-import { ownCommand } from "../../config/commands";
-import type { MigrationConfig } from "../../config/configSchema";
+import { own, type Command as UserCommand } from "../../config/commands";
+import { configKey, type MigrationConfig } from "../../config/configSchema";
 import { parseConfig } from "../../config/readConfig";
+import { commandsOf } from "../../config/remedy";
 import { findServers, type FoundServer } from "../../gate/read/findServers";
-import { contextOf, topKey, withLiveAccess } from "../../gate/read/liveAccess";
+import { topKey } from "../../config/readableConfig";
+import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
 import { observe } from "../../gate/read/observed";
-import { prose } from "../../gate/statusText";
+import { placeOf } from "../../gate/status";
+import { adviceLines, clientsSentence, diagnosisLines, prose, warningLines } from "../../gate/statusText";
 import { readTokenFile } from "../../openbao/keys/tokenFile";
 import { stackFile, stackName } from "../stackFile";
 import { askUser, parseWords, print, type Command } from "../terminal";
@@ -70,7 +73,15 @@ export const initCommand: Command = {
       print("Run init again, or edit that file and go on with:\n  pulumi stack init prod\n  pulumi preview");
       return 0;
     }
-    print(describe(found, given).join("\n"));
+    const { diagnosis } = found;
+    const place = placeOf(found, { stack, context: found.context });
+    const isHealthy = diagnosis.state === "available";
+    const trouble = prose(clientsSentence({ diagnosis, takenAt: new Date().toISOString() }));
+    print(
+      [...describe(found, given), ...(isHealthy ? [] : ["", ...trouble, ...warningLines(diagnosis)])].join(
+        "\n",
+      ),
+    );
     const answers = await withToken(found, given);
     if (present.length === 0) layProject(folder);
     writeFileSync(stackFile(folder, stack), stackText(found, answers));
@@ -80,11 +91,26 @@ export const initCommand: Command = {
       process.stdin.isTTY || words.length > 0
         ? await makeStack(stack, flags.backend)
         : [`pulumi stack init ${stack}`];
-    const first = [...left, ownCommand("rehearse", `--like ${stack}`)].map((command) => `  ${command}`);
-    print(["", "Next, rehearse the move on a cluster that can be thrown away:", ...first].join("\n"));
-    print(
-      `Then the first preview. It asks before it changes anything:\n  ${ownCommand("stage", `${stack} network`)}`,
-    );
+    const unmade =
+      left.length === 0
+        ? []
+        : ["The stack does not exist yet. Make it with:", ...left.map((line) => `  ${line}`)];
+    const advise = (text: string, command: UserCommand): string[] =>
+      adviceLines({ text, commands: [command] }, place);
+    // The remedy comes last, because its commands need the stack.
+    const next = isHealthy
+      ? [
+          ...advise("Next, rehearse the move on a cluster that can be thrown away:", own("rehearse")),
+          ...advise("Then the first preview. It asks before it changes anything:", own("stage", "network")),
+        ]
+      : [
+          "The migration needs a healthy server.",
+          ...diagnosisLines(diagnosis, place),
+          ...(commandsOf(diagnosis.remedy).some((one) => one.tool === "own")
+            ? []
+            : advise("To check the server again:", own("status"))),
+        ];
+    print(["", ...unmade, ...next].join("\n"));
     return 0;
   },
 };
@@ -128,7 +154,7 @@ function tokenFileAt(typed: string): string | undefined {
 function findOne(config: MigrationConfig, { namespace, release }: Flags): Promise<Discovered | string> {
   return withLiveAccess(config, async (access) => {
     const { kube, why = "" } = access;
-    const withFlag = (text: string) => text.replace(/pulumi config set \S+ NAME/, "--context NAME");
+    const withFlag = (text: string) => text.replace(configKey("context"), "--context");
     if (kube === undefined) return withFlag(why);
     const context = contextOf(config, access);
     const seen = await observe("the StatefulSets", SEARCH_MS, () => findServers(kube, namespace));
@@ -165,13 +191,9 @@ async function choose(servers: readonly FoundServer[]): Promise<FoundServer | un
 }
 
 function describe(found: Discovered, given: Answers): string[] {
-  const { context, helmRelease, delivery, storage, tls, seal, keySecret } = found;
+  const { context, helmRelease, delivery, storage, tls, seal, autoUnseal, keySecret } = found;
   const by = { flux: "Flux", helm: "Helm", external: "another tool" };
-  const server = [
-    seal ? `OpenBao ${seal.version}` : "no answer",
-    storage && `storage ${storage}`,
-    tls ? "TLS" : "no TLS",
-  ];
+  const server = [seal && `OpenBao ${seal.version}`, storage && `storage ${storage}`, tls ? "TLS" : "no TLS"];
   const rows = {
     Installed:
       delivery === undefined
@@ -179,7 +201,7 @@ function describe(found: Discovered, given: Answers): string[] {
         : `by ${by[delivery]}${helmRelease ? `, release ${helmRelease}` : ""}`,
     Server: server.filter(Boolean).join(", "),
     Unsealed: {
-      itself: `by itself (${seal?.type})`,
+      itself: `by itself (${seal?.type ?? autoUnseal})`,
       secret: `with the keys in ${keySecret === undefined ? "a Secret that was not found" : `Secret ${keySecret.name}`}`,
       people: `by people${seal ? `, ${seal.threshold} of ${seal.shares} key shares` : ""}${given.unseal ? "" : ": no Secret seems to have them"}`,
     }[unsealOf(found, given)],

@@ -1,5 +1,6 @@
 // The config file that `init` writes: each key that it has found, under a comment that says what the key is.
 import { stringify } from "yaml";
+import { docsPath } from "../../config/commands";
 import { configKey, PROJECT } from "../../config/configSchema";
 import { unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
 import type { Discovered } from "./discover";
@@ -20,12 +21,13 @@ export interface Answers {
 }
 
 /** Who unseals: the server itself, the keys of a Secret if it has enough of them, or else people. */
-export function unsealOf({ seal, keySecret }: Discovered, answers: Answers): UnsealMethod {
+export function unsealOf({ seal, autoUnseal, keySecret }: Discovered, answers: Answers): UnsealMethod {
   const keys = keySecret?.unsealKeys ?? [];
   const isInitOutput = keys.length === 1 && keys[0] === keySecret?.rootToken;
   const inSecret = isInitOutput || keys.length >= Math.max(1, seal?.threshold ?? 1);
   const method = answers.unseal ?? (inSecret ? "secret" : "people");
-  return seal === undefined ? method : unsealMethodOf(method, seal);
+  if (seal !== undefined) return unsealMethodOf(method, seal);
+  return autoUnseal === undefined ? method : "itself";
 }
 
 /** Pure. */
@@ -41,7 +43,7 @@ export function stackText(found: Discovered, answers: Answers): string {
   };
   const shares = seal === undefined ? "" : ` (${seal.threshold} of ${seal.shares})`;
   return [
-    "# The real cluster. docs/config.md has every key.",
+    `# The real cluster. ${docsPath("config.md")} has every key.`,
     "config:",
     ...entry(
       "The furthest stage to reach: network, backup, cutover, replicas, verify, land.",
@@ -63,14 +65,16 @@ export function stackText(found: Discovered, answers: Answers): string {
       ? entry("Where its snapshot is saved first.", "snapshot", { file: "raft.snap" })
       : []),
     ...entry(
-      "Encrypted backups on this machine, which outlive the volumes (docs/backups.md).",
+      `Encrypted backups on this machine, which outlive the volumes (${docsPath("backups.md")}).`,
       "backup",
       storage === "raft" ? { snapshotFile: BACKUP_FILES.snapshotFile } : BACKUP_FILES,
     ),
     ...(tls === undefined
       ? []
       : entry(
-          "The listener has TLS: the Secret with its CA.",
+          tls.serverName === undefined
+            ? "The listener has TLS: the Secret with its CA."
+            : "The listener has TLS: the Secret with its CA, and a name that its certificate has.",
           "tls",
           { caSecret: "SECRET", ...tls },
           tls.caSecret !== undefined,
@@ -83,7 +87,7 @@ export function stackText(found: Discovered, answers: Answers): string {
       : []),
     ...(rootToken === undefined
       ? entry(
-          "A file on this machine with a token (docs/security.md#the-token).",
+          `A file on this machine with a token (${docsPath("security.md#the-token")}).`,
           "tokenFile",
           answers.tokenFile ?? "FILE",
           answers.tokenFile !== undefined,
@@ -91,7 +95,7 @@ export function stackText(found: Discovered, answers: Answers): string {
       : []),
     ...(delivery === "flux" || delivery === "helm"
       ? entry(
-          "Gets the values to keep in stage land. To have them committed, see docs/delivery.md.",
+          `Gets the values to keep in stage land. To have them committed, see ${docsPath("delivery.md")}.`,
           "valuesFile",
           VALUES_FILE,
         )

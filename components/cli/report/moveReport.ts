@@ -6,6 +6,8 @@ import type { Status } from "../../gate/status";
 import { targetLine } from "../../gate/statusText";
 import { provedSnapshotOf } from "../../run/provedSnapshot";
 import type { ReportDocument, ReportTable } from "./document";
+import { outagesOf, type Outage } from "./outages";
+import { rollbacksOf, type Rollback } from "./rollbacks";
 
 /** Objects of one kind that the program has made and that still exist. */
 export interface Leftover {
@@ -38,9 +40,13 @@ const BEATS = {
   refused: "refused",
   failed: "failed",
 } as const;
-const COMPARISONS = ["compare-cutover", "compare-verify", "compare-restarted", "compare-hardened"] as const;
-
-type Outage = readonly [cause: string, gone: string, unsealed: string, duration: string];
+const COMPARISONS = [
+  "compare-cutover",
+  "compare-verify",
+  "compare-restarted",
+  "compare-hardened",
+  "rollback-compare",
+] as const;
 
 /** Pure. */
 export function moveReport({ status, config, history, leftovers }: Move): ReportDocument {
@@ -49,22 +55,30 @@ export function moveReport({ status, config, history, leftovers }: Move): Report
   const { accepted } = config.inventory;
   const passed = status.stages.filter(({ state }) => state === "passed");
   const isComplete = passed.length > 0 && passed.length === status.stages.length;
-  const outages = outagesOf(history);
-  const newest = outages.at(-1);
+  const outages = outagesOf(history, { time: status.takenAt, available: served });
+  const rollbacks = rollbacksOf(history);
+  const rollback = rollbacks.find(({ isCurrent }) => isCurrent);
+  const progress = isComplete ? "complete" : "not complete";
+  const verdict =
+    rollback === undefined ? progress : rollback.ended ? "rolled back" : "rollback not finished";
   const carried = lastDone(journal, "carry");
   const keepsFiles = carried !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
   return {
     title: `OpenBao's move to Raft: ${targetLine(status)}`,
-    verdict: served === false ? "not serving" : isComplete ? "complete" : "not complete",
-    isGood: isComplete && served === true,
-    tiles: [
-      [`${passed.length} of ${status.stages.length}`, "stages passed"],
-      [newest?.[3] ?? "none", `outage of the ${newest?.[0] ?? "cutover"}`],
-      [count(carried?.observed.entries), "entries carried and proved"],
-      [count(journal.findLast(isEntryOf(COMPARISONS, "done"))?.observed.lost), "lost in the last comparison"],
-      [String(status.servers.filter(isServingRaft).length), "servers unsealed on Raft"],
-    ],
+    verdict: served === false ? "not serving" : verdict,
+    isGood: served === true && (rollback === undefined ? isComplete : rollback.ended !== undefined),
+    tiles:
+      rollback === undefined
+        ? [
+            [`${passed.length} of ${status.stages.length}`, "stages passed"],
+            ...outageTiles(outages),
+            [count(carried?.observed.entries), "entries carried and proved"],
+            comparisonTile(journal),
+            [String(status.servers.filter(isServingRaft).length), "servers unsealed on Raft"],
+          ]
+        : [[rollback.mode, "mode of the rollback"], ...outageTiles(outages), ...dataTiles(rollback, history)],
     tables: [
+      ...(rollbacks.length === 0 ? [] : [rollbackTable(rollbacks)]),
       {
         title: "Servers",
         about: `As of ${time(status.takenAt)} UTC.`,
@@ -81,18 +95,25 @@ export function moveReport({ status, config, history, leftovers }: Move): Report
         title: "Stages",
         head: ["Stage", "State", "Passed (UTC)", "By"],
         rows: status.stages.map(({ stage, state }) => {
-          const entry = journal.find(isEntryOf(`passed-${stage}`, "done", "found"));
-          return [stage, state, entry ? time(entry.time) : "", entry ? person(entry) : ""];
+          const isPassed = isEntryOf(`passed-${stage}`, "done", "found");
+          const undone = rollback?.ended && state === "to do" ? rollback.attempt.find(isPassed) : undefined;
+          const entry = journal.find(isPassed) ?? undone;
+          return [
+            stage,
+            undone ? "passed, then rolled back" : state,
+            time(entry?.time),
+            entry ? person(entry) : "",
+          ];
         }),
       },
       {
         title: "Outages",
         about:
-          "As the program saw them. The server stops at some moment within the step that stops it, so each is a range.",
-        head: ["Cause", "Server gone (UTC)", "Seen unsealed (UTC)", "Duration"],
-        rows: outages,
+          "As the program saw them. The server stops at some moment within the step that stops it, so a measured outage is a range.",
+        head: ["Cause", "Seen stopped (UTC)", "Seen available (UTC)", "Duration", "How it is known"],
+        rows: outages.map(outageRow),
       },
-      proofs(journal),
+      proofs(history),
       {
         title: "Waivers",
         about: "Those in the stack's config when this report was written.",
@@ -128,6 +149,16 @@ export function moveReport({ status, config, history, leftovers }: Move): Report
                 ],
               ]
             : []),
+          ...(rollbacks.some(({ ended, movedFiles }) => ended && movedFiles)
+            ? [
+                [
+                  "Files",
+                  "",
+                  `.openbao-raft-migration/rolled-back/ on the data volume of ${status.release}-0`,
+                  "what a rollback has set aside",
+                ],
+              ]
+            : []),
         ],
       },
       {
@@ -140,8 +171,76 @@ export function moveReport({ status, config, history, leftovers }: Move): Report
   };
 }
 
-function proofs(journal: readonly JournalEntry[]): ReportTable {
-  const rows = journal.flatMap((entry) => {
+type Tile = ReportDocument["tiles"][number];
+
+/** The two newest, which after a rollback are those of the cutover and of the rollback. */
+function outageTiles(outages: readonly Outage[]): Tile[] {
+  if (outages.length === 0) return [["none", "outage of the cutover"]];
+  return outages.slice(-2).map(({ duration, cause }) => [duration, `outage of the ${cause}`]);
+}
+
+function comparisonTile(entries: readonly JournalEntry[]): Tile {
+  return [
+    count(entries.findLast(isEntryOf(COMPARISONS, "done"))?.observed.lost),
+    "lost in the last comparison",
+  ];
+}
+
+/** A rollback that discards writes compares with the content before the cutover, so "0 lost" would mislead. */
+function dataTiles(rollback: Rollback, history: readonly JournalEntry[]): Tile[] {
+  const { mode, ended, writes, copiedBack, discarded, began } = rollback;
+  if (ended === undefined || mode === "one-node" || writes === "none") return [];
+  if (writes === "discarded")
+    return [
+      [count(discarded && discarded.entries + discarded.newerVersions), "entries with discarded writes"],
+    ];
+  const compared = comparisonTile(history.slice(history.indexOf(began)));
+  return copiedBack === undefined ? [compared] : [[count(copiedBack), "entries copied back"], compared];
+}
+
+function rollbackTable(rollbacks: readonly Rollback[]): ReportTable {
+  return {
+    title: "Rollbacks",
+    head: ["Mode", "Began (UTC)", "Ended (UTC)", "By", "Result"],
+    rows: rollbacks.map((one) => [
+      one.mode,
+      time(one.began.time),
+      time(one.ended?.time),
+      person(one.began),
+      rollbackResult(one),
+    ]),
+  };
+}
+
+function rollbackResult({ mode, ended, isCurrent, writes, discarded }: Rollback): string {
+  if (ended === undefined) return isCurrent ? "Not finished." : "Called off.";
+  if (mode === "one-node") return "OpenBao went back to one node on Raft, with every write.";
+  if (writes === "none")
+    return "OpenBao is on file storage. No server had started on Raft, so no write was lost.";
+  if (writes === "kept") return "OpenBao went back to file storage, with every write.";
+  const loss =
+    discarded === undefined
+      ? "Any writes on Raft were discarded; they could not be counted."
+      : `Discarded with Raft: new entries ${count(discarded.entries)}, newer versions ${count(discarded.newerVersions)}.`;
+  return `OpenBao went back to the file storage as it was at the cutover. ${loss}`;
+}
+
+function outageRow({ cause, stoppedAt, availableAt, duration, isMeasured }: Outage): string[] {
+  const unmeasured =
+    availableAt === undefined
+      ? "OpenBao has not been seen available since"
+      : "only an upper limit: no single run saw both the stop and the unseal";
+  return [
+    cause,
+    time(stoppedAt),
+    time(availableAt),
+    duration,
+    isMeasured ? "measured by the run" : unmeasured,
+  ];
+}
+
+function proofs(history: readonly JournalEntry[]): ReportTable {
+  const rows = history.flatMap((entry) => {
     const proof = proofOf(entry);
     return proof === undefined ? [] : [[entry.step, time(entry.time), proof]];
   });
@@ -158,6 +257,12 @@ function proofOf(entry: JournalEntry): string | undefined {
   if (restore) return `restored the snapshot with SHA-256 ${restore.sha256}`;
   if (drill?.to !== undefined) return `${drill.to} took over from ${drill.from} in ${drill.seconds} s`;
   if (restart) return `${count(restart.restarted)} restarted and unsealed`;
+  const back = lastDone(entries, "rollback-swap")?.observed.kept;
+  if (back !== undefined) return `${count(back)} entries copied from Raft to file storage, and checked`;
+  if (lastDone(entries, "rollback-trial")?.observed.equal !== undefined)
+    return "a copy was moved back to file storage, opened twice and compared";
+  if (compared?.note !== undefined && compared.equal === undefined)
+    return "the content could not be compared";
   if (compared) {
     const { equal, newer, changed, added, lost, regressed, excused = 0 } = compared;
     const allowed = "gone or different, which inventory.accepted or inventory.volatile allows";
@@ -170,7 +275,9 @@ function proofOf(entry: JournalEntry): string | undefined {
       older: regressed,
       ...(excused > 0 && { [allowed]: excused }),
     });
-    return counts.map(([what, number]) => `${count(number)} ${what}`).join(", ");
+    const isOld = lastDone(entries, "rollback-compare")?.observed.fileDataAsOf !== undefined;
+    const basis = isOld ? "compared with the content before the cutover: " : "";
+    return basis + counts.map(([what, number]) => `${count(number)} ${what}`).join(", ");
   }
   const file = lastDone(entries, "backup-file")?.observed;
   if (file)
@@ -184,29 +291,6 @@ function proofOf(entry: JournalEntry): string | undefined {
   return lastDone(entries, "zero-drift") && "what runs is what was landed";
 }
 
-/** From each stop to the next unseal. */
-function outagesOf(history: readonly JournalEntry[]): Outage[] {
-  const outages: Outage[] = [];
-  let stop: { cause: string; began: string; gone?: string; holder?: string } | undefined;
-  for (const entry of history) {
-    const { step, beat } = entry;
-    const hasEnded = beat === "done" || beat === "found";
-    if (step === "stop" || step === "rollback-stop") {
-      if (beat === "act" && stop?.gone === undefined)
-        stop = { cause: step === "stop" ? "cutover" : "rollback", began: entry.time };
-      if (hasEnded && stop !== undefined) stop = { gone: entry.time, holder: entry.holder, ...stop };
-    }
-    if (stop?.gone !== undefined && hasEnded && (step === "unseal-0" || step === "rollback-unseal")) {
-      const seconds = (from: string) => Math.round((Date.parse(entry.time) - Date.parse(from)) / 1000);
-      // Between two runs, people or a hook may have unsealed it at any time.
-      const least = entry.holder === stop.holder ? seconds(stop.gone) : "up";
-      outages.push([stop.cause, time(stop.gone), time(entry.time), `${least} to ${seconds(stop.began)} s`]);
-      stop = undefined;
-    }
-  }
-  return stop?.gone === undefined ? outages : [...outages, [stop.cause, time(stop.gone), "", "not ended"]];
-}
-
 function isServingRaft({ storage, state }: Status["servers"][number]): boolean {
   return storage === "raft" && (state === "active" || state === "standby");
 }
@@ -216,7 +300,7 @@ function person({ holder }: JournalEntry): string {
   return String(holder).replace(/[#/].*/, "");
 }
 
-function time(rfc3339: string): string {
+function time(rfc3339 = ""): string {
   return rfc3339.slice(0, 19).replace("T", " ");
 }
 

@@ -1,4 +1,3 @@
-import { rollbackCommand as commandFor } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { dataPath } from "../../config/dataPath";
 import { rollbackValue, type WayBack } from "../../config/wayBack";
@@ -7,6 +6,7 @@ import { ioOf, isVerbose } from "../stage/stageCommand";
 import { carryOut, passphraseFor, type StageIo } from "../stage/stageRun";
 import { parseWords, type Command } from "../terminal";
 import { liveDiscarded, type Discarded } from "./discarded";
+import { rollback as rollbackBy, stackCommandLine } from "../../config/commands";
 
 const USAGE = `npm run rollback -- STACK [--one-node | --discard-writes] [--yes] [--verbose]
   (of the installed package: npx openbao-raft-migration rollback STACK)
@@ -50,10 +50,12 @@ export function parseRollbackArguments(words: readonly string[]): RollbackArgume
 export function refuseOtherPath({ stack, way }: RollbackArguments, config: MigrationConfig): void {
   const { fromFileStorage, keepsStore } = dataPath(config);
   if (fromFileStorage || way === "one-node" || (way === "discard-writes" && !keepsStore)) return;
-  const ways = [`To go back to one node on Raft, with every write:\n  ${commandFor(stack, "one-node")}`];
+  const ways = [
+    `To go back to one node on Raft, with every write:\n  ${stackCommandLine(rollbackBy("one-node"), stack)}`,
+  ];
   if (!keepsStore)
     ways.push(
-      `If the source was on file storage, to go back there WITHOUT the writes:\n  ${commandFor(stack, "discard-writes")}`,
+      `If the source was on file storage, to go back there WITHOUT the writes:\n  ${stackCommandLine(rollbackBy("discard-writes"), stack)}`,
     );
   throw new Error(
     `Nothing was done: a move by carry ${config.carry} cannot go back this way.\n${ways.join("\n")}`,

@@ -2,11 +2,13 @@
 import { stripVTControlCharacters } from "node:util";
 import { at } from "../../cluster/fields";
 import { clean } from "../../cluster/text";
-import { withPagePaths } from "../../config/commands";
 import { STOPPED } from "../../gate/report";
 import { prose, type Paint } from "../../gate/statusText";
 import { BEGINS, NOTHING_TO_DO } from "../../run/step";
 import { STEP_INPUT } from "../../run/stepInput";
+import { failureIn, isFailureStart } from "../../run/stepOutput";
+import { docsPath } from "../../config/commands";
+import { OUTAGE_BEGINS, OUTAGE_ENDS } from "../../run/outageNotice";
 
 export interface ProgressOutput {
   /** A line that stays. */
@@ -19,6 +21,7 @@ const COMMAND = "command:local:Command";
 /** Messages that only say how far a step has come. */
 const PROGRESS = /^(?:\d+ (?:of \d+ keys copied|entries read)|waiting for |probing |\S+ is restarted$)/;
 export const FURTHER_SHARE = /\b[1-9]\d* of \d+ key shares are in(?!\. The key shares given before)/;
+const SHARE_REQUEST = /^(.*): \d+ of \d+ key shares are in/;
 /** What Pulumi adds to each failure. */
 const NOISE = [STOPPED, "update failed", "preview failed", "an unhandled error occurred: Program exited"];
 const MAX_TEXT = 15_000;
@@ -27,16 +30,20 @@ export class Progress {
   /** Why the run failed, each cause once. */
   readonly errors = new Set<string>();
   private step: { readonly id: string; readonly since: number; note: string } | undefined;
-  private lastLine: string | undefined;
   private lastMessage: string | undefined;
+  /** What the last request for key shares was about, if the last message was such a request. */
+  private lastRequest: string | undefined;
+  /** True if the last message was not shown. Its further lines are then left out, too. */
+  private isSkipping = false;
+  private isDown = false;
+  /** True once a step has begun to print why it failed. Pulumi's error repeats that text, and it is shown from there. */
+  private hasFailed = false;
   /** Step stop does the steps after it, too: Pulumi then finds those done, which is no news. */
   private readonly shown = new Set<string>();
 
-  /** @param filled gives the commands in a message this user's context and stack */
   constructor(
     private readonly output: ProgressOutput,
     private readonly paint: Paint,
-    private readonly filled: (text: string) => string,
     private readonly now: () => number = () => performance.now(),
   ) {}
 
@@ -90,30 +97,46 @@ export class Progress {
   private tell(raw: string): void {
     // A step's last line is its result, for machines.
     if (raw.startsWith('{"step":')) return;
+    this.hasFailed ||= isFailureStart(raw);
+    if (this.hasFailed) return;
     const line = clean(raw, MAX_TEXT);
     const [, id = "", message] = /^([a-z][-a-z0-9]*): (.*)$/.exec(line) ?? [];
-    if (message === BEGINS) return this.begin(id);
-    if (message === NOTHING_TO_DO) return void (this.step && (this.step.note = message));
-    // A further line of a message, such as values to copy.
-    if (message === undefined) return this.output.line(line);
-    if (PROGRESS.test(message) && this.step !== undefined) return void (this.step.note = message);
-    // Key holders have their own names for the context.
-    const isForOthers = message.includes(" exec -it ");
-    const lines = messageLines(isForOthers ? withPagePaths(message) : this.filled(message), "      ");
+    if (message === OUTAGE_BEGINS || message === OUTAGE_ENDS) return this.showOutage(message);
+    // A line without the step's id continues the message before it: a remedy, a command, or values to copy.
+    if (message !== undefined) this.isSkipping = !this.isNews(id, message);
+    if (!this.isSkipping) for (const one of screenLines(message ?? line, "      ")) this.output.line(one);
+  }
+
+  /** Shows each change once, and without its remedy: the command ends with the status in any case. */
+  private showOutage(message: string): void {
+    const isDown = message === OUTAGE_BEGINS;
+    if (isDown !== this.isDown) this.output.line(`      ${this.paint(isDown ? "bad" : "good", message)}`);
+    this.isDown = isDown;
+    this.isSkipping = true;
+  }
+
+  /** Updates the line of the running step. @returns true if the message also deserves lines of its own */
+  private isNews(id: string, message: string): boolean {
+    if (message === BEGINS) {
+      this.begin(id);
+      return false;
+    }
+    const isProgress = message === NOTHING_TO_DO || (PROGRESS.test(message) && this.step !== undefined);
     const shares = FURTHER_SHARE.exec(message)?.[0];
-    if (this.step !== undefined) this.step.note = shares ?? "";
-    // The request with its command is on the screen already.
-    if (shares !== undefined && lines.at(-1) === this.lastLine) return;
-    if (message === this.lastMessage) return;
+    if (this.step !== undefined) this.step.note = isProgress ? message : (shares ?? "");
+    if (isProgress) return false;
+    const request = SHARE_REQUEST.exec(message)?.[1];
+    // After a further key share, the request and its command are on the screen already.
+    const isRepeated = message === this.lastMessage || (shares !== undefined && request === this.lastRequest);
     this.lastMessage = message;
-    this.lastLine = lines.at(-1);
-    for (const one of lines) this.output.line(one);
+    this.lastRequest = request;
+    return !isRepeated;
   }
 
   private addError(text: string): void {
     // A step that fails has said why in its last line; Pulumi puts all its output around that.
     const why = at(parsed(/\{"step":.*\}/.exec(text)?.[0] ?? ""), "why");
-    const message = typeof why === "string" ? why : text;
+    const message = failureIn(text) ?? (typeof why === "string" ? why : text);
     if (!NOISE.some((noise) => message.startsWith(noise))) this.errors.add(message);
   }
 }
@@ -122,19 +145,17 @@ export class Progress {
 export function helpLines(errors: readonly string[]): string[] {
   const codes = new Set([...errors.join("\n").matchAll(/\[([FHI]\d+)\]/g)].map(([, code = ""]) => code));
   return [
-    ...[...codes].map((code) => `About ${code}: docs/codes.md#${code.toLowerCase()}`),
-    "Help by symptom: docs/troubleshooting.md",
+    ...[...codes].map((code) => `About ${code}: ${docsPath(`codes.md#${code.toLowerCase()}`)}`),
+    `Help by symptom: ${docsPath("troubleshooting.md")}`,
   ];
 }
 
-/** A command that ends a message stands alone on its line. A message with a command inside is not wrapped. */
-export function messageLines(message: string, indent = ""): string[] {
-  const [, text = message, command] = /^(.*?:) (kubectl \S.*)$/.exec(message) ?? [];
-  const isWhole = command === undefined || /[.,;] [A-Za-z]/.test(command.replace(/".*"/, ""));
-  if (!isWhole) return [...prose(text, indent), `${indent}  ${command}`];
-  return /\b(?:kubectl|pulumi|helm|flux|bao|git) [-a-z]/.test(message)
-    ? [indent + message]
-    : prose(message, indent);
+/** A text for the screen. Sentences are wrapped. Indented lines are commands or text to copy, and stay whole. */
+export function screenLines(text: string, indent = ""): string[] {
+  return text.split("\n").flatMap((raw) => {
+    const line = clean(raw, MAX_TEXT);
+    return line.startsWith(" ") ? [indent + line] : prose(line, indent);
+  });
 }
 
 /** The id of the step that an operation runs; undefined for other resources, and where nothing runs. */

@@ -1,13 +1,10 @@
 import { join } from "node:path";
 import { createLogUpdate } from "log-update";
 import { currentEntries, readJournal, type JournalEntry } from "../../cluster/journal";
-import { clean } from "../../cluster/text";
-import { remedyFor, withPagePaths } from "../../config/commands";
 import { STAGES } from "../../config/configSchema";
 import { DATA_PATHS } from "../../config/dataPath";
 import { VERBOSE } from "../../gate/report";
-import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
-import { placeOf } from "../../gate/status";
+import { withLiveAccess } from "../../gate/read/liveAccess";
 import { statusLines } from "../../gate/statusText";
 import { isInOutage, isTakenBack } from "../../run/rollbackState";
 import { writeReport } from "../report/reportCommand";
@@ -15,7 +12,7 @@ import { stackConfig, stackValues } from "../stackFile";
 import { liveStatus } from "../statusCommand";
 import { askUser, paintFor, print, say, type Command } from "../terminal";
 import { PulumiLog, runPulumi } from "./loggedPulumi";
-import { helpLines, messageLines, Progress, type ProgressOutput } from "./progress";
+import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
 import { parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
 import { runStage, type StageIo } from "./stageRun";
 
@@ -49,13 +46,6 @@ export function ioOf(
   const stream = json ? process.stderr : process.stdout;
   const tell = json ? say : print;
   const paint = paintFor(stream);
-  const filled = (text: string): string => {
-    const place = attempt(() => {
-      const config = stackConfig(folder, stack);
-      return placeOf(config, { stack, context: contextOf(config, {}) });
-    });
-    return place ? remedyFor(text, place) : withPagePaths(text);
-  };
   let progress: Progress | undefined;
   let isInterrupted = false;
   const loudly = (args: readonly string[], env: Readonly<Record<string, string>>) => {
@@ -71,7 +61,7 @@ export function ioOf(
       tell("Stopping. This takes a moment.");
     };
     process.once("SIGINT", interrupted);
-    progress = new Progress(args[0] === "up" ? outputOn(stream) : NOWHERE, paint, filled);
+    progress = new Progress(args[0] === "up" ? outputOn(stream) : NOWHERE, paint);
     return log.run(args, env, progress).finally(() => process.off("SIGINT", interrupted));
   };
   // The stage's result stands, whatever happens to these.
@@ -87,9 +77,8 @@ export function ioOf(
       if (progress === undefined) return;
       if (isInterrupted) return tell("The run was interrupted. Another run goes on where this one ended.");
       const errors = progress.errors.size > 0 ? [...progress.errors] : [log.lastError()];
-      const lines = errors.flatMap((text) => filled(text).split("\n"));
-      const said = lines.flatMap((line) => messageLines(clean(line, 4000)));
-      tell(["", ...said, ...helpLines(errors).map(filled), `Pulumi's log: ${log.file}`].join("\n"));
+      const said = errors.flatMap((text) => screenLines(text));
+      tell(["", ...said, ...helpLines(errors), `Pulumi's log: ${log.file}`].join("\n"));
     },
     sayStatus: (afterUpdate) =>
       besides(async () =>

@@ -2,12 +2,12 @@ import { copyFileSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { BOUND_PLAN, readBoundPlan, type BoundPlan } from "../../gate/approval/boundPlan";
 import { VERBOSE } from "../../gate/report";
-import { configCommand } from "../../config/commands";
 import { configKey, reaches, STAGES, type Stage } from "../../config/configSchema";
 import { stackFile } from "../stackFile";
 import { confirm } from "../terminal";
 import type { StageArguments } from "./stageArguments";
 import { readTextFile } from "../../cluster/textFile";
+import { setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
 
 /** The variables that tell Pulumi the passphrase of a stack's secrets: the passphrase itself, or a file with it. */
 const TEXT = "PULUMI_CONFIG_PASSPHRASE";
@@ -152,6 +152,12 @@ export async function carryOut(run: Run, io: StageIo): Promise<number> {
     await run.before?.();
     if (!(await setConfig(stack, settings, run.passphrase, io))) return STAGE_EXIT.failed;
     const isDone = (await io.pulumi([...update(stack), "--plan", operations], env)) === 0;
+    const refusal = isDone ? undefined : readPlan(bound)?.refusal;
+    if (refusal !== undefined) {
+      if (!run.verbose)
+        io.say(["", "The cluster was checked once more before the first change.", ...refusal].join("\n"));
+      return STAGE_EXIT.refused;
+    }
     if (!isDone) io.sayErrors();
     await run.after?.(isDone);
     await io.sayStatus(true);
@@ -223,7 +229,7 @@ async function mayMoveOn(
 function otherStage({ stack, stage }: Pick<StageArguments, "stack" | "stage">, configured: string): string {
   return (
     `Nothing was done: you asked for stage "${stage}", but the config of stack ${stack} says "${configured}". ` +
-    `To change the config:\n  ${configCommand(stack, "stage", stage)}`
+    `To change the config:\n  ${stackCommandLine(setConfigCommand({ stage }), stack)}`
   );
 }
 

@@ -1,5 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { z } from "zod";
+import { own, rollback, type Command } from "../../config/commands";
+import { wayBackOf } from "../../config/wayBack";
 import type { ConfigFinding } from "../../config/configRule";
 import type { Gate } from "../evaluate";
 import { reportJson } from "../report";
@@ -41,6 +43,8 @@ const schema = z.strictObject({
   screen: screen.optional(),
   /** When an update began to use it. */
   usedAt: z.string().optional(),
+  /** The findings with which the gate stopped the update, before its first change. */
+  refusal: z.array(z.string()).optional(),
 });
 
 export type BoundPlan = z.infer<typeof schema>;
@@ -74,10 +78,25 @@ export function bindPlan(
     writeFileSync(file, JSON.stringify(now), { mode: 0o600 });
     return [];
   }
-  const changes = changesSince(file, now);
+  const way = wayBackOf(gate.config);
+  const changes = changesSince(
+    file,
+    now,
+    way === undefined ? own("stage", gate.config.stage) : rollback(way),
+  );
   // Written before the first change, so that a killed run has used the approval, too.
   if (changes.length === 0) writeFileSync(file, JSON.stringify({ ...now, usedAt: now.takenAt }));
   return changes;
+}
+
+/** Lets the command `stage` tell a refused update from a failed one. Does nothing if no readable plan is named. */
+export function noteRefusal(findings: readonly string[], file = boundPlanFile()): void {
+  if (file === undefined) return;
+  try {
+    writeFileSync(file, JSON.stringify({ ...readBoundPlan(file), refusal: findings }));
+  } catch {
+    // The refusal is in Pulumi's output in any case.
+  }
 }
 
 /** The plan in a file. @throws Error that says what is wrong with the file */
@@ -87,8 +106,8 @@ export function readBoundPlan(file: string): BoundPlan {
   return schema.parse(JSON.parse(text));
 }
 
-function changesSince(file: string, now: BoundPlan): ConfigFinding[] {
-  const fix = `npm run stage -- ${now.stack} ${now.stage} (and look at the new preview)`;
+function changesSince(file: string, now: BoundPlan, again: Command): ConfigFinding[] {
+  const fix = ["Start again, and read the new preview:", again];
   const refused = (found: string, expected: string) => [{ key: "previewed plan", found, expected, fix }];
   let before: BoundPlan;
   try {

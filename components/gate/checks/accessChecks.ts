@@ -6,6 +6,8 @@ import { valueOr } from "../read/observed";
 import { ROLLBACK_ASKS } from "../rights/rights";
 import type { ClusterState } from "../read/clusterState";
 import { amount } from "../../cluster/text";
+import { docsPath, git, kubectl } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
 
 /** What this user may do, who else is at work, and the Git checkout. */
 export const accessChecks: readonly Check[] = [
@@ -28,7 +30,7 @@ export const accessChecks: readonly Check[] = [
         return pass(`${held.holder} let it run out at ${held.renewTime}`, expected);
       });
     },
-    remedy: "wait until that run has ended; a run that died frees the Lease by itself within a minute",
+    remedy: "Wait until that run has ended. If it has died, the Lease expires within a minute.",
     source: "pulumi pkg/backend/diy/lock.go; docs/codes.md F8, F9, F10",
   },
   {
@@ -46,7 +48,10 @@ export const accessChecks: readonly Check[] = [
       const expected = "a journal that can be read, or none yet";
       return seen(journal, expected, (entries) => pass(amount(entries.length, "entry"), expected));
     },
-    remedy: "kubectl auth can-i get configmaps -n NAMESPACE",
+    remedy: [
+      "The journal is a ConfigMap. Check that you may read it:",
+      kubectl(["auth", "can-i", "get", "configmaps"]),
+    ],
     source: "docs/codes.md F5, F66",
   },
   {
@@ -70,7 +75,10 @@ export const accessChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: "kubectl auth can-i --list -n NAMESPACE; bind a Role with the missing verbs",
+    remedy: [
+      `Ask an administrator for a Role with the missing verbs (${docsPath("security.md#rights-in-kubernetes")}). This lists your present permissions:`,
+      kubectl(["auth", "can-i", "--list"]),
+    ],
     source: "docs/codes.md F59",
   },
   {
@@ -88,18 +96,22 @@ export const accessChecks: readonly Check[] = [
           if (folder !== "repository")
             return fail(`${config.git?.checkout ?? ""} is ${SAID[folder]}`, expected);
           const absent = files.filter((file) => file.state !== "file");
+          if (absent.length === 0 && refused !== undefined)
+            return fail(refused.why, expected, refused.remedy);
           return problems(
             [
               ...absent.map((file) => `${file.path}: ${SAID[file.state]}`),
-              ...(refused === undefined ? [] : [refused]),
+              ...(refused === undefined ? [] : [refused.why]),
             ],
             amount(files.length, "file"),
             expected,
           );
         },
       ),
-    remedy:
-      "pulumi config set --path openbao-migration:git.checkout FOLDER (and git.helmRelease, git.variables, git.networkPolicy)",
+    remedy: [
+      "Correct what is named. The config keys below git name files relative to the checkout. If the folder itself is wrong, change it.",
+      ...askToSet("git.checkout", "the folder of your Git checkout"),
+    ],
     source: "docs/codes.md F69",
   },
   {
@@ -117,7 +129,7 @@ export const accessChecks: readonly Check[] = [
         if (folder !== "repository") return notApplicable("there is no repository");
         return unfit === undefined ? pass("they can be edited", expected) : fail(unfit, expected);
       }),
-    remedy: "change the file as the message says, and commit it; there is time until stage land",
+    remedy: "Change the file as the finding says, and commit it. You have time until stage land.",
     source: "docs/codes.md F69",
   },
   {
@@ -136,7 +148,10 @@ export const accessChecks: readonly Check[] = [
           ? problems(changed, "clean", expected)
           : notApplicable("there is no repository"),
       ),
-    remedy: "git -C CHECKOUT status; commit or stash the changes",
+    remedy: (config) => [
+      "Commit or stash the changes. This lists them:",
+      git("-C", config.git?.checkout ?? ".", "status"),
+    ],
     source: "docs/codes.md F69",
   },
 ];

@@ -8,7 +8,7 @@ import {
   pass,
   seen,
   seenObject,
-  unclear,
+  unread,
   type Check,
   type Judgement,
 } from "./check";
@@ -18,9 +18,12 @@ import { claimNeeds, podNeeds, shortages, type Needs } from "../read/quota";
 import type { AdmissionView } from "../read/readAdmission";
 import type { ClusterState } from "../read/clusterState";
 import { amount } from "../../cluster/text";
+import { kubectl } from "../../config/commands";
+import { stayWithOneNode, showQuotas } from "./remedyParts";
+import { withFlux } from "../withFlux";
 
 const JOB_REMEDY =
-  "except the label app.kubernetes.io/managed-by: openbao-raft-migration from the policy; for a LimitRange or a quota, set openbao-migration:jobResources to what it allows, or raise it";
+  "Exempt pods with the label app.kubernetes.io/managed-by: openbao-raft-migration from the policy. If a LimitRange or a ResourceQuota refuses them, raise it, or set the config key jobResources to what it allows.";
 
 /** Whether the API server lets in what the stages make: asked by dry runs of the very manifests, before anything is touched. */
 export const admissionChecks: readonly Check[] = [
@@ -38,8 +41,10 @@ export const admissionChecks: readonly Check[] = [
         return notApplicable("the network was probed");
       return admitted(snapshot, ["probe"], expected, (probes) => roomForAll(snapshot, probes, expected));
     },
-    remedy:
-      "kubectl delete pod -n NAMESPACE -l openbao-raft-migration/probe, where a run that was killed has left some; except that label from the policy, or raise the quota for the window",
+    remedy: [
+      "Exempt pods with the label openbao-raft-migration/probe from the policy, or raise the quota during the migration. If an interrupted run has left probe pods that use up the quota, delete them:",
+      kubectl(["delete", "pod", "-l", "openbao-raft-migration/probe"]),
+    ],
     source: "docs/codes.md F59",
   },
   {
@@ -78,13 +83,13 @@ export const admissionChecks: readonly Check[] = [
     waivable: true,
     observe:
       "a dry run of the pause of the HelmRelease, with Flux's remediation off, and what the API server keeps of it",
-    judge: (snapshot) => {
+    judge: withFlux((snapshot) => {
       const expected = "the pause is admitted as it is written";
       if (hasMoved(snapshot)) return notApplicable("the server was flipped");
       return admitted(snapshot, ["pause"], expected, (views) =>
         views.length === 0 ? notApplicable("there is no HelmRelease") : pass("admitted", expected),
       );
-    },
+    }),
     remedy: EXEMPT_RELEASE,
     source: "docs/codes.md F54; devantler-tech/platform cluster-policies/flux",
   },
@@ -103,8 +108,10 @@ export const admissionChecks: readonly Check[] = [
       if (missingPods(snapshot, config).length === 0) return notApplicable("every server's pod is there");
       return admitted(snapshot, ["follower"], expected, () => pass("admitted", expected));
     },
-    remedy:
-      "kubectl get namespace NAMESPACE --show-labels; server.statefulSet.securityContext, or the label pod-security.kubernetes.io/enforce",
+    remedy: ({ namespace }) => [
+      "Change server.statefulSet.securityContext in the Helm values so that the pod meets the rule, or relax the namespace's label pod-security.kubernetes.io/enforce. This shows the labels:",
+      kubectl(["get", "namespace", namespace, "--show-labels"], "cluster"),
+    ],
     source: "docs/codes.md F59; Pod Security admission judges pods, not StatefulSets",
   },
   {
@@ -129,7 +136,7 @@ export const admissionChecks: readonly Check[] = [
         );
       });
     },
-    remedy: "kubectl describe resourcequota -n NAMESPACE; raise it by what is missing",
+    remedy: ["Raise the quota by the missing amount. This shows it:", showQuotas(), ...stayWithOneNode()],
     source: "docs/codes.md F59",
   },
   {
@@ -190,7 +197,7 @@ function admitted(
     const refused = mine.filter((one) => one.answer === "refused");
     if (refused.length > 0) return fail(told(refused), expected);
     const open = mine.filter((one) => one.answer === "unknown");
-    return open.length > 0 ? unclear(told(open), expected) : judge(mine);
+    return open.length > 0 ? unread(told(open), expected) : judge(mine);
   });
 }
 

@@ -1,4 +1,5 @@
 import { fail, notApplicable, pass, seen, type Check } from "./check";
+import { setConfig } from "../../config/commands";
 
 /** Whether the alerts of stage verify can be made. */
 export const alertChecks: readonly Check[] = [
@@ -19,8 +20,10 @@ export const alertChecks: readonly Check[] = [
         served ? pass("served", expected) : fail("no such kind in the cluster", expected),
       );
     },
-    remedy:
-      "install the CRDs of the Prometheus operator, or pulumi config set --path openbao-migration:alerts.enabled false",
+    remedy: [
+      "Install the CRDs of the Prometheus Operator, or turn the alerts off:",
+      setConfig({ "alerts.enabled": "false" }),
+    ],
     source: "vault#18943",
   },
 ];

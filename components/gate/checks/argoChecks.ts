@@ -1,6 +1,8 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { problems, notApplicable, seen, type Check } from "./check";
 import { isDone, observedStage } from "../progress";
+import { docsPath, kubectl } from "../../config/commands";
+import { valueOr } from "../read/observed";
 
 /** Argo CD beside Flux, or above it. */
 export const argoChecks: readonly Check[] = [
@@ -31,8 +33,18 @@ export const argoChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      'switch its sync off until stage land has ended: kubectl patch application NAME -n NAMESPACE --type merge -p \'{"spec":{"syncPolicy":{"automated":null}}}\'. If another Application or an ApplicationSet makes it, change it there',
+    remedy: (_config, _now, state) => [
+      "Turn off the automatic sync of each such Application until stage land has ended. If an ApplicationSet or another Application creates it, make the change there.",
+      ...((state && valueOr(state.argo, undefined)) ?? [])
+        .filter(({ automated, madeBy }) => automated && madeBy === undefined)
+        .map(({ name }) => {
+          const [namespace = "", application = ""] = name.split("/");
+          const patch = JSON.stringify({ spec: { syncPolicy: { automated: null } } });
+          return kubectl(["patch", "applications.argoproj.io", application, "--type", "merge", "-p", patch], {
+            namespace,
+          });
+        }),
+    ],
     source: "argo-cd.readthedocs.io, automated sync",
   },
   {
@@ -54,9 +66,7 @@ export const argoChecks: readonly Check[] = [
         const own = applications.filter(({ appliesServer }) => appliesServer);
         return problems(
           own.flatMap(({ name, putBackBy }) =>
-            putBackBy === undefined
-              ? []
-              : [`${putBackBy.name} would switch that of ${name} on again: ${putBackBy.remedy}`],
+            putBackBy === undefined ? [] : [`${putBackBy.name} would switch that of ${name} on again`],
           ),
           own.length === 0
             ? "no Application here applies the server"
@@ -65,8 +75,12 @@ export const argoChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "let that ApplicationSet or Application leave the sync policy alone, as shown (docs/delivery.md#argo-cd-and-other-tools-that-apply-the-chart)",
+    remedy: (_config, _now, state) => [
+      `Make the ApplicationSet or Application that creates it ignore the sync policy (${docsPath("delivery.md#argo-cd-and-other-tools-that-apply-the-chart")}).`,
+      ...((state && valueOr(state.argo, undefined)) ?? []).flatMap(({ putBackBy }) =>
+        putBackBy === undefined ? [] : `For ${putBackBy.name}, ${putBackBy.remedy}.`,
+      ),
+    ],
     source: "argo-cd.readthedocs.io, ApplicationSet, ignore certain changes; sync options",
   },
 ];

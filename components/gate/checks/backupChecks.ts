@@ -18,6 +18,8 @@ import type { ClosedNamespace } from "../../openbao/namespaces";
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, server0 } from "../progress";
 import type { ClusterState } from "../read/clusterState";
+import { bao, docsPath, kubectl, removeConfig } from "../../config/commands";
+import { waive } from "../waivers";
 
 const HOUR = 3_600_000;
 /** So that a daily backup may miss one run. */
@@ -58,7 +60,8 @@ export const backupChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: "do not count on it: stage backup makes a copy of its own and checks it by content",
+    remedy:
+      "Do not rely on these Jobs as a backup. Stage backup makes its own copy and verifies its content.",
     source: "platform#1983, #2017; vault-raft-backup-agent#34",
   },
   {
@@ -77,8 +80,16 @@ export const backupChecks: readonly Check[] = [
       const ways = snapshot.path.fromFileStorage ? ["lock"] : ["lock", "sealed"];
       return withNamespaces(snapshot, expected, ({ by }) => ways.includes(by));
     },
-    remedy:
-      "bao namespace unlock NAME, or bao namespace unseal NAME; for a nested one, give its parent in -namespace. Keep it open until stage verify is done",
+    remedy: (_config, _now, state) => [
+      "Unlock or unseal each of these namespaces, and leave it so until stage verify is done.",
+      ...closedNamespaces(state)
+        .filter(({ by }) => by !== "own-seal")
+        .map(({ path, by }) => {
+          const names = path.split("/").filter((name) => name !== "");
+          const parent = names.length > 1 ? [`-namespace=${names.slice(0, -1).join("/")}`] : [];
+          return bao("namespace", by === "lock" ? "unlock" : "unseal", ...parent, names.at(-1) ?? path);
+        }),
+    ],
   },
   {
     id: "namespace-seals",
@@ -99,7 +110,7 @@ export const backupChecks: readonly Check[] = [
           )
         : notApplicable("the store is not on file storage"),
     remedy:
-      "copy its content into a namespace without a seal, or export it; delete it (bao namespace delete NAME, while it is unsealed); and make it again after the move",
+      "Copy the content of that namespace into one without a seal, or export it. Then delete the namespace while it is unsealed, and create it again after the migration.",
   },
   {
     id: "trial-containers",
@@ -120,7 +131,10 @@ export const backupChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: "correct openbao-migration:trial.containers, or remove the key",
+    remedy: [
+      "Correct the names in the config key trial.containers, or remove it so that the program chooses the containers:",
+      removeConfig("trial"),
+    ],
   },
   {
     id: "snapshot-copy-acts",
@@ -146,7 +160,7 @@ export const backupChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: `before stage cutover, apply a NetworkPolicy with policyTypes [Egress] and no rule to the pods with the label app=${FINAL_SNAPSHOT}; allow only an audit device that is on the network, and your service mesh. Or choose a time at which no static role is due`,
+    remedy: `Before stage cutover, apply a NetworkPolicy with policyTypes [Egress] to the pods with the label app=${FINAL_SNAPSHOT}. Allow only your service mesh and audit devices on the network. Or choose a time at which no static role is due for rotation.`,
   },
   {
     id: "copy-fresh",
@@ -167,8 +181,8 @@ export const backupChecks: readonly Check[] = [
         return aged(snapshot, copy.time, COPY_HOURS, `${String(count)} entries`, expected);
       });
     },
-    remedy:
-      "take a VolumeSnapshot or a Velero backup of data-<release>-0; the move itself carries what is live",
+    remedy: ({ release }) =>
+      `For a newer backup, take a VolumeSnapshot of the claim data-${release}-0. The migration itself always copies the current data.`,
     source: "docs/codes.md F30",
   },
   {
@@ -191,8 +205,7 @@ export const backupChecks: readonly Check[] = [
         return seconds <= OUTAGE_SECONDS ? pass(found, expected) : fail(found, expected);
       });
     },
-    remedy:
-      "choose the hour, and tell the clients; reads fail for as long. Shorter: fsGroupChangePolicy, as docs/performance.md#how-to-make-it-shorter says",
+    remedy: `Choose a quiet hour, and inform the owners of the clients: reads fail for the same time. To shorten the outage, see ${docsPath("performance.md#how-to-make-it-shorter")}.`,
     source: "docs/performance.md",
   },
   {
@@ -210,7 +223,10 @@ export const backupChecks: readonly Check[] = [
             found: velero.why,
             expected: "Velero's Backups can be listed, or it is not installed",
           },
-    remedy: "kubectl get backups.velero.io -A with this user; or look at the newest backup yourself",
+    remedy: [
+      "Ask for permission to list Velero's Backups, or have somebody check the newest one. This is the request that failed:",
+      kubectl(["get", "backups.velero.io"], "all-namespaces"),
+    ],
     source: "platform#1996",
   },
   {
@@ -256,8 +272,10 @@ export const backupChecks: readonly Check[] = [
       const cut = narrowed.length === 0 ? "" : `, and its spec has ${narrowed.join(", ")}`;
       return unclear(`${found} for ${counted}${cut}: ${release}-0 may be none of them`, expected);
     },
-    remedy:
-      "velero backup create NAME --include-namespaces NAMESPACE --wait, while the server runs; look at its warnings",
+    remedy: (config, now) => [
+      `Take a Velero backup of the namespace ${config.namespace} with its volumes while the server runs, and read its warnings. If you have another backup of the volume, waive this check:`,
+      waive("velero-backup", "The volume has another backup", config, now),
+    ],
     source: "platform#1996, #1979, #2021",
   },
   {
@@ -287,7 +305,7 @@ export const backupChecks: readonly Check[] = [
       });
     },
     remedy:
-      "step key-proof shows which key is right; put it into the other copy (sops FILE for an encrypted one)",
+      "Step key-proof of stage backup shows which key opens the store. Put that key into the other copy. Use SOPS to edit an encrypted file.",
     source: "platform#1979",
   },
   {
@@ -295,7 +313,7 @@ export const backupChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["H6", "I49"],
-      loss: "Flux, or a person after a disaster, puts keys of another store over the right ones",
+      loss: "a deploy tool, or a person after a disaster, puts keys of another store over the right ones",
     },
     severity: "block",
     waivable: true,
@@ -313,11 +331,18 @@ export const backupChecks: readonly Check[] = [
         expected,
       );
     },
-    remedy:
-      "step key-proof shows which key is right; put it into the other copy, or take that one out of Git; waive it where it is another environment's",
+    remedy: (config, now) => [
+      "Step key-proof of stage backup shows which key opens the store. Put that key into the other copy, or remove the copy from Git. If it belongs to another environment, waive this check:",
+      waive("key-copies-generation", "The copy belongs to another environment", config, now),
+    ],
     source: "docs/codes.md H6; platform#1979",
   },
 ];
+
+function closedNamespaces(state: ClusterState | undefined): readonly ClosedNamespace[] {
+  const closed = state && valueOr(state.token, undefined)?.closedNamespaces;
+  return closed === undefined ? [] : valueOr(closed, []);
+}
 
 function withNamespaces(
   snapshot: ClusterState,

@@ -9,13 +9,21 @@ import {
   seenObject,
   shortList,
   unclear,
+  unread,
   type Check,
   type Judgement,
 } from "./check";
-import { amount, shellWord } from "../../cluster/text";
-import { configKey, type MigrationConfig } from "../../config/configSchema";
+import { amount } from "../../cluster/text";
+import { docsPath, helm, kubectl, setConfig } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
 import { valueOr, type Observed } from "../read/observed";
 import type { ClusterState } from "../read/clusterState";
+
+const FIND_SERVER: readonly RemedyPart[] = [
+  "Find OpenBao's StatefulSet, and put its namespace and name into config keys namespace and release. If it is not listed, check config key context.",
+  kubectl(["get", "statefulsets"], "all-namespaces"),
+];
 
 /** What every other check needs. */
 export const baseChecks: readonly Check[] = [
@@ -28,8 +36,13 @@ export const baseChecks: readonly Check[] = [
     alsoRollback: true,
     observe: "kubeconfig, and the API server's version",
     judge: ({ api }) =>
-      seen(api, "a kubeconfig that reaches the API server", ({ version }) => pass(version, "an answer")),
-    remedy: "kubectl --context CONTEXT version; then pulumi config set openbao-migration:context CONTEXT",
+      api.known
+        ? pass(api.value.version, "an answer")
+        : unclear(api.why, "a kubeconfig that reaches the API server"),
+    remedy: [
+      "Check that your kubeconfig reaches the cluster. Config key context chooses another context than the current one.",
+      kubectl(["version"], "cluster"),
+    ],
   },
   {
     id: "namespace-exists",
@@ -49,7 +62,7 @@ export const baseChecks: readonly Check[] = [
             }
           : pass(config.namespace, "the namespace of OpenBao"),
       ),
-    remedy: "pulumi config set openbao-migration:namespace NAMESPACE (and check openbao-migration:context)",
+    remedy: FIND_SERVER,
   },
   {
     id: "helm-release-exists",
@@ -67,15 +80,22 @@ export const baseChecks: readonly Check[] = [
       const { kind } = deliveryOf(config);
       const { namespace, name } = helmReleaseOf(config);
       const expected = `${kind} "${name}" in namespace "${namespace}"`;
-      if (spaceIsMissing(snapshot.namespace)) return unclear("the namespace does not exist", expected);
+      if (spaceIsMissing(snapshot.namespace)) return unread("the namespace does not exist", expected);
       return seen(snapshot.release, expected, (release) =>
         release === undefined
           ? fail(`no such ${kind}`, expected)
           : pass(`chart ${release.chart} ${release.chartVersion}`.trim(), expected),
       );
     },
-    remedy:
-      "pulumi config set openbao-migration:release NAME; kubectl get helmreleases -A or helm list -n NAMESPACE -a shows it. Where the HelmRelease has another name or namespace than the StatefulSet, set openbao-migration:helmRelease (docs/delivery.md). Flux has to be 2.3 or newer",
+    remedy: ({ delivery }) =>
+      ({
+        flux: [
+          `Find the HelmRelease, which needs Flux 2.3 or newer. If it has another name or namespace than the StatefulSet, set config key helmRelease (${docsPath("delivery.md")}).`,
+          kubectl(["get", "helmreleases"], "all-namespaces"),
+        ],
+        helm: ["Find the release, and put its name into config key release:", helm(["list"])],
+        external: FIND_SERVER,
+      })[delivery],
   },
   {
     id: "stateful-set-exists",
@@ -89,7 +109,7 @@ export const baseChecks: readonly Check[] = [
     observe: "the StatefulSet that the HelmRelease renders",
     judge: (snapshot, config) => {
       const expected = `StatefulSet "${config.release}"`;
-      if (spaceIsMissing(snapshot.namespace)) return unclear("the namespace does not exist", expected);
+      if (spaceIsMissing(snapshot.namespace)) return unread("the namespace does not exist", expected);
       return seen(snapshot.statefulSet, expected, (set) =>
         set === undefined
           ? {
@@ -99,8 +119,7 @@ export const baseChecks: readonly Check[] = [
           : pass(`${amount(set.replicas, "replica")}, ${set.readyReplicas} ready`, expected),
       );
     },
-    remedy:
-      "set openbao-migration:release and openbao-migration:namespace to those of the StatefulSet: kubectl get statefulsets -A shows it. Do not rename the release, since Flux would uninstall OpenBao first",
+    remedy: [...FIND_SERVER, "Do not rename the release to fit the config: that would uninstall OpenBao."],
   },
   {
     id: "release-settled",
@@ -114,7 +133,7 @@ export const baseChecks: readonly Check[] = [
     observe: "condition Ready and the generations of the HelmRelease",
     judge: ({ release }) => {
       const expected = "Ready is True for the newest generation";
-      return seenObject(release, "the HelmRelease", expected, (value) => {
+      return seenObject(release, "the release", expected, (value) => {
         if (value.pausedByUs) return notApplicable("the program has paused it");
         if (value.suspended) {
           // Step flip applies the whole release, and so every change that somebody has asked for since.
@@ -133,8 +152,17 @@ export const baseChecks: readonly Check[] = [
             );
       });
     },
-    remedy:
-      "flux get helmrelease RELEASE -n NAMESPACE or helm history RELEASE -n NAMESPACE says why; correct it, then preview again",
+    remedy: (config) => {
+      const { namespace, name } = helmReleaseOf(config);
+      return [
+        "Find out why the last upgrade has not ended well, and correct that:",
+        config.delivery === "helm"
+          ? helm(["history", name])
+          : config.delivery === "flux"
+            ? kubectl(["describe", "helmrelease", name], { namespace })
+            : kubectl(["describe", "statefulset", config.release]),
+      ];
+    },
     source: "helm-controller#1559",
   },
   {
@@ -149,21 +177,18 @@ export const baseChecks: readonly Check[] = [
       const expected = "less than 60 s apart";
       return seen(serverTime, expected, (text) => {
         const seconds = Math.abs(Date.parse(text) - Date.parse(takenAt)) / 1000;
-        if (Number.isNaN(seconds)) return unclear("the API server gave no time", expected);
+        if (Number.isNaN(seconds)) return unread("the API server gave no time", expected);
         const found = `${Math.round(seconds)} s apart`;
         return seconds < 60 ? pass(found, expected) : fail(found, expected);
       });
     },
-    remedy: "timedatectl set-ntp true on the machine that is wrong",
+    remedy: "Switch time synchronisation (NTP) on for the machine whose clock is wrong.",
     source: "docs/codes.md F60",
   },
 ];
 
 /** A remedy with the servers that the cluster has instead; nothing where it has none. */
-function rightNames(
-  near: ClusterState["serversNear"],
-  config: MigrationConfig,
-): Pick<Judgement, "remedy" | "steps"> {
+function rightNames(near: ClusterState["serversNear"], config: MigrationConfig): Pick<Judgement, "remedy"> {
   const servers = valueOr(near, []);
   const [only] = servers;
   if (only === undefined) return {};
@@ -172,12 +197,14 @@ function rightNames(
   );
   if (servers.length > 1)
     return {
-      remedy: `set openbao-migration:namespace and openbao-migration:release to one of these: ${names}`,
+      remedy: `Set config keys namespace and release to one of these: ${names}.`,
     };
   const wrong = (["namespace", "release"] as const).filter((key) => only[key] !== config[key]);
   return {
-    remedy: `this cluster has OpenBao as ${names}. If that is the one to move:`,
-    steps: wrong.map((key) => `pulumi config set ${configKey(key)} ${shellWord(only[key])}`),
+    remedy: [
+      `This cluster has OpenBao as ${names}. If that is the one to move:`,
+      ...wrong.map((key) => setConfig({ [key]: only[key] })),
+    ],
   };
 }
 

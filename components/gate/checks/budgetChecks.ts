@@ -33,7 +33,7 @@ export const budgetChecks: readonly Check[] = [
       });
     },
     remedy:
-      "remove the budget that is not the chart's, from Git as well; where there is none, server.ha.disruptionBudget.enabled: true",
+      "Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set server.ha.disruptionBudget.enabled to true in the Helm values.",
     source: "openbao-helm server-disruptionbudget.yaml; platform#2028",
   },
   {
@@ -50,7 +50,7 @@ export const budgetChecks: readonly Check[] = [
     judge: ({ budgets, release }, { replicas }) => {
       const most = Math.floor((replicas - 1) / 2);
       const expected = `1 to ${most} of ${replicas} servers may be away`;
-      return seenObject(release, "the HelmRelease", expected, ({ pdbMaxUnavailable, pdbOff }) =>
+      return seenObject(release, "the release", expected, ({ pdbMaxUnavailable, pdbOff }) =>
         seen(budgets, expected, (all) => {
           const own = all.filter((one) => one.selectsServer).map((one) => allowedDisruptions(one, replicas));
           // The chart's budget for one server lets none go (I36). It is rendered anew for more servers.
@@ -68,7 +68,7 @@ export const budgetChecks: readonly Check[] = [
       );
     },
     remedy:
-      "server.ha.disruptionBudget.maxUnavailable: leave it out, the chart counts it from the replicas; in your own budget, maxUnavailable: 1",
+      "Remove server.ha.disruptionBudget.maxUnavailable from the Helm values, so that the chart computes it from the replicas. In a PodDisruptionBudget of your own, set maxUnavailable to 1.",
     source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; platform#2028",
   },
 ];

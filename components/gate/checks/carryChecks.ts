@@ -1,7 +1,7 @@
 import { CLAIM_NAME } from "../../openbao/initClaim";
 import { JOURNAL_NAME, isEntryOf, lastDone } from "../../cluster/journal";
 import { peerOf } from "../../openbao/openBaoStatus";
-import { AUTO_JOIN } from "../../openbao/config/retryJoin";
+import { AUTO_JOIN, podHost } from "../../openbao/config/retryJoin";
 import { copyName } from "../../steps/backup/reseedTemplates";
 import { rollbackState } from "../../run/rollbackState";
 import {
@@ -19,6 +19,9 @@ import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, newKeysAreMade } from "../progress";
 import { withServer } from "../withServer";
 import { amount } from "../../cluster/text";
+import { docsPath, kubectl, setConfig } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
+import { applyValues, runStage } from "./remedyParts";
 
 const HOUR_MS = 3_600_000;
 
@@ -42,7 +45,7 @@ export const carryChecks: readonly Check[] = [
       });
     },
     remedy:
-      "replace the claim by one with ReadWriteOnce on the same volume: reclaim policy Retain first, then the server stopped, the claim deleted, claimRef and accessModes of the volume patched, the claim created again by its old name",
+      "Replace the claim with one that has ReadWriteOnce and uses the same volume. First set the volume's reclaim policy to Retain. Then stop the server, delete the claim, patch claimRef and accessModes of the volume, and create the claim again with its old name.",
     source: "Kubernetes documentation, Persistent Volumes: access modes",
   },
   {
@@ -69,8 +72,11 @@ export const carryChecks: readonly Check[] = [
         return age <= hours ? pass(found, expected) : fail(found, expected);
       });
     },
-    remedy:
-      "name a newer snapshot in openbao-migration:snapshot.file, by another path, and run stage backup, which reads it; or raise snapshot.maxAgeHours and say why",
+    remedy: (config) => [
+      ...askToSet("snapshot.file", "the path of a newer snapshot, which must differ from the present path"),
+      "Then let stage backup read it. To accept the age instead, raise the config key snapshot.maxAgeHours.",
+      ...runStage(config, "backup"),
+    ],
     source: "docs/codes.md F30",
   },
   {
@@ -100,11 +106,19 @@ export const carryChecks: readonly Check[] = [
         const found = `carry leads to "${path.name}", and the store was set aside by carry: ${began}`;
         // A final snapshot exists only if the source gave it before it was set aside.
         const fits = path.startsEmpty && (!path.finalSnapshot || fromSource);
-        return fits ? pass(path.name, expected) : fail(found, expected);
+        return fits
+          ? pass(path.name, expected)
+          : fail(found, expected, [
+              `Set the config back to the data path that began the migration. To go back instead, see ${docsPath("data-paths.md#going-back")}.`,
+              setConfig(
+                began === "restore" || began === "reseed"
+                  ? { carry: began }
+                  : { carry: "restore", "snapshot.from": "file" },
+              ),
+            ]);
       });
     },
-    remedy:
-      "put openbao-migration:carry back to the one that is named, and run again; or go back by docs/data-paths.md, Going back",
+    remedy: `Set the config key carry back to the data path that the finding names. To go back instead, see ${docsPath("data-paths.md#going-back")}.`,
     source: "docs/data-paths.md",
   },
   {
@@ -134,7 +148,10 @@ export const carryChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: "kubectl get cronjobs,jobs -n NAMESPACE; correct openbao-migration:reseed.jobs",
+    remedy: [
+      "Correct the names in the config key reseed.jobs. This lists what exists:",
+      kubectl(["get", "cronjobs,jobs"]),
+    ],
   },
   {
     id: "reseed-key-secret",
@@ -151,8 +168,8 @@ export const carryChecks: readonly Check[] = [
         immutable ? fail("an immutable one", expected) : pass("not immutable", expected),
       );
     },
-    remedy:
-      "copy the Secret under another name, delete it, and create it again with the same keys and without immutable: true",
+    remedy: ({ keySecret }) =>
+      `Copy the Secret ${keySecret.name} under another name. Then delete it, and create it again with the same keys but without immutable: true.`,
     source: "Kubernetes documentation, Secrets: immutable ones can only be deleted and created again",
   },
   {
@@ -178,7 +195,7 @@ export const carryChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: `put ConfigMap ${JOURNAL_NAME} back from a backup; only where the store that runs now is to be given up or replaced too, delete ConfigMap ${CLAIM_NAME}`,
+    remedy: `Restore the ConfigMap ${JOURNAL_NAME} from a backup. Delete the ConfigMap ${CLAIM_NAME} only if you want to replace the store that runs now, too.`,
     source: "docs/data-paths.md, One init",
   },
   {
@@ -198,7 +215,7 @@ export const carryChecks: readonly Check[] = [
       const expected = `retry_join with leader_api_addr of ${first}.${config.release}-internal, or ${AUTO_JOIN}`;
       if (path.fromFileStorage) return notApplicable("the program writes retry_join");
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
-      return seenObject(release, "the HelmRelease", expected, ({ mode }) => {
+      return seenObject(release, "the release", expected, ({ mode }) => {
         if (mode !== "raft") return notApplicable("the program writes retry_join");
         return seen(serverConfig, expected, (server) => {
           if (server?.joins === undefined) return unclear("no Raft config was found", expected);
@@ -209,8 +226,17 @@ export const carryChecks: readonly Check[] = [
         });
       });
     },
-    remedy:
-      "add retry_join { leader_api_addr = ... } for each pod to server.ha.raft.config, and apply it beforehand",
+    remedy: (config) => [
+      "Add these blocks to the storage block in server.ha.raft.config:",
+      {
+        snippet: Array.from(
+          { length: config.replicas },
+          (_, n) =>
+            `retry_join { leader_api_addr = "${config.tls === undefined ? "http" : "https"}://${podHost(config.release, n)}:8200" }`,
+        ),
+      },
+      applyValues(config),
+    ],
     source: "openbao-helm values.yaml (its default names nobody); NVIDIA/nvcf#820; openbao#2975",
   },
   {
@@ -251,7 +277,7 @@ export const carryChecks: readonly Check[] = [
       });
     },
     remedy:
-      "a shared node_id: write it into the file node-id on the node's data volume (printf, no newline), then take it out of server.ha.raft.config; another address: server.ha.clusterAddr as the chart has it, and carry restore",
+      "If all pods share a node_id, write it without a newline into the file node-id on the node's data volume, and then remove it from server.ha.raft.config. If the node has another address, leave server.ha.clusterAddr at the chart's default, and set the config key carry to restore.",
     source: "openbao-helm values.yaml (clusterAddr, setNodeId)",
   },
 ];

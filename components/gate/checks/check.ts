@@ -1,7 +1,8 @@
 import type { MigrationConfig, Stage } from "../../config/configSchema";
+import type { Remedy } from "../../config/remedy";
 import type { WayBack } from "../../config/wayBack";
 import type { ClusterState } from "../read/clusterState";
-import type { Observed } from "../read/observed";
+import type { Observed, ReadFailure } from "../read/observed";
 
 export type Verdict = "pass" | "fail" | "unknown" | "not-applicable";
 
@@ -9,10 +10,10 @@ export interface Judgement {
   readonly verdict: Verdict;
   readonly found: string;
   readonly expected: string;
+  /** Present if the check could not read its facts. The report then prints neither its hazard nor its remedy. */
+  readonly unread?: ReadFailure;
   /** Replaces the check's remedy, where the finding knows the real names or a more exact way out. */
-  readonly remedy?: string;
-  /** Printed below the remedy, one a line: steps to take in turn, and values to copy. */
-  readonly steps?: readonly string[];
+  readonly remedy?: Remedy;
 }
 
 /** One precondition, as data. The runner knows no check, and no check reads another's leftovers. */
@@ -44,8 +45,11 @@ export interface Check {
   readonly observe: string;
   /** Pure and total. */
   judge(snapshot: ClusterState, config: MigrationConfig): Judgement;
-  /** A command or a config key. */
-  readonly remedy: string;
+  /**
+   * What to do when the check fails. A function gets the stack's config, the time of the check (RFC 3339) and the
+   * state that was read; docs/checks.md calls it with the default config and without a state.
+   */
+  readonly remedy: Remedy | ((config: MigrationConfig, now: string, state?: ClusterState) => Remedy);
   /**
    * Where the hazard is described besides, for whoever changes the check. platform#N is an issue of
    * github.com/devantler-tech/platform.
@@ -53,14 +57,30 @@ export interface Check {
   readonly source?: string;
 }
 
+/** The check's own remedy, for this config. */
+export function remedyOf(
+  { remedy }: Check,
+  config: MigrationConfig,
+  now: string,
+  state?: ClusterState,
+): Remedy {
+  return typeof remedy === "function" ? remedy(config, now, state) : remedy;
+}
+
 export function pass(found: string, expected: string): Judgement {
   return { verdict: "pass", found, expected };
 }
 
-export function fail(found: string, expected: string, remedy?: string): Judgement {
+export function fail(found: string, expected: string, remedy?: Remedy): Judgement {
   return { verdict: "fail", found, expected, ...(remedy !== undefined && { remedy }) };
 }
 
+/** The check could not read its facts. */
+export function unread(why: string, expected: string, failure: ReadFailure = "other"): Judgement {
+  return { verdict: "unknown", found: why, expected, unread: failure };
+}
+
+/** The check has read its facts, and they allow no verdict. Its remedy says how to get one. */
 export function unclear(why: string, expected: string): Judgement {
   return { verdict: "unknown", found: why, expected };
 }
@@ -71,7 +91,7 @@ export function notApplicable(why: string): Judgement {
 
 /** Judges one part, or says why it is not known. */
 export function seen<T>(part: Observed<T>, expected: string, judge: (value: T) => Judgement): Judgement {
-  return part.known ? judge(part.value) : unclear(part.why, expected);
+  return part.known ? judge(part.value) : unread(part.why, expected, part.failure);
 }
 
 /** Like `seen`, for an object that another check already asks for: absent makes this one unknown, not a second failure. */
@@ -82,7 +102,7 @@ export function seenObject<T>(
   judge: (value: T) => Judgement,
 ): Judgement {
   return seen(part, expected, (value) =>
-    value === undefined ? unclear(`${what} was not found`, expected) : judge(value),
+    value === undefined ? unread(`${what} was not found`, expected) : judge(value),
   );
 }
 
@@ -107,6 +127,8 @@ export interface Row {
   readonly check: Check;
   readonly outcome: Outcome;
   readonly judgement: Judgement;
+  /** The judgement's remedy if it has one, and otherwise the check's. */
+  readonly remedy: Remedy;
   readonly waiver?: Waiver;
 }
 

@@ -1,6 +1,7 @@
 import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
+import { applyValues, restartServer } from "./remedyParts";
 
 /** What the server's config is made of, and what it names that only the first server has. */
 export const configChecks: readonly Check[] = [
@@ -39,8 +40,10 @@ export const configChecks: readonly Check[] = [
         return problems(bad, files.map(({ path }) => `read: ${path}`).join(", ") || "nothing else", expected);
       });
     },
-    remedy:
-      "move the storage block into server.standalone.config (file storage has no credential) and delete it from the other file: the running server needs no restart for that; mount a file that cannot be read from a Secret, by server.extraVolumes; take the variables out of server.extraEnvironmentVars",
+    remedy: (config) => [
+      "Move the storage block into server.standalone.config, and delete it from the other file. File storage has no credentials, and the running server needs no restart for this. If a file cannot be read, mount it from a Secret with server.extraVolumes. Remove the named variables from server.extraEnvironmentVars.",
+      applyValues(config),
+    ],
     source: "openbao command/server/config.go, Merge; hashicorp/vault-helm#175",
   },
   {
@@ -64,8 +67,11 @@ export const configChecks: readonly Check[] = [
           : fail(`${config.podWord}, which the chart replaces by another text in each pod`, expected),
       );
     },
-    remedy:
-      "write out in server.ha.raft.config what the running server has there, such as openbao-0 for HOSTNAME, and restart it",
+    remedy: (config, _now, state) => [
+      `In the audit blocks of server.ha.raft.config, write the text that the running server has there, such as ${config.release}-0 in place of HOSTNAME.`,
+      applyValues(config),
+      ...restartServer(config, state),
+    ],
     source: "openbao vault/audit.go, validateAuditFromConfig; openbao-helm _helpers.tpl, openbao.args",
   },
   {
@@ -101,8 +107,11 @@ export const configChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "certificates, keys and credentials: a Secret in server.extraVolumes; plugins: the server's image; a folder: an init container that makes it (server.extraInitContainers, with the volume mounted). Name the new path in the server config, and restart the server: that proves it before the cutover",
+    remedy: (config, _now, state) => [
+      "Put certificates, keys and credentials into a Secret in server.extraVolumes, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (server.extraInitContainers). Then write the new path into the server config.",
+      applyValues(config),
+      ...restartServer(config, state),
+    ],
     source: "hashicorp/vault#8998; openbao builtin/audit/file, open",
   },
 ];

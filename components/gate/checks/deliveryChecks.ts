@@ -2,8 +2,10 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { fail, problems, notApplicable, pass, seen, unclear, type Check } from "./check";
 import { valueOr } from "../read/observed";
 import { isRecent } from "../read/readHelm";
-import { acceptRevision } from "../../release/helm/heldRelease";
+import { reviewRevision } from "../../release/helm/heldRelease";
 import { isDone, moveHasBegun, observedStage } from "../progress";
+import { docsPath, helm } from "../../config/commands";
+import { helmReleaseOf } from "../../release/helmRelease";
 
 /** Who applies the chart, and whether Helm itself can do it again. */
 export const deliveryChecks: readonly Check[] = [
@@ -30,8 +32,7 @@ export const deliveryChecks: readonly Check[] = [
         return fit.fits ? pass(fit.found, expected) : fail(fit.found, expected, fit.remedy);
       });
     },
-    remedy:
-      "set openbao-migration:delivery to flux, helm or external (another tool, such as Argo CD). If openbao-migration:helmRelease names another HelmRelease than the one that was found, remove that key from the config. The HelmRelease stays as it is. Do not move, rename or delete it: Flux uninstalls the server then (docs/delivery.md)",
+    remedy: `Set the config key delivery to the tool that applies the chart (${docsPath("delivery.md")}). Leave the release itself as it is.`,
     source: "docs/adr/0009",
   },
   {
@@ -53,11 +54,10 @@ export const deliveryChecks: readonly Check[] = [
         : fail(
             `somebody else upgraded the Helm release: revision ${foreign}`,
             expected,
-            acceptRevision(config, foreign),
+            reviewRevision(config, foreign),
           );
     },
-    remedy:
-      "look at that revision's values, and accept it: docs/troubleshooting.md#somebody-changed-the-release",
+    remedy: `Review the values of that revision, and accept it (${docsPath("troubleshooting.md#somebody-changed-the-release")}).`,
   },
   {
     id: "helm-renders-same",
@@ -70,10 +70,11 @@ export const deliveryChecks: readonly Check[] = [
     waivable: true,
     observe:
       "helm upgrade --dry-run=server with the recorded chart and values, against the recorded manifest",
-    judge: ({ helm, release }) => {
+    judge: ({ helm: helmView, release }, config) => {
+      if (!deliveryOf(config).runsHelm) return notApplicable("Helm itself does not deliver");
       const expected =
         "Helm 3.13 or newer, and an upgrade with the recorded chart and values that changes nothing";
-      return seen(helm, expected, (view) => {
+      return seen(helmView, expected, (view) => {
         if (view === undefined) return notApplicable("Helm itself does not deliver");
         if (view.subcharts.length > 0)
           return fail(
@@ -95,8 +96,10 @@ export const deliveryChecks: readonly Check[] = [
           : unclear(view.why ?? "it was not tried", expected);
       });
     },
-    remedy:
-      "install Helm 3.13 or newer; run your usual helm upgrade once, so that helm get manifest RELEASE -n NAMESPACE is what you want; then preview again",
+    remedy: (config) => [
+      "Install Helm 3.13 or newer. Run your usual Helm upgrade once, so that the recorded manifest is the one that you want. This shows it:",
+      helm(["get", "manifest", helmReleaseOf(config).name]),
+    ],
     source: "docs/adr/0009",
   },
 ];

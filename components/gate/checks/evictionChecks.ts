@@ -3,6 +3,8 @@ import { problems, notApplicable, pass, seen, seenObject, shortList, type Check 
 import { isDone, observedStage } from "../progress";
 import { ASKS_FOR_EVICTION } from "../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../cluster/readWorkload";
+import { kubectl } from "../../config/commands";
+import { valueOr } from "../read/observed";
 
 /** Annotations by which a pod asks to be evicted, with the value that does so; undefined stands for any value. */
 const INVITING: Readonly<Record<string, string | undefined>> = {
@@ -43,8 +45,20 @@ export const evictionChecks: readonly Check[] = [
         return problems(found, all.length === 0 ? "none" : "only recommending ones", expected);
       });
     },
-    remedy:
-      'kubectl patch vpa NAME -n NAMESPACE --type merge -p \'{"spec":{"updatePolicy":{"updateMode":"Off"}}}\' (in Git, where it comes from there); delete a HorizontalPodAutoscaler or ScaledObject of the StatefulSet',
+    remedy: (_config, _now, state) => [
+      "Until stage verify is done, set each VerticalPodAutoscaler to updateMode Off, and delete each HorizontalPodAutoscaler and ScaledObject of the StatefulSet. If they come from Git, make the change there.",
+      ...(state === undefined ? [] : valueOr(state.autoscalers, []))
+        .filter(({ does }) => does !== undefined)
+        .map(({ name }) => {
+          const [kind = "", object = ""] = name.toLowerCase().split(" ");
+          const off = JSON.stringify({ spec: { updatePolicy: { updateMode: "Off" } } });
+          return kubectl(
+            kind === "verticalpodautoscaler"
+              ? ["patch", kind, object, "--type", "merge", "-p", off]
+              : ["delete", kind, object],
+          );
+        }),
+    ],
     source: "docs/codes.md I41; kubernetes/autoscaler vertical-pod-autoscaler, update modes",
   },
   {
@@ -73,8 +87,17 @@ export const evictionChecks: readonly Check[] = [
         ),
       );
     },
-    remedy:
-      'server.annotations: cluster-autoscaler.kubernetes.io/safe-to-evict: "false" and karpenter.sh/do-not-disrupt: "true" for the window; kubectl uncordon NODE; suspend the descheduler',
+    remedy: [
+      "During the migration, suspend the descheduler, uncordon the named nodes, and give the pods these annotations in the Helm values:",
+      {
+        snippet: [
+          "server:",
+          "  annotations:",
+          '    cluster-autoscaler.kubernetes.io/safe-to-evict: "false"',
+          '    karpenter.sh/do-not-disrupt: "true"',
+        ],
+      },
+    ],
     source: "docs/codes.md I41; kubernetes-sigs/descheduler and karpenter.sh, annotations",
   },
 ];

@@ -1,7 +1,10 @@
-import { deliveryOf } from "../../release/deliveryOf";
 import { fail, problems, notApplicable, pass, seenObject, type Check } from "./check";
-import { isDone, observedStage } from "../progress";
+import { isDone, moveHasBegun, observedStage } from "../progress";
 import type { ReleaseView } from "../read/readRelease";
+import { kubectl } from "../../config/commands";
+import { waive } from "../waivers";
+import { helmReleaseOf } from "../../release/helmRelease";
+import { withFlux } from "../withFlux";
 
 /** Who else owns what this program writes, by the API server's own record. */
 export const fieldChecks: readonly Check[] = [
@@ -17,19 +20,24 @@ export const fieldChecks: readonly Check[] = [
     alsoRollback: true,
     observe:
       "metadata.managedFields of the HelmRelease at each field that this program writes; since the pause, against the owners that it recorded",
-    judge: (snapshot, config) => {
+    judge: withFlux((snapshot, config) => {
       const expected =
         "before the pause, nobody writes these fields but Flux and people; after it, nobody does";
-      const { hasHelmRelease, who } = deliveryOf(config);
-      if (!hasHelmRelease) return notApplicable(`${who} delivers`);
       if (!config.rollback && isDone(observedStage(snapshot), "land"))
         return notApplicable("the move has landed");
-      return seenObject(snapshot.release, "the HelmRelease", expected, (release) =>
+      return seenObject(snapshot.release, "the release", expected, (release) =>
         problems(release.fieldConflicts, ownersWords(release), expected),
       );
+    }),
+    remedy: (config, now) => {
+      const { name, namespace } = helmReleaseOf(config);
+      return [
+        "Stop the tool that is named. This shows the fields that it manages:",
+        kubectl(["get", "helmrelease", name, "-o", "yaml", "--show-managed-fields"], { namespace }),
+        "If that tool never writes by itself, waive this check:",
+        waive("field-owners", "That tool never writes by itself", config, now),
+      ];
     },
-    remedy:
-      "stop the tool that is named; kubectl get helmrelease NAME -n NAMESPACE -o yaml --show-managed-fields shows its fields. If it never writes by itself, waive this check",
     source: "kubernetes.io, server-side apply, conflicts",
   },
   {
@@ -42,19 +50,41 @@ export const fieldChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "whether Git writes spec.suspend: false into the HelmRelease, by metadata.managedFields",
-    judge: ({ release }, config) => {
+    judge: withFlux(({ release }) => {
       const expected = "Git does not set spec.suspend to false";
-      const { hasHelmRelease, who } = deliveryOf(config);
-      if (!hasHelmRelease) return notApplicable(`${who} delivers`);
-      return seenObject(release, "the HelmRelease", expected, ({ resumedByGit, pausedByUs }) => {
+      return seenObject(release, "the release", expected, ({ resumedByGit, pausedByUs }) => {
         if (pausedByUs) return notApplicable("the program has paused it");
         return resumedByGit
           ? fail("Git sets spec.suspend: false on the HelmRelease", expected)
           : pass("not named", expected);
       });
-    },
-    remedy: "remove the line suspend: false from the HelmRelease in Git; Flux does the same without it",
+    }),
+    remedy: "Remove the line suspend: false from the HelmRelease in Git. Flux behaves the same without it.",
     source: "fluxcd.io helmreleases, suspend; kubernetes.io, server-side apply",
+  },
+  {
+    id: "restart-controller",
+    stage: "cutover",
+    hazard: {
+      ids: ["I4", "F40"],
+      loss: "the controller reacts to the new server config or key Secret, and Kubernetes restarts the server at a moment that the program does not choose, for example just after it was unsealed",
+    },
+    severity: "block",
+    waivable: true,
+    explains: ["update-on-delete"],
+    observe: "the annotations and variables of Reloader and Wave on the StatefulSet, and its update strategy",
+    judge: (state) => {
+      const expected = "updateStrategy OnDelete, with which a changed pod template restarts no pod";
+      if (moveHasBegun(state)) return notApplicable("the cutover has begun");
+      return seenObject(state.statefulSet, "the StatefulSet", expected, (set) => {
+        if (set.restartControllers.length === 0) return pass("no such controller", expected);
+        const found = `the StatefulSet is watched by ${set.restartControllers.join(" and ")}, and has updateStrategy ${set.updateStrategy}`;
+        return set.updateStrategy === "OnDelete" ? pass(found, expected) : fail(found, expected);
+      });
+    },
+    remedy:
+      "set the Helm value server.updateStrategyType to OnDelete, which is the chart's default, and apply it. That change restarts no pod, and you can undo it after stage land",
+    source: "github.com/stakater/Reloader; github.com/wave-k8s/wave",
   },
 ];
 

@@ -1,7 +1,12 @@
-import { deliveryOf } from "../../release/deliveryOf";
 import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
 import { amount } from "../../cluster/text";
+import type { JobView } from "../read/readJobs";
+import { kubectl } from "../../config/commands";
+import { showQuotas } from "./remedyParts";
+import { helmReleaseOf } from "../../release/helmRelease";
+import { valueOr } from "../read/observed";
+import { withFlux } from "../withFlux";
 
 /** Who else writes, and what would undo or disturb the cutover. */
 export const fluxChecks: readonly Check[] = [
@@ -15,7 +20,7 @@ export const fluxChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "the Flux Kustomizations that own the HelmRelease, up to the top",
-    judge: ({ owners }) => {
+    judge: withFlux(({ owners }) => {
       const expected = "each Kustomization that the labels of the HelmRelease lead to exists";
       return seen(owners, expected, (list) => {
         const gone = list.filter((one) => one.detail === "not found");
@@ -33,9 +38,17 @@ export const fluxChecks: readonly Check[] = [
               expected,
             );
       });
+    }),
+    remedy: (config) => {
+      const { name, namespace } = helmReleaseOf(config);
+      const labels = ["name", "namespace"].map((label) => `kustomize.toolkit.fluxcd.io/${label}-`);
+      return [
+        "This lists the Kustomizations:",
+        kubectl(["get", "kustomizations.kustomize.toolkit.fluxcd.io"], "all-namespaces"),
+        "If the missing one was removed on purpose, remove the labels that name it:",
+        kubectl(["label", "helmrelease", name, ...labels], { namespace }),
+      ];
     },
-    remedy:
-      "flux get kustomizations -A lists them. If that one is gone for good, remove the labels that name it: kubectl label helmrelease NAME -n NAMESPACE kustomize.toolkit.fluxcd.io/name- kustomize.toolkit.fluxcd.io/namespace-",
     source: "flux2#5341; sylva-core#1895",
   },
   {
@@ -48,12 +61,12 @@ export const fluxChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     observe: "Kustomizations that depend on the one that will be suspended, and have the same source",
-    judge: ({ dependents }) => {
+    judge: withFlux(({ dependents }) => {
       const expected = "no Kustomization depends on the one that will be suspended";
       return seen(dependents, expected, (names) => problems(names, "none", expected));
-    },
+    }),
     remedy:
-      "merge urgent changes before stage cutover, and go on to stage land soon; or remove the HelmRelease's Kustomization from their spec.dependsOn",
+      "Merge urgent changes before stage cutover, and continue to stage land soon after it. Or remove the HelmRelease's Kustomization from their spec.dependsOn.",
     source: "fluxcd.io, Kustomization, dependencies",
   },
   {
@@ -66,18 +79,16 @@ export const fluxChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     observe: "upgrade and install remediation of the HelmRelease",
-    judge: ({ release }, config) => {
-      const { hasHelmRelease, who } = deliveryOf(config);
-      if (!hasHelmRelease) return notApplicable(`${who} delivers`);
+    judge: withFlux(({ release }) => {
       const expected =
         "a failed upgrade is rolled back and not uninstalled; during the move the program switches both off";
-      return seenObject(release, "the HelmRelease", expected, (value) => {
+      return seenObject(release, "the release", expected, (value) => {
         if (value.pausedByUs) return notApplicable("the program has paused it");
         const found = `upgrade retries ${value.upgradeRetries ?? 0}, strategy ${value.upgradeStrategy ?? "rollback"}, install retries ${value.installRetries ?? 0}`;
         return value.upgradeStrategy === "uninstall" ? fail(found, expected) : pass(found, expected);
       });
-    },
-    remedy: "set spec.upgrade.remediation.strategy to rollback in Git",
+    }),
+    remedy: "Set spec.upgrade.remediation.strategy of the HelmRelease to rollback in Git.",
     source: "helm-controller#1559; flux2#5916",
   },
   {
@@ -90,15 +101,14 @@ export const fluxChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "spec.upgrade.preserveValues of the HelmRelease",
-    judge: ({ release }, config) => {
-      const { hasHelmRelease, who } = deliveryOf(config);
-      if (!hasHelmRelease) return notApplicable(`${who} delivers`);
+    judge: withFlux(({ release }) => {
       const expected = "preserveValues is not set, so that Helm drops values that are removed";
-      return seenObject(release, "the HelmRelease", expected, ({ preservesValues }) =>
+      return seenObject(release, "the release", expected, ({ preservesValues }) =>
         preservesValues ? fail("preserveValues: true", expected) : pass("not set", expected),
       );
-    },
-    remedy: "write the values that Helm keeps into spec.values, and remove spec.upgrade.preserveValues",
+    }),
+    remedy:
+      "Write the values that Helm preserves into spec.values of the HelmRelease, and remove spec.upgrade.preserveValues.",
     source: "fluxcd.io helmreleases, upgrade configuration",
   },
   {
@@ -117,12 +127,8 @@ export const fluxChecks: readonly Check[] = [
         seen(snapshot.cronJobs, expected, (cronJobs) =>
           problems(
             [
-              ...jobs
-                .filter((job) => job.active && job.initialises && !job.ours)
-                .map((job) => `Job ${job.name}`),
-              ...cronJobs
-                .filter((job) => !job.suspended && job.initialises)
-                .map((job) => `CronJob ${job.name}`),
+              ...initJobs(jobs).map((job) => `Job ${job.name}`),
+              ...initCronJobs(cronJobs).map((job) => `CronJob ${job.name}`),
             ],
             `${amount(jobs.length, "Job")}, ${amount(cronJobs.length, "CronJob")}, none that initialises`,
             expected,
@@ -130,8 +136,17 @@ export const fluxChecks: readonly Check[] = [
         ),
       );
     },
-    remedy:
-      "suspend the Kustomization that applies the Job, and type kubectl delete job NAME -n NAMESPACE; for a CronJob, set spec.suspend to true",
+    remedy: (_config, _now, state) => [
+      "Delete each such Job, and suspend each such CronJob. First make sure that your deploy tool does not create or resume them again.",
+      ...(state === undefined
+        ? []
+        : [
+            ...initJobs(valueOr(state.jobs, [])).map(({ name }) => kubectl(["delete", "job", name])),
+            ...initCronJobs(valueOr(state.cronJobs, [])).map(({ name }) =>
+              kubectl(["patch", "cronjob", name, "-p", JSON.stringify({ spec: { suspend: true } })]),
+            ),
+          ]),
+    ],
   },
   {
     id: "active-jobs",
@@ -154,7 +169,10 @@ export const fluxChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: "wait until it ends (kubectl get jobs -n NAMESPACE), or delete it if it never will",
+    remedy: [
+      "Wait until the Job has ended, or delete it if it never will. This shows its progress:",
+      kubectl(["get", "jobs"]),
+    ],
   },
   {
     id: "cron-jobs",
@@ -170,7 +188,7 @@ export const fluxChecks: readonly Check[] = [
         return pass(live.length === 0 ? "none" : `will be paused: ${live.join(", ")}`, expected);
       });
     },
-    remedy: "nothing to do",
+    remedy: "There is nothing to do.",
   },
   {
     id: "push-secrets",
@@ -194,7 +212,7 @@ export const fluxChecks: readonly Check[] = [
       });
     },
     remedy:
-      'until stage land has ended, suspend the Kustomization that applies it, or set its refreshInterval to "0"',
+      'Set its refreshInterval to "0" until stage land has ended. If it comes from Git, make the change there.',
   },
   {
     id: "pod-webhooks",
@@ -219,7 +237,7 @@ export const fluxChecks: readonly Check[] = [
       );
     },
     remedy:
-      "exempt the labels openbao-* in OpenBao's namespace from the webhook; stage verify counts the endpoints of the Service",
+      "Make sure that the webhook lets OpenBao change the labels openbao-* of its pods. Stage verify checks the endpoints of the leader's Service.",
   },
   {
     id: "quota-room",
@@ -240,8 +258,15 @@ export const fluxChecks: readonly Check[] = [
         ),
       );
     },
-    remedy:
-      "raise the quota until stage land has ended; kubectl describe resourcequota -n NAMESPACE shows it",
+    remedy: ["Raise the quota until stage land has ended. This shows it:", showQuotas()],
     source: "docs/codes.md F59",
   },
 ];
+
+function initJobs(jobs: readonly JobView[]): JobView[] {
+  return jobs.filter((job) => job.active && job.initialises && !job.ours);
+}
+
+function initCronJobs(cronJobs: readonly (JobView & { readonly suspended: boolean })[]): JobView[] {
+  return cronJobs.filter((job) => !job.suspended && job.initialises);
+}

@@ -2,6 +2,10 @@ import { fail, problems, notApplicable, pass, seen, seenObject, shortList, type 
 import { valueOr } from "../read/observed";
 import { missingNeeds } from "../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
+import { kubectl, setConfig } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
+import { withFlux } from "../withFlux";
+import { deliveryOf } from "../../release/deliveryOf";
 
 /** Whether Flux can make the upgrade to Raft. It comes after the stop: what is missing then keeps the server down. */
 export const fluxUpgradeChecks: readonly Check[] = [
@@ -16,7 +20,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     waivable: true,
     observe:
       "the HelmReleases in spec.dependsOn of the HelmRelease, and the chart that Flux has fetched for it",
-    judge: (snapshot) => {
+    judge: withFlux((snapshot) => {
       const expected = "each is ready";
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover has begun");
       return seen(snapshot.fluxNeeds, expected, (needs) => {
@@ -28,9 +32,14 @@ export const fluxUpgradeChecks: readonly Check[] = [
         );
         return pass(named.length === 0 ? "it waits for nothing" : shortList(named), expected);
       });
-    },
-    remedy:
-      "flux get helmreleases -A and flux get sources all -A say why it is not ready; repair it, or remove it from spec.dependsOn in Git",
+    }),
+    remedy: [
+      "Repair that object, or remove it from spec.dependsOn in Git. This shows why it is not ready:",
+      kubectl(
+        ["get", "helmreleases.helm.toolkit.fluxcd.io,helmcharts.source.toolkit.fluxcd.io"],
+        "all-namespaces",
+      ),
+    ],
     source: "fluxcd.io, HelmRelease, dependencies",
   },
   {
@@ -44,17 +53,25 @@ export const fluxUpgradeChecks: readonly Check[] = [
     waivable: true,
     observe:
       "the ServiceAccount by which Flux applies the release, and LocalSubjectAccessReviews for what Helm does with it",
-    judge: ({ fluxAccount }) => {
+    judge: withFlux(({ fluxAccount }) => {
       const expected = "it may do all that the upgrade to Raft takes, and the way back";
       return seen(fluxAccount, expected, (account) => {
         if (account === undefined) return notApplicable("Flux applies the release by its own account");
         return account.lacks.length === 0
           ? pass(`ServiceAccount ${account.name}`, expected)
-          : fail(`ServiceAccount ${account.name} may not ${shortList(account.lacks)}`, expected);
+          : fail(`ServiceAccount ${account.name} may not ${shortList(account.lacks)}`, expected, [
+              "Bind a Role with these permissions to that ServiceAccount. This lists what it has now:",
+              kubectl([
+                "auth",
+                "can-i",
+                "--list",
+                "--as",
+                `system:serviceaccount:${account.name.replace("/", ":")}`,
+              ]),
+            ]);
       });
-    },
-    remedy:
-      "bind a Role with these rights to that ServiceAccount; kubectl auth can-i --list -n NAMESPACE --as system:serviceaccount:NAMESPACE:NAME shows what it has",
+    }),
+    remedy: "Bind a Role with the missing permissions to that ServiceAccount.",
     source:
       "fluxcd.io, HelmRelease, role-based access control; kubernetes.io, privilege escalation prevention",
   },
@@ -68,9 +85,9 @@ export const fluxUpgradeChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     observe: "the objects in spec.valuesFrom of the HelmRelease, merged as Flux merges them",
-    judge: ({ release }, config) => {
+    judge: withFlux(({ release }, config) => {
       const expected = "each can be read, and none has server.standalone or server.ha";
-      return seenObject(release, "the HelmRelease", expected, ({ valuesFrom, unread, referred }) => {
+      return seenObject(release, "the release", expected, ({ valuesFrom, unread, referred }) => {
         if (unread.length > 0) return fail(`not read: ${shortList(unread)}`, expected);
         if (referred.length === 0) return pass(shortList(valuesFrom) || "no valuesFrom", expected);
         const file = config.git?.helmRelease ?? "the HelmRelease's file";
@@ -79,9 +96,9 @@ export const fluxUpgradeChecks: readonly Check[] = [
           expected,
         );
       });
-    },
+    }),
     remedy:
-      "for objects that were not read: kubectl get configmaps,secrets -n NAMESPACE, or ask for the right. For the others nothing before the move; after stage land, remove server.standalone and server.ha from the file that these objects are made of",
+      "If an object was not read, create it or ask for permission to read it. Otherwise there is nothing to do before the migration. After stage land, remove server.standalone and server.ha from the source of these objects.",
     source: "fluxcd.io helmreleases, values references",
   },
   {
@@ -94,14 +111,14 @@ export const fluxUpgradeChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "the objects in spec.valuesFrom that have a targetPath, which Flux may put over spec.values",
-    judge: (snapshot) => {
+    judge: withFlux((snapshot) => {
       const expected = "no targetPath at a value that the move changes";
       if (cutoverIsUnderWay(snapshot) || hasMoved(snapshot)) return notApplicable("the cutover has begun");
-      return seenObject(snapshot.release, "the HelmRelease", expected, ({ overridden }) =>
+      return seenObject(snapshot.release, "the release", expected, ({ overridden }) =>
         problems(overridden, "none", expected),
       );
-    },
-    remedy: "write that value into spec.values in Git, and remove the object from spec.valuesFrom",
+    }),
+    remedy: "Write that value into spec.values in Git, and remove the object from spec.valuesFrom.",
     source: "fluxcd/pkg chartutil, ChartValuesFromReferences",
   },
   {
@@ -122,7 +139,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
       if (helmRelease?.dependency !== undefined)
         return pass(`its values stand below spec.values.${helmRelease.dependency}`, expected);
       const rendered = valueOr(snapshot.statefulSet, undefined)?.podLabels["helm.sh/chart"];
-      return seenObject(snapshot.release, "the HelmRelease", expected, (release) => {
+      return seenObject(snapshot.release, "the release", expected, (release) => {
         const { valuesBelow, runningName, runningChart, ready } = release;
         if (valuesBelow !== undefined)
           return fail(`the values of the server at spec.values.${valuesBelow}.server`, expected);
@@ -138,8 +155,19 @@ export const fluxUpgradeChecks: readonly Check[] = [
           : fail(`chart ${installed}, and in it ${rendered}`, expected);
       });
     },
-    remedy:
-      "pulumi config set --path 'openbao-migration:helmRelease.dependency' NAME, with the name or alias that OpenBao's chart has in Chart.yaml of the chart around it. A chart around that one is not supported. Do not change the chart of the HelmRelease while Flux reconciles it: Flux uninstalls a server whose chart gets another name",
+    remedy: (config) =>
+      deliveryOf(config).hasHelmRelease
+        ? [
+            ...askToSet(
+              "helmRelease.dependency",
+              "the name or alias that OpenBao's chart has in Chart.yaml of the parent chart",
+            ),
+            "Only one level of parent chart is supported. Do not change the chart of the HelmRelease: Flux uninstalls a release whose chart gets another name.",
+          ]
+        : [
+            "OpenBao's chart is a dependency of another chart here, so you have to apply the values yourself. Set the delivery to external, and the program shows them:",
+            setConfig({ delivery: "external" }),
+          ],
     source: "helm.sh, values of dependencies; fluxcd.io, HelmRelease, chart",
   },
   {
@@ -163,7 +191,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
       );
     },
     remedy:
-      "nothing, if the chart renders the same each time: compare helm template with helm get manifest. Else give it fixed values before stage cutover",
+      "There is nothing to do if the chart renders the same objects at each upgrade. If it generates values, such as a random password, give it fixed ones before stage cutover.",
     source: "helm.sh, charts, dependencies",
   },
 ];

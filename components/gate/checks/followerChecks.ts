@@ -5,8 +5,7 @@ import { missingVotePaths, VOTE_PATHS } from "../../openbao/raftVotes";
 import { valueOr } from "../read/observed";
 import { withFollowersDue } from "../withFollowersDue";
 import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
-
-const ONE_NODE = "Or stay with one node: set openbao-migration:replicas to 1";
+import { applyValues, restartServer, stayWithOneNode, writePolicy } from "./remedyParts";
 
 /** What does no harm to one server, and keeps a second from joining or from staying up. Each stops the first preview. */
 export const followerChecks: readonly Check[] = [
@@ -39,7 +38,11 @@ export const followerChecks: readonly Check[] = [
         return problems(found, "none does", expected);
       });
     }),
-    remedy: `in the values (server.postStart, server.extraContainers, server.extraInitContainers), take "bao operator init" out, since the store is initialised already. Let the script read its key from the key Secret, mounted by server.volumes and server.volumeMounts, and end it with "exit 0", since a follower takes no key before it has met the leader. Then apply the values. ${ONE_NODE}`,
+    remedy: (config) => [
+      'Remove the initialisation from the script (server.postStart, server.extraContainers or server.extraInitContainers), because the store is initialised already. Let the script read its key from the key Secret, mounted with server.volumes and server.volumeMounts. End it with "exit 0", because a follower accepts no key before it has reached the leader.',
+      applyValues(config),
+      ...stayWithOneNode(),
+    ],
     source: "openbao#2274; kubernetes.io, Container Lifecycle Hooks: a hook that fails ends its container",
   },
   {
@@ -50,21 +53,32 @@ export const followerChecks: readonly Check[] = [
     waivable: true,
     followersOnly: true,
     observe: "the listener's addresses in the server config, and BAO_CLUSTER_ADDR of the server's container",
-    judge: withFollowersDue(({ serverConfig, statefulSet }, { release }) => {
+    judge: withFollowersDue((state, config) => {
+      const { serverConfig, statefulSet } = state;
       const expected =
         "a listener that other pods reach, and each pod's own name with port 8201 as its cluster address";
       const listener = valueOr(serverConfig, undefined)?.unreachable;
       if (listener !== undefined) {
-        const remedy = `in the server config, give the listener address = "[::]:8200" and cluster_address = "[::]:8201" (0.0.0.0 without IPv6). Apply the values, and restart the server. ${ONE_NODE}`;
+        const remedy = [
+          'In the server config, give the listener address = "[::]:8200" and cluster_address = "[::]:8201". Without IPv6, use 0.0.0.0 in place of [::].',
+          applyValues(config),
+          ...restartServer(config, state),
+          ...stayWithOneNode(),
+        ];
         return fail(listener, expected, remedy);
       }
       const address = valueOr(statefulSet, undefined)?.clusterAddress;
-      if (address === undefined || isOwnName(address, release))
+      if (address === undefined || isOwnName(address, config.release))
         return pass("they can reach each other", expected);
-      const remedy = `take server.ha.clusterAddr, and BAO_CLUSTER_ADDR in server.extraEnvironmentVars, out of the values, and apply them. ${ONE_NODE}`;
+      const remedy = [
+        "Remove server.ha.clusterAddr from the Helm values, and BAO_CLUSTER_ADDR from server.extraEnvironmentVars.",
+        applyValues(config),
+        ...stayWithOneNode(),
+      ];
       return fail(`BAO_CLUSTER_ADDR is ${address}`, expected, remedy);
     }),
-    remedy: 'listen on "[::]:8200" and "[::]:8201", and leave server.ha.clusterAddr to the chart',
+    remedy:
+      'Let the listener use "[::]:8200" and "[::]:8201", and leave server.ha.clusterAddr at the chart\'s default.',
     source:
       "openbao-helm templates/server-statefulset.yaml; openbao command/server.go, where the variable wins over cluster_addr",
   },
@@ -77,17 +91,18 @@ export const followerChecks: readonly Check[] = [
     followersOnly: true,
     observe: "hostNetwork, dnsPolicy, dnsConfig and hostAliases of the StatefulSet's template",
     explains: ["host-network"],
-    judge: withFollowersDue(({ statefulSet }, { release, namespace }) => {
+    judge: withFollowersDue(({ statefulSet }, config) => {
+      const { release, namespace } = config;
       const expected = `pods that look up ${podHost(release, 0)} in the cluster's DNS`;
       return seenObject(statefulSet, "the StatefulSet", expected, (set) => {
         const fault = lookupProblem(set, release, namespace);
         return fault === undefined
           ? pass("they do", expected)
-          : fail(fault.found, expected, `${fault.remedy}. ${ONE_NODE}`);
+          : fail(fault.found, expected, [fault.remedy, applyValues(config), ...stayWithOneNode()]);
       });
     }),
     remedy:
-      "leave the pods on the pod network with the cluster's DNS, or give them dnsPolicy: ClusterFirstWithHostNet",
+      "Keep the pods on the pod network with the cluster's DNS, or give them dnsPolicy: ClusterFirstWithHostNet.",
     source: "kubernetes.io, DNS for Services and Pods: Pod's DNS Policy",
   },
   {
@@ -110,10 +125,14 @@ export const followerChecks: readonly Check[] = [
       const written = valueOr(serverConfig, undefined)?.joins?.find((host) => host.startsWith(first));
       const host = written ?? first + (routePast(proxy, config).joinDomain ?? "");
       if (!goesByProxy(proxy, host, config)) return pass(`${host} is reached directly`, expected);
-      const remedy = `add ${host.slice(host.indexOf("."))} to NO_PROXY of the server (server.extraEnvironmentVars), and apply the values`;
+      const remedy = [
+        `Add ${host.slice(host.indexOf("."))} to NO_PROXY of the server (server.extraEnvironmentVars).`,
+        applyValues(config),
+      ];
       return fail(`the pods have a proxy, and NO_PROXY does not cover ${host}`, expected, remedy);
     }),
-    remedy: "add .RELEASE-internal to NO_PROXY of the server (server.extraEnvironmentVars)",
+    remedy: ({ release }) =>
+      `Add .${release}-internal to NO_PROXY of the server (server.extraEnvironmentVars).`,
     source: "openbao vault/raft.go, getRaftChallenge",
   },
   {
@@ -132,8 +151,10 @@ export const followerChecks: readonly Check[] = [
         ? fail(`${path}, which a standby answers with 429`, expected)
         : pass(path ?? "none", expected);
     }),
-    remedy:
-      'set server.livenessProbe.path to "/v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204", and apply the values',
+    remedy: (config) => [
+      'Set server.livenessProbe.path to "/v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204".',
+      applyValues(config),
+    ],
     source: "openbao.org/api-docs/system/health",
   },
   {
@@ -155,7 +176,10 @@ export const followerChecks: readonly Check[] = [
         return notApplicable("no pod waits for a standby that is never Ready");
       return fail(`${podManagementPolicy}, and ${readinessPath}, which a standby answers with 429`, expected);
     }),
-    remedy: "add standbyok=true to the query of server.readinessProbe.path, and apply the values",
+    remedy: (config) => [
+      "Add standbyok=true to the query of server.readinessProbe.path.",
+      applyValues(config),
+    ],
     source: "planton#473",
   },
   {
@@ -180,7 +204,7 @@ export const followerChecks: readonly Check[] = [
         ? pass("it has", expected)
         : fail(`the token lacks "update" on ${missing.join(", ")}`, expected);
     },
-    remedy: "bao policy write raft-migration docs/openbao-policy.hcl. The token gets the rights at once",
+    remedy: ["Update the token's policy. The change takes effect at once:", writePolicy()],
     source: "openbao physical/raft/raft_autopilot_promoter.go",
   },
 ];
@@ -211,7 +235,7 @@ function lookupProblem(
   if (pinned !== undefined)
     return {
       found: `hostAliases gives ${pinned} a fixed address`,
-      remedy: "take that name out of server.hostAliases, and apply the values",
+      remedy: "Remove that name from server.hostAliases.",
     };
   if (dnsPolicy === "ClusterFirstWithHostNet" || (dnsPolicy === "ClusterFirst" && !hostNetwork))
     return undefined;
@@ -219,11 +243,11 @@ function lookupProblem(
   if (dnsPolicy !== "ClusterFirst")
     return {
       found: `dnsPolicy is ${dnsPolicy}, so the pods do not ask the cluster's DNS`,
-      remedy: "take dnsPolicy out of the patch that sets it",
+      remedy: "Remove dnsPolicy from the patch that sets it.",
     };
   return {
     found: "hostNetwork is on without dnsPolicy ClusterFirstWithHostNet, so the pods ask the node's DNS",
     remedy:
-      "set server.hostNetwork to false and apply the values; clients outside the cluster then need server.service.type NodePort or an Ingress. The chart has no value for dnsPolicy, but a post-renderer of Flux or Argo CD can set ClusterFirstWithHostNet",
+      "Set server.hostNetwork to false. Clients outside the cluster then need an Ingress or server.service.type NodePort. The chart has no value for dnsPolicy, but a post-renderer can set it to ClusterFirstWithHostNet instead.",
   };
 }

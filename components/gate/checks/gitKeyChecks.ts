@@ -1,6 +1,7 @@
 import { fail, notApplicable, pass, seen, unclear, type Check } from "./check";
 import { clean } from "../../cluster/text";
 import { cutoverIsUnderWay, hasMoved, newKeysAreMade } from "../progress";
+import { git, removeConfig } from "../../config/commands";
 
 const NOT_CONFIGURED = "git.keySecret names no file";
 
@@ -11,7 +12,7 @@ export const gitKeyChecks: readonly Check[] = [
     stage: "every",
     hazard: {
       ids: ["H6", "I49"],
-      loss: "Flux, or a person after a disaster, puts keys of another store over the right ones",
+      loss: "a deploy tool, or a person after a disaster, puts keys of another store over the right ones",
     },
     severity: "block",
     waivable: true,
@@ -34,8 +35,10 @@ export const gitKeyChecks: readonly Check[] = [
           : fail(`${file}: no such file`, expected);
       });
     },
-    remedy:
-      "put the right key into the file (sops FILE), give sops the identity (SOPS_AGE_KEY_FILE), or leave git.keySecret out",
+    remedy: [
+      "Edit the file with SOPS so that it contains the live keys. If SOPS cannot decrypt it, set SOPS_AGE_KEY_FILE to your age identity. To stop comparing the file, remove its config key:",
+      removeConfig("git.keySecret"),
+    ],
     source: "docs/codes.md H6; platform#1979",
   },
   {
@@ -63,7 +66,9 @@ export const gitKeyChecks: readonly Check[] = [
           : fail(clean(view.sinkProblem, 500), expected);
       });
     },
-    remedy:
-      "git -C CHECKOUT switch BRANCH, and commit or stash what git status names; put sops 3.10 or newer on PATH, and a rule with age and encrypted_regex into .sops.yaml",
+    remedy: (config) => [
+      "Install SOPS 3.10 or newer, and give .sops.yaml a rule with age and encrypted_regex. Switch the checkout to a branch, and commit or stash what this lists:",
+      git("-C", config.git?.checkout ?? ".", "status"),
+    ],
   },
 ];

@@ -2,7 +2,7 @@ import { clean } from "../../cluster/text";
 import {
   GENERATE_ROOT,
   generateRootNeedsToken,
-  howToAllow,
+  allowRemedy,
   isMet,
   LEASES_REMEDY,
   ROTATE,
@@ -12,6 +12,8 @@ import { fail, problems, notApplicable, pass, seen, seenObject, type Check } fro
 import { valueOr } from "../read/observed";
 import { sealIsChanging } from "../progress";
 import { sealOf } from "../seal";
+import { docsPath } from "../../config/commands";
+import { writePolicy } from "./remedyParts";
 
 /** What stage harden needs. */
 export const hardenChecks: readonly Check[] = [
@@ -29,7 +31,11 @@ export const hardenChecks: readonly Check[] = [
       return seen(wantedSeal, expected, ({ fault, isPlugin }) => {
         const tooOld = isPlugin === true ? pluginSealProblem(sealOf(snapshot)?.version ?? "") : undefined;
         if (tooOld !== undefined)
-          return fail(tooOld, "OpenBao 2.6 or later", "upgrade to 2.6, or name a built-in seal");
+          return fail(
+            tooOld,
+            "OpenBao 2.6 or later",
+            "Upgrade OpenBao to 2.6 or later, or choose a built-in seal.",
+          );
         if (fault !== undefined) return fail(clean(fault, 500), expected);
         return seenObject(statefulSet, "the StatefulSet", expected, ({ updateStrategy }) =>
           problems(
@@ -40,8 +46,7 @@ export const hardenChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "correct the files that openbao-migration:harden.seal names (docs/seals.md has an example); set server.updateStrategyType to OnDelete",
+    remedy: `Correct the files that the config key harden.seal names (${docsPath("seals.md")} has an example). The Helm value server.updateStrategyType must be OnDelete.`,
   },
   {
     id: "harden-rights",
@@ -71,9 +76,9 @@ export const hardenChecks: readonly Check[] = [
       ].find((need) => !isMet(need, held[need.path] ?? []));
       return lacks === undefined
         ? pass("it may", expected)
-        : fail(`${lacks.rule} needs ${lacks.capabilities.join("+")}`, expected, howToAllow(lacks));
+        : fail(`${lacks.rule} needs ${lacks.capabilities.join("+")}`, expected, allowRemedy(lacks));
     },
-    remedy: "bao policy write raft-migration docs/openbao-policy.hcl",
+    remedy: ["Update the token's policy:", writePolicy()],
   },
   {
     id: "root-token-leases",

@@ -1,7 +1,7 @@
 import { isEntryOf, lastDone } from "../../cluster/journal";
-import { amount, shellWord } from "../../cluster/text";
+import { amount } from "../../cluster/text";
 import type { MigrationConfig } from "../../config/configSchema";
-import { fail, problems, notApplicable, pass, seen, unclear, type Check, type Judgement } from "./check";
+import { fail, problems, notApplicable, pass, seen, unread, type Check, type Judgement } from "./check";
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, server0 } from "../progress";
 import type { KeySecretView, KeyShape } from "../read/keySecretView";
@@ -9,6 +9,12 @@ import type { ClusterState } from "../read/clusterState";
 import { shareNames } from "../../openbao/keys/keySecret";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { unsealMethodIn } from "../seal";
+import { DATA_PATHS } from "../../config/dataPath";
+import type { Remedy } from "../../config/remedy";
+import { keyWriters } from "./keyWriters";
+import { docsPath, setConfig } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
+import { runStage } from "./remedyParts";
 
 /** The key Secret, by its looks; that the key opens THIS store is proven by step key-proof. */
 export const keyChecks: readonly Check[] = [
@@ -29,11 +35,10 @@ export const keyChecks: readonly Check[] = [
       const listed = wanted.map((key) => `"${key}"`).join(" and ");
       const expected = `Secret "${name}" with ${wanted.length === 1 ? "key" : "keys"} ${listed}`;
       if (namespace.known && namespace.value === undefined) {
-        return unclear("the namespace does not exist", expected);
+        return unread("the namespace does not exist", expected);
       }
       return seen(keySecret, expected, (secret) => {
-        if (!secret.present)
-          return { ...fail("no such Secret", expected), ...likelySecret(snapshot, config) };
+        if (!secret.present) return fail("no such Secret", expected, likelySecret(snapshot, config));
         const shapes = { ...secret.unsealKeys, [config.keySecret.rootToken]: secret.rootToken };
         const missing = wanted.filter((key) => shapes[key]?.present !== true);
         if (missing.length > 0 && secret.initOutput !== undefined)
@@ -45,8 +50,16 @@ export const keyChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "pulumi config set --plaintext --path openbao-migration:keySecret.name NAME, and keySecret.unsealKey and keySecret.rootToken likewise; or put the unseal key into the Secret. If people hold the key shares, set openbao-migration:unseal to people; for a token in a file, set openbao-migration:tokenFile",
+    remedy: (config, _now, state) => [
+      `Put the missing keys into the Secret ${config.keySecret.name}, or name the ones that it has in the config keys keySecret.unsealKey and keySecret.rootToken. If another Secret has them, name that one.`,
+      ...askToSet("keySecret.name", "the name of that Secret"),
+      ...(state === undefined || unsealMethodIn(state, config) === "secret"
+        ? ["If key holders have the key shares, say so:", setConfig({ unseal: "people" })]
+        : []),
+      ...(config.tokenFile === undefined
+        ? askToSet("tokenFile", "the path of a file with the token, if it is not in a Secret")
+        : []),
+    ],
     source: "docs/codes.md F25",
   },
   {
@@ -78,8 +91,8 @@ export const keyChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "store the key, or the whole output, as `bao operator init` printed it: kubectl create secret generic ... --from-file; from stage backup on the Secret NAME-kept-... has a copy (docs/security.md#where-secrets-lie)",
+    remedy: ({ keySecret }) =>
+      `Store the unseal key in the Secret ${keySecret.name} exactly as OpenBao printed it at its initialisation, or store that whole output. ${keptCopy(keySecret.name)}`,
     source: "docs/codes.md F25",
   },
   {
@@ -100,18 +113,23 @@ export const keyChecks: readonly Check[] = [
       const seal = server0(snapshot)?.seal;
       if (seal !== undefined && unsealMethodIn(snapshot, config) !== "secret")
         return unsealedByOthers(snapshot, seal);
-      if (seal === undefined) return unclear("the first server gave no answer", expected);
+      if (seal === undefined) return unread("the first server gave no answer", expected);
       // Only a key that can be read tells how many key shares it holds.
       if (shapes.some((shape) => !shape.present || shapeProblem(shape) !== undefined))
         return notApplicable("the key Secret has to be readable first");
       if (!seal.initialized && snapshot.path.fromSnapshotFile)
         return notApplicable("the snapshot at hand takes the source's place");
-      if (!seal.initialized) return unclear("the first server is not initialised", expected);
+      if (!seal.initialized) return unread("the first server is not initialised", expected);
       const found = `${seal.type}, ${amount(seal.shares, "share")}, threshold ${seal.threshold}`;
       return seal.threshold <= length ? pass(found, expected) : fail(found, expected);
     },
-    remedy:
-      "name the key shares in openbao-migration:keySecret.unsealKey, a list; or set openbao-migration:unseal to people, who are asked when a server has to be unsealed. With auto-unseal, set openbao-migration:carry to migrate or none",
+    remedy: ({ carry }) =>
+      DATA_PATHS[carry].startsEmpty
+        ? "This data path needs enough unseal key shares in the key Secret. List their names in the config key keySecret.unsealKey. With auto-unseal, set the config key carry to migrate or none."
+        : [
+            "Put enough key shares into the key Secret, and list their names in the config key keySecret.unsealKey. Or let key holders enter them whenever a server has to be unsealed:",
+            setConfig({ unseal: "people" }),
+          ],
   },
   {
     id: "key-proven",
@@ -138,8 +156,10 @@ export const keyChecks: readonly Check[] = [
           : fail(`another key: the Secret was written after the proof of ${proof.provenAt}`, expected);
       });
     },
-    remedy:
-      "put the proven key back from its copy, the Secret NAME-kept-... (docs/security.md#where-secrets-lie), or let `pulumi up` with openbao-migration:stage backup prove the new one",
+    remedy: (config) => [
+      `Put the proven key back into the Secret. ${keptCopy(config.keySecret.name)} If the new key is the right one, let stage backup prove it:`,
+      ...runStage(config, "backup"),
+    ],
     source: "docs/codes.md F24, F26",
   },
   {
@@ -147,25 +167,24 @@ export const keyChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["I49", "F26", "H6"],
-      loss: "a writer in Git puts an old or placeholder key over the right one",
+      loss: "another writer puts an old or placeholder key over the right one",
     },
     severity: "warn",
     waivable: true,
-    observe: "field managers and the owner label of the key Secret",
+    observe: "field managers, owner references and the owner label of the key Secret",
     judge: (snapshot, config) => {
       const expected = "no deploy tool among the Secret's writers";
       if (keysUsed(snapshot, config).length === 0) return notApplicable(NOT_USED);
       return withSecret(snapshot, expected, (secret) => {
         if (!secret.present) return notApplicable(NO_SECRET);
-        const tools = secret.managers.filter((one) =>
-          /kustomize-controller|helm-controller|argocd|external-secrets|^helm$/.test(one),
-        );
-        const owner = secret.owner === undefined ? [] : [`owned by Kustomization ${secret.owner}`];
-        return problems([...tools.map((one) => `written by ${one}`), ...owner], "no deploy tool", expected);
+        const writers = keyWriters(secret, config.keySecret.name);
+        if (writers.length === 0) return pass("no deploy tool", expected);
+        const remedies = [...new Set(writers.map(({ remedy }) => remedy))];
+        return fail(writers.map(({ found }) => found).join(", "), expected, remedies.flat());
       });
     },
     remedy:
-      "kubectl annotate secret NAME kustomize.toolkit.fluxcd.io/reconcile=disabled, or drop it from Git",
+      "Stop that tool from writing the Secret during the migration, or make sure that its source has the right keys. The finding has the advice for the tool that it names.",
     source: "platform#1979",
   },
   {
@@ -184,8 +203,7 @@ export const keyChecks: readonly Check[] = [
       const held = seal.threshold === 1 ? "one share" : `${seal.threshold} key shares`;
       return fail(`${held} in a Secret ${seal.threshold === 1 ? "opens" : "open"} the store`, expected);
     },
-    remedy:
-      "after stage land, let stage harden put auto-unseal in the key's place: set openbao-migration:harden (docs/seals.md), then openbao-migration:stage harden",
+    remedy: `After stage land, stage harden can replace the stored key with auto-unseal or with key holders. ${docsPath("seals.md")} explains the config key harden.`,
   },
 ];
 
@@ -214,9 +232,10 @@ function pointAt(
   return fail(
     `${missing.map((name) => `key "${name}" is missing`).join(", ")}; key "${key}" holds what bao operator init printed`,
     expected,
-    settings
-      .map((setting) => `pulumi config set --plaintext --path openbao-migration:keySecret.${setting} ${key}`)
-      .join("; "),
+    [
+      "Name that key in the config:",
+      setConfig(Object.fromEntries(settings.map((setting) => [`keySecret.${setting}`, key]))),
+    ],
   );
 }
 
@@ -256,24 +275,24 @@ export function shapeProblem(shape: KeyShape): string | undefined {
   return shape.fault ?? (shape.doubleBase64 ? "is base64 twice: decode it once before storing" : undefined);
 }
 
-/** A remedy with the Secret that looks like the right one; nothing where none does. */
-function likelySecret(
-  { keySecretsNear }: ClusterState,
-  config: MigrationConfig,
-): Pick<Judgement, "remedy" | "steps"> {
+function keptCopy(secret: string): string {
+  return `From stage backup on, a Secret whose name begins with ${secret}-kept has a copy (${docsPath("security.md#where-secrets-lie")}).`;
+}
+
+/** A remedy with the Secret that looks like the right one; undefined where none does. */
+function likelySecret({ keySecretsNear }: ClusterState, config: MigrationConfig): Remedy | undefined {
   const [likely] = valueOr(keySecretsNear, []);
-  if (likely === undefined) return {};
+  if (likely === undefined) return undefined;
   const { name, unsealKeys, rootToken } = likely;
-  const values = [
-    ["name", name],
-    ...unsealKeys.map((key, at) => [unsealKeys.length === 1 ? "unsealKey" : `unsealKey[${at}]`, key]),
-    ...(rootToken === undefined ? [] : [["rootToken", rootToken]]),
+  const keys = unsealKeys.map(
+    (key, at) => [`keySecret.unsealKey${unsealKeys.length === 1 ? "" : `[${at}]`}`, key] as const,
+  );
+  return [
+    `Judging by the names of its keys, Secret "${name}" in namespace ${config.namespace} may be the right one. If so, name it in the config:`,
+    setConfig({
+      "keySecret.name": name,
+      ...Object.fromEntries(keys),
+      ...(rootToken !== undefined && { "keySecret.rootToken": rootToken }),
+    }),
   ];
-  return {
-    remedy: `by the names of its keys, Secret "${name}" in namespace ${config.namespace} may be the right one. If so:`,
-    steps: values.map(
-      ([key, value = ""]) =>
-        `pulumi config set --path 'openbao-migration:keySecret.${key}' ${shellWord(value)}`,
-    ),
-  };
 }

@@ -8,6 +8,7 @@ import {
   seenObject,
   shortList,
   unclear,
+  unread,
   type Check,
 } from "./check";
 import { fittingNodes, placesOf } from "../../cluster/nodeFit";
@@ -17,6 +18,10 @@ import { withFollowersDue } from "../withFollowersDue";
 import { openRaftPorts } from "../raftPorts";
 import type { PolicyView } from "../read/readPolicies";
 import { amount } from "../../cluster/text";
+import { kubectl, pulumi } from "../../config/commands";
+import { waive } from "../waivers";
+import { runStage, stayWithOneNode } from "./remedyParts";
+import { valueOr } from "../read/observed";
 
 /** Nodes, policies, names and addresses. */
 export const networkChecks: readonly Check[] = [
@@ -49,9 +54,53 @@ export const networkChecks: readonly Check[] = [
         }),
       );
     }),
-    remedy:
-      "add or uncordon nodes, or change server.nodeSelector, server.tolerations or server.affinity in the values. If the node pool grows on demand, waive this check: a follower that gets no node is taken out again",
+    remedy: (config, now) => [
+      "Add or uncordon nodes, or change server.nodeSelector, server.tolerations or server.affinity in the Helm values.",
+      ...(config.replicas > 1 ? stayWithOneNode() : []),
+      "If your node pool grows on demand, waive this check. A follower that gets no node is removed again:",
+      waive("nodes-for-replicas", "The node pool grows on demand", config, now),
+    ],
     source: "openbao-helm values.yaml server.affinity; kleidia migration script",
+  },
+  {
+    id: "servers-apart",
+    stage: "every",
+    hazard: {
+      ids: ["I42", "F43"],
+      loss: "if a node with most of the servers fails, Raft loses its quorum and OpenBao is unavailable",
+    },
+    severity: "warn",
+    waivable: true,
+    followersOnly: true,
+    observe:
+      "pod anti-affinity and topology spread constraints of the StatefulSet, and the nodes that can run its pods",
+    judge: withFollowersDue(({ statefulSet, nodes }, { replicas }) => {
+      const expected = `a different node for each of the ${replicas} servers`;
+      return seenObject(statefulSet, "the StatefulSet", expected, (set) => {
+        if (set.spreadKeys.length > 0) return pass("required anti-affinity", expected);
+        return seen(nodes, expected, (all) => {
+          const fitting = fittingNodes(set, all).map(({ name }) => name);
+          if (fitting.length === 0) return notApplicable("no node can run a server");
+          if (fitting.length === 1)
+            return fail(`all ${replicas} servers would run on the same node, ${fitting[0]}`, expected);
+          if (fitting.length < replicas)
+            return fail(
+              `some servers would run on the same node: only ${shortList(fitting)} can run them`,
+              expected,
+            );
+          return set.prefersSpread
+            ? pass("the scheduler prefers different nodes", expected)
+            : fail("the servers may run on the same node, because the pods have no anti-affinity", expected);
+        });
+      });
+    }),
+    remedy: (config, now) => [
+      `Make sure that server.affinity, server.nodeSelector and server.tolerations allow ${config.replicas} nodes. A value in server.affinity replaces the chart's anti-affinity, so remove it or add a podAntiAffinity rule for kubernetes.io/hostname to it.`,
+      ...stayWithOneNode(),
+      "To accept that servers share a node, waive this check:",
+      waive("servers-apart", "The servers may share a node", config, now),
+    ],
+    source: "openbao-helm values.yaml server.affinity",
   },
   {
     id: "raft-ports",
@@ -70,14 +119,18 @@ export const networkChecks: readonly Check[] = [
       const ports = openRaftPorts(snapshot);
       if (!ports.known) {
         const part = snapshot.policies.known ? snapshot.ciliumPolicies : snapshot.policies;
-        return unclear(part.known ? "the policies are not known" : part.why, expected);
+        return unread(part.known ? "the policies are not known" : part.why, expected);
       }
       if (ports.open) return pass("open", expected);
       // Before the move stage network adds the rule and proves it by connecting.
       if (!hasMoved(snapshot) || stage === "network") return notApplicable("stage network opens them");
       return fail(`closed: ${ports.closed.join(", ")}`, expected);
     },
-    remedy: "pulumi up --refresh with openbao-migration:stage network, or put the rule back in Git",
+    remedy: (config) => [
+      `Put the policy ${POLICY_NAME} back. After stage land it comes from your own manifests. Before that, stage network creates it again:`,
+      pulumi("refresh"),
+      ...runStage(config, "network"),
+    ],
     source: "platform#1985; openbao#2274",
   },
   {
@@ -95,8 +148,15 @@ export const networkChecks: readonly Check[] = [
         ),
       );
     },
-    remedy:
-      "kubectl -n NAMESPACE delete networkpolicy openbao-raft (or ciliumnetworkpolicy), and take it out of Git; rename a policy of yours with this name",
+    remedy: (_config, _now, state) => [
+      `If the policy ${POLICY_NAME} is your own, rename it. Otherwise delete it, and remove it from Git:`,
+      ...(state === undefined
+        ? [{ kind: "NetworkPolicy", name: POLICY_NAME }]
+        : [...valueOr(state.policies, []), ...(valueOr(state.ciliumPolicies, undefined) ?? [])]
+      )
+        .filter(({ name }) => name === POLICY_NAME)
+        .map(({ kind }) => kubectl(["delete", kind.toLowerCase(), POLICY_NAME])),
+    ],
     source: "kubernetes.io, Network Policies: a pod that any policy selects is isolated",
   },
   {
@@ -120,7 +180,7 @@ export const networkChecks: readonly Check[] = [
       );
     },
     remedy:
-      "use the official chart, which sets them; or open 8200 and 8201 between the pods in a policy of your own",
+      "Use the official chart, which sets these labels. Or open the ports 8200 and 8201 between the pods with a policy of your own.",
     source: "openbao-helm _helpers.tpl, openbao.name",
   },
   {
@@ -143,7 +203,7 @@ export const networkChecks: readonly Check[] = [
         );
       });
     },
-    remedy: "except the server's pods from the deny rule",
+    remedy: "Exempt the server's pods from the deny rule.",
     source: "docs.cilium.io, deny policies",
   },
   {
@@ -169,7 +229,12 @@ export const networkChecks: readonly Check[] = [
           : pass(`stage network opens: ${shortList(closed)}`, expected);
       });
     },
-    remedy: "pulumi up --refresh puts the program's own rule back; rename a policy of yours with this name",
+    remedy: (config) => [
+      `If the policy ${POLICY_NAME} is your own, rename it. Otherwise delete it, and let stage network create it again:`,
+      kubectl(["delete", "ciliumnetworkpolicy", POLICY_NAME]),
+      pulumi("refresh"),
+      ...runStage(config, "network"),
+    ],
     source: "platform#1985 (allow-openbao)",
   },
   {
@@ -198,7 +263,7 @@ export const networkChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: "use the chart's own headless Service, RELEASE-internal: it sets both",
+    remedy: ({ release }) => `Use the chart's own headless Service, ${release}-internal, without changes.`,
     source: "kubernetes.io, Service: headless Services; openbao-helm templates/server-headless-service.yaml",
   },
   {
@@ -220,8 +285,10 @@ export const networkChecks: readonly Check[] = [
           : fail(`${pods.length} behind ${release}-active`, expected),
       );
     },
-    remedy:
-      "look for a webhook that freezes the label openbao-active, and at the API server's reach from the pod",
+    remedy: [
+      "Check whether a webhook keeps OpenBao from changing the label openbao-active, and whether the pods can reach the API server. This shows the label:",
+      kubectl(["get", "pods", "-L", "openbao-active"]),
+    ],
     source: "platform#1999, #2002",
   },
   {
@@ -248,8 +315,8 @@ export const networkChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "point them at RELEASE-active once stage replicas is done (the Service exists from the cutover on)",
+    remedy: ({ release }) =>
+      `Point these clients at the Service ${release}-active once stage replicas is done. That Service exists from the cutover on.`,
     source: "platform#1964, #2055",
   },
   {
@@ -269,7 +336,8 @@ export const networkChecks: readonly Check[] = [
         set.hostNetwork ? fail("hostNetwork: true", expected) : pass("pod network", expected),
       );
     },
-    remedy: "open 8200 and 8201 tcp between nodes in the host firewall (Talos: NetworkRuleConfig)",
+    remedy:
+      "Open the TCP ports 8200 and 8201 between the nodes in the host firewall. On Talos, use a NetworkRuleConfig.",
   },
 ];
 

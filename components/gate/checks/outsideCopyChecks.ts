@@ -4,6 +4,7 @@ import { provedSnapshotOf } from "../../run/provedSnapshot";
 import { cutoverIsUnderWay, hasMoved } from "../progress";
 import { valueOr } from "../read/observed";
 import { fail, notApplicable, pass, type Check } from "./check";
+import { setConfig } from "../../config/commands";
 
 /** Whether a copy outlives the cluster's volumes, before the move and after it. */
 export const outsideCopyChecks: readonly Check[] = [
@@ -26,7 +27,10 @@ export const outsideCopyChecks: readonly Check[] = [
       if (valueOr(snapshot.velero, undefined) !== undefined) return pass("Velero is here", expected);
       return fail("the copy of stage backup lies on the server's own volume, and nowhere else", expected);
     },
-    remedy: "pulumi config set --path openbao-migration:backup.file openbao-backup.tar.gz",
+    remedy: [
+      "Let stage backup save a copy on this machine:",
+      setConfig({ "backup.file": "openbao-backup.tar.gz" }),
+    ],
   },
   {
     id: "snapshot-proved",
@@ -53,6 +57,9 @@ export const outsideCopyChecks: readonly Check[] = [
         expected,
       );
     },
-    remedy: "pulumi config set --path openbao-migration:backup.snapshotFile openbao-backup.snap",
+    remedy: [
+      "Let stage verify save a snapshot on this machine and test it:",
+      setConfig({ "backup.snapshotFile": "openbao-backup.snap" }),
+    ],
   },
 ];

@@ -1,9 +1,12 @@
 import { peerOf } from "../../openbao/openBaoStatus";
 import { rollbackState } from "../../run/rollbackState";
-import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
+import { fail, notApplicable, pass, seen, seenObject, shortList, type Check } from "./check";
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, replicasAreUnderWay } from "../progress";
 import { amount } from "../../cluster/text";
+import { bao, docsPath, setConfig } from "../../config/commands";
+import { waive } from "../waivers";
+import { applyValues, runStage } from "./remedyParts";
 
 /** The Raft cluster, once there is one, and what its rollout needs. */
 export const raftChecks: readonly Check[] = [
@@ -34,8 +37,10 @@ export const raftChecks: readonly Check[] = [
       );
       return fail(["no server leads, so clients are not served", ...words].join("; "), expected);
     },
-    remedy:
-      "in stage replicas, run it again: it unseals the voters, and says why one does not stay up. Otherwise start and unseal them yourself (docs/troubleshooting.md#openbao-is-down)",
+    remedy: (config) => [
+      `Run stage replicas. It unseals the voters, and reports why one does not stay up. To do that by hand, see ${docsPath("troubleshooting.md#openbao-is-down")}.`,
+      ...runStage(config, "replicas"),
+    ],
   },
   {
     id: "hook-wait",
@@ -61,7 +66,7 @@ export const raftChecks: readonly Check[] = [
       });
     },
     remedy:
-      "nothing to do but wait; shorter: fewer rounds in server.postStart, and podTimeoutSeconds above its wait",
+      "You only have to wait. Keep the config key podTimeoutSeconds above the hook's waiting time. To shorten the wait, lower the number of rounds in server.postStart.",
     source: "seen on the rehearsal cluster: the kubelet reports no pod address before postStart has ended",
   },
   {
@@ -77,7 +82,10 @@ export const raftChecks: readonly Check[] = [
         set.hasLiveness ? fail("a liveness probe", expected) : pass("none", expected),
       );
     },
-    remedy: "server.livenessProbe.enabled: false until the move is done",
+    remedy: (config) => [
+      "Set server.livenessProbe.enabled to false until the migration is done.",
+      applyValues(config),
+    ],
   },
   {
     id: "raft-node-id",
@@ -95,19 +103,23 @@ export const raftChecks: readonly Check[] = [
         seen(peers, expected, (list) => {
           // A follower that was stopped without a vote is started again by its step.
           const idle = list.filter((peer) => !peer.voter);
-          const own = [
+          const known = [
             ...Object.keys(snapshot.servers).map((pod) => peerOf(list, pod)),
             ...Array.from({ length: replicas - 1 }, (_, at) => peerOf(idle, `${release}-${at + 1}`)),
           ];
-          return problems(
-            list.filter((peer) => !own.includes(peer)).map((peer) => peer.nodeId),
-            amount(list.length, "node"),
-            expected,
-          );
+          const strangers = list.filter((peer) => !known.includes(peer)).map((peer) => peer.nodeId);
+          if (strangers.length === 0) return pass(amount(list.length, "node"), expected);
+          return fail(shortList(strangers), expected, [
+            "If such a node has no pod and will not get one again, remove it from Raft:",
+            ...strangers.map((id) => bao("operator", "raft", "remove-peer", id)),
+          ]);
         }),
       );
     },
-    remedy: "bao operator raft list-peers; remove a peer that has no pod, by its id",
+    remedy: [
+      "Remove each Raft node that has no pod. This lists the nodes:",
+      bao("operator", "raft", "list-peers"),
+    ],
   },
   {
     id: "raft-voters",
@@ -137,7 +149,10 @@ export const raftChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: "pulumi up with openbao-migration:stage replicas; kubectl logs of the server that is missing",
+    remedy: (config) => [
+      "Run stage replicas, which adds the missing voters or reports why a server does not join:",
+      ...runStage(config, "replicas"),
+    ],
     source: "docs/codes.md F42, F43",
   },
   {
@@ -156,8 +171,10 @@ export const raftChecks: readonly Check[] = [
       const found = `one node at the end${off ? "" : ", with a disruption budget that lets no server go"}`;
       return fail(found, "three nodes; or a waiver, where one is enough");
     },
-    remedy:
-      "nothing, where one node is enough; for drains server.ha.disruptionBudget.enabled: false in the values. For three nodes set openbao-migration:replicas to 3 before stage land; afterwards first raise server.ha.replicas in the values (docs/migrating.md#one-node)",
+    remedy: (config, now) => [
+      `To let nodes drain, set server.ha.disruptionBudget.enabled to false in the Helm values. For three servers, set the config key replicas to 3 before stage land (${docsPath("migrating.md#one-node")}). If one server is enough, waive this check:`,
+      waive("one-node", "One server is enough", config, now),
+    ],
     source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable",
   },
   {
@@ -171,16 +188,32 @@ export const raftChecks: readonly Check[] = [
     waivable: false,
     observe: "the StatefulSet's replicas once the move has landed",
     judge: ({ journal, statefulSet }, { replicas }) => {
-      const expected = `${replicas} replicas, as openbao-migration:replicas says`;
+      const expected = `${amount(replicas, "replica")}, as openbao-migration:replicas says`;
       const landed = rollbackState(valueOr(journal, [])).landedAt !== undefined;
       if (!landed) return notApplicable("the move has not landed");
       return seenObject(statefulSet, "the StatefulSet", expected, (set) => {
-        const found = `${set.replicas} replicas`;
+        const found = `the StatefulSet has ${amount(set.replicas, "replica")}`;
         return set.replicas === replicas ? pass(found, expected) : fail(found, expected);
       });
     },
-    remedy:
-      "set openbao-migration:replicas to what runs; after stage land the count is first changed in Git, and each server that goes is first removed from Raft (bao operator raft remove-peer)",
+    remedy: ({ replicas }, _now, state) => {
+      const running = state && valueOr(state.statefulSet, undefined)?.replicas;
+      const fits = running !== undefined && running % 2 === 1;
+      return [
+        "After stage land, the Helm values decide the number of servers, and the config key replicas has to match it. Remove a server from Raft before you lower that number.",
+        ...(running !== undefined && running < replicas
+          ? [
+              `To run ${amount(replicas, "server")}, set server.ha.replicas to ${replicas} in your Helm values and apply them.`,
+            ]
+          : []),
+        ...(fits
+          ? [
+              "If the present number is intended, set the config to it:",
+              setConfig({ replicas: String(running) }),
+            ]
+          : []),
+      ];
+    },
   },
   {
     id: "update-on-delete",
@@ -195,7 +228,7 @@ export const raftChecks: readonly Check[] = [
         set.updateStrategy === "OnDelete" ? pass("OnDelete", expected) : fail(set.updateStrategy, expected),
       );
     },
-    remedy: "server.updateStrategyType: OnDelete",
+    remedy: (config) => ["Set server.updateStrategyType to OnDelete.", applyValues(config)],
     source: "openbao-helm values.yaml",
   },
 ];

@@ -1,12 +1,26 @@
 import type { PeerCertificate } from "node:tls";
 import { identityError } from "../../cluster/certificateNames";
 import type { MountView } from "../../cluster/readWorkload";
-import { fail, problems, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
+import {
+  fail,
+  problems,
+  notApplicable,
+  pass,
+  seen,
+  seenObject,
+  shortList,
+  unclear,
+  unread,
+  type Check,
+} from "./check";
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, server0 } from "../progress";
 import { shortages } from "../read/quota";
 import type { ClusterState } from "../read/clusterState";
 import { amount } from "../../cluster/text";
+import { setConfig } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
+import { applyValues, restartServer, stayWithOneNode, showQuotas } from "./remedyParts";
 
 /** What the chart and the server need on Raft, and not on file storage: they would be missed with the server down. */
 export const raftStartChecks: readonly Check[] = [
@@ -23,7 +37,7 @@ export const raftStartChecks: readonly Check[] = [
     judge: (snapshot) => {
       const expected = "a Service of the leader, no fixed cluster IP, and room for what the chart adds";
       if (isOnRaft(snapshot)) return notApplicable("the release is on Raft already");
-      return seenObject(snapshot.release, "the HelmRelease", expected, ({ addedServices }) => {
+      return seenObject(snapshot.release, "the release", expected, ({ addedServices }) => {
         const { count, type, clusterIp, active } = addedServices;
         if (!active) return fail("the Service of the leader is off, or its pod gets no label", expected);
         if (clusterIp) return fail("server.service.clusterIP is set, and would be given to each", expected);
@@ -38,8 +52,10 @@ export const raftStartChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "leave server.service.active and server.serviceAccount.serviceDiscovery on, and take server.service.clusterIP out of the values; kubectl describe resourcequota -n NAMESPACE",
+    remedy: [
+      "Leave server.service.active and server.serviceAccount.serviceDiscovery enabled, and remove server.service.clusterIP from the Helm values. If a quota is named, raise it. This shows the quotas:",
+      showQuotas(),
+    ],
     source: "openbao-helm templates/server-ha-active-service.yaml",
   },
   {
@@ -67,8 +83,11 @@ export const raftStartChecks: readonly Check[] = [
             );
       });
     },
-    remedy:
-      "if it is not mounted, set automountServiceAccountToken: true on the server's ServiceAccount; if only root can read it, set server.statefulSet.securityContext.pod.fsGroup to 1000. Then restart the server while it is on file storage",
+    remedy: (config, _now, state) => [
+      "If the token is not mounted, set automountServiceAccountToken to true on the server's ServiceAccount. If only root can read it, set server.statefulSet.securityContext.pod.fsGroup to 1000.",
+      applyValues(config),
+      ...restartServer(config, state),
+    ],
     source:
       'openbao serviceregistration/kubernetes; the chart\'s own config has service_registration "kubernetes"',
   },
@@ -95,8 +114,10 @@ export const raftStartChecks: readonly Check[] = [
           : fail(`${file} is of ${mount.kind} "${mount.name}"`, expected);
       });
     },
-    remedy:
-      "mount the Secret of openbao-migration:tls.caSecret into the server (server.volumes, server.volumeMounts), and name its file in openbao-migration:tls.caFile",
+    remedy: ({ tls }) => [
+      `Mount the Secret ${tls?.caSecret ?? "of the config key tls.caSecret"} into the server with server.volumes and server.volumeMounts.`,
+      ...askToSet("tls.caFile", "the path of the CA file in the pod"),
+    ],
     source: "openbao physical/raft JoinConfig, which reads leader_ca_cert_file at each start",
   },
   {
@@ -118,18 +139,30 @@ export const raftStartChecks: readonly Check[] = [
       const mounts = valueOr(snapshot.statefulSet, undefined)?.mounts ?? [];
       if (mountOf(file, mounts)?.kind === "other") return notApplicable("each pod may get one of its own");
       const subjectaltname = server0(snapshot)?.certificateNames;
+      if (server0(snapshot) === undefined) return unread("the first server gave no answer", expected);
       if (subjectaltname === undefined) return unclear("the first server showed no certificate", expected);
       // Go, and so a follower, does not look at the common name.
       const certificate = { subjectaltname } as PeerCertificate;
       const missing = names.filter((name) => identityError(name, certificate) !== undefined);
-      return problems(
-        missing.map((name) => `no ${name}`),
-        "the names of all",
+      if (missing.length === 0) return pass("the names of all", expected);
+      const shared = /DNS:([a-z0-9][-a-z0-9.]*)(?:,|$)/.exec(subjectaltname)?.[1];
+      return fail(
+        shortList(missing.map((name) => `no ${name}`)),
         expected,
+        shared === undefined
+          ? undefined
+          : [
+              `Let all servers be verified by a name that the certificate has. Or issue a new certificate for *.${release}-internal.`,
+              setConfig({ "tls.serverName": shared }),
+            ],
       );
     },
-    remedy:
-      "get a new certificate with these DNS names, or with *.RELEASE-internal; put it into its Secret and restart the server. If it has one name that is valid for every server, set openbao-migration:tls.serverName to that",
+    remedy: (config, _now, state) => [
+      `Issue a certificate with these DNS names, or with *.${config.release}-internal, and put it into the server's TLS Secret.`,
+      ...restartServer(config, state),
+      "Or keep the certificate, and let all servers be verified by one of its names.",
+      ...askToSet("tls.serverName", "that name"),
+    ],
     source: "hashicorp/vault#12982",
   },
   {
@@ -157,7 +190,10 @@ export const raftStartChecks: readonly Check[] = [
         );
       });
     },
-    remedy: "take them out of server.volumes, or give them a volume with ReadWriteMany or ReadOnlyMany",
+    remedy: [
+      "Remove these claims from server.volumes, or give them volumes with ReadWriteMany or ReadOnlyMany.",
+      ...stayWithOneNode(),
+    ],
     source: "kubernetes.io/docs/concepts/storage/persistent-volumes, access modes",
   },
 ];

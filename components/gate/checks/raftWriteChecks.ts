@@ -19,6 +19,8 @@ import {
   type Judgement,
 } from "./check";
 import { amount } from "../../cluster/text";
+import { docsPath, pulumi } from "../../config/commands";
+import { applyValues, stayWithOneNode, showQuotas } from "./remedyParts";
 
 /** What the API server says, before anything is stopped, of all that the values for Raft and a rollback will ask of it. */
 export const raftWriteChecks: readonly Check[] = [
@@ -44,7 +46,8 @@ export const raftWriteChecks: readonly Check[] = [
       if (!stops || isDown(snapshot) || valueOr(snapshot.pods, []).length === 0)
         return notApplicable("no server is to be stopped");
       const overdrawn = overdrawnQuotas(snapshot);
-      if (overdrawn.length > 0) return fail(shortList(overdrawn), expected, "raise that quota");
+      if (overdrawn.length > 0)
+        return fail(shortList(overdrawn), expected, ["Raise that quota. This shows it:", showQuotas()]);
       return seen(snapshot.raftWrites, expected, ({ pods }) => admitted(pods, expected));
     },
     remedy: NEXT_POD_REMEDY,
@@ -68,12 +71,12 @@ export const raftWriteChecks: readonly Check[] = [
         const rendersToday = valueOr(helm, undefined)?.changed !== undefined;
         if (judgement.verdict !== "pass" || unrendered === undefined || !rendersToday) return judgement;
         const remedy =
-          "run your usual helm upgrade with --dry-run=server --set server.ha.enabled=true --set server.ha.raft.enabled=true, and correct the value that Helm names";
+          "Correct the value that Helm names. To reproduce the error, do a dry run of your usual Helm upgrade with server.ha.enabled and server.ha.raft.enabled set to true.";
         return fail(`Helm cannot render the values for Raft: ${unrendered}`, expected, remedy);
       });
     },
     remedy:
-      "exempt that object from the rule that is named, or change it by the chart's values. With one server the chart's PodDisruptionBudget always has maxUnavailable 0; to avoid it, set server.ha.disruptionBudget.enabled to false and make your own with maxUnavailable 1",
+      "Exempt that object from the rule that is named, or change it in the Helm values. With one server, the chart's PodDisruptionBudget always has maxUnavailable 0. To avoid that, set server.ha.disruptionBudget.enabled to false, and create your own with maxUnavailable 1.",
   },
   {
     id: "replica-objects-admitted",
@@ -87,8 +90,10 @@ export const raftWriteChecks: readonly Check[] = [
       const expected = "the StatefulSet and its budget are admitted with all replicas";
       return seen(raftWrites, expected, ({ replicas }) => admitted(replicas, expected));
     },
-    remedy:
-      "exempt that object from the rule that is named, or set openbao-migration:replicas to a number that it allows",
+    remedy: [
+      "Exempt that object from the rule that is named, or set the config key replicas to a number that the rule allows.",
+      ...stayWithOneNode(),
+    ],
   },
   {
     id: "raft-objects-tried",
@@ -111,8 +116,10 @@ export const raftWriteChecks: readonly Check[] = [
         expected,
       );
     },
-    remedy:
-      "bind the Role openbao-raft-migration-dry-runs (docs/security.md#rights-in-kubernetes), or run pulumi preview once as an administrator",
+    remedy: [
+      `Ask an administrator to bind the Role openbao-raft-migration-dry-runs to you (${docsPath("security.md#rights-in-kubernetes")}), or to run the preview once:`,
+      pulumi("preview"),
+    ],
   },
   {
     id: "clients-served",
@@ -124,17 +131,14 @@ export const raftWriteChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: `routes and Services that the values for Raft change, a dry run of the label ${ACTIVE_LABEL}, and host names of external-dns`,
-    judge: ({ raftWrites, path }, { namespace, release }) => {
+    judge: ({ raftWrites, path }, config) => {
+      const { namespace, release } = config;
       const expected = "every way to the server leads to it until the stop";
       return seen(raftWrites, expected, ({ routes, services }) => {
         const host = services.find(({ name }) => name === `${release}-standby`)?.hostName;
         if (host !== undefined) {
           const found = `external-dns would send ${host} to Service ${release}-standby, too, which has no endpoint before stage replicas`;
-          return fail(
-            found,
-            expected,
-            "set server.service.standby.enabled to false in the chart's values, and apply them",
-          );
+          return fail(found, expected, ["Set server.service.standby.enabled to false.", applyValues(config)]);
         }
         // On the other data paths the values are applied after the stop.
         if (routes === undefined || !path.fromFileStorage)
@@ -142,7 +146,7 @@ export const raftWriteChecks: readonly Check[] = [
         return judgeLabel(routes, namespace, expected);
       });
     },
-    remedy: `let this user set the label ${ACTIVE_LABEL} on the server's pod`,
+    remedy: `Allow this user to set the label ${ACTIVE_LABEL} on the server's pod.`,
   },
   {
     id: "added-load-balancers",
@@ -166,7 +170,7 @@ export const raftWriteChecks: readonly Check[] = [
           );
     },
     remedy:
-      "set server.service.standby.enabled to false. To avoid both, set server.service.type to ClusterIP and let the UI's Service be the load balancer (ui.serviceType)",
+      "Set server.service.standby.enabled to false in the Helm values. To avoid both load balancers, set server.service.type to ClusterIP, and use the UI's Service as the load balancer (ui.serviceType).",
   },
 ];
 
@@ -178,7 +182,7 @@ function judgeLabel(
   const moved = `${shortList(names)} will lead to the pod with the label ${ACTIVE_LABEL}`;
   if (label.answer === "admitted") return pass(`${moved}, which the program sets`, expected);
   if (label.lacks !== undefined) {
-    const remedy = `add "${label.lacks}" in namespace ${namespace} to this user's Role, as the Roles in docs/ have it`;
+    const remedy = `Add "${label.lacks}" in namespace ${namespace} to this user's Role (${docsPath("security.md#rights-in-kubernetes")}).`;
     return fail(`${moved}, and this user may not ${label.lacks} to set it`, expected, remedy);
   }
   return (label.answer === "refused" ? fail : unclear)(

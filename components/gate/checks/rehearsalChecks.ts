@@ -9,6 +9,8 @@ import { valueOr } from "../read/observed";
 import { chartOfRange, planPartsOf, unresolved } from "../planParts";
 import { cutoverIsUnderWay, hasMoved, isDone, observedStage, replicasAreUnderWay } from "../progress";
 import type { ClusterState } from "../read/clusterState";
+import { docsPath, own } from "../../config/commands";
+import { waive } from "../waivers";
 
 const HOUR_MS = 3_600_000;
 /** Clocks of two machines may differ by this much (hazard F60). */
@@ -54,8 +56,12 @@ export const rehearsalChecks: readonly Check[] = [
         return wrong.length === 0 ? pass(good, expected) : problems([...new Set(wrong)], good, expected);
       });
     },
-    remedy:
-      "rehearse this server on a cluster that can be thrown away: npm run rehearse -- --like STACK (docs/rehearsal.md). To go on without a rehearsal, waive this check (docs/migrating.md#waivers)",
+    remedy: (config, now) => [
+      `Rehearse the migration of this server on a throw-away cluster (${docsPath("rehearsal.md")}):`,
+      own("rehearse"),
+      "To continue without a rehearsal, waive this check:",
+      waive("rehearsal-evidence", "No cluster for a rehearsal", config, now),
+    ],
     source: "docs/adr/0005-evidence-and-bound-plans.md",
   },
 ];

@@ -5,12 +5,9 @@ import {
   ageWords,
   firstHasEveryWrite,
   landedRefusal,
-  NEEDS_LEADER,
-  OTHER_KEY,
   otherWayRefusal,
   pathRefusal,
   rollbackState,
-  wayUnderWay,
   type RollbackState,
 } from "../../run/rollbackState";
 import { fail, notApplicable, pass, problems, seen, seenObject, unclear, type Check } from "./check";
@@ -18,7 +15,12 @@ import { valueOr } from "../read/observed";
 import { hasMoved, server0 } from "../progress";
 import type { ReleaseView } from "../read/readRelease";
 import type { ClusterState } from "../read/clusterState";
-import { isExact, plainVersion, tagOf, valuesTag } from "./versionChecks";
+import { isExact, plainVersion, valuesTag } from "./versionChecks";
+import { tagOf } from "../imageTag";
+import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
+import { docsPath, kubectl, rollback, setConfig } from "../../config/commands";
+import { writePolicy } from "./remedyParts";
+import { deliveryOf } from "../../release/deliveryOf";
 
 /** The way back, and what it must have; the first guards the way forward from a rollback that was left half done. */
 export const rollbackChecks: readonly Check[] = [
@@ -39,20 +41,16 @@ export const rollbackChecks: readonly Check[] = [
         if (!underWay) return pass("none", expected);
         if (callOff === "now") return pass("one had begun, and changed nothing: it is called off", expected);
         if (callOff === "never")
-          return fail(
-            "a rollback has begun, and changed more than it can leave",
-            expected,
-            wayUnderWay(entries) === "discard-writes"
-              ? undefined
-              : `let it end: pulumi config set openbao-migration:rollback ${wayUnderWay(entries)}; pulumi up`,
-          );
+          return fail("a rollback has begun, and changed more than it can leave", expected);
         return servesOnRaft(snapshot)
           ? pass("one had stopped the server, and Raft serves again: it is called off", expected)
           : fail("a rollback has begun and stopped the server; Raft's files are untouched", expected);
       });
     },
-    remedy:
-      "pulumi config set openbao-migration:rollback true; pulumi up finishes it. Where Raft's files are untouched you can go on instead: kubectl scale statefulset NAME --replicas=N, to as many as there were, and unseal",
+    remedy: (config, _now, state) =>
+      state === undefined
+        ? "Finish the rollback in the mode in which it began. If it has not touched Raft's files, you can instead start and unseal the servers, which cancels it. The finding has the commands."
+        : leaveRollback(state, config),
     source: "docs/codes.md F67, F68",
   },
   {
@@ -66,16 +64,21 @@ export const rollbackChecks: readonly Check[] = [
     judge: (snapshot) => {
       const expected = "a move that has not landed";
       return seen(snapshot.journal, expected, (entries) =>
-        seenObject(snapshot.release, "the HelmRelease", expected, (release) => {
+        seenObject(snapshot.release, "the release", expected, (release) => {
           const state = rollbackState(entries);
           const resumed = release.mode === "raft" && !release.pausedByUs && !state.underWay;
-          return state.landedAt !== undefined || resumed || isForgotten(snapshot, release, state)
+          // A source that stays on its Raft store is never stopped and has no old values, so their absence proves nothing.
+          const forgotten = !snapshot.path.keepsStore && isForgotten(snapshot, release, state);
+          return state.landedAt !== undefined || resumed || forgotten
             ? fail(landedRefusal(state, new Date(snapshot.takenAt)), expected)
             : pass("not landed", expected);
         }),
       );
     },
-    remedy: "pulumi config set openbao-migration:rollback false; repair Raft instead (bao operator raft)",
+    remedy: [
+      "Stay on Raft, and repair the cluster there. Turn the rollback off:",
+      setConfig({ rollback: "false" }),
+    ],
   },
   {
     id: "rollback-every-write",
@@ -92,16 +95,16 @@ export const rollbackChecks: readonly Check[] = [
       const way = wayBackOf(config) ?? "keep-writes";
       return seen(snapshot.journal, expected, (entries) => {
         const tooFar = otherWayRefusal(entries, way);
-        if (tooFar !== undefined) return fail("another way back is under way", "none", tooFar);
+        if (tooFar !== undefined)
+          return fail("another way back is under way", "none", finishRollback(entries));
         if (servesOnRaft(snapshot)) return pass("a server leads", expected);
         const onFile = server0(snapshot)?.seal.storageType === "file";
         if (way === "one-node")
           return onFile
-            ? fail(
-                "the server runs on file storage",
-                "a server that leads on Raft",
-                "pulumi config set openbao-migration:rollback false",
-              )
+            ? fail("the server runs on file storage", "a server that leads on Raft", [
+                "There is nothing to roll back. Turn the rollback off:",
+                setConfig({ rollback: "false" }),
+              ])
             : fail("no server leads", "a server that leads on Raft");
         if (onFile) return notApplicable("the server runs on file storage");
         return firstHasEveryWrite(entries)
@@ -109,7 +112,11 @@ export const rollbackChecks: readonly Check[] = [
           : fail("no server leads", expected);
       });
     },
-    remedy: NEEDS_LEADER,
+    remedy: (config, _now, state) => [
+      "Only a leader knows which volume has every write, so Raft has to serve before this rollback.",
+      ...(state === undefined ? ["Start and unseal the servers."] : startRaft(state, config)),
+      `If Raft cannot be repaired, ${docsPath("rollback.md")} describes what the other rollback modes would lose.`,
+    ],
   },
   {
     id: "rollback-vote-rights",
@@ -135,7 +142,7 @@ export const rollbackChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: "give the token today's policy: bao policy write raft-migration docs/openbao-policy.hcl",
+    remedy: ["Update the token's policy:", writePolicy()],
   },
   {
     id: "rollback-old-values",
@@ -147,7 +154,7 @@ export const rollbackChecks: readonly Check[] = [
     observe: "mode in the HelmRelease's values, and the record of the old ones in its annotation",
     judge: (snapshot) => {
       const expected = "standalone values, or a record of them from step pause";
-      return seenObject(snapshot.release, "the HelmRelease", expected, (view) => {
+      return seenObject(snapshot.release, "the release", expected, (view) => {
         if (view.mode === "standalone") return pass("standalone", expected);
         if (view.keepsOriginalValues) return pass(`${view.mode}, old values recorded`, expected);
         return seen(snapshot.journal, expected, (entries) =>
@@ -157,8 +164,10 @@ export const rollbackChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "set server.standalone.enabled: true and server.ha.enabled: false in the HelmRelease, leave it suspended, and run again (docs/rollback.md)",
+    remedy: (config) =>
+      deliveryOf(config).hasHelmRelease
+        ? `In the HelmRelease, set server.standalone.enabled to true and server.ha.enabled to false, and leave it suspended (${docsPath("rollback.md")}).`
+        : `The values from before the migration are not recorded, so follow the rollback by hand in ${docsPath("rollback.md")}.`,
   },
   {
     id: "rollback-file-data",
@@ -180,14 +189,22 @@ export const rollbackChecks: readonly Check[] = [
           }
           const state = rollbackState(entries);
           const otherPath = pathRefusal(snapshot.path, state, server0(snapshot)?.seal.storageType ?? "file");
-          if (otherPath !== undefined) return fail(otherPath, "a move from file storage");
+          if (otherPath !== undefined)
+            return fail(
+              "this rollback mode does not fit the data path of the migration",
+              "a move from file storage",
+              `Set the config key carry to the value that the migration used, if you have changed it. Otherwise follow ${docsPath("data-paths.md#going-back")}. The old store is still complete on the volume of the first server, so do not delete that volume.`,
+            );
           return state.cleanedUp
             ? fail("stage cleanup removed it", expected)
             : pass(`volume ${claim.volume}`, expected);
         }),
       );
     },
-    remedy: "kubectl describe pvc CLAIM",
+    remedy: ({ release }) => [
+      "The rollback needs the file storage on this claim. This shows its state:",
+      kubectl(["describe", "pvc", `data-${release}-0`]),
+    ],
     source: "docs/codes.md F38",
   },
   {
@@ -208,11 +225,13 @@ export const rollbackChecks: readonly Check[] = [
         return notApplicable("step rollback-key proves the old keys before the stop");
       return seen(snapshot.keyProof, expected, (proof) => {
         if (proof === undefined) return notApplicable("no key was proven");
-        return proof.sameKey ? pass(`proven ${proof.provenAt}`, expected) : fail(OTHER_KEY, expected);
+        return proof.sameKey
+          ? pass(`proven ${proof.provenAt}`, expected)
+          : fail("the Secret has another unseal key than the one that opens the file storage", expected);
       });
     },
     remedy:
-      "put the unseal key from before the cutover into the Secret; a rekey on Raft did not change the file storage",
+      "Keep a copy of the present unseal key, because Raft needs it. Then put the key from before the cutover into the Secret. A rekey on Raft did not change the key of the file storage.",
     source: "docs/codes.md F24, F26",
   },
   {
@@ -227,8 +246,10 @@ export const rollbackChecks: readonly Check[] = [
     waivable: true,
     observe: "server.image.tag and the chart's version in the HelmRelease; the StatefulSet's image",
     judge: (snapshot) => versionOf(snapshot),
-    remedy:
-      "set server.image.tag to the version from before the move, or spec.chart.spec.version (where there is no chartRef) to that chart's exact one: in the live HelmRelease, and in Git, which Flux follows again afterwards",
+    remedy: (config) =>
+      deliveryOf(config).hasHelmRelease
+        ? "Set server.image.tag to the version from before the migration, or pin the chart to its exact version from then. Make the change in the live HelmRelease and also in Git, which Flux follows again after the rollback."
+        : "Set server.image.tag in the Helm values to the version from before the migration.",
     source: "openbao#2846; deprecation notice of file storage",
   },
   {
@@ -240,8 +261,17 @@ export const rollbackChecks: readonly Check[] = [
     waivable: true,
     observe: "the time of the stop in the journal, and whether Raft holds the data",
     judge: (snapshot) => lossOf(snapshot),
-    remedy:
-      "nothing, if you accept that loss: Raft's files stay on the volumes, in rolled-back/. To keep the writes: npm run rollback -- STACK",
+    remedy: (config, _now, state) => {
+      const entries = state === undefined ? [] : valueOr(state.journal, []);
+      const canKeep =
+        config.carry === "migrate" &&
+        !rollbackState(entries).otherPath &&
+        otherWayRefusal(entries, "keep-writes") === undefined;
+      return [
+        "If you accept that loss, there is nothing to do. Raft's files stay on the volumes, in the folder rolled-back.",
+        ...(canKeep ? ["To keep the writes, roll back like this instead:", rollback("keep-writes")] : []),
+      ];
+    },
     source: "docs/codes.md F67",
   },
 ];
@@ -271,7 +301,7 @@ function versionOf(snapshot: ClusterState) {
   const wrote = (step: string, beat: Beat) => valueOr(snapshot.journal, []).some(isEntryOf(step, beat));
   if (wrote("rollback-values", "done") || !(hasMoved(snapshot) || wrote("flip", "act")))
     return notApplicable("the rollback applies no chart");
-  return seenObject(snapshot.release, "the HelmRelease", expected, (release) => {
+  return seenObject(snapshot.release, "the release", expected, (release) => {
     const tag = valuesTag(snapshot);
     return tag === undefined
       ? judgeChart(release, valueOr(snapshot.statefulSet, undefined)?.image ?? "", expected)

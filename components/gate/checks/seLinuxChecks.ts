@@ -1,5 +1,7 @@
 import { fail, notApplicable, pass, seenObject, shortList, type Check } from "./check";
 import { valueOr } from "../read/observed";
+import { waive } from "../waivers";
+import { applyValues, restartServer } from "./remedyParts";
 
 /** Systems whose SELinux may be enforcing. OpenShift's CoreOS gives all pods of a namespace one level. */
 const SELINUX =
@@ -27,8 +29,13 @@ export const seLinuxChecks: readonly Check[] = [
         return fail(`none, and nodes with ${shortList(enforcing)}`, expected);
       });
     },
-    remedy:
-      "set server.statefulSet.securityContext.pod.seLinuxOptions.level (such as s0:c123,c456) and restart the server once; or waive it where SELinux is off, or permissive (getenforce)",
+    remedy: (config, now, state) => [
+      "Set server.statefulSet.securityContext.pod.seLinuxOptions.level, for example to s0:c123,c456.",
+      applyValues(config),
+      ...restartServer(config, state),
+      "If SELinux is disabled or permissive on the nodes, waive this check instead:",
+      waive("selinux-level", "SELinux is not enforcing", config, now),
+    ],
     source: "Kubernetes, Configure a Security Context: relabelling of volumes",
   },
 ];

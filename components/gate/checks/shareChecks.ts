@@ -1,5 +1,6 @@
 import { unsealMethodIn, sharesAreOut } from "../seal";
 import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
+import { removeConfig } from "../../config/commands";
 
 const NO_SHARES = "harden.shares asks for no key shares";
 
@@ -24,7 +25,7 @@ export const shareChecks: readonly Check[] = [
       });
     },
     remedy:
-      "let the person type gpg --export ADDRESS > FILE, and name that file in openbao-migration:harden.shares.pgpKeys",
+      "Ask that key holder to export a PGP public key that can encrypt, and name its file in the config key harden.shares.pgpKeys.",
   },
   {
     id: "share-opener",
@@ -41,7 +42,9 @@ export const shareChecks: readonly Check[] = [
       if (unsealMethod === "secret") return pass("the key Secret", expected);
       return fail(unsealMethod === "people" ? "people, with key shares" : "the servers themselves", expected);
     },
-    remedy:
-      "pulumi config rm --path openbao-migration:harden.shares. People who hold key shares or recovery keys change them with bao operator rotate-keys",
+    remedy: [
+      "Key holders change their key shares or recovery keys with OpenBao's own key rotation. Remove the config key:",
+      removeConfig("harden.shares"),
+    ],
   },
 ];

@@ -1,13 +1,16 @@
 import { isEntryOf } from "../../cluster/journal";
+import { docsPath, kubectl, own, setConfig } from "../../config/commands";
 import { reaches } from "../../config/configSchema";
 import { ALREADY_MOVED } from "../../run/rollbackState";
-import { fail, problems, notApplicable, pass, seen, seenObject, type Check } from "./check";
+import { fail, problems, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
+import { diagnose, remedyWithWarning } from "../diagnosis/diagnosis";
+import { diagnosePod } from "../diagnosis/podDiagnosis";
+import { revertChange } from "../diagnosis/revertChange";
+import { whyHealthIsNotNeeded } from "../diagnosis/stopsRun";
 import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, hasMoved, replicasAreUnderWay, sealIsChanging } from "../progress";
 import { withServer } from "../withServer";
 import { amount } from "../../cluster/text";
-
-const UNSEALED = "initialised and unsealed";
 
 const SEAL_CHANGES = "step seal-migration opens the servers";
 
@@ -19,23 +22,29 @@ export const sourceChecks: readonly Check[] = [
     hazard: { ids: ["I18", "F24"], loss: "a store that does not open now is not known to be whole" },
     severity: "block",
     waivable: false,
-    observe: "seal-status of the first server, over a port-forward",
-    judge: (snapshot, config) => {
-      if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
-      if (snapshot.path.fromSnapshotFile && !hasMoved(snapshot))
-        return notApplicable("the snapshot at hand takes the source's place");
-      if (sealIsChanging(snapshot)) return notApplicable(SEAL_CHANGES);
-      const pod = `${config.release}-0`;
-      const status = snapshot.servers[pod];
-      if (status === undefined) {
-        return seen(snapshot.pods, UNSEALED, () => fail(`pod ${pod} does not exist`, UNSEALED));
-      }
-      return seen(status, UNSEALED, ({ seal }) => {
-        if (!seal.initialized) return fail(`${pod} is not initialised`, UNSEALED);
-        return seal.sealed ? fail(`${pod} is sealed`, UNSEALED) : pass(`${pod} is unsealed`, UNSEALED);
-      });
+    observe: "the diagnosis of the server, which the command status shows too",
+    judge: (state, config) => {
+      const expected = "an initialised, unsealed server that would also survive a restart";
+      const diagnosis = diagnose(state, config);
+      const why = whyHealthIsNotNeeded(state, diagnosis);
+      if (why !== undefined) return notApplicable(why);
+      return seenObject(state.statefulSet, "the StatefulSet", expected, () =>
+        seen(state.pods, expected, () => {
+          const { state: serverState, cause } = diagnosis;
+          const remedy = remedyWithWarning(diagnosis);
+          if (serverState === "available") return pass(`${config.release}-0 is unsealed`, expected);
+          if (serverState === "old-values") return notApplicable("check old-values-again has the finding");
+          return {
+            ...(serverState === "unknown" ? unclear : fail)(cause, expected),
+            ...(remedy.length > 0 && { remedy }),
+          };
+        }),
+      );
     },
-    remedy: "kubectl logs POD; unseal it, and never initialise it (docs/troubleshooting.md#openbao-is-down)",
+    remedy: [
+      `Never initialise the server. The status names the cause and its remedy, and ${docsPath("troubleshooting.md#openbao-is-down")} explains each state:`,
+      own("status"),
+    ],
     source: "openbao#1423",
   },
   {
@@ -64,29 +73,47 @@ export const sourceChecks: readonly Check[] = [
           return fail(
             found,
             expected,
-            "this program moves only file storage. For other storage, follow OpenBao's documentation of bao operator migrate",
+            "This program migrates only file storage. For other storage, follow OpenBao's documentation of its operator migrate command.",
           );
-        return good ? pass(found, expected) : fail(found, expected);
+        if (good) return pass(found, expected);
+        if (storageType === "file")
+          return fail(found, expected, [
+            "File storage is copied by the default data path:",
+            setConfig({ carry: "migrate" }),
+          ]);
+        return replicas === 1 && peers === 1
+          ? fail(found, expected, [
+              "The server is on Raft already. To keep its store, save a snapshot, and only add nodes:",
+              setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
+            ])
+          : fail(found, expected, "The server is a Raft cluster already, so there is nothing to migrate.");
       });
     },
-    remedy:
-      "set openbao-migration:carry: migrate for file storage; none or restore for a source on Raft with one node",
+    remedy: "Set config key carry to migrate for file storage, and to none or restore for one node on Raft.",
   },
   {
     id: "values-match-store",
     stage: "every",
     hazard: {
       ids: ["I1", "I4", "F56"],
-      loss: "the values were flipped before the data was carried: the next restart boots an empty Raft store",
+      loss: "the Helm values select another storage than the one that has the data, so OpenBao starts empty after its next restart",
     },
     severity: "block",
     waivable: false,
-    observe: "mode in the HelmRelease's values against storage_type",
+    observe: "the mode in the release's Helm values, against the storage type of the running server",
     judge: (snapshot, { helmRelease }) => {
       const expected = "standalone values on storage file, or ha.raft values on storage raft";
+      // Check server-config is done once the data is on Raft, but each run still converts that config.
+      const fault = valueOr(snapshot.serverConfig, undefined)?.fault;
+      if (
+        fault !== undefined &&
+        hasMoved(snapshot) &&
+        valueOr(snapshot.release, undefined)?.mode === "standalone"
+      )
+        return fail(fault, expected);
       if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
       if (sealIsChanging(snapshot)) return notApplicable(SEAL_CHANGES);
-      return seenObject(snapshot.release, "the HelmRelease", expected, ({ mode }) =>
+      return seenObject(snapshot.release, "the release", expected, ({ mode }) =>
         withServer(snapshot, expected, ({ storageType }) => {
           const found = `${mode} values, storage "${storageType}"`;
           const fits = storageType === "raft" ? mode === "raft" : mode === "standalone";
@@ -98,7 +125,10 @@ export const sourceChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: "set the values back to what runs (suspend the HelmRelease first), then preview again",
+    remedy: (config, _now, state) => [
+      "Do not restart the pod. The migration changes these values itself.",
+      ...revertChange(state, config),
+    ],
     source: "openbao-helm values.yaml (OnDelete); platform#1982, #1965",
   },
   {
@@ -111,17 +141,20 @@ export const sourceChecks: readonly Check[] = [
     // With Pulumi's state at hand the same run changes nothing, and may go on.
     severity: "warn",
     waivable: true,
-    observe: "mode and pause of the HelmRelease, storage_type, and step pause in the journal",
+    observe: "mode and pause of the release, storage_type, and step pause in the journal",
     judge: (snapshot, { stage }) => {
       const expected = "a journal that knows of the move";
       const { path, release, journal } = snapshot;
       if (!path.fromFileStorage || !hasMoved(snapshot) || !reaches(stage, "cutover"))
         return notApplicable("no move is in question");
-      return seenObject(release, "the HelmRelease", expected, ({ mode, pausedByUs }) =>
+      return seenObject(release, "the release", expected, ({ mode, pausedByUs }) =>
         seen(journal, expected, (entries) =>
           mode !== "raft" || pausedByUs || entries.some(({ step }) => step === "pause")
             ? pass("no unknown move", expected)
-            : fail("the server runs on Raft, Flux is not paused, and the journal has no move", expected),
+            : fail(
+                "the server runs on Raft, the release is not paused, and the journal has no move",
+                expected,
+              ),
         ),
       );
     },
@@ -133,7 +166,7 @@ export const sourceChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["I4", "I40"],
-      loss: "the roll of the cutover would bring in a change that nobody looked at",
+      loss: "the cutover replaces the pod, and so brings in a change that the server has never run with",
     },
     severity: "warn",
     waivable: true,
@@ -153,7 +186,11 @@ export const sourceChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: "kubectl rollout history statefulset; roll the pod yourself and see it well before the cutover",
+    // No restart is advised: only a pod that has started shows that a change does no harm, and this one serves.
+    remedy: ({ release }) => [
+      "Compare the running pod with the StatefulSet's template. If you do not want the difference, revert it in the Helm values.",
+      kubectl(["describe", `pod/${release}-0`, `statefulset/${release}`]),
+    ],
     source: "openbao-helm values.yaml (OnDelete); platform#1965",
   },
   {
@@ -162,10 +199,10 @@ export const sourceChecks: readonly Check[] = [
     hazard: { ids: ["I35", "H5"], loss: "a replica count that is no number renders three nodes at once" },
     severity: "block",
     waivable: false,
-    observe: "server.ha.replicas in the HelmRelease's live values",
+    observe: "server.ha.replicas in the release's Helm values",
     judge: ({ release }) => {
       const expected = "absent, or an odd number without quotes";
-      return seenObject(release, "the HelmRelease", expected, ({ haReplicas }) => {
+      return seenObject(release, "the release", expected, ({ haReplicas }) => {
         if (haReplicas.kind === "absent") return pass("absent", expected);
         const count = haReplicas.number ?? 0;
         return haReplicas.kind === "number" && Number.isInteger(count) && count % 2 === 1
@@ -173,7 +210,8 @@ export const sourceChecks: readonly Check[] = [
           : fail(`${haReplicas.kind === "text" ? "the text " : ""}${haReplicas.shown}`, expected);
       });
     },
-    remedy: "write server.ha.replicas as a number: Flux substitutions stay unquoted",
+    remedy:
+      "Write server.ha.replicas as an odd number without quotes, also where a variable is substituted into it.",
     source: "openbao-helm _helpers.tpl openbao.replicas",
   },
   {
@@ -200,7 +238,7 @@ export const sourceChecks: readonly Check[] = [
       if (leaders.length > 1) return fail(`leaders ${leaders.join(", ")}`, expected);
       return pass(`${amount(ids.length, "cluster id")}, ${amount(leaders.length, "Raft leader")}`, expected);
     },
-    remedy: "stop: find out which store holds the data, and keep both volumes",
+    remedy: "Change nothing, and keep every volume, until you know which of the stores has your data.",
     source: "mojaloop/project#4326; openbao#2274",
   },
   {
@@ -210,19 +248,22 @@ export const sourceChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "seal-status of every server",
-    judge: (snapshot) => {
+    judge: (snapshot, config) => {
       if (!hasMoved(snapshot)) return notApplicable("the data is not on Raft yet");
       if (replicasAreUnderWay(snapshot)) return notApplicable("the replicas are being added");
       const opened = valueOr(snapshot.journal, []).some(isEntryOf("unseal-0", "done"));
       if (cutoverIsUnderWay(snapshot) && !snapshot.path.keepsStore && !opened)
         return notApplicable("step unseal-0 unseals it");
-      const bad = Object.entries(snapshot.servers).flatMap(([pod, status]) => {
-        if (!status.known) return [`${pod}: ${status.why}`];
-        return status.value.seal.sealed ? [`${pod} is sealed`] : [];
-      });
-      return problems(bad, `${Object.keys(snapshot.servers).length} unsealed`, "every server unsealed");
+      const pods = Object.keys(snapshot.servers);
+      const findings = pods.flatMap((pod) => diagnosePod(snapshot, config, pod) ?? []);
+      const remedy = findings.flatMap((finding) => [...finding.evidence, ...finding.remedy]);
+      const causes = findings.map(({ cause }) => cause);
+      return {
+        ...problems(causes, `${pods.length} unsealed`, "every server unsealed"),
+        ...(remedy.length > 0 && { remedy }),
+      };
     },
-    remedy: "unseal it with the stored key; a server that hangs holds a wrong key: delete its pod first",
+    remedy: "Follow the finding, which has the cause and the remedy for each server.",
     source: "platform#1964, #2055",
   },
 ];

@@ -1,5 +1,4 @@
-import { retainCommand } from "../../cluster/claimUse";
-import { amount, shellWord } from "../../cluster/text";
+import { amount } from "../../cluster/text";
 import {
   fail,
   problems,
@@ -9,6 +8,7 @@ import {
   seenObject,
   shortList,
   unclear,
+  unread,
   type Check,
 } from "./check";
 import { peerOf } from "../../openbao/openBaoStatus";
@@ -21,6 +21,9 @@ import { claimsWithoutVolume, type WantedClaim } from "../followerVolumes";
 import { bytesOf, classOf, isMadeByHand, type ClaimView, type StorageClassView } from "../read/readStorage";
 import type { ClusterState } from "../read/clusterState";
 import { withFollowersDue } from "../withFollowersDue";
+import { leftoversRemedy, scaledDownRemedy } from "./rollbackRemedies";
+import { docsPath, kubectl } from "../../config/commands";
+import { applyValues, stayWithOneNode } from "./remedyParts";
 
 const GIB = 1024 ** 3;
 /** What step file-copy (jobs/fileCopy.sh) asks for: the copy, the Raft store that comes later, and a margin. */
@@ -49,7 +52,10 @@ export const storageChecks: readonly Check[] = [
           : fail(claim.phase || "no phase", expected);
       });
     },
-    remedy: "kubectl describe pvc CLAIM; the chart's server.dataStorage must be enabled",
+    remedy: ({ release }) => [
+      "The Helm value server.dataStorage.enabled must be true. This shows why the claim is not bound:",
+      kubectl(["describe", "pvc", `data-${release}-0`]),
+    ],
   },
   {
     id: "raft-leftovers",
@@ -66,7 +72,8 @@ export const storageChecks: readonly Check[] = [
       return seenObject(snapshot.statefulSet, "the StatefulSet", expected, (set) =>
         seen(snapshot.claims, expected, (claims) => {
           const from = Math.max(1, set.replicas);
-          const journal = valueOr(snapshot.journal, []);
+          if (!snapshot.journal.known) return unread(snapshot.journal.why, expected);
+          const journal = snapshot.journal.value;
           const { underWay, callOff } = rollbackState(journal);
           if (underWay && callOff === "never") return notApplicable("a rollback has to end first");
           const left = claims.filter(
@@ -84,19 +91,22 @@ export const storageChecks: readonly Check[] = [
           const live = ours.filter(mayVote).map((claim) => claim.name);
           if (live.length > 0) {
             const found = `${live.join(", ")}: nodes of this Raft cluster, which was scaled down. Delete none`;
-            return fail(found, `a StatefulSet of ${config.replicas} replicas`);
+            return fail(
+              found,
+              `a StatefulSet of ${config.replicas} replicas`,
+              scaledDownRemedy(snapshot, config),
+            );
           }
           if (cutoverIsUnderWay(snapshot)) return notApplicable("the cutover is under way");
-          return problems(
-            left.filter((claim) => !ours.includes(claim)).map((claim) => claim.name),
-            "none",
-            expected,
-          );
+          const stale = left.filter((claim) => !ours.includes(claim)).map((claim) => claim.name);
+          return stale.length === 0
+            ? pass("none", expected)
+            : fail(shortList(stale), expected, leftoversRemedy(snapshot, stale));
         }),
       );
     },
     remedy:
-      "where nodes of this cluster are named, kubectl scale statefulset NAME --replicas=N, to as many as there were, and unseal; after a rollback that was cut short, set rollback to true once more; else make sure that nothing of value is on them, keep a copy, then kubectl delete pvc CLAIM",
+      "If the claims belong to nodes of this Raft cluster, scale the StatefulSet up again and unseal the servers. If an interrupted rollback left them, finish it. Otherwise keep a copy of their data, and delete them. The finding has the commands.",
     source: "dc-tec#341; vault#31732",
   },
   {
@@ -118,15 +128,24 @@ export const storageChecks: readonly Check[] = [
           if (volume === undefined) return unclear("its volume was not found", expected);
           return volume.reclaimPolicy === "Retain"
             ? pass("Retain", expected)
-            : fail(
-                `${volume.reclaimPolicy || "no policy"} on volume ${volume.name}`,
-                expected,
-                retainCommand(shellWord(volume.name)),
-              );
+            : fail(`${volume.reclaimPolicy || "no policy"} on volume ${volume.name}`, expected, [
+                "Make the volume outlive its claim:",
+                kubectl(
+                  [
+                    "patch",
+                    "pv",
+                    volume.name,
+                    "-p",
+                    JSON.stringify({ spec: { persistentVolumeReclaimPolicy: "Retain" } }),
+                  ],
+                  "cluster",
+                ),
+              ]);
         }),
       );
     },
-    remedy: retainCommand("VOLUME"),
+    remedy:
+      "Set persistentVolumeReclaimPolicy of the claim's PersistentVolume to Retain. The finding has the command.",
     source: "docs/codes.md F38",
   },
   {
@@ -148,7 +167,16 @@ export const storageChecks: readonly Check[] = [
           : fail(found, expected);
       });
     },
-    remedy: "server.persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}",
+    remedy: (config) => [
+      "Set these Helm values:",
+      {
+        snippet: [
+          "server:",
+          "  persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }",
+        ],
+      },
+      applyValues(config),
+    ],
     source: "openbao-helm values.yaml; docs/codes.md F38",
   },
   {
@@ -177,7 +205,10 @@ export const storageChecks: readonly Check[] = [
         ),
       );
     }),
-    remedy: "kubectl get storageclass; make the class that is missing, or mark one as the default",
+    remedy: [
+      "Create the missing StorageClass, or mark one as the default. This lists them:",
+      kubectl(["get", "storageclass"], "cluster"),
+    ],
     source: "docs/codes.md F37",
   },
   {
@@ -202,17 +233,19 @@ export const storageChecks: readonly Check[] = [
         const { storageClass, template } = left[0];
         const apart =
           set.spreadKeys.length > 0
-            ? `. Local volumes: each follower's on a node of its own, and none on ${taken.join(" or ")}`
+            ? ` Put each follower's local volumes on a different node, and none on ${taken.join(" or ")}.`
             : "";
         return fail(
           `nothing makes volumes of storage class "${storageClass}", and there is no free volume for ${shortList(left.map(({ name }) => name))}`,
           expected,
-          `make a PersistentVolume for each of these claims, as you did for ${template.name}-${release}-0: storageClassName "${storageClass}", at least ${template.size}, and an empty folder that the server's user can write${apart}. Or stay with one node: set openbao-migration:replicas to 1`,
+          [
+            `Create a PersistentVolume for each of these claims, as you did for ${template.name}-${release}-0. It needs storageClassName "${storageClass}", at least ${template.size}, and an empty folder that the server's user can write to.${apart}`,
+            ...stayWithOneNode(),
+          ],
         );
       });
     }),
-    remedy:
-      "make a PersistentVolume for each claim of each follower. To count them, the gate needs the right to list persistentvolumes: apply the Roles in docs/ again",
+    remedy: `Create a PersistentVolume for each claim of each follower. To count them, this check needs permission to list persistentvolumes (${docsPath("security.md#rights-in-kubernetes")}).`,
     source: "kubernetes.io, Persistent Volumes: static provisioning",
   },
   {
@@ -224,7 +257,7 @@ export const storageChecks: readonly Check[] = [
     observe: "claim templates, pod management policy and Service name against the HelmRelease's values",
     judge: ({ release, statefulSet }, config) => {
       const expected = "what the values render: fields that Kubernetes lets nobody change";
-      return seenObject(release, "the HelmRelease", expected, (values) =>
+      return seenObject(release, "the release", expected, (values) =>
         seenObject(statefulSet, "the StatefulSet", expected, (set) => {
           const found: string[] = [];
           const differ = (what: string, live: string | undefined, wanted: string | undefined) => {
@@ -245,7 +278,8 @@ export const storageChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: "set the values to what is live; or kubectl delete statefulset --cascade=orphan beforehand",
+    remedy:
+      "Set these Helm values to what the StatefulSet has now. Kubernetes does not allow these fields to change.",
     source: "openbao-helm 81a328b, 33bdef7; vault-helm#658",
   },
   {
@@ -289,7 +323,8 @@ export const storageChecks: readonly Check[] = [
         return use.availableBytes >= needed ? pass(found, expected) : fail(found, expected);
       });
     },
-    remedy: "grow the volume (allowVolumeExpansion) before the cutover",
+    remedy: ({ release }) =>
+      `Expand the claim data-${release}-0 before the cutover. Its StorageClass must have allowVolumeExpansion.`,
     source: "docs/codes.md F33",
   },
   {
@@ -309,7 +344,7 @@ export const storageChecks: readonly Check[] = [
         if (audit.length === 0) return notApplicable("no audit volume");
         return seen(volumeUse, expected, (uses) => {
           const measured = uses.filter((use) => audit.some((claim) => claim.name === use.claim));
-          if (measured.length === 0) return unclear("the kubelets gave no figures", expected);
+          if (measured.length === 0) return unread("the kubelets gave no figures", expected);
           const free = (use: (typeof uses)[number]) => use.availableBytes / Math.max(1, use.capacityBytes);
           const full = measured
             .filter((use) => free(use) < 0.1)
@@ -327,7 +362,7 @@ export const storageChecks: readonly Check[] = [
         });
       });
     },
-    remedy: "rotate or move the audit log away, or grow the volume",
+    remedy: "Rotate the audit log or move it away, or expand the volume.",
     source: "vault#18943; kubriX#519",
   },
 ];

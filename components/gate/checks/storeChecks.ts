@@ -6,6 +6,7 @@ import type { ClusterState } from "../read/clusterState";
 import { hasMoved, moveHasBegun } from "../progress";
 import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
 import { haSteps, storeSteps } from "./storeRemedies";
+import { applyValues, DO_NOT_RESTART, keepsStorage } from "./remedyParts";
 
 const BEGUN = "the move has begun";
 
@@ -30,7 +31,8 @@ export const storeChecks: readonly Check[] = [
       "volume-users",
     ],
     observe: "path of the storage block, against the mounts of the server's container",
-    judge: (snapshot, { namespace, release, replicas }) => {
+    judge: (snapshot, config) => {
+      const { release, replicas } = config;
       const claim = `data-${release}-0`;
       const expected = `the store at the top of claim ${claim}, which the chart makes`;
       const place = valueOr(snapshot.storePlace, undefined);
@@ -41,7 +43,10 @@ export const storeChecks: readonly Check[] = [
       const mayStay = snapshot.path.keepsStore && (replicas === 1 || place.isPrepared);
       if (on === "data" && !place.isOwn && (folder === "" || mayStay)) {
         if (!place.hasMover) return pass(path, expected);
-        const remedy = `once the server has started with it and serves your secrets, take ${MOVER} out of server.extraInitContainers, and apply the values`;
+        const remedy = [
+          `Once the server has started with it and serves your secrets, remove ${MOVER} from server.extraInitContainers.`,
+          applyValues(config),
+        ];
         return fail(
           `the init container ${MOVER} is still there, and would run on each new server`,
           expected,
@@ -50,15 +55,20 @@ export const storeChecks: readonly Check[] = [
       }
       const image = valueOr(snapshot.statefulSet, undefined)?.image ?? "";
       const found = `the store ${path} lies ${folder === "" ? "on" : `in the folder "${folder}" of`} ${words}${place.isOwn ? ", which server.volumes names" : ""}`;
-      const remedy = {
-        data: `have the store at the top of ${claim}, as the chart mounts it. The server has to restart for that:`,
-        other: `copy the store to ${claim}; ${words} stays as it is. The server has to restart for that:`,
-        pod: `DO NOT RESTART THE SERVER YET: the store would be lost. Copy it to ${claim}:`,
+      const goal = {
+        data: `Move the store to the top of the claim ${claim}, where the chart expects it. The server has to restart for that.`,
+        other: `Copy the store to the claim ${claim}, and leave ${words} as it is. The server has to restart for that.`,
+        pod: `DO NOT RESTART THE SERVER YET: the store would be lost. Copy it to the claim ${claim}.`,
       }[on];
-      return { ...fail(found, expected, remedy), steps: storeSteps(place, { namespace, release, image }) };
+      const steps = keepsStorage(snapshot) ? storeSteps(place, config, image) : [DO_NOT_RESTART];
+      const backups =
+        on === "other"
+          ? `From then on, ${words} no longer gets any writes. Point every tool that backs it up at the claim ${claim}, or its backups will be out of date without any error.`
+          : `The store's files then have a new location. Update every tool that backs them up to use the top of the claim ${claim}.`;
+      return fail(found, expected, [goal, ...steps, backups]);
     },
     remedy:
-      "bring the store to the top of the chart's data volume; the finding has the steps, with your names. Do not just enable server.dataStorage or change the path: the server would start empty",
+      "Move the store to the top of the chart's data volume, and point your backup tools at the new location. The finding has the steps. Do not just enable server.dataStorage or change the path: the server would start empty.",
     source: "openbao-helm _helpers.tpl, openbao.volumeclaims; openbao physical/raft/fsm.go",
   },
   {
@@ -88,15 +98,13 @@ export const storeChecks: readonly Check[] = [
       if (moveHasBegun(snapshot)) return notApplicable(BEGUN);
       if (lacks === undefined || !isStandalone(snapshot, config))
         return pass("the mode fits the storage block", expected);
-      const remedy =
-        "the data needs no move. Put the release into mode ha with this one node; that takes one restart of the server:";
-      return {
-        ...fail('server.standalone.config has storage "raft"', expected, remedy),
-        steps: haSteps(lacks, config, snapshot.path.fromFileStorage),
-      };
+      return fail('server.standalone.config has storage "raft"', expected, [
+        "The data is on Raft already. Switch the release to HA mode with this one node, which takes one restart of the server.",
+        ...haSteps(lacks, config, snapshot),
+      ]);
     },
     remedy:
-      "move the config to server.ha.raft.config, with server.ha.replicas: 1 and retry_join; the finding has the steps, with your names",
+      "Move the config to server.ha.raft.config, with retry_join and with server.ha.replicas set to 1. The finding has the steps.",
     source: "openbao-helm _helpers.tpl, openbao.mode",
   },
   {
@@ -118,7 +126,7 @@ export const storeChecks: readonly Check[] = [
       );
     },
     remedy:
-      "stop that pod: scale its Deployment to 0, or delete it. Or let it mount the claim with readOnly: true",
+      "Stop that pod, for example by scaling its Deployment to 0. Or let it mount the claim with readOnly: true.",
   },
   {
     id: "volume-users",
@@ -144,7 +152,7 @@ export const storeChecks: readonly Check[] = [
       });
     },
     remedy:
-      "if it is a backup, keep it until the cutover. Then replace it by one that runs bao operator raft snapshot save, such as the chart's snapshotAgent. Stage land lets a CronJob run again as it is",
+      "If it is a backup, keep it until the cutover. Then replace it with one that takes Raft snapshots, such as the chart's snapshotAgent. Stage land resumes a CronJob without changing it.",
     source: "openbao.org, Storage: backups",
   },
 ];

@@ -1,29 +1,27 @@
 // The steps that bring a store to where the move needs it. Each has the real names, so that it can be followed as printed.
-import { shellWord } from "../../cluster/text";
 import { posix } from "node:path";
 import { MOVER, type StorePlace } from "../read/readDataVolume";
 import type { RaftLacks } from "../read/readServerConfig";
-
-export interface Server {
-  readonly namespace: string;
-  readonly release: string;
-  readonly image: string;
-}
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import type { ClusterState } from "../read/clusterState";
+import { bao, kubectl, setConfig } from "../../config/commands";
+import { applyValues, restartServer, unsealServer } from "./remedyParts";
 
 /** From a store that lies elsewhere to the top of the chart's data volume. */
-export function storeSteps(place: StorePlace, server: Server): string[] {
-  return numbered(place.on === "pod" ? byHand(place, server) : byInitContainer(place, server));
+export function storeSteps(place: StorePlace, config: MigrationConfig, image: string): RemedyPart[] {
+  return numbered(place.on === "pod" ? byHand(place, config) : byInitContainer(place, config, image));
 }
 
 /** An init container does it, so that no server runs meanwhile, whoever applies the chart. */
-function byInitContainer(place: StorePlace, server: Server): Steps {
+function byInitContainer(place: StorePlace, config: MigrationConfig, image: string): Steps {
   const { on, folder, hasDataTemplate } = place;
   // The claim template would take the place of a volume of its name.
   const old = on === "data" ? undefined : place.mount?.name === "data" ? "old-store" : place.mount?.name;
   const moves = old !== undefined || folder !== "";
   const values = [
     ...(hasDataTemplate ? [] : [dataStorage(place)]),
-    ...(moves ? mover(place, server, old) : []),
+    ...(moves ? mover(place, image, old) : []),
   ];
   const oldVolume =
     old !== undefined && place.isOwn
@@ -33,10 +31,17 @@ function byInitContainer(place: StorePlace, server: Server): Steps {
     ...ownMount(place, old),
     ...newPath(place),
     ...added(values),
-    ...newTemplate(place, server),
-    `Apply the values, and at once type ${restart(server)}. Unseal the server, and read a secret.`,
+    ...newTemplate(place, config),
+    [`${applyValues(config)} Restart the server immediately afterwards:`, restart(config)],
+    ["Unseal the server, and read a secret:", unsealServer(config)],
     ...(moves
-      ? [`Take ${MOVER} out of the values${oldVolume}. Apply them, delete the pod and unseal it once more.`]
+      ? [
+          [
+            `Remove ${MOVER} from the values${oldVolume}. ${applyValues(config)} Then restart and unseal the server once more:`,
+            restart(config),
+            unsealServer(config),
+          ] as const,
+        ]
       : []),
   ];
 }
@@ -55,11 +60,7 @@ function ownMount({ mount, dataAt, isOwn }: StorePlace, old: string | undefined)
 }
 
 /** It may be ended at any point and run again, and never writes over a store. */
-function mover(
-  { folder, securityContext }: StorePlace,
-  { image }: Server,
-  old: string | undefined,
-): string[] {
+function mover({ folder, securityContext }: StorePlace, image: string, old: string | undefined): string[] {
   const from = old === undefined ? [] : [`{ name: ${JSON.stringify(old)}, mountPath: /old, readOnly: true }`];
   const collect =
     old === undefined
@@ -92,21 +93,29 @@ function mover(
 }
 
 /** No init container can read what ends with the pod. */
-function byHand(place: StorePlace, server: Server): Steps {
+function byHand(place: StorePlace, config: MigrationConfig): Steps {
   const { path, dataAt, mount, hasDataTemplate } = place;
-  const copy = `kubectl -n ${server.namespace} cp -c openbao`;
-  const pod = `${server.release}-0`;
+  const pod = `${config.release}-0`;
   return [
-    "Stop whatever unseals or initialises the server by itself. Seal it, so that nothing is written: bao operator seal",
-    `${copy} ${shellWord(`${pod}:${path}`)} store-copy`,
-    "Make sure that the folder store-copy has the files. From the next step on it is the only copy.",
+    [
+      "Stop whatever unseals or initialises the server by itself. Then seal it, so that nothing is written:",
+      bao("operator", "seal"),
+    ],
+    ["Copy the store to this machine:", kubectl(["cp", "-c", "openbao", `${pod}:${path}`, "store-copy"])],
+    "Make sure that the folder store-copy has the files. After the restart it is the only copy.",
     ...(mount?.at === dataAt || mount?.name === "data" ? [withoutVolume(mount.name)] : []),
     ...newPath(place),
     ...added(hasDataTemplate ? [] : [dataStorage(place)]),
-    ...newTemplate(place, server),
-    `Apply the values, and type ${restart(server)}. The new server is empty: do not initialise it.`,
-    `${copy} --no-preserve store-copy/. ${shellWord(`${pod}:${dataAt}`)}`,
-    "Delete the pod once more, unseal it, and read a secret.",
+    ...newTemplate(place, config),
+    [
+      `${applyValues(config)} Then restart the server. It starts empty: do not initialise it.`,
+      restart(config),
+    ],
+    [
+      "Copy the store to the new volume:",
+      kubectl(["cp", "-c", "openbao", "--no-preserve", "store-copy/.", `${pod}:${dataAt}`]),
+    ],
+    ["Restart the server once more, unseal it, and read a secret:", restart(config), unsealServer(config)],
   ];
 }
 
@@ -116,13 +125,15 @@ function withoutVolume(name: string): string {
 
 /** @param lines of YAML below `server` */
 function added(lines: readonly string[]): Steps {
-  return lines.length === 0 ? [] : [["Add these values:", "server:", ...lines.map((line) => `  ${line}`)]];
+  return lines.length === 0
+    ? []
+    : [["Add these values:", { snippet: ["server:", ...lines.map((line) => `  ${line}`)] }]];
 }
 
 function newPath({ path, dataAt }: StorePlace): string[] {
   return path === dataAt
     ? []
-    : [`In the storage block of the server config, set path = ${JSON.stringify(dataAt)}`];
+    : [`In the storage block of the server config, set path = ${JSON.stringify(dataAt)}.`];
 }
 
 function dataStorage({ dataAt }: StorePlace): string {
@@ -130,18 +141,19 @@ function dataStorage({ dataAt }: StorePlace): string {
 }
 
 /** Kubernetes adds no claim template to a StatefulSet that exists. */
-function newTemplate({ hasDataTemplate }: StorePlace, { namespace, release }: Server): string[] {
+function newTemplate({ hasDataTemplate }: StorePlace, { release }: MigrationConfig): Steps {
+  const orphan = kubectl(["delete", "statefulset", release, "--cascade=orphan"]);
   return hasDataTemplate
     ? []
-    : [`kubectl -n ${namespace} delete statefulset ${release} --cascade=orphan   # the server keeps running`];
+    : [["Delete the StatefulSet without its pod. The server keeps running:", orphan]];
 }
 
-/** From mode standalone on Raft to mode ha with the same one node. @param needsCarry the config still asks to move file storage */
+/** From mode standalone on Raft to mode ha with the same one node. */
 export function haSteps(
   { joins, registration }: RaftLacks,
-  server: Omit<Server, "image">,
-  needsCarry: boolean,
-): string[] {
+  config: MigrationConfig,
+  state: ClusterState,
+): RemedyPart[] {
   const blocks = joins.flatMap((fields) => [
     "retry_join {",
     ...Object.entries(fields).map(([key, value]) => `  ${key} = ${JSON.stringify(value)}`),
@@ -150,31 +162,44 @@ export function haSteps(
   return numbered([
     [
       "Add these values. Leave server.ha.raft.setNodeId off, so that the node keeps its id:",
-      ...["server:", "  ha:", "    enabled: true", "    replicas: 1", "    raft:", "      enabled: true"],
+      {
+        snippet: [
+          "server:",
+          "  ha:",
+          "    enabled: true",
+          "    replicas: 1",
+          "    raft:",
+          "      enabled: true",
+        ],
+      },
     ],
     "Move the text of server.standalone.config to server.ha.raft.config.",
-    ...(blocks.length === 0 ? [] : [["Add to its storage block:", ...blocks]]),
-    ...(registration ? [["Add at its end:", 'service_registration "kubernetes" {}']] : []),
-    `Apply the values, type ${restart(server)}, and unseal the server.`,
-    ...(needsCarry
+    ...(blocks.length === 0 ? [] : [["Add this to its storage block:", { snippet: blocks }] as const]),
+    ...(registration
+      ? [["Add this at its end:", { snippet: ['service_registration "kubernetes" {}'] }] as const]
+      : []),
+    [applyValues(config), ...restartServer(config, state)],
+    ...(state.path.fromFileStorage
       ? [
-          "pulumi config set openbao-migration:carry none",
-          "pulumi config set --path openbao-migration:snapshot.file raft.snap",
+          [
+            "Set the data path for a store that is on Raft already:",
+            setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
+          ] as const,
         ]
       : []),
   ]);
 }
 
-function restart({ namespace, release }: Omit<Server, "image">): string {
-  return `kubectl -n ${namespace} delete pod ${release}-0`;
+function restart({ release }: MigrationConfig): RemedyPart {
+  return kubectl(["delete", "pod", `${release}-0`]);
 }
 
-/** Each a sentence, or a sentence with lines to copy. */
-type Steps = readonly (string | readonly string[])[];
+/** Each step is a sentence, which commands or lines to copy may follow. */
+type Steps = readonly (string | readonly [string, ...RemedyPart[]])[];
 
-function numbered(steps: Steps): string[] {
+function numbered(steps: Steps): RemedyPart[] {
   return steps.flatMap((step, n) => {
-    const [first, ...lines] = [step].flat();
-    return [`${n + 1}. ${first}`, ...lines.map((line) => `     ${line}`)];
+    const [first, ...rest] = typeof step === "string" ? ([step] as const) : step;
+    return [`${n + 1}. ${first}`, ...rest];
   });
 }

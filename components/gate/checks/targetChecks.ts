@@ -1,14 +1,15 @@
-import type { MigrationConfig } from "../../config/configSchema";
+import { kubectl, own, pulumi, setConfig } from "../../config/commands";
+import type { RemedyPart } from "../../config/remedy";
 import { REHEARSAL_LABEL } from "../../run/evidence/rehearsalLabel";
 import { rollbackState } from "../../run/rollbackState";
-import { deliveryOf } from "../../release/deliveryOf";
-import { plainRelease } from "../../release/helm/helmName";
+import { diagnose, remedyWithWarning } from "../diagnosis/diagnosis";
 import { valueOr } from "../read/observed";
-import { server0 } from "../progress";
 import { fail, notApplicable, pass, seen, type Check } from "./check";
 
-const SET_CONTEXT =
-  "name the right cluster: kubectl config get-contexts, then pulumi config set openbao-migration:context CONTEXT";
+const CHOOSE_CONTEXT: readonly RemedyPart[] = [
+  "If this is the wrong cluster, list your contexts, and put the right one into config key context:",
+  kubectl(["config", "get-contexts"], "cluster"),
+];
 
 /** That the run is about the right server, and that server about the right store. All else would be judged in vain. */
 export const targetChecks: readonly Check[] = [
@@ -33,7 +34,12 @@ export const targetChecks: readonly Check[] = [
         return fail(
           `this stack has worked on namespace "${before.namespace}" in context "${before.context}" (uid ${before.namespaceUid}); this namespace "${config.namespace}" is another one (uid ${here.uid})`,
           expected,
-          `${SET_CONTEXT}. To use the stack for this namespace instead, run pulumi destroy first: it removes the steps from Pulumi's state and leaves OpenBao as it is`,
+          [
+            "To go on with the server that this stack began with:",
+            setConfig({ context: before.context, namespace: before.namespace }),
+            "To use the stack for this namespace instead, remove its steps from Pulumi's state. That leaves OpenBao as it is:",
+            pulumi("destroy"),
+          ],
         );
       }
       const isRehearsal = rehearsal.known && rehearsal.value === undefined;
@@ -43,10 +49,14 @@ export const targetChecks: readonly Check[] = [
       return fail(
         `namespace "${config.namespace}" is marked as a rehearsal's, and this stack is no rehearsal (rehearsal.throwAway is not true)`,
         expected,
-        `${SET_CONTEXT}. If this is the real server, remove the mark: kubectl label namespace ${config.namespace} ${REHEARSAL_LABEL}-`,
+        [
+          ...CHOOSE_CONTEXT,
+          "If this is the real server, remove the label:",
+          kubectl(["label", "namespace", config.namespace, `${REHEARSAL_LABEL}-`], "cluster"),
+        ],
       );
     },
-    remedy: SET_CONTEXT,
+    remedy: CHOOSE_CONTEXT,
   },
   {
     id: "old-values-again",
@@ -64,35 +74,12 @@ export const targetChecks: readonly Check[] = [
       const { landedAt } = rollbackState(valueOr(snapshot.journal, []));
       if (landedAt === undefined) return notApplicable("the move has not landed");
       return seen(snapshot.renderedStorage, expected, (storage) => {
-        if (storage !== "file") return pass(`storage ${storage ?? "in another file"}`, expected);
-        return fail(
-          `somebody has applied the values from before the move again. ${stateOf(server0(snapshot)?.seal, `${config.release}-0`)}. The data on Raft is whole`,
-          expected,
-          oldValuesCure(config),
-        );
+        const diagnosis = diagnose(snapshot, config);
+        return diagnosis.state === "old-values"
+          ? fail(diagnosis.cause, expected, remedyWithWarning(diagnosis))
+          : pass(`storage ${storage ?? "in another file"}`, expected);
       });
     },
-    remedy:
-      "apply the landed values again, delete the first server's pod, and unseal each server that stays sealed",
+    remedy: ["Revert that change of the Helm values. The status then says how to go on:", own("status")],
   },
 ];
-
-/** The way out after somebody has applied the values from before the move again. */
-export function oldValuesCure(config: MigrationConfig): string {
-  const { namespace, release } = config;
-  const values = deliveryOf(config).runsHelm
-    ? `helm rollback ${plainRelease(config).name} -n ${namespace} takes back the last upgrade`
-    : "revert that change where your values are kept";
-  return `apply the landed values again (${values}). Then kubectl -n ${namespace} delete pod ${release}-0, and unseal each server that stays sealed: kubectl -n ${namespace} exec -it POD -- bao operator unseal`;
-}
-
-function stateOf(
-  seal: { readonly storageType: string; readonly sealed: boolean } | undefined,
-  pod: string,
-): string {
-  if (seal === undefined) return `Clients are not served: ${pod} does not start on the fenced file storage`;
-  if (seal.storageType !== "file") return `${pod} still runs on Raft, without any follower`;
-  return seal.sealed
-    ? `${pod} has started on the old file storage: do not unseal it`
-    : `${pod} SERVES OUT-OF-DATE SECRETS from the old file storage, and what it takes now is not on Raft`;
-}

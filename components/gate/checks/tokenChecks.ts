@@ -6,8 +6,13 @@ import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../read/readOpenBao";
 import type { ClusterState } from "../read/clusterState";
 import { cutoverIsUnderWay, hasMoved, isDone, observedStage, replicasAreUnderWay } from "../progress";
 import { unsealMethodIn } from "../seal";
-import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
+import { fail, problems, notApplicable, pass, seen, unclear, type Check } from "./check";
 import { NEW_KEYS, NO_SECRET, newKeysAreDue, shapeProblem, withSecret } from "./keyChecks";
+import type { Snippet } from "../../config/remedy";
+import { docsPath } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
+import { waive } from "../waivers";
+import { writePolicy } from "./remedyParts";
 
 /** The token, whether the key Secret has it or a file. */
 export const tokenChecks: readonly Check[] = [
@@ -37,8 +42,13 @@ export const tokenChecks: readonly Check[] = [
         return fault === undefined ? pass("a token", expected) : fail(`it ${fault}`, expected);
       });
     },
-    remedy:
-      "store the token as plain text in the Secret's key; or name a file with one in openbao-migration:tokenFile",
+    remedy: ({ keySecret, tokenFile }) =>
+      tokenFile === undefined
+        ? [
+            `Store the token as plain text in the key ${keySecret.rootToken} of the Secret ${keySecret.name}. Or keep it in a file on this machine.`,
+            ...askToSet("tokenFile", "the path of that file"),
+          ]
+        : `Store the token as plain text in the file ${tokenFile}.`,
     source: "docs/codes.md F25",
   },
   {
@@ -67,7 +77,12 @@ export const tokenChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: `bao token lookup (with the stored token); put a valid token (docs/security.md#the-token) into the Secret, or into the file of openbao-migration:tokenFile; docs/openbao-policy.hcl has the least rights that do, but harden.shares needs a root token. One without policy "default" needs ${ruleFor("sys/capabilities-self", "update")} to show its rights`,
+    remedy: (config) => [
+      `Put a valid token into ${tokenPlace(config)} (${docsPath("security.md#the-token")}). It needs at least the policy that this command writes, and harden.shares needs a root token:`,
+      writePolicy(),
+      'A token without the policy "default" also needs this rule:',
+      ruleFor("sys/capabilities-self", "update"),
+    ],
     source: "docs/codes.md F27",
   },
   {
@@ -86,20 +101,31 @@ export const tokenChecks: readonly Check[] = [
       const rights = snapshot.token.known ? snapshot.token.value.capabilities : snapshot.token;
       if (!snapshot.token.known || !rights.known || missingRights(rights.value, snapshot, config).length > 0)
         return notApplicable("token-rights asks for a token first");
-      return seen(snapshot.token.value.ttlSeconds, expected, (ttl) => {
+      const { ttlSeconds } = snapshot.token.value;
+      if (!ttlSeconds.known && ttlSeconds.failure === "forbidden") return unclear(ttlSeconds.why, expected);
+      return seen(ttlSeconds, expected, (ttl) => {
         if (ttl === 0) return pass("it never ends", expected);
         const left = `it ends in ${hours(ttl)}`;
         return ttl < needed ? fail(left, expected) : pass(left, expected);
       });
     },
-    remedy: `put a token that lasts into the Secret; one that may not look at itself needs the rule ${ruleFor("auth/token/lookup-self", "read")} in one of its policies (bao policy write), or a waiver that says how long it lasts`,
+    remedy: (config, now) => [
+      `Put a token with a longer TTL into ${tokenPlace(config)}. To look up its own TTL, it needs this rule in one of its policies:`,
+      ruleFor("auth/token/lookup-self", "read"),
+      "If you know that the token lasts long enough, waive this check:",
+      waive("token-lifetime", "The token lasts long enough", config, now),
+    ],
     source: 'docs/codes.md F27; policy "default" of OpenBao holds both rules',
   },
 ];
 
 /** An OpenBao policy's rule, as it is written. */
-function ruleFor(path: string, capability: string): string {
-  return `path "${path}" { capabilities = ["${capability}"] }`;
+function ruleFor(path: string, capability: string): Snippet {
+  return { snippet: [`path "${path}" { capabilities = ["${capability}"] }`] };
+}
+
+function tokenPlace({ keySecret, tokenFile }: MigrationConfig): string {
+  return tokenFile === undefined ? `the Secret ${keySecret.name}` : `the file ${tokenFile}`;
 }
 
 /** Why the token is not asked for; undefined when it is. */

@@ -1,10 +1,15 @@
 import { fail, problems, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
 import { fittingNodes } from "../../cluster/nodeFit";
+import { tagOf, versionIn } from "../imageTag";
 import { valueOr } from "../read/observed";
-import { cutoverIsUnderWay, hasMoved } from "../progress";
+import { cutoverIsUnderWay, hasMoved, server0 } from "../progress";
 import type { ClusterState } from "../read/clusterState";
 import { withServer } from "../withServer";
 import { amount } from "../../cluster/text";
+import type { MigrationConfig } from "../../config/configSchema";
+import { removeConfig } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
+import { applyValues, restartServer } from "./remedyParts";
 
 const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
 
@@ -36,7 +41,7 @@ export const versionChecks: readonly Check[] = [
         return pass(`storage ${config.storage ?? "?"}, audit ${devices}`, expected);
       });
     },
-    remedy: "correct server.standalone.config in the HelmRelease's values",
+    remedy: (config) => ["Correct server.standalone.config in the Helm values.", applyValues(config)],
   },
   {
     id: "listener-tls",
@@ -57,14 +62,19 @@ export const versionChecks: readonly Check[] = [
       return seen(snapshot.serverConfig, expected, (server) => {
         if (server?.tls === undefined) return notApplicable("no listener is known");
         const found = `TLS is ${server.tls ? "on" : "off"}, openbao-migration:tls is ${tls === undefined ? "not set" : "set"}`;
-        if (server.tls !== (tls !== undefined)) return fail(found, expected);
+        if (!server.tls && tls !== undefined)
+          return fail(found, expected, ["Remove the config key tls:", removeConfig("tls")]);
+        if (server.tls && tls === undefined) return fail(found, expected);
         if (server.tls && server.clientCerts === true)
-          return fail("tls_require_and_verify_client_cert: this program has no client certificate", expected);
+          return fail(
+            "tls_require_and_verify_client_cert: this program has no client certificate",
+            expected,
+            "Turn off tls_require_and_verify_client_cert in the listener until the migration is done.",
+          );
         return pass(found, expected);
       });
     },
-    remedy:
-      "pulumi config set --plaintext --path openbao-migration:tls.caSecret SECRET (its CA checks the listener's certificate)",
+    remedy: [...askToSet("tls.caSecret", "the name of the Secret with the CA of the listener's certificate")],
     source: "docs/codes.md F61",
   },
   {
@@ -84,7 +94,7 @@ export const versionChecks: readonly Check[] = [
       return tls ? pass("TLS is on", expected) : fail("the listener has no TLS", expected);
     },
     remedy:
-      "after stage land, give the listener tls_cert_file and tls_key_file (https://openbao.org/docs/configuration/listener/tcp/)",
+      "After stage land, give the listener tls_cert_file and tls_key_file (https://openbao.org/docs/configuration/listener/tcp/).",
   },
   {
     id: "version-source",
@@ -96,7 +106,7 @@ export const versionChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     observe: "version of the first server, of the StatefulSet's image, and server.image.tag of the values",
-    judge: (snapshot) =>
+    judge: (snapshot, config) =>
       cutoverIsUnderWay(snapshot)
         ? notApplicable("the cutover is under way")
         : withServer(snapshot, VERSIONS, ({ version }) => {
@@ -113,9 +123,16 @@ export const versionChecks: readonly Check[] = [
             );
             if (wrong === undefined) return running;
             const [tag, what, where] = wrong;
-            return fail(`${what} ${tag} ${where}, running ${version}`, VERSIONS);
+            return fail(`${what} ${tag} ${where}, running ${version}`, VERSIONS, [
+              "Do not restart the server with that image.",
+              ...pinVersion(config, snapshot),
+            ]);
           }),
-    remedy: "set server.image.tag to a fitting version and roll the pod while it is on file storage",
+    remedy: (config, _now, state) => [
+      `Set server.image.tag to a supported version: ${VERSIONS}.`,
+      applyValues(config),
+      ...restartServer(config, state),
+    ],
     source: "openbao#2466, #2467, #2846",
   },
   {
@@ -150,8 +167,7 @@ export const versionChecks: readonly Check[] = [
         }),
       );
     },
-    remedy:
-      "move first, upgrade afterwards: set server.image.tag to the tag that your registry has for the running version",
+    remedy: (config, _now, state) => ["Migrate first, and upgrade afterwards.", ...pinVersion(config, state)],
     source: "deprecation notice of file storage",
   },
   {
@@ -166,7 +182,7 @@ export const versionChecks: readonly Check[] = [
     observe: "server.image.tag and the chart's version in the release",
     judge: (snapshot) => {
       const expected = "a whole version in server.image.tag, or one exact chart version";
-      return seenObject(snapshot.release, "the HelmRelease", expected, ({ chart, chartVersion }) => {
+      return seenObject(snapshot.release, "the release", expected, ({ chart, chartVersion }) => {
         const tag = valuesTag(snapshot);
         if (tag !== undefined) {
           const one = /^v?\d+\.\d+\.\d|@sha256:/.test(tag);
@@ -176,7 +192,7 @@ export const versionChecks: readonly Check[] = [
         return isExact(chartVersion) ? pass(found, expected) : fail(`${found}, and no tag`, expected);
       });
     },
-    remedy: "set server.image.tag to your registry's tag of the version that runs, until the move has landed",
+    remedy: (config, _now, state) => pinVersion(config, state),
     source: "openbao#2846; deprecation notice of file storage",
   },
   {
@@ -205,10 +221,19 @@ export const versionChecks: readonly Check[] = [
       );
     },
     remedy:
-      "nothing, when the nodes can pull it: step network-probe pulls it on each; a kubelet lists its 50 largest images",
+      "There is nothing to do if the nodes can pull the image: stage network pulls it on each of them. A kubelet lists only its 50 largest images, so the image may be there already.",
     source: "docs/codes.md F39",
   },
 ];
+
+function pinVersion(config: MigrationConfig, state: ClusterState | undefined): string[] {
+  const running = state && server0(state)?.seal.version;
+  const version = running === undefined ? "the running version" : `version ${plainVersion(running)}`;
+  return [
+    `Set server.image.tag to your registry's tag for ${version} until stage land is done.`,
+    applyValues(config),
+  ];
+}
 
 /** True for one version of a chart: no range, and no chartRef, which says it elsewhere. */
 export function isExact(chartVersion: string): boolean {
@@ -241,17 +266,6 @@ function judgeVersion(version: string, expected: string) {
 /** A version without "v" and build part. */
 export function plainVersion(version: string): string {
   return version.replace(/^v/, "").replace(/\+.*$/, "");
-}
-
-/** The version that an image's tag names, or undefined. */
-export function tagOf(image: string): string | undefined {
-  const name = image.replace(/@sha256:[0-9a-f]+$/, "");
-  return versionIn(/:([^:/]+)$/.exec(name)?.[1] ?? "");
-}
-
-/** Without what a mirror adds, such as 2.4.0-corp1; but 2.4.0-rc1 is another version than 2.4.0. */
-function versionIn(text: string): string | undefined {
-  return /^v?(\d+(?:\.\d+)*(?:-(?:alpha|beta|rc|dev)[.\d]*)?)/.exec(text)?.[1];
 }
 
 /** Whether a tag's version is this one. One without a patch, such as 2.5, may be another patch on the next node. */

@@ -27,9 +27,12 @@ import type { EndpointsView, ServiceView, WebhookView } from "./readNetwork";
 import type { BudgetView } from "../../cluster/budget";
 import { readRaftWrites, type RaftWritesView } from "./readRaftWrites";
 import type { RehearsalView, StackTarget } from "./readRehearsal";
-import { readServers } from "./readServers";
+import { readServers, type ServerAnswers } from "./readServers";
+import type { ServerRevision } from "./readRevisions";
+import { readSymptoms, type Elections, type NextPodView } from "./readSymptoms";
+import type { PodTrouble } from "../../server/podTrouble";
 import type { ClientView } from "./readRoutes";
-import type { NodeStatus, TokenView } from "./readOpenBao";
+import type { TokenView } from "./readOpenBao";
 import type { PolicyView } from "./readPolicies";
 import type { JobView } from "./readJobs";
 import type { ReleaseView, WriterView } from "./readRelease";
@@ -83,7 +86,13 @@ export interface ClusterState {
   /** Undefined when stage backup has proven no key yet. */
   readonly keyProof: Observed<KeyProofView | undefined>;
   /** What each server says of itself, by pod name. */
-  readonly servers: Readonly<Record<string, Observed<NodeStatus>>>;
+  readonly servers: ServerAnswers;
+  /** Events and log lines of each server that is not unsealed, by pod name. */
+  readonly troubles: Observed<Readonly<Record<string, PodTrouble>>>;
+  readonly elections: Observed<Elections>;
+  /** Read only if the next pod may not open the store. */
+  readonly revisions: Observed<readonly ServerRevision[]>;
+  readonly nextPod: Observed<NextPodView>;
   readonly token: Observed<TokenView>;
   /** Secrets engines with leases; undefined unless stage harden is to revoke the root token without ending any. */
   readonly leasingMounts: Observed<readonly string[] | undefined>;
@@ -165,14 +174,16 @@ export interface ClusterAccess {
   /** Reads this stack's own output. @default it has had no update */
   readonly stackTarget?: () => Promise<StackTarget | undefined>;
   readonly now?: Date;
-  /** Bound of each group of requests, in milliseconds. @default GROUP_MS */
+  /** The time limit of each group of requests, in milliseconds. @default config key readTimeoutSeconds */
   readonly groupTimeoutMs?: number;
-  /** Bound of the whole look: groups that wait for one another add up. @default 45000 */
+  /** @default the time limit of a group. @see Reader.retryMs */
+  readonly retryMs?: number;
+  /** The time limit of all reads together. @default GROUPS_IN_TURN times config key readTimeoutSeconds */
   readonly lookTimeoutMs?: number;
 }
 
-/** A busy machine stalls for seconds. What is not read in time stops the run, or makes its update differ from its preview. */
-export const GROUP_MS = 15_000;
+/** Some groups wait for others: the pods are listed, then asked, and then the token is used or their logs are read. */
+const GROUPS_IN_TURN = 3;
 
 /** Takes the look: parts in parallel, each with its own bound. Never throws: a part that cannot be read is unknown. */
 export async function readClusterState(
@@ -197,12 +208,16 @@ export async function readClusterState(
     ...claims,
     ...readFollowers(reader, cluster.set, claims.storageClasses),
     ...servers,
+    ...readSymptoms(reader, { ...cluster, servers: servers.servers }),
     admission,
     raftWrites: readRaftWrites(reader, cluster),
     rehearsal,
     stackTarget: observe("this stack's outputs", reader.timeoutMs, async () => access.stackTarget?.()),
   };
-  const values = await withinBound(parts, access.lookTimeoutMs ?? 45_000);
+  const values = await withinBound(
+    parts,
+    access.lookTimeoutMs ?? GROUPS_IN_TURN * config.readTimeoutSeconds * 1000,
+  );
   return deepFreeze({
     takenAt,
     path: dataPath(config),
@@ -216,7 +231,7 @@ export async function readClusterState(
 async function withinBound(parts: Pending<Part>, boundMs: number): Promise<Record<string, unknown>> {
   let timer: NodeJS.Timeout | undefined;
   const end = new Promise<void>((resolve) => (timer = setTimeout(resolve, boundMs)));
-  const late = notKnown(`no answer before the look ended, after ${boundMs} ms`);
+  const late = notKnown(`no answer before the look ended, after ${boundMs} ms`, "timeout");
   const entries = Object.entries(parts).map(async ([key, part]) => {
     // The servers are known one by one.
     const value = await Promise.race([part, end.then(() => (key === "servers" ? {} : late))]);
@@ -235,11 +250,12 @@ type Part = Exclude<keyof ClusterState, "takenAt" | "path" | "replicas" | "tookM
 export type Pending<K extends Part> = { readonly [P in K]: Promise<ClusterState[P]> };
 
 export function readerWith(config: MigrationConfig, access: ClusterAccess): Reader {
-  const timeoutMs = access.groupTimeoutMs ?? GROUP_MS;
+  const timeoutMs = access.groupTimeoutMs ?? config.readTimeoutSeconds * 1000;
   const { kube } = access;
   return {
     config,
     timeoutMs,
+    retryMs: access.retryMs ?? timeoutMs,
     read: async (what, read, boundMs) => {
       if (kube === undefined) return notKnown(access.why ?? "there is no usable kubeconfig");
       return observe(what, boundMs ?? timeoutMs, () => read(kube));

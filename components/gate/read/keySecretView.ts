@@ -14,7 +14,7 @@ import {
 import { storedKeys } from "../../openbao/keys/storedKeys";
 import { keyBytes } from "../../openbao/keys/shamir";
 import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod";
-import { at, booleanAt, labelsAt, textAt } from "../../cluster/fields";
+import { at, booleanAt, labelsAt, listAt, textAt } from "../../cluster/fields";
 
 /** How a stored key looks, in words and counts; never the key. */
 export interface KeyShape {
@@ -49,6 +49,8 @@ export interface KeySecretView {
   /** Managers of the Secret's fields, such as "kustomize-controller": who could overwrite it. */
   readonly managers: readonly string[];
   readonly owner?: string;
+  /** Kind and name of its first owner reference, such as "SealedSecret openbao-unseal". */
+  readonly ownedBy?: string;
 }
 
 const ABSENT: KeyShape = { present: false, doubleBase64: false, decodedBytes: 0, count: 1 };
@@ -67,6 +69,7 @@ export function keySecretView(
     : undefined;
   const initOutput = initOutputIn(object);
   const managers = at(object, "metadata", "managedFields");
+  const [reference] = listAt(object, "metadata", "ownerReferences");
   return {
     present: object !== undefined,
     version: `${textAt(object, "metadata", "uid") ?? "?"}/${textAt(object, "metadata", "resourceVersion") ?? "?"}`,
@@ -84,6 +87,7 @@ export function keySecretView(
       ? [...new Set(managers.slice(0, 100).map((one: unknown) => textAt(one, "manager") ?? "?"))].sort()
       : [],
     owner: labelsAt(object, "metadata", "labels")["kustomize.toolkit.fluxcd.io/name"],
+    ...(reference !== undefined && { ownedBy: `${textAt(reference, "kind")} ${textAt(reference, "name")}` }),
   };
 }
 

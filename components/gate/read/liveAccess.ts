@@ -2,12 +2,11 @@
 import { awaitCredentials } from "../../cluster/credentialPlugin";
 import { kubeClient, loadKubeConfig } from "../../cluster/kubeClient";
 import { clean } from "../../cluster/text";
-import { PROJECT, type MigrationConfig } from "../../config/configSchema";
-import { parseConfig, type ConfigResult } from "../../config/readConfig";
+import type { MigrationConfig } from "../../config/configSchema";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { openBaoInPod } from "../../openbao/openBaoStatus";
 import { locateRelease, renderedName } from "../../release/locateRelease";
-import { GROUP_MS, type ClusterAccess } from "./clusterState";
+import type { ClusterAccess } from "./clusterState";
 import { observe } from "./observed";
 
 /** Runs `read` on the cluster of the kubeconfig, then closes each connection: an open one would keep the process alive. */
@@ -51,7 +50,8 @@ export async function located(
   { kube, groupTimeoutMs }: ClusterAccess,
 ): Promise<MigrationConfig> {
   if (kube === undefined) return config;
-  const seen = await observe("the HelmRelease", groupTimeoutMs ?? GROUP_MS, async () => {
+  const timeoutMs = groupTimeoutMs ?? config.readTimeoutSeconds * 1000;
+  const seen = await observe("the release", timeoutMs, async () => {
     const named = await renderedName(kube, config);
     return { named, found: await locateRelease(kube, named) };
   });
@@ -59,24 +59,4 @@ export async function located(
   const { helmRelease: _asked, ...rest } = seen.value.named;
   const { found } = seen.value;
   return { ...rest, ...(found !== undefined && { helmRelease: found }) };
-}
-
-/** The config to read the cluster by. Of a broken one, that is the keys without a finding, and defaults for the others. */
-export function readableConfig(result: ConfigResult): MigrationConfig {
-  if (result.ok) return result.config;
-  const broken = new Set(result.findings.map(({ key }) => topKey(key)));
-  const kept = Object.entries(result.raw).filter(([key]) => !broken.has(key));
-  const place = kept.filter(([key]) => PLACE_KEYS.includes(key));
-  for (const entries of [kept, place, []]) {
-    const draft = parseConfig({ stage: "network", ...Object.fromEntries(entries) });
-    if (draft.ok) return draft.config;
-  }
-  throw new Error("the config's defaults do not parse; this is a bug");
-}
-
-/** The keys that say where the server is. */
-export const PLACE_KEYS: readonly string[] = ["context", "namespace", "release"];
-
-export function topKey(key: string): string {
-  return key.slice(PROJECT.length + 1).split(/[.[]/)[0] ?? "";
 }

@@ -1,17 +1,21 @@
 import { KubeError } from "../../cluster/kubeClient";
-import { OpenBaoUnreachable } from "../../openbao/openBaoClient";
+import { isBusy, OpenBaoUnreachable } from "../../openbao/openBaoClient";
 import { clean } from "../../cluster/text";
 
 /** A part of the world that was read, or the reason why it could not be. */
 export type Observed<T> =
-  { readonly known: true; readonly value: T } | { readonly known: false; readonly why: string };
+  | { readonly known: true; readonly value: T }
+  | { readonly known: false; readonly why: string; readonly failure?: ReadFailure };
+
+/** The kinds of failure that have a remedy of their own. */
+export type ReadFailure = "timeout" | "forbidden" | "other";
 
 export function known<T>(value: T): Observed<T> {
   return { known: true, value };
 }
 
-export function notKnown(why: string): Observed<never> {
-  return { known: false, why: clean(why, 300) };
+export function notKnown(why: string, failure: ReadFailure = "other"): Observed<never> {
+  return { known: false, why: clean(why, 300), ...(failure !== "other" && { failure }) };
 }
 
 /** Runs one look with a bound in milliseconds; never throws, and its `why` never repeats what an answer held. */
@@ -22,9 +26,14 @@ export async function observe<T>(
 ): Promise<Observed<T>> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<Observed<T>>((resolve) => {
-    timer = setTimeout(() => resolve(notKnown(`${what}: no answer within ${timeoutMs} ms`)), timeoutMs);
+    timer = setTimeout(
+      () => resolve(notKnown(`${what}: no answer within ${timeoutMs} ms`, "timeout")),
+      timeoutMs,
+    );
   });
-  const seen = (async () => known(await look()))().catch((error: unknown) => notKnown(whyOf(what, error)));
+  const seen = (async () => known(await look()))().catch((error: unknown) =>
+    notKnown(whyOf(what, error), failureOf(error)),
+  );
   try {
     return await Promise.race([seen, late]);
   } finally {
@@ -57,6 +66,11 @@ export function deepFreeze<T>(value: T): T {
     for (const part of Object.values(value)) deepFreeze(part);
   }
   return value;
+}
+
+function failureOf(error: unknown): ReadFailure {
+  if (error instanceof OpenBaoUnreachable && isBusy(error)) return "timeout";
+  return error instanceof KubeError && error.status === 403 ? "forbidden" : "other";
 }
 
 function whyOf(what: string, error: unknown): string {

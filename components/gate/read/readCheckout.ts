@@ -13,6 +13,7 @@ import type { RaftPolicyObject } from "../../cluster/raftPolicyObjects";
 import { draftOf } from "../../cluster/privateFile";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { clean } from "../../cluster/text";
+import type { Remedy } from "../../config/remedy";
 
 const run = promisify(execFile);
 
@@ -38,7 +39,7 @@ export interface CheckoutView {
   readonly changed: readonly string[];
   readonly branch: string;
   /** Why the policies that run are not those that stage land would write. */
-  readonly refused?: string;
+  readonly refused?: { readonly why: string; readonly remedy: Remedy };
   /** Why stage land would refuse the committed files as they are. */
   readonly unfit?: string;
 }

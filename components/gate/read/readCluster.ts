@@ -13,7 +13,7 @@ import { quotaView } from "./quota";
 import { leaseView } from "./readLease";
 import { keyProofView, keySecretView } from "./keySecretView";
 import { tokenInFile } from "./readServers";
-import { endpointsView, podWebhooks, serviceView } from "./readNetwork";
+import { endpointsView, podWebhooks, serviceView, type EndpointsView } from "./readNetwork";
 import { budgetView } from "../../cluster/budget";
 import { ciliumPolicyView, networkPolicyView } from "./readPolicies";
 import { storePlace, volumeUsers } from "./readDataVolume";
@@ -98,10 +98,7 @@ export function readNamespaced(reader: Reader) {
       keySecretView(object, reader.config, tokenInFile(reader.config)),
     ),
     services: then(list("the Services", `${core}/services`), (items) => items.map(serviceView)),
-    activeEndpoints: then(
-      list("the EndpointSlices", `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`),
-      (items) => endpointsView(items, `${release}-active`),
-    ),
+    activeEndpoints: readActiveEndpoints(reader),
     budgets: podLabels.then((labels) =>
       then(
         list("the PodDisruptionBudgets", `/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets`),
@@ -162,6 +159,15 @@ export function readNamespaced(reader: Reader) {
     return object === undefined || path === undefined ? undefined : storePlace(object, path);
   });
   return { parts: { ...parts, storePlace: place }, pods, set, releaseObject, secretObject, configMap };
+}
+
+/** The pods behind the Service that leads to the active node. */
+export function readActiveEndpoints(reader: Reader): Promise<Observed<EndpointsView>> {
+  const { namespace, release } = reader.config;
+  const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
+  return reader.read("the EndpointSlices", async (kube) =>
+    endpointsView(await kube.list<KubeObject>(path), `${release}-active`),
+  );
 }
 
 async function serverLabels(

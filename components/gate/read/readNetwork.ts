@@ -20,15 +20,19 @@ export function serviceView(object: unknown): ServiceView {
 /** Pods behind a Service, by its EndpointSlices. */
 export interface EndpointsView {
   readonly service: string;
+  /** False if the Service has no EndpointSlice. Kubernetes keeps an empty one for a Service that selects no pod. */
+  readonly exists: boolean;
   readonly pods: readonly string[];
 }
 
 export function endpointsView(slices: readonly unknown[], service: string): EndpointsView {
-  const pods = slices
-    .filter((slice) => labelsAt(slice, "metadata", "labels")["kubernetes.io/service-name"] === service)
+  const own = slices.filter(
+    (slice) => labelsAt(slice, "metadata", "labels")["kubernetes.io/service-name"] === service,
+  );
+  const pods = own
     .flatMap((slice) => listAt(slice, "endpoints"))
     .map((endpoint) => textAt(endpoint, "targetRef", "name") ?? textsAt(endpoint, "addresses")[0] ?? "?");
-  return { service, pods: [...new Set(pods)].sort() };
+  return { service, exists: own.length > 0, pods: [...new Set(pods)].sort() };
 }
 
 /** A webhook that can change or refuse a pod. */

@@ -51,11 +51,11 @@ export const TOKEN_PATHS: Readonly<Record<string, readonly string[]>> = {
 /** Only with root rights: step harden-shares makes a token for whoever checks a key share. */
 export const SHARES_PATH = "sys/policies/acl/check-key-share";
 
-export async function nodeStatus(bao: OpenBao, timeoutMs: number): Promise<NodeStatus> {
+export async function nodeStatus(bao: OpenBao): Promise<NodeStatus> {
   const [seal, health, leader] = await Promise.all([
     sealStatus(bao),
-    bao.request("GET", "/v1/sys/health", { timeoutMs }),
-    bao.request("GET", "/v1/sys/leader", { timeoutMs }),
+    bao.request("GET", "/v1/sys/health"),
+    bao.request("GET", "/v1/sys/leader"),
   ]);
   return {
     seal: cut(seal),
@@ -95,7 +95,9 @@ export async function tokenView(
 async function ttlOf(bao: OpenBao, token: string, timeoutMs: number): Promise<Observed<number>> {
   const { status, body } = await bao.request("GET", "/v1/auth/token/lookup-self", { token, timeoutMs });
   const ttl = numberAt(body, "data", "ttl");
-  return status === 200 && ttl !== undefined ? known(ttl) : notKnown(`lookup-self answered HTTP ${status}`);
+  return status === 200 && ttl !== undefined
+    ? known(ttl)
+    : notKnown(`lookup-self answered HTTP ${status}`, status === 403 ? "forbidden" : "other");
 }
 
 async function capabilitiesOf(bao: OpenBao, token: string, timeoutMs: number) {

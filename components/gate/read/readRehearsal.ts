@@ -92,7 +92,7 @@ async function outputsOf(stack: string): Promise<Outputs> {
 function oldLayoutHint(stack: string): string {
   if (!stack.includes("/")) return "";
   const name = stack.split("/").at(-1);
-  return `. If the backend is self-managed and older than Pulumi 3.61, the stack's name is "${name}" alone: set that, or run pulumi state upgrade`;
+  return `. If the backend is self-managed and older than Pulumi 3.61, the stack's name is "${name}" alone: set that, or upgrade the backend's state`;
 }
 
 /** True for NAME, or ORG/PROJECT/NAME, of the running stack. */

@@ -30,6 +30,7 @@ import { appliedByHelm } from "../../release/helm/appliedByHelm";
 import { objectsOf } from "../../release/helm/manifestDrift";
 import { manifestParts } from "../../release/helm/manifestParts";
 import { kustomizationPath } from "../../release/pause/pauseRecord";
+import { remedyOf } from "../../config/remedy";
 
 const MAX_OWNERS = 6;
 /**
@@ -140,7 +141,7 @@ async function readGit(reader: Reader, live: LiveServer): Promise<Observed<Check
       if (error instanceof LandRefusal) return error;
       throw error;
     });
-    const refused = seen instanceof LandRefusal ? seen.message : undefined;
+    const refused = seen instanceof LandRefusal ? { why: seen.message, remedy: remedyOf(seen) } : undefined;
     const policies = seen instanceof LandRefusal ? [] : seen;
     const view = await readCheckout(git, about, policies, live, reader.timeoutMs);
     return { ...view, ...(refused !== undefined && { refused }) };

@@ -1,13 +1,24 @@
+import { setTimeout as delay } from "node:timers/promises";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { leasingMounts } from "../../openbao/hardenNeeds";
 import { ifThere, NoKey, rootTokenOf } from "../../openbao/keys/keySecret";
 import { dataPath } from "../../config/dataPath";
 import { readTokenFile } from "../../openbao/keys/tokenFile";
 import type { OpenBao } from "../../openbao/openBaoClient";
+import { silenceOf, type Silence } from "../../openbao/silence";
+import { patientOpenBao, RETRY_PAUSE_MS } from "./patientOpenBao";
 import { known, notKnown, observe, valueOr, type Observed } from "./observed";
 import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
 import type { PodView } from "../../cluster/readWorkload";
 import type { Reader } from "./reader";
+
+/** What one server says about itself, or why it said nothing. `silence` is absent if its pod does not run. */
+export type ServerAnswer =
+  | { readonly known: true; readonly value: NodeStatus }
+  | { readonly known: false; readonly why: string; readonly silence?: Silence };
+
+/** By pod name. */
+export type ServerAnswers = Readonly<Record<string, ServerAnswer>>;
 
 /** Asks every running pod by name, never through a Service (I3); the token stays in memory. */
 export function readServers(
@@ -20,28 +31,70 @@ export function readServers(
   const active = activeWithToken(reader, servers, secretObject, openBao);
   const ask = async <T>(what: string, read: (bao: OpenBao, token: string) => Promise<T>) => {
     const seen = await active;
-    return seen.known ? observe(what, reader.timeoutMs, () => read(seen.value.bao, seen.value.token)) : seen;
+    if (!seen.known) return seen;
+    // The margin lets the reads inside run out of time first, each with its own reason.
+    const bao = patientOpenBao(seen.value.bao, reader);
+    return observe(what, reader.timeoutMs + RETRY_PAUSE_MS, () => read(bao, seen.value.token));
   };
   const { harden } = reader.config;
   const mindsLeases = harden?.rootToken !== undefined && harden.rootLeases === undefined;
   return {
     servers,
     token: ask("what the token shows", (bao, token) =>
-      tokenView(bao, token, Math.floor(reader.timeoutMs / 2), dataPath(reader.config).finalSnapshot),
+      tokenView(bao, token, reader.timeoutMs, dataPath(reader.config).finalSnapshot),
     ),
     leasingMounts: mindsLeases ? ask("the leases", leasingMounts) : Promise.resolve(known(undefined)),
   };
 }
 
-export async function readEach(reader: Reader, pods: readonly PodView[], openBao: (pod: string) => OpenBao) {
-  const entries = pods.map(async (pod) => {
-    const status =
-      pod.phase === "Running" && !pod.terminating
-        ? await observe(pod.name, reader.timeoutMs, () => nodeStatus(openBao(pod.name), reader.timeoutMs))
-        : notKnown(`pod ${pod.name} is not running (${pod.terminating ? "terminating" : pod.phase})`);
-    return [pod.name, status] as const;
-  });
-  return Object.fromEntries(await Promise.all(entries)) as Record<string, Observed<NodeStatus>>;
+/** Asks each pod for its status, and asks again while the servers elect a leader. */
+export async function readEach(
+  reader: Reader,
+  pods: readonly PodView[],
+  openBao: (pod: string) => OpenBao,
+): Promise<ServerAnswers> {
+  const end = performance.now() + reader.retryMs;
+  for (;;) {
+    const entries = pods.map(async (pod) => [pod.name, await readOne(reader, pod, openBao)] as const);
+    const answers = Object.fromEntries(await Promise.all(entries));
+    if (!isElecting(Object.values(answers)) || performance.now() + RETRY_PAUSE_MS >= end) return answers;
+    await delay(RETRY_PAUSE_MS);
+  }
+}
+
+/** True if a majority of the servers is unsealed, and none is active. */
+function isElecting(answers: readonly ServerAnswer[]): boolean {
+  const unsealed = answers.flatMap((one) => (one.known && !one.value.seal.sealed ? one.value : []));
+  const standbys = unsealed.filter(({ health }) => health === 429);
+  return standbys.length === unsealed.length && standbys.length > answers.length / 2;
+}
+
+/** A server that Kubernetes does not call ready is expected to refuse connections, so that is retried only briefly. */
+const UNREADY_RETRY_MS = 2_000;
+
+async function readOne(
+  reader: Reader,
+  pod: PodView,
+  openBao: (pod: string) => OpenBao,
+): Promise<ServerAnswer> {
+  if (pod.phase !== "Running" || pod.terminating)
+    return notKnown(`pod ${pod.name} is not running (${pod.terminating ? "terminating" : pod.phase})`);
+  const { timeoutMs } = reader;
+  const retryMs = pod.ready ? reader.retryMs : Math.min(reader.retryMs, UNREADY_RETRY_MS);
+  let silence: Silence = { kind: "timeout" };
+  let isRefused = false;
+  const answer = await observe(pod.name, timeoutMs, () =>
+    nodeStatus(patientOpenBao(openBao(pod.name), { timeoutMs, retryMs })).catch((error: unknown) => {
+      silence = silenceOf(error);
+      // The kubelet wraps these two words in several lines about the pod's network namespace.
+      isRefused = String(error).includes("connection refused");
+      throw error;
+    }),
+  );
+  if (answer.known) return answer;
+  if (silence.kind === "timeout")
+    return { known: false, why: `no answer within ${Math.ceil(timeoutMs / 1000)} s`, silence };
+  return { known: false, why: isRefused ? "connection refused" : answer.why, silence };
 }
 
 /** The token of the config's file, in memory, or why there is none; undefined where the config names no file. */
@@ -59,7 +112,7 @@ export function tokenInFile({
 
 async function activeWithToken(
   reader: Reader,
-  servers: Promise<Record<string, Observed<NodeStatus>>>,
+  servers: Promise<ServerAnswers>,
   secretObject: Promise<Observed<KubeObject | undefined>>,
   openBao: (pod: string) => OpenBao,
 ): Promise<Observed<{ readonly bao: OpenBao; readonly token: string }>> {

@@ -6,6 +6,8 @@ import type { Observed } from "./observed";
 export interface Reader {
   readonly config: MigrationConfig;
   readonly timeoutMs: number;
+  /** How long a read is repeated while a server refuses the connection, or while an election is under way. */
+  readonly retryMs: number;
   /** @param boundMs of a group that is known to take longer. @default timeoutMs */
   read<T>(what: string, read: (kube: KubeClient) => Promise<T>, boundMs?: number): Promise<Observed<T>>;
 }

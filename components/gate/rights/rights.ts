@@ -28,8 +28,14 @@ export const RIGHTS: readonly Right[] = [
   ...rights("land", "get", "poddisruptionbudgets", "policy"),
 ];
 
-/** By these a step says why a pod does not come. The gate does not ask for them: a step that lacks one names it. */
-export const DIAGNOSIS_RIGHTS: readonly Right[] = rights("network", "list", "events");
+/**
+ * With these the diagnosis says why a pod does not start, and which version ran before an update. The gate does not require
+ * them: without them the diagnosis is less exact.
+ */
+export const DIAGNOSIS_RIGHTS: readonly Right[] = [
+  ...rights("network", "list", "events"),
+  ...rights("network", "list", "controllerrevisions", "apps"),
+];
 
 /** The way back uses what the cutover uses. */
 export const ROLLBACK_ASKS: Stage = "cutover";

@@ -53,6 +53,12 @@ function overruling(server: unknown): string[] {
   });
 }
 
+/** True if the server's container is started with a config file beside the chart's. This reads no Secret. */
+export function hasFurtherConfig(statefulSet: unknown): boolean {
+  const containers = listAt(statefulSet, "spec", "template", "spec", "containers");
+  return configPaths(serverContainer(containers)).length > 0;
+}
+
 function configPaths(server: unknown): string[] {
   const words = [...textsAt(server, "command"), ...textsAt(server, "args")].join(" ");
   return [...words.matchAll(FLAG)]

@@ -5,6 +5,7 @@ import { keyName } from "./hclLiteral";
 import { ServerConfigError } from "./hclTokens";
 import { isSameConfig } from "./sameConfig";
 import { holdsCredential } from "./targetValues";
+import { docsPath } from "../../config/commands";
 
 /** One `seal "TYPE" {...}` block, as text of its own. */
 export interface SealStanza {
@@ -55,7 +56,7 @@ export function sealStanza(text: string): SealStanza {
 /** Why this version of OpenBao cannot load a seal that comes as a plugin; undefined if it can. */
 export function pluginSealProblem(version: string): string | undefined {
   return /^v?2\.[0-5]\./.test(version)
-    ? `harden.seal.stanza has a seal that comes as a plugin, which needs OpenBao 2.6; the servers run ${version}. Upgrade first, as docs/day-after.md says`
+    ? `harden.seal.stanza has a seal that comes as a plugin, which needs OpenBao 2.6; the servers run ${version}. Upgrade first, as ${docsPath("day-after.md")} describes`
     : undefined;
 }
 
@@ -112,6 +113,6 @@ function hclOf(config: ServerConfig): string {
   const parsed = parsedConfig(config);
   if (typeof parsed === "string") return parsed;
   throw new ServerConfigError(
-    "the server config is JSON or a map, into which this program puts no seal. Put it there by hand, apply the chart, then run again",
+    "the server config is JSON or a map, into which this program puts no seal. Put it there by hand, and apply the chart",
   );
 }

@@ -1,6 +1,7 @@
 import { configBlocks, field, isMap, topLevel, type ConfigBlock, type ServerConfig } from "./configBlocks";
 import { Templated } from "./hclLiteral";
 import { ServerConfigError } from "./hclTokens";
+import { docsPath } from "../../config/commands";
 
 /** The server's own default (command/server.go). */
 const DEFAULT_SECONDS = 30;
@@ -73,7 +74,7 @@ export function fileStorageBlock(config: ServerConfig): ConfigBlock {
   if (labels[0]!.toLowerCase() !== "file") {
     throw refusal(
       `its storage (${where}) is of type ${JSON.stringify(labels[0])}, and only "file" can be turned into Raft`,
-      "For a server that is on Raft already, choose another openbao-migration:carry (docs/data-paths.md)",
+      `For a server that is on Raft already, choose another openbao-migration:carry (${docsPath("data-paths.md")})`,
     );
   }
   if (body?.templated === true) {

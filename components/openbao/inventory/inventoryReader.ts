@@ -1,6 +1,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { encodePath, OpenBaoUnreachable, type OpenBao, type OpenBaoReply } from "../openBaoClient";
 import { at, isMap } from "../../cluster/fields";
+import { docsPath, bao as baoCommand } from "../../config/commands";
+import { withRemedy } from "../../config/remedy";
 
 const ATTEMPTS = 4;
 /**
@@ -123,12 +125,12 @@ export class InventoryReader {
     const what = `${this.bao.where}: ${method} ${placeOf(path)}`;
     if (status === 401 || status === 403) {
       throw new TokenRefused(
-        `${what} answered ${status}, expected to be allowed; the inventory needs a token that may read and list everything, such as a root token. A narrower rule in any policy of the token wins over "*": make one by the commands in docs/openbao-policy.hcl`,
+        `${what} answered ${status}, expected to be allowed; the inventory needs a token that may read and list everything, such as a root token. A narrower rule in any policy of the token wins over "*": make one by the commands in ${docsPath("openbao-policy.hcl")}`,
       );
     }
     if ([307, 429, 472, 473, 503].includes(status) || knowsNoLeader(reply)) {
       throw new NotActive(
-        `${what} answered ${status}, expected the unsealed active node; where it is sealed, unseal it, then run again`,
+        `${what} answered ${status}, expected the unsealed active node; where it is sealed, unseal it`,
       );
     }
     if (status >= 500 && ++this.serverErrors > MAX_SERVER_ERRORS) {
@@ -145,12 +147,21 @@ export function refuseClosed({ status, body }: OpenBaoReply, namespace: string):
   if (status !== 503 || namespace === "") return;
   const said = JSON.stringify(body ?? null);
   if (said.includes("locked by an administrator"))
-    throw new Error(
-      `namespace "${namespace}" is locked, so its content cannot be read or compared. Unlock it (bao namespace unlock ${namespace}), then run again`,
+    throw withRemedy(
+      new Error(
+        `namespace "${namespace}" is locked, so its content cannot be read or compared until you unlock it`,
+      ),
+      [baoCommand("namespace", "unlock", namespace)],
     );
   if (said.includes("namespace is sealed"))
-    throw new Error(
-      `namespace "${namespace}" is sealed, so its content cannot be read or compared. It has a seal of its own, and each restart of OpenBao seals it. Unseal it (bao namespace unseal ${namespace}), then run again; where a trial on a copy says this, the move cannot take such a namespace along`,
+    throw withRemedy(
+      new Error(
+        `namespace "${namespace}" is sealed, so its content cannot be read or compared. It has a seal of its own, and each restart of OpenBao seals it`,
+      ),
+      [
+        "If the trial on a copy reports this, the move cannot include such a namespace. Otherwise unseal it:",
+        baoCommand("namespace", "unseal", namespace),
+      ],
     );
 }
 

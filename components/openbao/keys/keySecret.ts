@@ -207,7 +207,7 @@ function problemOfKey(value: string): string | undefined {
   if (value === "") return "is empty";
   if (value === PLACEHOLDER) return `is still the placeholder ${PLACEHOLDER}`;
   const isPlain = /^[\x21-\x7e]+$/.test(value);
-  return isPlain ? undefined : "is neither one value nor all that one `bao operator init` has printed";
+  return isPlain ? undefined : "is neither one value nor the whole output of one initialisation";
 }
 
 /** What the one init call gave. Held in memory; written only by who asked for it. */

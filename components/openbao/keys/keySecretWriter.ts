@@ -13,6 +13,8 @@ import { isTransient, KubeError, type KubeClient } from "../../cluster/kubeClien
 import type { KubeObject } from "../../cluster/kubeObject";
 import { secretsPath } from "../../cluster/paths";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
+import { kubectl, pipe, type Command } from "../../config/commands";
+import { withRemedy } from "../../config/remedy";
 
 /** Tells every Kustomization to leave the key Secret alone: Git has the keys of the store before (platform#1979). */
 const NOT_BY_FLUX = { "kustomize.toolkit.fluxcd.io/reconcile": "disabled" };
@@ -67,8 +69,14 @@ export async function keepCopy(
   if (!(await isCopied(kube, namespace, ref, copy))) {
     // The printed command overwrites the present keys, which may be the only ones of another store: copy them first.
     const besides = name === undefined ? undefined : await keepCopy(kube, namespace, ref);
-    throw new SinkTaken(
-      `Secret "${copy}" exists and has other keys than "${ref.name}", whose keys are now also in "${besides?.name}". If somebody has overwritten "${ref.name}" since the old store was set aside, put its keys back: ${putBack(namespace, ref, copy)}. If the copy is from an earlier migration, save it elsewhere and delete it. Then run again`,
+    throw withRemedy(
+      new SinkTaken(
+        `Secret "${copy}" exists and has other keys than "${ref.name}", whose keys are now also in "${besides?.name}"`,
+      ),
+      [
+        `If the copy is from an earlier migration, save it elsewhere and delete it. If somebody has overwritten "${ref.name}" since the old store was set aside, put its keys back:`,
+        putBack(ref, copy),
+      ],
     );
   }
   return { name: copy, resourceVersion: held.metadata?.resourceVersion };
@@ -115,9 +123,11 @@ export async function putCopyBack(
 }
 
 /** The command that puts copied keys back; they are in no argument. */
-export function putBack(namespace: string, ref: KeySecretRef, copy: string): string {
-  const kubectl = `kubectl -n ${namespace}`;
-  return `${kubectl} get secret ${copy} -o jsonpath='data: {.data}' | ${kubectl} patch secret ${ref.name} --type merge --patch-file /dev/stdin`;
+export function putBack(ref: KeySecretRef, copy: string): Command {
+  return pipe(
+    kubectl(["get", "secret", copy, "-o", "jsonpath=data: {.data}"]),
+    kubectl(["patch", "secret", ref.name, "--type", "merge", "--patch-file", "/dev/stdin"]),
+  );
 }
 
 /** Names of all keys of the Secret that are OpenBao's. */
@@ -223,11 +233,11 @@ async function writeForSure(
   const create = () => kube.create(secretsPath(namespace), beside);
   if (!(await written(create, () => holds(kube, namespace, name, ref, keys), seconds))) {
     throw new SinkTaken(
-      `the new keys are lost, because neither Secret "${ref.name}" nor another one could be written after the init. Run again: the program sets that empty store aside and makes a new one`,
+      `the new keys are lost, because neither Secret "${ref.name}" nor another one could be written after the init. The next run sets that empty store aside, and creates a new one`,
     );
   }
   throw new KeptBeside(
-    `the new keys could not be written into Secret "${ref.name}". They are in Secret "${name}": copy them into "${ref.name}", then run again`,
+    `the new keys could not be written into Secret "${ref.name}". They are in Secret "${name}": copy them into "${ref.name}"`,
   );
 }
 

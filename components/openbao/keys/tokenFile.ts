@@ -18,7 +18,9 @@ export function readTokenFile(file: string): string {
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     const why = code === "ENOENT" ? "does not exist" : `cannot be read (${code ?? "unknown error"})`;
-    throw new NoKey(`the token file "${path}" ${why}. Log in with \`bao login\`, or correct tokenFile`);
+    throw new NoKey(
+      `the token file "${path}" ${why}. Log in to OpenBao, which writes that file, or correct tokenFile`,
+    );
   }
   const token = tokenInText(text);
   if (token.fault !== undefined) throw new NoKey(`the token file "${path}" ${token.fault}`);

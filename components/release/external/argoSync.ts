@@ -2,7 +2,7 @@ import { at, listAt, textAt } from "../../cluster/fields";
 import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { Refused, type StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import {
   applicationPath,
   applicationsOf,
@@ -75,7 +75,7 @@ export async function untilSynced(ctx: StepContext): Promise<void> {
     await ctx.kube.mergePatch(path, {
       metadata: { annotations: { "argocd.argoproj.io/refresh": "normal" } },
     });
-    const what = `${applicationWords(application)} to find the server as Git has it (argocd app diff shows what differs; put the values there that stage cutover showed)`;
+    const what = `${applicationWords(application)} to report the server's objects as synced`;
     await until(what, podTimeoutSeconds, async () => {
       const seen = await ctx.kube.get<KubeObject>(path);
       const isAsked = seen.metadata?.annotations?.["argocd.argoproj.io/refresh"] !== undefined;
@@ -85,7 +85,11 @@ export async function untilSynced(ctx: StepContext): Promise<void> {
         .filter((name) => names.includes(name));
       if (!isAsked && others.length === 0) return { value: true };
       return { seen: isAsked ? "not looked yet" : `${others.join(", ")} OutOfSync` };
-    });
+    }).catch(
+      adviseOnTimeout(
+        "Open the diff of that Application in Argo CD to see what differs. Git has to contain the values that stage cutover showed.",
+      ),
+    );
   }
 }
 
@@ -114,8 +118,9 @@ async function refusePutBack(ctx: StepContext, application: KubeObject): Promise
   }
   throw new Refused(
     `${owner.name} switches the automatic sync of ${name} on again, and Argo CD would start the server while its data is moved. ` +
-      `The server keeps running. So that it leaves that alone, ${owner.remedy}. Then run pulumi up again`,
+      "The server keeps running",
     "F53",
+    `To prevent that, ${owner.remedy}.`,
   );
 }
 

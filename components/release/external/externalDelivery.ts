@@ -19,10 +19,11 @@ export const externalDelivery: Delivery = {
 
   async obstacle(ctx) {
     const busy = await resumedSync(ctx);
-    return (
-      busy &&
-      `somebody switched the automatic sync of ${busy} on again, which would start the server while its data is moved. Switch it off, then run pulumi up again`
-    );
+    if (busy === undefined) return undefined;
+    return {
+      why: `somebody switched the automatic sync of ${busy} on again, which would start the server while its data is moved`,
+      remedy: "Switch the automatic sync off.",
+    };
   },
 
   prove: () => Promise.resolve(),

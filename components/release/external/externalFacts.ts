@@ -1,6 +1,6 @@
 import { KubeError } from "../../cluster/kubeClient";
 import { rights } from "../../cluster/right";
-import type { DeliveryFacts } from "../deliveryFacts";
+import { appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { heldPath } from "../helm/heldRelease";
 import { TOOL_READS } from "../helm/helmRights";
 import { liveRelease } from "./liveRelease";
@@ -9,6 +9,7 @@ import { liveRelease } from "./liveRelease";
 export const externalFacts: DeliveryFacts = {
   who: "another tool",
   kind: "server",
+  applyValues: "Apply the values with the tool that deploys the chart.",
   rehearsedAs: ", delivered by another tool",
   hasHelmRelease: false,
   runsHelm: false,
@@ -38,13 +39,9 @@ export const externalFacts: DeliveryFacts = {
   isApplied: () => true,
 
   fits({ flux, tool, helm }) {
-    if (flux !== undefined)
-      return {
-        fits: false,
-        found: `HelmRelease ${flux} installs the server: set openbao-migration:delivery to flux`,
-      };
+    if (flux !== undefined) return appliedByFlux(flux);
     return { fits: true, found: tool ?? (helm && `Helm, ${helm}`) ?? "no known tool" };
   },
 
-  reapply: () => "apply the chart once more with your tool",
+  reapply: () => "Apply the chart once more with your tool.",
 };

@@ -6,7 +6,10 @@ import { statefulSetsPath } from "../../cluster/paths";
 import { haRaftConfig, holdsCredential } from "../../openbao/config/targetValues";
 import type { StepContext } from "../../run/step";
 import { LAYER_KEY, layerOf, layerPath, LAYERS } from "../helm/heldRelease";
+import { disown } from "../pause/pauseSecret";
 import { seenTool } from "./seenTool";
+import { snippetOf, type Remedy } from "../../config/remedy";
+import { kubectl } from "../../config/commands";
 
 /** Where a tool takes values from, by its name in `seenTool`. */
 const PLACES: readonly (readonly [tool: RegExp, place: string])[] = [
@@ -38,16 +41,21 @@ export async function showValues(
   const set = await ctx.kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
   const tool = (await seenTool(ctx.kube, ctx.input, set)) ?? "your own tool";
   const place = PLACES.find(([name]) => name.test(tool))?.[1] ?? ANYWHERE;
+  // The user's tool may apply on the server side, and would then conflict with the replica count that a step has set.
+  await disown(ctx);
   const verb = change === "set" ? "Set these" : "Take these out again, so that all is as before the move,";
-  ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:\n\n${textOf(ctx, values)}`);
+  ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:`, shownValues(values));
   // Who reads the journal sees since when a step waits for people.
   const observed: EveryStep = { asked: change };
   await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
 }
 
-function textOf({ input }: StepContext, values: object): string {
+function shownValues(values: object): Remedy {
   const config = haRaftConfig(values);
-  if (config === undefined || !holdsCredential(config)) return stringify(values);
+  if (config === undefined || !holdsCredential(config)) return [snippetOf(stringify(values))];
   const key = LAYER_KEY.replace(".", "\\.");
-  return `(not shown, since they hold a credential; this prints them)\nkubectl -n ${input.namespace} get configmap ${LAYERS.raft} -o jsonpath='{.data.${key}}'`;
+  return [
+    "The values contain a credential, so they are not shown here. This command prints them:",
+    kubectl(["get", "configmap", LAYERS.raft, "-o", `jsonpath={.data.${key}}`]),
+  ];
 }

@@ -1,11 +1,13 @@
 import { retryTransient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { Refused, type StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import { requestNow } from "./fluxPause";
-import { APPLYING_ANNOTATION, condition, helmReleaseOf, type HelmRelease } from "../helmRelease";
+import { APPLYING_ANNOTATION, condition, type HelmRelease } from "../helmRelease";
 import { releasePlace } from "./fluxFacts";
 import { releasePath } from "../releaseReader";
+import { whatFluxWaitsFor, describeRelease } from "./fluxCommands";
+import { rollback } from "../../config/commands";
 
 /** So long may Flux try again an upgrade that failed before Helm had stored it, such as one that a schema refuses. */
 const RETRY_MS = 30_000;
@@ -24,7 +26,7 @@ export async function applyOnce(
   const generation = asked.metadata?.generation ?? 0;
   ctx.log("waiting for Flux to upgrade the release");
   const wait = {
-    what: "Flux to upgrade the release (flux get helmreleases -A and flux get sources all -A say what it waits for)",
+    what: "Flux to upgrade the release",
     timeoutSeconds: ctx.input.podTimeoutSeconds,
   };
   const bound = Date.now() + wait.timeoutSeconds * 1000;
@@ -43,7 +45,7 @@ export async function applyOnce(
       }
       const lack = await missing();
       return lack === undefined ? { value: true } : { seen: lack };
-    });
+    }).catch(adviseOnTimeout(whatFluxWaitsFor(ctx.input)));
   } finally {
     await retryTransient(() => closeAgain(ctx));
   }
@@ -51,13 +53,12 @@ export async function applyOnce(
 
 /** Flux's own message is left out: Helm may quote a value in it. */
 function failure({ input }: StepContext, release: HelmRelease | undefined): Refused {
-  const { namespace, name } = helmReleaseOf(input);
-  return new Refused(
-    `Flux could not upgrade the release: ${condition(release, "Ready")?.reason}. ` +
-      `kubectl -n ${namespace} describe helmrelease ${name} says why. Correct it and run pulumi up again, ` +
-      `or go back with openbao-migration:rollback true`,
-    "F54",
-  );
+  const mayRollBack = input.path.fromFileStorage && !input.step.startsWith("rollback-");
+  return new Refused(`Flux could not upgrade the release: ${condition(release, "Ready")?.reason}`, "F54", [
+    "Fix the cause, which this command shows:",
+    describeRelease(input),
+    ...(mayRollBack ? ["To roll back instead, keeping every write:", rollback("keep-writes")] : []),
+  ]);
 }
 
 /**

@@ -5,7 +5,6 @@ import { Refused, type StepContext } from "../../run/step";
 import {
   APPLYING_ANNOTATION,
   condition,
-  helmReleaseOf,
   type HelmRelease,
   PAUSED_ANNOTATION,
   UPGRADE_ANNOTATION,
@@ -18,6 +17,8 @@ import { resumeFromGit } from "./fluxResume";
 import { fluxFacts, releasePlace } from "./fluxFacts";
 import { ownValues } from "./ownChart";
 import { releasePath } from "../releaseReader";
+import { adviseOnTimeout } from "../../run/until";
+import { describeRelease } from "./fluxCommands";
 
 /** Flux's helm-controller applies the HelmRelease, which is suspended for the window. */
 export const fluxDelivery: Delivery = {
@@ -62,21 +63,24 @@ export const fluxDelivery: Delivery = {
  */
 async function waitSettled(ctx: StepContext): Promise<void> {
   const { kube, input } = ctx;
-  const { namespace, name } = helmReleaseOf(input);
   const { metadata } = await kube.get<HelmRelease>(releasePath(input));
   const isSeen = ({ status }: HelmRelease) =>
     (status?.observedGeneration ?? 0) >= (metadata?.generation ?? 0);
   const isReady = (release: HelmRelease) => condition(release, "Ready")?.status === "True";
   const isStuck = (release: HelmRelease) => condition(release, "Ready")?.reason === "UpgradeFailed";
   const waitFor = (done: (release: HelmRelease) => boolean) =>
-    kube.waitFor<HelmRelease>(
-      ...releasePlace(input),
-      (release) => release !== undefined && isSeen(release) && done(release),
-      {
-        what: `Flux to reconcile the resumed HelmRelease (flux get helmrelease ${name} -n ${namespace} says why it is not ready)`,
-        timeoutSeconds: input.podTimeoutSeconds,
-      },
-    );
+    kube
+      .waitFor<HelmRelease>(
+        ...releasePlace(input),
+        (release) => release !== undefined && isSeen(release) && done(release),
+        {
+          what: "Flux to reconcile the resumed HelmRelease",
+          timeoutSeconds: input.podTimeoutSeconds,
+        },
+      )
+      .catch(
+        adviseOnTimeout(["This command shows why the HelmRelease is not ready:", describeRelease(input)]),
+      );
   const first = await waitFor((release) => isReady(release) || isStuck(release));
   if (first === undefined || isReady(first)) return;
   ctx.log("Flux still calls the release failed: asking for one more upgrade with the values as they are");
@@ -103,6 +107,5 @@ async function pauseRelease(ctx: StepContext, release: HelmRelease): Promise<voi
   });
   const leftOn = remediationLeftOn(paused);
   if (leftOn === undefined) return;
-  const fix = EXEMPT_RELEASE.charAt(0).toUpperCase() + EXEMPT_RELEASE.slice(1);
-  throw new Refused(`${leftOn}. ${fix}, then run pulumi up again`, "F54");
+  throw new Refused(leftOn, "F54", EXEMPT_RELEASE);
 }

@@ -1,4 +1,5 @@
 import { rights } from "../../cluster/right";
+import { removeConfig, setConfig, kubectl } from "../../config/commands";
 import { appliedBy, type DeliveryFacts } from "../deliveryFacts";
 import type { KubeClient } from "../../cluster/kubeClient";
 import { helmReleaseOf, type HelmRelease, type ReleaseName } from "../helmRelease";
@@ -25,6 +26,7 @@ async function seen(kube: KubeClient, name: ReleaseName, found: HelmRelease): Pr
 export const fluxFacts: DeliveryFacts = {
   who: "Flux",
   kind: "HelmRelease",
+  applyValues: "Let Flux apply the changed values of the HelmRelease.",
   rehearsedAs: "",
   hasHelmRelease: true,
   runsHelm: false,
@@ -49,7 +51,7 @@ export const fluxFacts: DeliveryFacts = {
       "makes Git say the same, so that Flux changes nothing when it runs again.",
     ],
     merge: (branch) => [
-      `Merge branch \`${branch}\`, then run \`pulumi up\` again. It waits until Flux has the merge, and resumes Flux. Until`,
+      `Merge branch \`${branch}\`, then repeat stage \`land\`. It waits until Flux has the merge, and resumes Flux. Until`,
       "then Git still asks for the old file storage, so Flux stays paused.",
     ],
   },
@@ -67,20 +69,33 @@ export const fluxFacts: DeliveryFacts = {
     const { namespace, name } = helmReleaseOf(of);
     const ours = `${namespace}/${name}`;
     if (flux !== undefined && flux !== ours)
-      return { fits: false, found: `HelmRelease ${flux} installs the server, and not ${ours}` };
+      return {
+        fits: false,
+        found: `HelmRelease ${flux} installs the server, and not ${ours}`,
+        remedy: [
+          "Remove the config key helmRelease, so that the program finds the HelmRelease by itself. Do not move, rename or delete the HelmRelease: Flux would uninstall the server.",
+          removeConfig("helmRelease"),
+        ],
+      };
     if (flux !== undefined) return { fits: true, found: `HelmRelease ${flux}` };
     if (tool !== undefined) return appliedBy(tool);
     return helm === undefined
       ? { fits: undefined, found: "there is neither a HelmRelease nor a Helm release of this name" }
       : {
           fits: false,
-          found: `there is no HelmRelease, but a Helm release (${helm}): set openbao-migration:delivery to helm`,
-          remedy: "pulumi config set openbao-migration:delivery helm",
+          found: `Helm itself installed the release (${helm}), and the config names another delivery`,
+          remedy: ["Set the delivery to helm:", setConfig({ delivery: "helm" })],
         };
   },
 
   reapply: (of) => {
     const { namespace, name } = helmReleaseOf(of);
-    return `flux reconcile helmrelease ${name} -n ${namespace} --force`;
+    // Flux upgrades an unchanged release when both annotations get the same new value.
+    const now = new Date().toISOString();
+    const annotations = ["requestedAt", "forceAt"].map((key) => `reconcile.fluxcd.io/${key}=${now}`);
+    return [
+      "Have Flux apply the release once more:",
+      kubectl(["annotate", "--overwrite", "helmrelease", name, ...annotations], { namespace }),
+    ];
   },
 };

@@ -14,8 +14,8 @@ export const PAUSED_SPEC = { suspend: true, upgrade: UPGRADE_WHILE_PAUSED };
  * The way out where a policy demands remediation. The label of another policy may bring the HelmRelease under this one.
  */
 export const EXEMPT_RELEASE =
-  "until stage land has ended, exempt the HelmRelease from each policy that sets or requires spec.upgrade.remediation " +
-  "(in Kyverno: exclude in the rule, or a PolicyException)";
+  "Until stage land has ended, exempt the HelmRelease from each policy that sets or requires spec.upgrade.remediation " +
+  "(in Kyverno: exclude in the rule, or a PolicyException).";
 
 /** Flux's "reconcile now": any new value. */
 export function requestNow(): Record<string, string> {

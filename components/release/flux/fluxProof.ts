@@ -1,22 +1,28 @@
 import { KubeError } from "../../cluster/kubeClient";
-import { Refused, type StepContext } from "../../run/step";
+import { Refused, type StepContext, type Obstacle } from "../../run/step";
 import { fluxNeeds, missingNeeds } from "./fluxNeeds";
 import { requestNow } from "./fluxPause";
 import { condition, helmReleaseOf, type HelmRelease } from "../helmRelease";
 import { releasePlace } from "./fluxFacts";
 import { releasePath } from "../releaseReader";
+import { whatFluxWaitsFor } from "./fluxCommands";
 
 /** Flux has come as far as Helm, whose own failures are another matter (check release-settled). */
 const BY_HELM = /^(Install|Upgrade|Test|Rollback|Uninstall)/;
 /** Their messages name objects; others may quote a value. */
 const NAMES_OBJECTS = /^(DependencyNotReady|SourceNotReady|ArtifactFailed|AccessDenied)$/;
+const STILL_RUNNING = "The server still runs. If it were stopped now, it would stay down until this is fixed";
 
 /** What Flux waits for before it can upgrade the HelmRelease, in words; undefined when nothing that is seen is missing. */
-export async function fluxObstacle({ kube, input }: StepContext): Promise<string | undefined> {
+export async function fluxObstacle({ kube, input }: StepContext): Promise<Obstacle | undefined> {
   const release = await kube.get<HelmRelease>(releasePath(input));
   const { namespace } = helmReleaseOf(input);
   const missing = missingNeeds(await fluxNeeds(kube, release, namespace));
-  return missing && `Flux would not upgrade the HelmRelease now: ${missing}. ${howToFix(namespace)}`;
+  if (missing === undefined) return undefined;
+  return {
+    why: `Flux would not upgrade the HelmRelease now: ${missing}. ${STILL_RUNNING}`,
+    remedy: whatFluxWaitsFor(input),
+  };
 }
 
 /**
@@ -43,8 +49,11 @@ export async function reconcileOnce(ctx: StepContext): Promise<void> {
     await kube.waitFor<HelmRelease>(...releasePlace(input), isProved, wait);
   } catch (error) {
     if (!(error instanceof KubeError && error.reason === "Timeout")) throw error;
-    const fix = howToFix(helmReleaseOf(input).namespace);
-    throw new Refused(`${stuckWords(seen, wait.timeoutSeconds)}. ${fix}`, "F54");
+    throw new Refused(
+      `${stuckWords(seen, wait.timeoutSeconds)}. ${STILL_RUNNING}`,
+      "F54",
+      whatFluxWaitsFor(input),
+    );
   }
 }
 
@@ -53,11 +62,4 @@ function stuckWords(release: HelmRelease | undefined, seconds: number): string {
   if (status !== "False") return `Flux did not reconcile the HelmRelease within ${seconds} s`;
   const words = NAMES_OBJECTS.test(reason) ? `${reason}, ${message.slice(0, 300)}` : reason;
   return `Flux cannot upgrade the HelmRelease: ${words}`;
-}
-
-function howToFix(namespace: string): string {
-  return (
-    "The server still runs; if it were stopped now, it would stay down until this is mended. " +
-    `Look at flux get helmreleases -n ${namespace}, flux get sources all -A and flux check, mend it, then run pulumi up again`
-  );
 }

@@ -19,6 +19,7 @@ import { APPLYING_ANNOTATION, helmReleaseOf, UPGRADE_ANNOTATION, type HelmReleas
 import { ownChart, ownValues } from "./ownChart";
 import { isAsPaused, ownUpgrade, PAUSED_SPEC, requestNow, restored } from "./fluxPause";
 import { readRelease, releasePath } from "../releaseReader";
+import { kubectl } from "../../config/commands";
 
 /**
  * Gives the HelmRelease and the Kustomization that applies it back. The Kustomization goes first, while the HelmRelease
@@ -54,9 +55,12 @@ async function openRelease(
     const now = JSON.stringify(release.spec?.upgrade ?? null).slice(0, 200);
     throw new Refused(
       `somebody changed spec.upgrade of the HelmRelease while it was paused: it is ${now}, and this program would put back ` +
-        `${original.slice(0, 200)}. Nothing was resumed. Set it as you want it, then type kubectl annotate helmrelease ${name} ` +
-        `-n ${namespace} ${UPGRADE_ANNOTATION}- and run pulumi up again`,
+        `${original.slice(0, 200)}. Nothing was resumed`,
       "F53",
+      [
+        "Set spec.upgrade as you want it. Then remove the saved copy, so that your value stays:",
+        kubectl(["annotate", "helmrelease", name, `${UPGRADE_ANNOTATION}-`], { namespace }),
+      ],
     );
   }
   await ctx.fence.assertHeld();
@@ -110,9 +114,9 @@ async function resumeOwner(
   await pauseAgain(ctx, path, now, release);
   throw new Refused(
     `Git would undo the move: ${differences.slice(0, 10).map(differenceLine).join("; ")}. The server was not touched: the ` +
-      `Kustomization and the HelmRelease are suspended again, with their values as before. Correct these values in Git ` +
-      `(a patch of an overlay may set them, too), then run pulumi up again`,
+      "Kustomization and the HelmRelease are suspended again, with their values as before",
     "F69",
+    "Correct these values in Git. A patch in an overlay may set them, too.",
   );
 }
 

@@ -1,4 +1,5 @@
-import { isMap } from "../../cluster/fields";
+import { isMap, textAt } from "../../cluster/fields";
+import { isRestartMarker } from "../../cluster/restartMarkers";
 
 /** One field that an object of a manifest names, and that is otherwise in the cluster. It holds no value. */
 export interface FieldDifference {
@@ -17,6 +18,8 @@ const LEFT_OUT_WHEN_EMPTY = new Set([
 ]);
 /** Fields with quantities, which the API server rewrites: 1000m becomes 1. */
 const QUANTITIES = new Set(["limits", "requests", "sizeLimit", "divisor"]);
+const METADATA = /^(?:spec\.template\.)?metadata\.(?:annotations|labels)$/;
+const POD_VARIABLES = /^spec\.template\.spec\.(?:containers|initContainers)\[[^\]]+\]\.env$/;
 // prettier-ignore
 const FACTORS: Readonly<Record<string, number>> = {
   n: 1e-9, u: 1e-6, m: 1e-3, "": 1, k: 1e3, M: 1e6, G: 1e9, T: 1e12, P: 1e15, E: 1e18,
@@ -33,6 +36,7 @@ interface At {
 /**
  * Pure and total: where a live object differs in what the manifest's object names. What only the cluster has does not
  * count (defaults, other writers' labels), but for items in a list of the manifest, such as a container or a rule.
+ * Restart markers never count, because a controller writes them in response to the migration itself.
  */
 export function fieldDrift(wanted: unknown, live: unknown): FieldDifference[] {
   return differences(wanted, live, { field: "", within: [], inList: false, quantity: false });
@@ -44,18 +48,32 @@ function differences(wanted: unknown, live: unknown, at: At): FieldDifference[] 
   ];
   if (wanted === null || wanted === undefined) return [];
   if (Array.isArray(wanted)) {
+    if (POD_VARIABLES.test(at.field) && Array.isArray(live)) return variableDifferences(wanted, live, at);
     if (live === undefined || live === null) return wanted.length === 0 ? [] : found("gone");
     return Array.isArray(live) ? listDifferences(wanted, live, at) : found("different");
   }
   if (isMap(wanted)) {
     if (live === undefined || live === null) return namesNothing(wanted) ? [] : found("gone");
     if (!isMap(live)) return found("different");
-    return Object.entries(wanted).flatMap(([key, value]) =>
-      differences(value, Object.hasOwn(live, key) ? live[key] : undefined, below(at, key)),
-    );
+    return Object.entries(wanted)
+      .filter(([key]) => !(METADATA.test(at.field) && isRestartMarker(key, live[key])))
+      .flatMap(([key, value]) =>
+        differences(value, Object.hasOwn(live, key) ? live[key] : undefined, below(at, key)),
+      );
   }
   if (live === undefined || live === null) return isEmpty(wanted, at) ? [] : found("gone");
   return sameScalar(wanted, live, at) ? [] : found("different");
+}
+
+function variableDifferences(
+  wanted: readonly unknown[],
+  live: readonly unknown[],
+  at: At,
+): FieldDifference[] {
+  const nameOf = (variable: unknown): string => textAt(variable, "name") ?? "";
+  const markers = live.filter((one) => isRestartMarker(nameOf(one), textAt(one, "value"))).map(nameOf);
+  const withoutMarkers = (list: readonly unknown[]) => list.filter((one) => !markers.includes(nameOf(one)));
+  return listDifferences(withoutMarkers(wanted), withoutMarkers(live), at);
 }
 
 /** By name where all items have one of their own, such as containers and variables; else by their places. */

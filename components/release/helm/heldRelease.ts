@@ -7,6 +7,8 @@ import type { HelmRelease, ReleaseName } from "../helmRelease";
 import { deployedOf, helmRecord, helmRevisions, isPending, type HelmRevision } from "./helmRecord";
 import { isMap } from "../../cluster/fields";
 import { secretsPath } from "../../cluster/paths";
+import { kubectl, helm } from "../../config/commands";
+import type { Remedy } from "../../config/remedy";
 
 /**
  * Stands for the pause, from step pause to the end: its annotations are those that the HelmRelease gets under Flux, and
@@ -36,14 +38,15 @@ export function heldPath(namespace: string): string {
   return `${secretsPath(namespace)}/${HELD_SECRET}`;
 }
 
-/** How to look at somebody else's upgrade, and to let it stand. @param others their revisions in words, the newest last */
-export function acceptRevision(name: ReleaseName, others: string): string {
-  const newest = /(\d+) \([^(]*$/.exec(others)?.[1] ?? "REVISION";
-  const where = `-n ${name.namespace}`;
-  return (
-    `look at helm get values ${plainRelease(name).name} ${where}. If they may stay, accept that revision, and run the stage again: ` +
-    `kubectl ${where} annotate secret ${HELD_SECRET} --overwrite ${REVISION_ANNOTATION}=${newest}`
-  );
+/** How to review somebody else's upgrade, and to accept it. @param others their revisions in words, the newest last */
+export function reviewRevision(name: ReleaseName, others: string): Remedy {
+  const newest = /(\d+) \([^(]*$/.exec(others)?.[1] ?? "";
+  return [
+    "Review the values of that revision:",
+    helm(["get", "values", plainRelease(name).name]),
+    "If they may stay, accept the revision:",
+    kubectl(["annotate", "secret", HELD_SECRET, "--overwrite", `${REVISION_ANNOTATION}=${newest}`]),
+  ];
 }
 
 export function layerPath(namespace: string, layer: keyof typeof LAYERS): string {

@@ -1,7 +1,7 @@
 import type { KubeObject } from "../../cluster/kubeObject";
 import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
 import type { StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import { condition, type HelmRelease, PAUSED_ANNOTATION } from "../helmRelease";
 import type { Delivery } from "../delivery";
 import {
@@ -19,6 +19,7 @@ import { endPending, lostSubcharts, upgradeRelease } from "./helmUpgrade";
 import { helmFacts } from "./helmFacts";
 import { readRelease } from "../releaseReader";
 import { removeIfThere } from "../../cluster/kubeClient";
+import { helm } from "../../config/commands";
 
 /**
  * Helm itself delivers: nothing reconciles, so nothing can be suspended. The pause is a Secret of this program with the
@@ -30,7 +31,8 @@ export const helmDelivery: Delivery = {
 
   async obstacle(ctx) {
     const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));
-    return deployed && lostSubcharts(helmRecord(deployed).chart);
+    const why = deployed && lostSubcharts(helmRecord(deployed).chart);
+    return why === undefined ? undefined : { why };
   },
 
   // An upgrade would be a new revision; the gate has tried one that writes nothing.
@@ -69,13 +71,11 @@ export const helmDelivery: Delivery = {
   },
 
   async waitSettled(ctx) {
-    await until(
-      `the Helm release to be deployed (helm history ${plainRelease(ctx.input).name} -n ${ctx.input.namespace} says more)`,
-      ctx.input.podTimeoutSeconds,
-      async () => {
-        const { status, reason } = condition(await readRelease(ctx.kube, ctx.input), "Ready") ?? {};
-        return status === "True" ? { value: true } : { seen: `status ${reason}` };
-      },
+    await until("the Helm release to be deployed", ctx.input.podTimeoutSeconds, async () => {
+      const { status, reason } = condition(await readRelease(ctx.kube, ctx.input), "Ready") ?? {};
+      return status === "True" ? { value: true } : { seen: `status ${reason}` };
+    }).catch(
+      adviseOnTimeout(["The release's history shows more:", helm(["history", plainRelease(ctx.input).name])]),
     );
   },
 

@@ -1,5 +1,5 @@
 import { KubeError } from "../../cluster/kubeClient";
-import { appliedBy, type DeliveryFacts } from "../deliveryFacts";
+import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { heldPath, heldRelease, REVISION_ANNOTATION } from "./heldRelease";
 import { plainRelease } from "./helmName";
 import { helmRevisions } from "./helmRecord";
@@ -9,6 +9,7 @@ import { HELM_RIGHTS, TOOL_READS } from "./helmRights";
 export const helmFacts: DeliveryFacts = {
   who: "Helm itself",
   kind: "Helm release",
+  applyValues: "Apply the values with your usual Helm upgrade.",
   rehearsedAs: ", delivered by helm",
   hasHelmRelease: false,
   runsHelm: true,
@@ -18,10 +19,10 @@ export const helmFacts: DeliveryFacts = {
   pullRequest: {
     why: [
       "The cluster already runs like this: openbao-raft-migration moved OpenBao to Raft. This change makes Git say the same,",
-      "so that the next `helm upgrade` with these values changes nothing.",
+      "so that the next Helm upgrade with these values changes nothing.",
     ],
     merge: (branch) => [
-      `Merge branch \`${branch}\` before anybody runs \`helm upgrade\` with values from Git. Until then Git still asks for the`,
+      `Merge branch \`${branch}\` before anybody upgrades the release with values from Git. Until then Git still asks for the`,
       "old file storage.",
     ],
   },
@@ -53,11 +54,7 @@ export const helmFacts: DeliveryFacts = {
   isApplied: (release) => condition(release, "Ready")?.status === "True",
 
   fits({ flux, helm, tool }, _name, hasBegun) {
-    if (flux !== undefined)
-      return {
-        fits: false,
-        found: `HelmRelease ${flux} installs the server: set openbao-migration:delivery to flux`,
-      };
+    if (flux !== undefined) return appliedByFlux(flux);
     // Most such tools leave a record of Helm's, too. They would put the old values back after the move.
     if (tool !== undefined && (helm === undefined || !hasBegun)) return appliedBy(tool);
     return helm === undefined
@@ -66,5 +63,5 @@ export const helmFacts: DeliveryFacts = {
   },
 
   reapply: (of) =>
-    `helm upgrade ${plainRelease(of).name} -n ${of.namespace} with all files and --set that you deploy with, the landed file among them, and the same chart`,
+    `Upgrade the Helm release ${plainRelease(of).name} once more, with the same chart and with all the values that you deploy with, including the landed file.`,
 };

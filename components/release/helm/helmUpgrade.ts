@@ -18,6 +18,7 @@ import {
 import { readRelease } from "../releaseReader";
 import { HelmError, helmVersion, runHelm, upgradeArgs, type HelmTarget } from "./runHelm";
 import { secretsPath } from "../../cluster/paths";
+import { helm } from "../../config/commands";
 
 /** So long a revision that this program began may be in progress before its Helm counts as dead. */
 const PENDING_SECONDS = 30;
@@ -34,10 +35,10 @@ export async function upgradeRelease(ctx: StepContext): Promise<void> {
   const deployed = deployedOf(revisions);
   const newest = revisions.at(-1);
   if (deployed === undefined || newest === undefined) {
-    const { namespace } = ctx.input;
     throw new Refused(
-      `the Helm release "${plainRelease(ctx.input).name}" is gone: somebody uninstalled it during the migration. helm list -n ${namespace} -a shows what is left`,
+      `the Helm release "${plainRelease(ctx.input).name}" is gone: somebody uninstalled it during the migration`,
       "F54",
+      ["This command shows what is left of it:", helm(["history", plainRelease(ctx.input).name])],
     );
   }
   const { chart } = helmRecord(deployed);
@@ -64,11 +65,10 @@ export async function upgradeRelease(ctx: StepContext): Promise<void> {
   } catch (error) {
     if (!(error instanceof HelmError)) throw error;
     // Never Helm's own words, which go to the journal and Pulumi's log: they may quote a rendered value.
-    throw new Refused(
-      `Helm could not upgrade the release: ${error.summary}. helm history ${plainRelease(ctx.input).name} -n ${ctx.input.namespace} says why. ` +
-        `Correct it and run pulumi up again`,
-      "F54",
-    );
+    throw new Refused(`Helm could not upgrade the release: ${error.summary}`, "F54", [
+      "Fix the cause, which this command shows:",
+      helm(["history", plainRelease(ctx.input).name]),
+    ]);
   }
 }
 
@@ -129,10 +129,12 @@ export async function endPending(ctx: StepContext): Promise<HelmRevision[]> {
   for (const pending of (await look()).filter(isPending)) {
     if (!pending.ours) {
       throw new Refused(
-        `somebody else works on the Helm release: revision ${pending.revision} is ${pending.status}, and Helm refuses other upgrades ` +
-          `until it ends. Wait for it; if it was killed, type helm rollback ${plainRelease(ctx.input).name} -n ${ctx.input.namespace}. ` +
-          `Then run pulumi up again`,
+        `somebody else is changing the Helm release: revision ${pending.revision} is ${pending.status}, and Helm refuses other upgrades until it ends`,
         "F54",
+        [
+          "Wait for that operation to end. If it was killed, return to the revision before it:",
+          helm(["rollback", plainRelease(ctx.input).name]),
+        ],
       );
     }
     await ctx.fence.assertHeld();

@@ -4,7 +4,6 @@ import { nameOf } from "../../cluster/fields";
 import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
-import { shellWord } from "../../cluster/text";
 import { record } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
 import { helmOwnerOf, recordedRelease, type HelmName } from "./helmName";
@@ -13,6 +12,7 @@ import { wantsRaft, type HelmRelease } from "../helmRelease";
 import { objectsOf } from "./manifestDrift";
 import { exactPatch } from "../values/originalValues";
 import { ownChart } from "../flux/ownChart";
+import { kubectl, type Command } from "../../config/commands";
 
 /** Kinds that hold data, or whose change restarts the server, stay as they are. */
 const KEPT = ["PersistentVolumeClaim", "Secret", "StatefulSet"];
@@ -29,7 +29,7 @@ export async function removeStrayObjects(ctx: StepContext, release: HelmRelease)
     .map(helmRecord)
     .filter(({ config }) => wantsRaft(ownChart(ctx.input, { spec: { values: { ...config } } })))
     .flatMap(({ manifest }) => objectsOf(manifest));
-  const commands: string[] = [];
+  const commands: Command[] = [];
   for (const [id, object] of byId(ofFailed)) {
     const own = wanted.get(id);
     const patch = own && removals(exactPatch(record(object), record(own)) ?? {});
@@ -41,14 +41,13 @@ export async function removeStrayObjects(ctx: StepContext, release: HelmRelease)
         patch === undefined
           ? ["delete", "--ignore-not-found", id]
           : ["patch", id, "--type=merge", "-p", JSON.stringify(patch)];
-      commands.push(
-        orForbidden(error, `kubectl -n ${ctx.input.namespace} ${words.map(shellWord).join(" ")}`),
-      );
+      commands.push(orForbidden(error, kubectl(words)));
     }
   }
   if (commands.length > 0)
     ctx.log(
-      `this user may not remove all that the failed upgrade to Raft has left. Type:\n${commands.join("\n")}`,
+      "your user may not remove everything that the failed upgrade to Raft has left. Have somebody with more permissions run:",
+      commands,
     );
 }
 

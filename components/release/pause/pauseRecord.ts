@@ -3,10 +3,12 @@ import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/jour
 import type { KubeObject } from "../../cluster/kubeObject";
 import { conflictWords, fieldConflicts, OWNERS_ANNOTATION, whoResumed } from "../flux/fieldConflicts";
 import { rollbackState } from "../../run/rollbackState";
-import type { StepContext } from "../../run/step";
-import { acceptRevision } from "../helm/heldRelease";
+import type { StepContext, Obstacle } from "../../run/step";
 import { foreignRevisions, readRelease, releasePath } from "../releaseReader";
-import { APPLYING_ANNOTATION, PAUSED_ANNOTATION, type HelmRelease } from "../helmRelease";
+import { APPLYING_ANNOTATION, PAUSED_ANNOTATION, type HelmRelease, helmReleaseOf } from "../helmRelease";
+import { reviewRevision } from "../helm/heldRelease";
+import { deliveryInfo } from "../deliveryInfo";
+import { kubectl } from "../../config/commands";
 
 /** What can be suspended: Kustomization, HelmRelease, CronJob. */
 export interface Suspendable extends KubeObject {
@@ -176,34 +178,46 @@ export async function hasResumed(ctx: StepContext): Promise<boolean> {
  * Undefined while the pause holds, and after landing, when it is over. A step after the stop must not act beside Flux,
  * and must not flip back with what this program knew when it paused: it holds, and a person looks (hazard F53).
  */
-export async function pauseBroken(ctx: StepContext): Promise<string | undefined> {
+export async function pauseBroken(ctx: StepContext): Promise<Obstacle | undefined> {
   if (await hasResumed(ctx)) return undefined;
   const writers = await writersOf(ctx);
   const resumed = resumedBySomebody(writers, releasePath(ctx.input));
   if (resumed.length === 0) return takenBySomebody(ctx, writers) ?? (await upgradedBySomebody(ctx));
-  return (
-    `somebody resumed ${resumed.join(", ")} during the migration, and Flux may undo it. Nothing was changed since. ` +
-    `Set spec.suspend: true there, check that the HelmRelease's values are still those of the preview, and run pulumi up again`
-  );
+  const names = resumed.join(", ");
+  if (!deliveryInfo(ctx.input).hasHelmRelease)
+    return {
+      why: `somebody resumed ${names} during the migration. Nothing was changed since`,
+      remedy: "Set spec.suspend: true there again.",
+    };
+  return {
+    why: `somebody resumed ${names} during the migration, and Flux may undo the migration's changes. Nothing was changed since`,
+    remedy:
+      "Set spec.suspend: true there again, and check that the HelmRelease still has the values of the preview.",
+  };
 }
 
 /** Looked at before a values layer is applied by force, and after it: the force leaves no trace of the value before. */
-function takenBySomebody(ctx: StepContext, writers: readonly Writer[]): string | undefined {
+function takenBySomebody(ctx: StepContext, writers: readonly Writer[]): Obstacle | undefined {
   const release = writers.find(({ path }) => path === releasePath(ctx.input))?.object as HelmRelease;
   const conflicts = fieldConflicts(release, ownerPath(release) !== undefined);
   if (conflicts.length === 0) return undefined;
-  return (
-    `somebody changed fields of the HelmRelease that belong to this program during the migration: ` +
-    `${conflicts.map(conflictWords).join("; ")}. Nothing was overwritten. Stop that writer, and check that the values are ` +
-    `still those of the preview. To accept them as they are, remove the annotation ${OWNERS_ANNOTATION} from the ` +
-    `HelmRelease. Then run pulumi up again`
-  );
+  const { namespace, name } = helmReleaseOf(ctx.input);
+  return {
+    why: `somebody changed fields of the HelmRelease that belong to this program during the migration: ${conflicts.map(conflictWords).join("; ")}. Nothing was overwritten`,
+    remedy: [
+      "Stop that writer, and check that the values are still those of the preview. To accept them as they are:",
+      kubectl(["annotate", "helmrelease", name, `${OWNERS_ANNOTATION}-`], { namespace }),
+    ],
+  };
 }
 
-async function upgradedBySomebody(ctx: StepContext): Promise<string | undefined> {
+async function upgradedBySomebody(ctx: StepContext): Promise<Obstacle | undefined> {
   const others = await foreignRevisions(ctx.kube, ctx.input);
   if (others === undefined) return undefined;
-  return `somebody else upgraded the Helm release during the migration: revision ${others}. Nothing was changed since. What to do: ${acceptRevision(ctx.input, others)}`;
+  return {
+    why: `somebody else upgraded the Helm release during the migration: revision ${others}. Nothing was changed since`,
+    remedy: reviewRevision(ctx.input, others),
+  };
 }
 
 /** `helmreleases/openbao` of an API path. */

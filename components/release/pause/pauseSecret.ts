@@ -1,4 +1,4 @@
-import { isOurs } from "../../cluster/fieldOwners";
+import { disowningPatch } from "../../cluster/fieldOwners";
 import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath, secretsPath } from "../../cluster/paths";
@@ -25,9 +25,6 @@ export async function hold(ctx: StepContext, annotations: Readonly<Record<string
  */
 export async function disown({ kube, input }: StepContext): Promise<void> {
   const path = `${statefulSetsPath(input.namespace)}/${input.release}`;
-  const { metadata } = await kube.get<KubeObject>(path);
-  const all = metadata?.managedFields ?? [];
-  const managedFields = all.filter(({ manager = "" }) => !isOurs({ manager }));
-  if (managedFields.length === all.length || managedFields.length === 0) return;
-  await kube.mergePatch(path, { metadata: { managedFields } });
+  const patch = disowningPatch(await kube.get<KubeObject>(path));
+  if (patch !== undefined) await kube.mergePatch(path, patch);
 }

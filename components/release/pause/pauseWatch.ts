@@ -5,7 +5,7 @@ import { deliveryInfo } from "../deliveryInfo";
 import { releasePath } from "../releaseReader";
 import { fieldConflicts } from "../flux/fieldConflicts";
 import { isOwner, ownerPath, pauseBroken, resumedBySomebody, writersOf } from "./pauseRecord";
-import { Refused, type StepContext } from "../../run/step";
+import { Refused, type StepContext, type Obstacle } from "../../run/step";
 import { waitingUnder } from "../../run/waitGuard";
 import type { HelmRelease } from "../helmRelease";
 import { ownChart } from "../flux/ownChart";
@@ -33,9 +33,9 @@ export async function whilePaused<T>(
   const [ended, broken] = [new AbortController(), new AbortController()];
   const stillPaused: StillPaused = async () => {
     broken.signal.throwIfAborted();
-    const why = await pauseBroken(ctx).catch(goneWords);
-    if (why === undefined) return;
-    broken.abort(new Refused(why, "F53"));
+    const obstacle = await pauseBroken(ctx).catch((error: unknown) => deletedObject(ctx, error));
+    if (obstacle === undefined) return;
+    broken.abort(new Refused(obstacle.why, "F53", obstacle.remedy));
     broken.signal.throwIfAborted();
   };
   const look = () => stillPaused().catch(() => undefined);
@@ -80,7 +80,7 @@ async function followWriters(ctx: StepContext, ended: AbortSignal, look: () => P
   } catch (error) {
     if (!ended.aborted)
       ctx.log(
-        `cannot watch whether Flux stays paused, so it is checked every few seconds instead: ${String(error)}`,
+        `cannot watch whether the release stays paused, so it is checked every few seconds instead: ${String(error)}`,
       );
   }
 }
@@ -117,7 +117,12 @@ function mayBeBroken(ctx: StepContext, path: string, object: KubeObject | undefi
 }
 
 /** A HelmRelease or Kustomization that is gone is paused no more; another failure of a look says nothing. */
-function goneWords(error: unknown): string {
+function deletedObject({ input }: StepContext, error: unknown): Obstacle {
   if (!(error instanceof KubeError) || error.status !== 404) throw error;
-  return `${error.message}: somebody deleted it during the migration. Nothing was changed since. Create it again with spec.suspend: true, then run pulumi up again`;
+  return {
+    why: `${error.message}: somebody deleted it during the migration. Nothing was changed since`,
+    remedy: deliveryInfo(input).hasHelmRelease
+      ? "Create it again with spec.suspend: true."
+      : "Restore it as it was.",
+  };
 }

@@ -15,8 +15,9 @@ import {
   type Writer,
 } from "./pauseRecord";
 import type { Facts, StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import { helmReleaseOf, type HelmRelease } from "../helmRelease";
+import { kubectl } from "../../config/commands";
 
 /** True when nothing is left for `pauseAll` to do. */
 export async function allPaused(ctx: StepContext): Promise<boolean> {
@@ -57,15 +58,22 @@ export async function waitUntilIdle(ctx: StepContext): Promise<Facts<"pause" | "
       await removeOwnJob(ctx, name);
       continue;
     }
-    await ctx.kube.waitFor<V1Job & KubeObject>(
-      `/apis/batch/v1/namespaces/${ctx.input.namespace}/jobs`,
-      name,
-      (object) => (object?.status?.active ?? 0) === 0,
-      {
-        what: `Job ${name} to end, because it may write to OpenBao (if it waits for OpenBao itself, delete it and run pulumi up again)`,
-        timeoutSeconds: ctx.input.podTimeoutSeconds,
-      },
-    );
+    await ctx.kube
+      .waitFor<V1Job & KubeObject>(
+        `/apis/batch/v1/namespaces/${ctx.input.namespace}/jobs`,
+        name,
+        (object) => (object?.status?.active ?? 0) === 0,
+        {
+          what: `Job ${name} to end, because it may write to OpenBao`,
+          timeoutSeconds: ctx.input.podTimeoutSeconds,
+        },
+      )
+      .catch(
+        adviseOnTimeout([
+          "If the Job is itself waiting for OpenBao, delete it:",
+          kubectl(["delete", "job", name]),
+        ]),
+      );
   }
   const jobs = (await writersOf(ctx)).filter(
     ({ path, object }) => path.includes("/cronjobs/") && isMarked(object),
@@ -85,13 +93,15 @@ async function pauseOwner(ctx: StepContext, owner: Writer): Promise<void> {
 
 /** A run that began before the suspension goes on, and still writes: it ends by the Kustomization's own timeout. */
 async function ownerIdle(ctx: StepContext, { path, object }: Writer): Promise<void> {
-  const what =
-    `Kustomization ${object.metadata?.name} to finish the run that began before it was suspended (if its controller was ` +
-    `stopped during that run, resume the Kustomization, wait until it is ready, and run pulumi up again)`;
+  const what = `Kustomization ${object.metadata?.name} to finish the run that began before it was suspended`;
   await until(what, ctx.input.podTimeoutSeconds + runSeconds(object as Kustomization), async () => {
     const seen = await ctx.kube.get<Kustomization>(path);
     return isAtWork(seen) ? { seen: `at work, ${readyWords(seen)}` } : { value: true };
-  });
+  }).catch(
+    adviseOnTimeout(
+      "If its controller was stopped during that run, resume the Kustomization, and wait until it is ready.",
+    ),
+  );
 }
 
 async function suspend(ctx: StepContext, { path, object }: Writer): Promise<void> {

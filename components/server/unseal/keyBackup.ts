@@ -32,7 +32,7 @@ export async function keepProvenKeys(ctx: StepContext, unsealKey: string): Promi
   const name = await keepKeys(ctx);
   if ((await ctx.keys()).unsealKey === unsealKey) return name;
   throw new Refused(
-    `Secret "${ctx.input.keySecret.name}" was changed while its key was tested. Find out who did it, then run again`,
+    `Secret "${ctx.input.keySecret.name}" was changed while its key was tested. Find out who did it`,
     "F26",
   );
 }
@@ -51,20 +51,20 @@ export async function withStoredKey<T>(ctx: StepContext, work: () => Promise<T>)
 }
 
 export async function keysChanged(ctx: StepContext): Promise<Refused> {
-  const { namespace, keySecret } = ctx.input;
+  const { keySecret } = ctx.input;
   const copy = await copyOf(ctx);
   // The printed command overwrites the present key, which may be the only one of another program's store: copy it
   // first.
   const besides = await keepKeys(ctx);
   const theirs = besides === undefined ? "" : ` (its present keys are also in "${besides}")`;
-  const how =
+  const restore =
     copy === undefined
-      ? "put back the key that opens the snapshot"
-      : `put its keys back from their copy with ${putBack(namespace, keySecret, copy)}`;
-  return new Refused(
-    `Secret "${keySecret.name}" was changed while the store was empty${theirs}. Suspend whatever changed it, ${how}, and run again`,
-    "F26",
-  );
+      ? ["Then put back the key that opens the snapshot."]
+      : ["Then restore its keys from their copy:", putBack(keySecret, copy)];
+  return new Refused(`Secret "${keySecret.name}" was changed while the store was empty${theirs}`, "F26", [
+    "Suspend whatever changed it.",
+    ...restore,
+  ]);
 }
 
 /** The Secret with the keys of the store that step set-aside has moved away; undefined if it had none. */

@@ -7,6 +7,8 @@ import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
 import { untilServer } from "../crashLog";
 import { opensByItself } from "./doubleUnseal";
+import { kubectl, keyHolderKubectl, type Command, shellWord } from "../../config/commands";
+import { adviseOnTimeout } from "../../run/until";
 
 /** Between two looks: people type slowly. */
 const LOOK_MS = 1000;
@@ -35,51 +37,63 @@ export async function untilKeyHoldersUnseal(
   const own = copy === undefined ? await containerOf(ctx, pod) : undefined;
   if (own?.lifecycle?.postStart !== undefined && (await opensByItself(ctx, pod))) return;
   const seconds = ctx.input.unsealTimeoutSeconds;
-  const command = typedCommand(ctx, pod, "bao operator unseal", copy ?? { container: own?.name });
+  const command = typedCommand(ctx, pod, ["operator", "unseal"], copy ?? { container: own?.name });
   const end = Date.now() + seconds * 1000;
   const purpose = copy === undefined ? "" : "It has a copy of the store, for a test. ";
-  const teller = new Teller(ctx, pod, () => `${purpose}${whatToType(ctx, command, end)}`);
-  const what = `people to unseal ${pod} (the store is sound: run \`pulumi up\` again when enough of them are there, and it goes on from here)`;
+  const teller = new Teller(ctx, pod, () => `${purpose}${whatToType(ctx, end)}`, command);
+  const what = `the key holders to unseal ${pod}`;
   const look = async () => {
     const status = await sealStatusIfUp(ctx.bao(pod));
     if (status?.sealed === false) return { value: true };
     return { seen: teller.saw(status) };
   };
-  await untilServer(ctx, pod, what, seconds, look, LOOK_MS);
+  await untilServer(ctx, pod, what, seconds, look, LOOK_MS).catch(
+    adviseOnTimeout([
+      "The store is intact. Gather enough key holders: the next run waits for them at this point again.",
+    ]),
+  );
   ctx.log(`${pod} is unsealed`);
 }
 
 /** What people are told while a run waits for them. @param end of the wait, in milliseconds since 1970 */
-export function whatToType({ kube }: StepContext, command: string, end: number): string {
+export function whatToType({ kube }: StepContext, end: number): string {
   const where = kube.config.getCurrentCluster()?.server;
   const cluster = where === undefined ? "this cluster" : `this cluster (${new URL(where).host})`;
   const left = Math.max(1, Math.round((end - Date.now()) / 60_000));
-  // The command comes last, so that it can be copied to the line's end.
-  return `This run waits for another ${left} min. Everybody who has a key share types this command, on any machine, with ${cluster} as the current context: ${command}`;
+  return `This run waits for another ${left} min. Everybody who has a key share types this command, on any machine, with ${cluster} as the current context:`;
 }
 
 /**
- * What a person types on a machine of theirs to run `words` beside a server.
- * @param server its container; its address, where it is not the pod's own server; and whether `words` need a token
+ * The command with which a key holder runs bao with `args` in a server's container.
+ * @param server its container; its address, where it is not the pod's own server; and whether the command needs a token
  */
 export function typedCommand(
-  { input: { namespace, tls } }: StepContext,
+  { input: { tls } }: StepContext,
   pod: string,
-  words: string,
+  args: readonly string[],
   { container = "openbao", address, asksToken = false }: Partial<ServerInJob> & { asksToken?: boolean },
-): string {
+): Command {
   // On loopback, for which few certificates are made.
-  const trust = tls === undefined ? "" : " -tls-skip-verify";
-  const option = address === undefined ? trust : ` -address=${address}`;
-  return `kubectl -n ${namespace} exec -it ${pod} -c ${container} -- ${asksToken ? askingToken(words + option) : words + option}`;
+  const trust = tls === undefined ? [] : ["-tls-skip-verify"];
+  const bao = ["bao", ...args, ...(address === undefined ? trust : [`-address=${address}`])];
+  return keyHolderKubectl([
+    "exec",
+    "-it",
+    pod,
+    "-c",
+    container,
+    "--",
+    ...(asksToken ? askingToken(bao) : bao),
+  ]);
 }
 
 /**
  * Asks for the token as `bao` asks for a key share, so that it stands in no command. Each image's `sh` can do this, and each
  * shell that people type it into leaves the quoted words as they are. The terminal ends with the command, and needs no echo.
  */
-function askingToken(command: string): string {
-  return `sh -c "stty -echo; echo 'Token (will be hidden):'; read BAO_TOKEN; export BAO_TOKEN; ${command}"`;
+function askingToken(command: readonly string[]): readonly string[] {
+  const prompt = "stty -echo; echo 'Token (will be hidden):'; read BAO_TOKEN; export BAO_TOKEN";
+  return ["sh", "-c", [prompt, command.map(shellWord).join(" ")].join("; ")];
 }
 
 /** Tells people about the server's progress: each change once. */
@@ -92,6 +106,7 @@ class Teller {
     private readonly ctx: StepContext,
     private readonly pod: string,
     private readonly howTo: () => string,
+    private readonly command: Command,
   ) {}
 
   /** @returns what was seen, in words */
@@ -112,7 +127,9 @@ class Teller {
       ? "The key shares given before do not count any more: at least one of them was wrong, or the server has restarted. Nothing is lost, but all of them are needed again. "
       : "";
     this.told = progress;
-    this.ctx.log(`${this.pod} is sealed and waits for people: ${seen}. ${wrong}${this.howTo()}`);
+    this.ctx.log(`${this.pod} is sealed and waits for people: ${seen}. ${wrong}${this.howTo()}`, [
+      this.command,
+    ]);
     return seen;
   }
 
@@ -120,9 +137,15 @@ class Teller {
     this.silentSince ||= now;
     if (now - this.silentSince > SILENT_MS) {
       this.silentSince = Infinity;
-      const { namespace } = this.ctx.input;
+      // Only a follower joins. Deleting the pod of a Job would end its trial.
+      const isFollower = new RegExp(`^${this.ctx.input.release}-[1-9]$`).test(this.pod);
+      const restart = [
+        "A node that got a wrong key share while it joined answers only after a restart. Restart it, then begin again with the first key share:",
+        kubectl(["delete", "pod", this.pod]),
+      ];
       this.ctx.log(
-        `${this.pod} has given no answer for a minute. A node that got a wrong key share while it joined answers only after a restart: kubectl -n ${namespace} delete pod ${this.pod}, then begin again with the first key share`,
+        `${this.pod} has given no answer for a minute.`,
+        isFollower ? restart : ["Read its log:", kubectl(["logs", this.pod, "--all-containers"])],
       );
     }
     return "no answer";

@@ -3,11 +3,13 @@ import { NoKey, type UnsealKey } from "../../openbao/keys/keySecret";
 import { putBack } from "../../openbao/keys/keySecretWriter";
 import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod";
 import type { SealedEntries } from "../../openbao/keys/proveKey";
-import { CLOSED_FOLDER, DAMAGED, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
+import { CLOSED_FOLDER, DAMAGED, MISSING_TOOL, refuseOnCode, listDamaged } from "../../jobs/jobResult";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
 import { Refused, type StepContext } from "../../run/step";
 import { notedSnapshot } from "../snapshotFile";
 import { keyProofJob } from "../../jobs/stepJobs";
+import { bao as baoCommand } from "../../config/commands";
+import { partsOf, type Remedy } from "../../config/remedy";
 
 /** A keyring grows by some 200 characters a rotation; this bound is reached by none that is sound. */
 const MAX_TEXT = 300_000;
@@ -34,7 +36,7 @@ export async function readSealedEntries(ctx: StepContext, node: string | undefin
       }
       if (attempt === 3)
         throw new Error(
-          "OpenBao changed its keyring during each of three reads. Wait until no rotation runs, then run again",
+          "OpenBao changed its keyring during each of three reads. Wait until no rotation runs",
         );
     }
   } finally {
@@ -52,10 +54,10 @@ async function readText(ctx: StepContext, node: string | undefined) {
     refuseOnCode(result, {
       22: ["no core/_keyring was found: the volume does not hold the file storage at its root", "I18"],
       24: [
-        "the volume no longer has room for the Raft store. The server keeps running. Enlarge the volume, or remove files that are not OpenBao's, then run again",
+        "the volume no longer has room for the Raft store. The server keeps running. Enlarge the volume, or remove files that are not OpenBao's",
         "F33",
       ],
-      25: [`the server keeps running, but ${DAMAGED}`, "F20"],
+      25: [`the server keeps running, but ${DAMAGED}`, "F20", listDamaged(ctx.input.release)],
       28: CLOSED_FOLDER,
       29: MISSING_TOOL,
     });
@@ -111,7 +113,7 @@ export async function holdsProvenKey(ctx: StepContext): Promise<boolean | undefi
  */
 export async function provenKey(
   ctx: StepContext,
-  rekeyed = "unseal the sealed server by hand (bao operator unseal)",
+  rekeyed: Remedy = ["Unseal the sealed server by hand:", baoCommand("operator", "unseal")],
 ): Promise<UnsealKey> {
   const proof = (await proofEntry(ctx))?.observed;
   if (typeof proof?.store !== "string") return ctx.keys();
@@ -122,13 +124,20 @@ export async function provenKey(
     // Git's placeholder may have been put over the key (platform#1979).
     if (!(error instanceof NoKey)) throw error;
   }
-  const { namespace, keySecret } = ctx.input;
+  const { keySecret } = ctx.input;
   // After a restore, step set-aside names the copy.
   const copy = proof.keyCopy ?? (await ctx.journal.done("set-aside"))?.observed.keyCopy;
-  const how =
-    typeof copy === "string" ? `, from its copy: ${putBack(namespace, keySecret, copy)}. Then` : ", then";
+  const restore =
+    typeof copy === "string"
+      ? ["Put the tested key back, from its copy:", putBack(keySecret, copy)]
+      : ["Put the tested key back."];
   throw new Refused(
-    `somebody has changed the unseal key in Secret "${keySecret.name}" since it was tested, so it may not open this store. Put the tested key back${how} run again. If the store was rekeyed since then, leave the Secret as it is: ${rekeyed}, then run again`,
+    `somebody has changed the unseal key in Secret "${keySecret.name}" since it was tested, so it may not open this store`,
     "F26",
+    [
+      ...restore,
+      "If the store was rekeyed since then, leave the Secret as it is, and do this instead.",
+      ...partsOf(rekeyed),
+    ],
   );
 }

@@ -7,6 +7,9 @@ import { untilServer, withLogLine } from "../crashLog";
 import { untilKeyHoldersUnseal, type ServerInJob } from "./keyHolders";
 import { provenKey } from "./provenKey";
 import { giveKey, unsealPod } from "./giveKey";
+import { setConfig } from "../../config/commands";
+import { adviseOnTimeout } from "../../run/until";
+import type { Remedy } from "../../config/remedy";
 
 /** What a server logs every five seconds while its auto-unseal fails. */
 const AUTO_UNSEAL_FAILED = /failed to unseal core|error unsealing core/;
@@ -64,7 +67,7 @@ export async function unsealInJob(
  * @returns who unseals them
  * @throws Refused F26
  */
-export async function assertProven(ctx: StepContext, rekeyed?: string): Promise<UnsealMethod> {
+export async function assertProven(ctx: StepContext, rekeyed?: Remedy): Promise<UnsealMethod> {
   const unsealMethod = await readUnsealMethod(ctx);
   if (unsealMethod === "secret") await provenKey(ctx, rekeyed);
   return unsealMethod;
@@ -82,19 +85,25 @@ function enough(pod: string, { threshold }: SealStatus, key: UnsealKey): UnsealK
   const { length } = key.shares ?? [key.unsealKey];
   if (length >= threshold) return key;
   throw new Refused(
-    `${pod} needs ${threshold} key shares, but the config names ${length} in the key Secret. Name more of them in openbao-migration:keySecret.unsealKey, or set openbao-migration:unseal to people, then run again`,
+    `${pod} needs ${threshold} key shares, but the config names ${length} in the key Secret`,
     "F24",
+    [
+      "Name more of them in openbao-migration:keySecret.unsealKey, or let the key holders type them:",
+      setConfig({ unseal: "people" }),
+    ],
   );
 }
 
 async function untilAutoUnsealed(ctx: StepContext, pod: string, { type }: SealStatus): Promise<void> {
-  const what = `${pod} to unseal itself by its ${type} seal (the store is sound: make sure that the server reaches the seal's key, then run \`pulumi up\` again)`;
+  const what = `${pod} to unseal itself by its ${type} seal`;
   const look = async () => {
     const status = await sealStatusIfUp(ctx.bao(pod));
     return status?.sealed === false ? { value: true } : { seen: status ? "still sealed" : "no answer" };
   };
   try {
-    await untilServer(ctx, pod, what, ctx.input.podTimeoutSeconds, look);
+    await untilServer(ctx, pod, what, ctx.input.podTimeoutSeconds, look).catch(
+      adviseOnTimeout("The store is intact. Make sure that the server can reach the seal's key."),
+    );
   } catch (error) {
     throw await withLogLine(ctx, pod, error, AUTO_UNSEAL_FAILED);
   }

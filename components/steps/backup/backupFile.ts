@@ -21,6 +21,7 @@ import { until } from "../../run/until";
 import { podOfJob } from "../../server/copyServer";
 import { readServerState } from "../../server/serverState";
 import { keepFile, observeKept } from "../keptFile";
+import { docsPath } from "../../config/commands";
 
 const PORT = 18_210;
 
@@ -46,7 +47,7 @@ export const backupFile: Step<"backup-file", Facts<"backup-file">> = {
         const problem = await archiveProblem(draft, manifest);
         if (problem === undefined) return { sha256: await digestOf(draft), bytes: (await stat(draft)).size };
         throw new Refused(
-          `the backup that came to this machine was not kept: ${problem}. The server was not touched. Run again. If it happens twice, look at the disk of ${ctx.input.release}-0`,
+          `the backup that came to this machine was not kept: ${problem}. The server was not touched. If the next run fails in the same way, check the disk of ${ctx.input.release}-0`,
           "I18",
         );
       } catch (error) {
@@ -55,7 +56,7 @@ export const backupFile: Step<"backup-file", Facts<"backup-file">> = {
       }
     });
     ctx.log(
-      `"${facts.file}" has the ${entries} entries of ${copy?.time}, encrypted. docs/backups.md says how to get a server back from it`,
+      `"${facts.file}" has the ${entries} entries of ${copy?.time}, encrypted. ${docsPath("backups.md")} describes how to restore a server from it`,
     );
     return { ...facts, entries, manifest };
   },
@@ -108,7 +109,7 @@ async function download(
     const { message } = error as Error;
     if (sink.bytesWritten === 0 && message.startsWith("port-forward")) return { seen: message };
     throw new Error(
-      `the backup broke off after ${sink.bytesWritten} bytes (${message}). The server was not touched. Run again`,
+      `the backup broke off after ${sink.bytesWritten} bytes (${message}). The server was not touched`,
       { cause: error },
     );
   } finally {

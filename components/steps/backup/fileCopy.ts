@@ -1,7 +1,7 @@
 // Before: the file storage lies on the volume of openbao-0; the server may run.
 // After: a checked copy lies beside it, and the journal holds its manifest's digest, counts and sizes.
 import { readServerState } from "../../server/serverState";
-import { DAMAGED, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
+import { DAMAGED, MISSING_TOOL, refuseOnCode, MIGRATION_LOCK, listDamaged } from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
 import { provedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step";
 import { fileCopyJob } from "../../jobs/stepJobs";
@@ -30,26 +30,23 @@ export const fileCopy: Step<"file-copy", Facts<"file-copy">> = {
     const result = await runJob(ctx, fileCopyJob(ctx.input, node));
     refuseOnCode(result, {
       20: [
-        "beside the file storage is a Raft store that this program did not make. It would stop the move while the server is down. Look at its content, move vault.db and raft elsewhere, then run again",
+        "beside the file storage is a Raft store that this program did not make. It would stop the move while the server is down. Look at its content, move vault.db and raft elsewhere",
         "F19",
       ],
-      21: [
-        "the file storage has a migration lock, because an earlier `bao operator migrate` was killed. With it the server cannot start again, and the move would stop. Make sure that no migrate runs, clear the lock with `bao operator migrate -reset`, then run again",
-        "F17",
-      ],
+      21: MIGRATION_LOCK,
       22: ["no core/_keyring was found: the volume does not hold the file storage at its root", "I17"],
       23: ["the list of copied files lacks core/_keyring, so the copy is not complete", "I18"],
       24: [
-        "the volume is too small for the copy and the Raft store, has no inodes left, is read-only, or its folders belong to another user than the server's. Enlarge it, or look at its disk and its folders' owner, then run again",
+        "the volume is too small for the copy and the Raft store, has no inodes left, is read-only, or its folders belong to another user than the server's. Enlarge it, or look at its disk and its folders' owner",
         "F33",
       ],
       26: [
-        "some entries have a line break in their name. The move cannot check these and would stop while the server is down. Store them under other names, delete the old ones, then run again",
+        "some entries have a line break in their name. The move cannot check these and would stop while the server is down. Store them under other names, delete the old ones",
         "F20",
       ],
       29: MISSING_TOOL,
       25: [
-        "the file storage has files or folders that the server's user cannot read, or broken links. The copy lacks them, and the move would stop at them while the server is down. Check their owner and the disk, then run again",
+        "the file storage has files or folders that the server's user cannot read, or broken links. The copy lacks them, and the move would stop at them while the server is down. Check their owner and the disk",
         "F20",
       ],
     });
@@ -62,6 +59,7 @@ export const fileCopy: Step<"file-copy", Facts<"file-copy">> = {
       throw new Refused(
         `${facts.zeroByte} empty and ${facts.temp} .temp files are damaged: ${DAMAGED}`,
         "F20",
+        listDamaged(ctx.input.release),
       );
     }
     return facts;

@@ -19,6 +19,7 @@ import {
   wholeSnapshot,
 } from "../../server/snapshotFile";
 import { isStarted, readServerState } from "../../server/serverState";
+import { kubectl } from "../../config/commands";
 
 /** A file system may round the time of a file down. */
 const FILE_CLOCK_MS = 2_000;
@@ -33,8 +34,8 @@ export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
     const hasFile = () => (atHand ? isRead(done, snapshotPath(ctx)) : existsSync(snapshotPath(ctx)));
     // A key that was changed since does not open this file (hazard F26).
     const rekeyed = atHand
-      ? "name a snapshot of the new keys in openbao-migration:snapshot.file"
-      : `move "${snapshotPath(ctx)}" away`;
+      ? "Name a snapshot of the new keys in openbao-migration:snapshot.file."
+      : `Move "${snapshotPath(ctx)}" away.`;
     const isThere = async () => {
       if (!(await hasFile())) return false;
       await assertProven(ctx, rekeyed);
@@ -49,14 +50,14 @@ export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
     if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
     const { status0 } = current;
     if (!atHand && (status0?.storageType !== "raft" || status0.sealed)) {
-      const { namespace, release } = ctx.input;
-      const next = isStarted(current)
-        ? ""
-        : `. Start it with kubectl -n ${namespace} scale statefulset ${release} --replicas=1, and run again`;
+      const { release } = ctx.input;
       return {
         state: "refuse",
         hazard: "H2",
-        why: `${release}-0 gives storage type "${status0?.storageType ?? "no answer"}"${status0?.sealed === true ? ", sealed" : ""}; a snapshot needs an unsealed server on Raft${next}`,
+        why: `${release}-0 gives storage type "${status0?.storageType ?? "no answer"}"${status0?.sealed === true ? ", sealed" : ""}; a snapshot needs an unsealed server on Raft`,
+        remedy: isStarted(current)
+          ? []
+          : ["Start the server:", kubectl(["scale", "statefulset", release, "--replicas=1"])],
       };
     }
     const file = snapshotPath(ctx);
@@ -71,7 +72,7 @@ export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
     return {
       state: "refuse",
       hazard: "F30",
-      why: `the file "${file}" exists already, and the journal does not say that this migration made it. Everything written since would be in no backup. Move the file away, or name another one in openbao-migration:snapshot.file, then run again`,
+      why: `the file "${file}" exists already, and the journal does not say that this migration made it. Everything written since would be in no backup. Move the file away, or name another one in openbao-migration:snapshot.file`,
     };
   },
 

@@ -29,6 +29,7 @@ import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, takeFrom } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { amount } from "../../cluster/text";
+import { pulumi as pulumiCommand } from "../../config/commands";
 
 const TRIALS = ["trial", "trial-cutover"] as const;
 /** The copy has none: it must write no audit log. */
@@ -146,8 +147,12 @@ async function listed({ kube, input }: StepContext): Promise<{ before: Inventory
   const before = await loadInventory(kube, input.namespace, label);
   if (before !== undefined) return { before, label };
   throw new Refused(
-    `the list of the server's content ("${label}") is gone from namespace "${input.namespace}". Run \`pulumi destroy\`, which changes nothing of OpenBao, then begin again with stage backup`,
+    `the list of the server's content ("${label}") is gone from namespace "${input.namespace}"`,
     "F23",
+    [
+      "Stage backup has to be repeated. Clear Pulumi's state, which leaves OpenBao as it is:",
+      pulumiCommand("destroy"),
+    ],
   );
 }
 
@@ -167,7 +172,7 @@ function refuseChanged(wrong: readonly Difference[]): void {
   throw new Refused(
     `the move would change this store: after its second start on Raft a copy had ${amount(wrong.length, "entry")} missing or different, unlike a copy that stayed on file storage (${shown.join("; ")}). ` +
       `The server keeps running, and nothing was moved. ${HOW_TO_ACCEPT} you can do without, or will write again after the move, go into inventory.accepted. ` +
-      "If there are others, this release of OpenBao cannot move this store safely: update it, then run again",
+      "If there are others, this release of OpenBao cannot move this store safely: update it",
     "F23",
   );
 }
@@ -182,7 +187,7 @@ async function refuseMissing(ctx: StepContext, before: Inventory, copy: Inventor
     const { status } = await bao.request("GET", `/v1/${encodePath(pathOf(entry))}`, { token });
     if (status === 404) continue;
     throw new Refused(
-      `the move may lose up to ${missing.length} secrets: they were missing in the trial on a copy. The server keeps running, and nothing was moved. Run again. If it happens twice, this release of OpenBao cannot move this store safely`,
+      `the move may lose up to ${missing.length} secrets: they were missing in the trial on a copy. The server keeps running, and nothing was moved. If the next run finds the same, this release of OpenBao cannot move this store safely`,
       "F23",
     );
   }

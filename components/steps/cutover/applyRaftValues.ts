@@ -1,5 +1,6 @@
 // The values for Raft are applied while the server still serves, so that clients do not wait for Helm. The server takes them
 // up at its next start, and a guard on its volume ends each start until the data is there.
+import { isDeepStrictEqual } from "node:util";
 import { applyRelease, holdAgain } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
 import { raftLayer } from "../../release/values/raftLayer";
@@ -11,6 +12,8 @@ import { refuseUnlessRestartable } from "../../server/nextPod";
 import { rendersRaft } from "../../server/renderedConfig";
 import { isKeptDown, setGuard } from "../../server/volumeGuard";
 import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
+import { commandsOf, remedyOf } from "../../config/remedy";
+import { rollback } from "../../config/commands";
 
 /**
  * Applies nothing that is applied already: by a run that was killed since, or by people.
@@ -51,9 +54,15 @@ async function goOnIfDown(ctx: StepContext, failure: Refused): Promise<void> {
     return;
   }
   const state = rendered
-    ? "Clients are still served. But the server's config says Raft already, so it would stay down after a restart: go on or go back (openbao-migration:rollback true) soon"
-    : "Clients are still served";
-  throw new Refused(`${state}. ${failure.why}`, failure.hazard);
+    ? "OpenBao is still available. But its config already selects Raft, so the server would stay down after a restart: continue or roll back soon"
+    : "OpenBao is still available";
+  const rollBack = rollback("keep-writes");
+  const isOffered = commandsOf(failure.remedy).some((command) => isDeepStrictEqual(command, rollBack));
+  const more =
+    rendered && ctx.input.path.fromFileStorage && !isOffered
+      ? ["To roll back instead, keeping every write:", rollBack]
+      : [];
+  throw new Refused(`${state}. ${failure.why}`, failure.hazard, [...remedyOf(failure), ...more]);
 }
 
 /** True when the StatefulSet is ready for Raft, and the old server is gone or is being replaced. */

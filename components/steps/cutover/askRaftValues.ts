@@ -6,8 +6,15 @@ import { haRaftConfig } from "../../openbao/config/targetValues";
 import { pauseSync } from "../../release/external/argoSync";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
 import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
-import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { until } from "../../run/until";
+import {
+  Refused,
+  type Facts,
+  type Step,
+  type StepContext,
+  type Observation,
+  FORGET_STEPS,
+} from "../../run/step";
+import { until, adviseOnTimeout } from "../../run/until";
 import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
 import { setGuard } from "../../server/volumeGuard";
@@ -27,7 +34,8 @@ export const askRaftValues: Step<"ask-raft-values"> = {
       return {
         state: "refuse",
         hazard: "F53",
-        why: "step pause is not done, or somebody removed its Secret. Run stage cutover from its beginning",
+        why: "step pause is not done, or somebody removed its Secret",
+        remedy: FORGET_STEPS,
       };
     }
     const strategy = current.statefulSet.spec?.updateStrategy?.type;
@@ -35,7 +43,7 @@ export const askRaftValues: Step<"ask-raft-values"> = {
       return {
         state: "refuse",
         hazard: "F56",
-        why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so the server would stop as soon as the values for Raft are applied. Set server.updateStrategyType to OnDelete, the chart's default, apply that, then run again`,
+        why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so the server would stop as soon as the values for Raft are applied. Set server.updateStrategyType to OnDelete, the chart's default, apply that`,
       };
     }
     return { state: "todo", observed: { node: current.pod0?.spec?.nodeName, moved: current.moved } };
@@ -53,10 +61,7 @@ export const askRaftValues: Step<"ask-raft-values"> = {
   async verify(ctx): Promise<Facts<"ask-raft-values">> {
     const lack = await missing(ctx);
     if (lack === undefined) return { rendered: "raft" };
-    throw new Refused(
-      `somebody has taken back the values for Raft: ${lack}. Apply them again, then run again`,
-      "F53",
-    );
+    throw new Refused(`somebody has taken back the values for Raft: ${lack}. Apply them again`, "F53");
   },
 };
 
@@ -64,8 +69,7 @@ async function untilApplied(ctx: StepContext): Promise<void> {
   if ((await missing(ctx)) === undefined) return;
   const why = "OpenBao serves from its file storage, and goes on until its data is moved.";
   await showValues(ctx, why, "set", await raftValuesToApply(ctx.kube, ctx.input.namespace));
-  const what =
-    "your tool to apply the values for Raft (the server keeps running; take your time, and run pulumi up again when they are applied)";
+  const what = "your tool to apply the values for Raft";
   let labelled = (await readServerState(ctx)).pod0?.metadata?.uid;
   await until(what, ctx.input.podTimeoutSeconds, async () => {
     // A pod that was replaced while people take their time has lost the label.
@@ -76,7 +80,9 @@ async function untilApplied(ctx: StepContext): Promise<void> {
     }
     const lack = await missing(ctx);
     return lack === undefined ? { value: true } : { seen: lack };
-  });
+  }).catch(
+    adviseOnTimeout("The server keeps running, so there is no hurry. Apply the values that are shown above."),
+  );
 }
 
 /** What the live objects lack of what the preview showed, in words. */

@@ -7,6 +7,7 @@ import { stopServer } from "../../server/serverPods";
 import { isKeptDown } from "../../server/volumeGuard";
 import { isStarted, readServerState, stopByHand } from "../../server/serverState";
 import { runMigrateJob, refuseWhereNotCarried } from "./runMigrateJob";
+import { rollback } from "../../config/commands";
 
 export const carry: Step<"carry", Facts<"carry">> = {
   id: "carry",
@@ -26,7 +27,12 @@ export const carry: Step<"carry", Facts<"carry">> = {
       return {
         state: "refuse",
         hazard: "F22",
-        why: `${ctx.input.release}-0 runs, so clients can still write to the old store. ${stopByHand(ctx)}: what clients have written is moved, too. If it has run for long, first set rollback: true, which does not stop it, and begin the migration again, because the inventory and the test of the key are out of date`,
+        why: `${ctx.input.release}-0 runs, so clients can still write to the old store. What they have written will be moved, too`,
+        remedy: [
+          ...stopByHand(ctx),
+          "If it has run for long, the inventory and the test of the key are out of date. In that case roll back instead, which does not stop the server, and begin the migration again:",
+          rollback("keep-writes"),
+        ],
       };
     }
     return (await otherWriters(ctx)) ?? { state: "todo", observed: {} };

@@ -6,6 +6,7 @@ import { rollbackState } from "../../run/rollbackState";
 import type { Step, Observation } from "../../run/step";
 import { setGuard } from "../../server/volumeGuard";
 import { readServerState } from "../../server/serverState";
+import { kubectl } from "../../config/commands";
 
 export const fenceFileStorage: Step<"fence-file-storage"> = {
   id: "fence-file-storage",
@@ -21,7 +22,8 @@ export const fenceFileStorage: Step<"fence-file-storage"> = {
     return {
       state: "refuse",
       hazard: "F68",
-      why: `${ctx.input.release}-0 does not run on Raft, so its file storage may be the store that counts. Nothing was fenced. Look at the pod, then run pulumi up again`,
+      why: `${ctx.input.release}-0 does not run on Raft, so its file storage may be the store that counts. Nothing was fenced`,
+      remedy: ["Find out why in the server's log:", kubectl(["logs", `${ctx.input.release}-0`])],
     };
   },
 

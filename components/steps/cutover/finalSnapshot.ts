@@ -42,7 +42,8 @@ export const finalSnapshot: Step<"final-snapshot", Facts<"final-snapshot">> = {
     // Of a store that is set aside step restore takes it again, where it is not on this machine.
     if (done !== undefined && (aside || !(await isDue(ctx, current))))
       return { state: "done", observed: done.observed };
-    if (isStarted(current)) return { state: "refuse", hazard: "F22", why: started(ctx) };
+    if (isStarted(current))
+      return { state: "refuse", hazard: "F22", why: started(ctx), remedy: stopByHand(ctx) };
     return { state: "todo", observed: {} };
   },
 
@@ -80,7 +81,7 @@ export async function snapshotAgain(ctx: StepContext): Promise<void> {
 /** Takes the snapshot of the stopped store. @throws Refused where the server runs */
 async function snapshotStopped(ctx: StepContext): Promise<Facts<"final-snapshot">> {
   const current = await readServerState(ctx);
-  if (isStarted(current)) throw new Refused(started(ctx), "F22");
+  if (isStarted(current)) throw new Refused(started(ctx), "F22", stopByHand(ctx));
   const { nodeId, address } = (await notedSnapshot(ctx))?.observed ?? {};
   if (typeof nodeId !== "string" || typeof address !== "string")
     throw new Refused("the journal does not say under which id the source ran; run stage backup", "I15");
@@ -115,7 +116,7 @@ async function snapshotStopped(ctx: StepContext): Promise<Facts<"final-snapshot"
 }
 
 function started(ctx: StepContext): string {
-  return `${ctx.input.release}-0 runs, so clients can still write to the old store. ${stopByHand(ctx)}: what clients have written is moved, too`;
+  return `${ctx.input.release}-0 runs, so clients can still write to the old store. What they have written will be moved, too`;
 }
 
 async function takeFrom(ctx: StepContext, pod: string, file: string): Promise<Facts<"final-snapshot">> {

@@ -36,8 +36,8 @@ export const flip: Step<"flip"> = {
         state: "refuse",
         hazard: "I4",
         why: deliveryOf(ctx.input).asksPeople
-          ? "somebody has taken back the values for Raft. Nothing is lost: apply them again, as step ask-raft-values showed them, then run pulumi up again"
-          : "the HelmRelease does not have the values for Raft yet",
+          ? "somebody has taken back the values for Raft. Nothing is lost: apply them again, as step ask-raft-values showed them"
+          : "the release does not have the values for Raft yet",
       };
     }
     // Where files are copied the volume tells, and the Job of step carry asks it.

@@ -95,7 +95,7 @@ function observedOnly(ctx: StepContext, seen: SeenCopy, live: Keys): Observation
 
 function otherGeneration(ctx: StepContext): Observation<"git-keys"> {
   const { file, secret } = placeOf(ctx);
-  const why = `"${file}" in Git has other keys than Secret "${secret.name}". If Flux applies it, the right keys may be overwritten. Find out which one opens the store (step key-proof tests the Secret), and copy its keys into the other`;
+  const why = `"${file}" in Git has other keys than Secret "${secret.name}". If that file is applied, the right keys may be overwritten. Find out which one opens the store (step key-proof tests the Secret), and copy its keys into the other`;
   return { state: "refuse", hazard: "H6", why };
 }
 

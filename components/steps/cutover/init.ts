@@ -7,7 +7,6 @@ import { NoKey } from "../../openbao/keys/keySecret";
 import { isWaiting, keepCopy, provenSink, emptyKeySecret } from "../../openbao/keys/keySecretWriter";
 import { unexpected } from "../../openbao/openBaoStatus";
 import {
-  byHand,
   emptyAgain,
   heldAsRefusal,
   initPlace,
@@ -15,6 +14,7 @@ import {
   lookAgain,
   observeEmptyStore,
   startAgain,
+  removeEmptyStore,
 } from "../../server/emptyStore";
 import { keyBackupOf } from "../../server/unseal/keyBackup";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
@@ -99,11 +99,15 @@ async function keysLost(ctx: StepContext): Promise<Refused> {
   const { name } = keySecret;
   const kept = (await readClaim(ctx.kube, namespace))?.state === "kept";
   const next = kept
-    ? `Clients use that store: remove nothing. Its keys are in a Secret "${name}-kept-...": put them back into "${name}", then run again`
-    : `If a Secret "${name}-init-..." is there, put its keys into "${name}". Otherwise find out who has them. If nobody has, ${byHand(ctx)}. Then run again`;
+    ? `Clients use that store, so remove nothing. Its keys are in a Secret "${name}-kept-...". Put them back into "${name}".`
+    : [
+        `If there is a Secret "${name}-init-...", put its keys into "${name}". Otherwise find out who has them. Go on with the following only if nobody has them.`,
+        ...removeEmptyStore(ctx),
+      ];
   return new Refused(
-    `${release}-0 is initialised, but the keys in Secret "${name}" do not open it. Somebody has changed that Secret or initialised the server since this migration did. ${next}`,
+    `${release}-0 is initialised, but the keys in Secret "${name}" do not open it. Somebody has changed that Secret or initialised the server since this migration did`,
     "F15",
+    next,
   );
 }
 

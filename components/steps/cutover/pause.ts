@@ -22,7 +22,7 @@ export const pause: Step<"pause"> = {
     }
     const midway = await isPastStop(ctx);
     const broken = midway ? await pauseBroken(ctx) : undefined;
-    if (broken !== undefined) return { state: "refuse", hazard: "F53", why: broken };
+    if (broken !== undefined) return { state: "refuse", hazard: "F53", ...broken };
     const { release, moved } = await readServerState(ctx);
     // Nobody would give back what is paused now: the inventories of the move are gone with its landing.
     if (ctx.input.path.fromFileStorage && !midway && moved && wantsRaft(release) && !isMarked(release)) {

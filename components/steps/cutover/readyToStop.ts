@@ -12,6 +12,7 @@ import { Refused, type StepContext } from "../../run/step";
 import { notedSnapshot, provedSnapshot, refuseUnwritable, snapshotPath } from "../../server/snapshotFile";
 import { oldRaftAsideJob } from "../../jobs/stepJobs";
 import { statefulSetsPath } from "../../cluster/paths";
+import { kubectl, setConfig } from "../../config/commands";
 
 /** The upload may be slower than the download was, and the store has grown since. */
 const UPLOAD_FACTOR = 2;
@@ -35,10 +36,10 @@ export async function refuseUnready(ctx: StepContext, node: string | undefined):
   if (path.fromSnapshotFile) {
     await provenKey(
       ctx,
-      "name a snapshot of the new keys in openbao-migration:snapshot.file, run stage backup",
+      "Name a snapshot of the new keys in openbao-migration:snapshot.file, and repeat stage backup.",
     );
     await provedSnapshot(ctx, file, String(read.sha256));
-  } else await provenKey(ctx, `move "${file}" away and run stage backup, which proves the new key`);
+  } else await provenKey(ctx, `Move "${file}" away, and repeat stage backup, which tests the new key.`);
 }
 
 /** A Raft store is copied, and set aside, from the root of its volume: elsewhere it would stay, and be started again. */
@@ -50,8 +51,12 @@ async function refuseSubfolder(ctx: StepContext): Promise<void> {
   const root = mounts?.find(({ name }) => name === "data")?.mountPath;
   if (type !== "raft" || path === undefined || root === undefined || resolve(path) === resolve(root)) return;
   throw new Refused(
-    `the Raft store is in "${path}", but must be at the root of the data volume, "${root}". The server keeps running. Set openbao-migration:carry to none, which leaves the store where it is. Or stop the server, move the store there, change the path in its config, and run again`,
+    `the Raft store is in "${path}", but must be at the root of the data volume, "${root}". The server keeps running`,
     "I18",
+    [
+      "Either stop the server, move the store there, and change the path in its config. Or leave the store where it is:",
+      setConfig({ carry: "none" }),
+    ],
   );
 }
 
@@ -72,9 +77,15 @@ async function refuseSlowUpload(ctx: StepContext, seconds: number): Promise<void
   const limit = httpReadTimeout(await serverConfig(ctx));
   if (seconds * UPLOAD_FACTOR <= limit) return;
   const wanted = Math.ceil((seconds * UPLOAD_FACTOR * 2) / 60);
-  const { namespace, release } = ctx.input;
+  const { release } = ctx.input;
   throw new Refused(
-    `the snapshot could not be sent back: it took ${seconds.toFixed(0)} s to download, and OpenBao ends each request after ${limit} s. The server keeps running. Put http_read_timeout = "${wanted}m" into the listener by kubectl -n ${namespace} edit configmap ${release}-config (not in Git, because Flux is paused), delete pod ${release}-0 so that it starts with it, then run again`,
+    `the snapshot could not be sent back: it took ${seconds.toFixed(0)} s to download, and OpenBao ends each request after ${limit} s. The server keeps running`,
     "F14",
+    [
+      `Add http_read_timeout = "${wanted}m" to the listener. Edit the ConfigMap itself, because the release is paused:`,
+      kubectl(["edit", "configmap", `${release}-config`]),
+      "Then restart the server, so that it reads the new setting:",
+      kubectl(["delete", "pod", `${release}-0`]),
+    ],
   );
 }

@@ -4,7 +4,8 @@
 import type { StepContext } from "../../run/step";
 import { runMigrateJob, LIVE_COPY, refuseWhereNotCarried } from "./runMigrateJob";
 import { stopServer } from "../../server/serverPods";
-import type { ServerState } from "../../server/serverState";
+import { readServerState, type ServerState } from "../../server/serverState";
+import { setGuard } from "../../server/volumeGuard";
 
 /** Whether a server may have run on the file storage since it was carried over. Asked while the config still says file. */
 export async function mayHaveServed(ctx: StepContext, current: ServerState): Promise<boolean> {
@@ -25,6 +26,10 @@ export async function repeatMigrateJob(ctx: StepContext): Promise<void> {
   ctx.log(
     `${ctx.input.release}-0 may have served clients from the file storage after the data was moved. The program stops it and moves the data again`,
   );
+  // A server that started before the fence was set ignores it. The Job would take that server's writes for damage.
+  const { status0, pod0 } = await readServerState(ctx);
+  if (status0?.storageType === "file" && (await ctx.journal.done("carry")) !== undefined)
+    await setGuard(ctx, "none", pod0?.spec?.nodeName);
   await stopServer(ctx);
   const result = await runMigrateJob(ctx);
   // Nothing was written to the file storage since, so the store that a server has used on Raft is the newest.

@@ -7,6 +7,7 @@ import { endOfJob, removeJob } from "../../jobs/nodeJob";
 import { jobsPath, removeTemplates, templateOf, type ReseedJob } from "../backup/reseedTemplates";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { answeredStatus, readServerState } from "../../server/serverState";
+import { kubectl } from "../../config/commands";
 
 /** Cluster id of the store that a Job has filled: one of an earlier reseed has filled another. */
 const STORE = "openbao-raft-migration/store";
@@ -80,10 +81,10 @@ async function runOnce(ctx: StepContext, job: ReseedJob, at: number): Promise<vo
     timeoutSeconds: ctx.input.copyTimeoutSeconds,
   });
   if (has(ended, "Failed")) {
-    throw new Refused(
-      `Job ${name} failed, so the new store is not filled. Look at its log, fix the cause, and run again`,
-      "I48",
-    );
+    throw new Refused(`Job ${name} failed, so the new store is not filled`, "I48", [
+      "Fix the cause, which its log shows:",
+      kubectl(["logs", `job/${name}`]),
+    ]);
   }
 }
 

@@ -9,7 +9,6 @@ import { initOnce } from "../../openbao/initOnce";
 import { sealStatusIfUp, unseal as giveKey } from "../../openbao/openBaoStatus";
 import { forceSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import {
-  byHand,
   emptyAgain,
   heldAsRefusal,
   initPlace,
@@ -17,6 +16,7 @@ import {
   lookAgain,
   observeEmptyStore,
   startAgain,
+  removeEmptyStore,
 } from "../../server/emptyStore";
 import { keysChanged, withStoredKey } from "../../server/unseal/keyBackup";
 import { provenKey } from "../../server/unseal/provenKey";
@@ -27,6 +27,9 @@ import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
 import { answeredStatus, readServerState, untilActive } from "../../server/serverState";
 import { untilServer } from "../../server/crashLog";
 import { snapshotAgain } from "./finalSnapshot";
+import { kubectl, setConfig } from "../../config/commands";
+import { adviseOnTimeout } from "../../run/until";
+import type { Remedy } from "../../config/remedy";
 
 /** Seconds after a refused or lost call until the store counts as not restored. */
 const DOUBT_SECONDS = 30;
@@ -86,7 +89,7 @@ export const restore: Step<"restore"> = {
     await replaceStore(ctx, temporary.keys.rootToken, file, clusterId);
     if (!(await opensWithStoredKey(ctx))) {
       throw new Refused(
-        "the stored key does not open the restored store, although it opens the snapshot. The old store and the snapshot are complete. Run again",
+        "the stored key does not open the restored store, although it opens the snapshot. The old store and the snapshot are complete",
         "F29",
       );
     }
@@ -125,8 +128,15 @@ async function refuseOther(ctx: StepContext, noted: { file: string; sha256: stri
   if (sent === undefined || sha256 === noted.sha256) return;
   const named = `"${noted.file}" (digest ${noted.sha256.slice(0, 12)})`;
   throw new Refused(
-    `${pod0(ctx)} serves the snapshot "${String(sending)}" (digest ${String(sha256).slice(0, 12)}), which an earlier run has restored, but the config now names ${named}. To keep the restored one, name it in openbao-migration:snapshot.file and run again. To give it up, with everything that clients have written since: ${byHand(ctx)}; then delete ConfigMap ${CLAIM_NAME}, and run again`,
+    `${pod0(ctx)} serves the snapshot "${String(sending)}" (digest ${String(sha256).slice(0, 12)}), which an earlier run has restored, but the config now names ${named}`,
     "F30",
+    [
+      "To keep the restored snapshot, name it in the config:",
+      setConfig({ "snapshot.file": String(sending) }),
+      "To give it up instead, with everything that clients have written since, delete the record of that restore:",
+      kubectl(["delete", "configmap", CLAIM_NAME]),
+      ...removeEmptyStore(ctx),
+    ],
   );
 }
 
@@ -155,7 +165,7 @@ async function replaceStore(
   } catch (error) {
     said = error instanceof Error ? error.message : String(error);
   }
-  if (!answered && performance.now() - start > READ_TIMEOUT_MS) said += tooSlow(ctx);
+  const wasTooSlow = !answered && performance.now() - start > READ_TIMEOUT_MS;
   const { podTimeoutSeconds } = ctx.input;
   const bound = answered ? podTimeoutSeconds : Math.min(DOUBT_SECONDS, podTimeoutSeconds);
   await untilServer(
@@ -170,12 +180,15 @@ async function replaceStore(
       const other = status.clusterId !== undefined && status.clusterId !== temporaryCluster;
       return other ? { value: true } : { seen: "unsealed, still the temporary cluster" };
     },
-  );
+  ).catch(adviseOnTimeout(wasTooSlow ? raiseReadTimeout(ctx) : []));
 }
 
 /** The next run restarts the server, which then reads the new config. */
-function tooSlow({ input: { namespace, release } }: StepContext): string {
-  return `; OpenBao ends each request after its listener's http_read_timeout, by default 30 s. Put http_read_timeout = "1h" into the listener by kubectl -n ${namespace} edit configmap ${release}-config, then run again [F14]`;
+function raiseReadTimeout({ input: { release } }: StepContext): Remedy {
+  return [
+    `OpenBao ends each request after its listener's http_read_timeout, which is 30 s by default [F14]. Add http_read_timeout = "1h" to the listener:`,
+    kubectl(["edit", "configmap", `${release}-config`]),
+  ];
 }
 
 /**

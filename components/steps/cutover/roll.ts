@@ -13,6 +13,7 @@ import {
   waitForPod,
   type ServerState,
 } from "../../server/serverState";
+import { kubectl } from "../../config/commands";
 
 const REVISION = "controller-revision-hash";
 
@@ -58,7 +59,7 @@ export const roll: Step<"roll"> = {
     }
     if (!status.initialized && !(await mayBeEmpty(ctx))) {
       const refusal = emptyStore(ctx.input.release);
-      throw new Refused(refusal.why, refusal.hazard);
+      throw new Refused(refusal.why, refusal.hazard, refusal.remedy);
     }
     const current = await readServerState(ctx);
     return { storageType: "raft", revision: revisionOf(current.pod0), node: current.pod0?.spec?.nodeName };
@@ -109,7 +110,11 @@ function emptyStore(release: string) {
   return {
     state: "refuse" as const,
     hazard: "I2",
-    why: `${release}-0 runs on an empty Raft store. Do not initialise it, because your data may be on the same volume. Scale the StatefulSet to 0, look at the volume, and run stage cutover again`,
+    why: `${release}-0 runs on an empty Raft store. Do not initialise it, because your data may be on the same volume`,
+    remedy: [
+      "Stop the server, and then check what the volume contains:",
+      kubectl(["scale", "statefulset", release, "--replicas=0"]),
+    ],
   };
 }
 

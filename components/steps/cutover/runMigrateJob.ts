@@ -5,8 +5,12 @@ import {
   MISSING_TOOL,
   ranOutOfMemory,
   refuseOnCode,
+  type JobRefusals,
   type JobResult,
+  MIGRATION_LOCK,
 } from "../../jobs/jobResult";
+import { rollback } from "../../config/commands";
+import { logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
 import { runJob, type NodeJob } from "../../jobs/nodeJob";
 import { tryStopped } from "../backup/trial";
 import { Refused, type StepContext } from "../../run/step";
@@ -22,42 +26,61 @@ const OTHER_TABLES = 27;
 /** Exit code of the Job where the file storage is as it was carried over, and a server has run on the Raft store. */
 export const LIVE_COPY = 26;
 
-const CARRY_REFUSALS: Readonly<Record<number, [text: string, hazard: string]>> = {
+const OR_ROLL_BACK = ["Or roll back, so that the old server runs again:", rollback("keep-writes")];
+
+const CARRY_REFUSALS: JobRefusals = {
   20: [
     "the volume has a Raft store that this program did not make. Look at its content before you do anything else",
     "F19",
   ],
-  21: [`go back with rollback: true, so that the server runs again: ${DAMAGED}`, "F20"],
-  22: ["no core/_keyring was found at the root of the volume", "I18"],
-  23: [
-    "the file storage has a migration lock, because an earlier `bao operator migrate` was killed. Clear it with `bao operator migrate -reset`",
-    "F17",
+  21: [
+    DAMAGED,
+    "F20",
+    [
+      "First roll back, so that the old server runs again. The next cutover then shows how to list those files:",
+      rollback("keep-writes"),
+    ],
   ],
+  22: ["no core/_keyring was found at the root of the volume", "I18"],
+  23: MIGRATION_LOCK,
   24: [
-    "the Raft store does not fit on the volume. The incomplete copy was removed, and the file storage is as it was. Enlarge the volume or remove files that are not OpenBao's, then run again. Or go back with rollback: true",
+    "the Raft store does not fit on the volume. The incomplete copy was removed, and the file storage is as it was",
     "F33",
+    ["Enlarge the volume, or remove files that are not OpenBao's.", ...OR_ROLL_BACK],
   ],
   25: [
     "clients have written to both stores, the file storage and Raft, so each may have data that the other lacks. Compare both before you do anything else",
     "F68",
   ],
   [LIVE_COPY]: [
-    "a server has already used the new Raft store, so the data is not moved a second time. Scale the StatefulSet to 1, so that clients are served, then run again",
+    "a server has already used the new Raft store, so the data is not moved a second time",
     "F68",
+    "Scale the StatefulSet to 1, so that OpenBao is available again.",
   ],
   [OTHER_TABLES]: [
-    "somebody has changed the mounts since the trial a moment ago. Make sure that nothing writes to the volume, then run again. Or go back with rollback: true",
+    "somebody has changed the mounts since the trial a moment ago",
     "F22",
+    ["Make sure that nothing writes to the volume.", ...OR_ROLL_BACK],
   ],
-  28: [`${CLOSED_FOLDER[0]}. Or go back with rollback: true`, CLOSED_FOLDER[1]],
+  28: [...CLOSED_FOLDER, OR_ROLL_BACK],
   29: MISSING_TOOL,
   32: [
-    "the copy on Raft differs from the file storage, so it was not used. The file storage is as it was. Make sure that nothing else writes to the volume and that its disk is healthy, then run again to copy it once more. Or go back with rollback: true",
+    "the copy on Raft differs from the file storage, so it was not used. The file storage is as it was",
     "F18",
+    [
+      "Make sure that nothing else writes to the volume and that its disk is healthy. The next run copies the data once more.",
+      ...OR_ROLL_BACK,
+    ],
   ],
   36: [
-    "somebody wrote to the file storage while it was copied to Raft, so the copy was removed. Stop whatever writes to the volume, then run again to copy it once more. Or go back with rollback: true",
+    "somebody wrote to the file storage while it was copied to Raft, so the copy was removed",
     "F22",
+    ["Stop whatever writes to the volume. The next run copies the data once more.", ...OR_ROLL_BACK],
+  ],
+  [NOT_REPAIRED]: [
+    NOT_REPAIRED_CAUSE,
+    "F18",
+    "Make sure that the volume has free space and that its disk is healthy. Do not remove any file from it: the next run repeats the repair from .openbao-raft-migration/incoming.",
   ],
 };
 
@@ -78,6 +101,7 @@ export async function runMigrateJob(ctx: StepContext): Promise<JobResult> {
     await ctx.journal.append({ step: "trial-cutover", beat: "done", observed: await tryStopped(ctx) });
     result = await runJob(ctx, await migrateJob(ctx));
   }
+  if (result.exitCode === 0) logDamage(ctx, result.facts);
   return generation === undefined ? result : { ...result, facts: { ...result.facts, generation } };
 }
 
@@ -106,8 +130,12 @@ export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Pro
 export function refuseWhereNotCarried(result: JobResult): void {
   if (result.facts["why"] === "too large") {
     throw new Refused(
-      "an entry that was written just before the stop is too large for Raft (max_entry_size). The file storage is as it was. Go back with rollback: true, then begin again with stage backup, which sets the right size",
+      "an entry that was written just before the stop is too large for Raft (max_entry_size). The file storage is as it was",
       "I13",
+      [
+        "Roll back, and then begin again with stage backup, which sets the right size:",
+        rollback("keep-writes"),
+      ],
     );
   }
   refuseOnCode(result, CARRY_REFUSALS);

@@ -25,8 +25,8 @@ export const setAside: Step<"set-aside", Facts<"set-aside">> = {
     if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
     const fromSource = ctx.input.path.finalSnapshot;
     if (isStarted(current)) {
-      const why = `${ctx.input.release}-0 runs, so its store is in use. ${stopByHand(ctx)}${fromSource ? ": what clients have written is moved, too" : ""}`;
-      return { state: "refuse", hazard: "F22", why };
+      const why = `${ctx.input.release}-0 runs, so its store is in use${fromSource ? ". What clients have written will be moved, too" : ""}`;
+      return { state: "refuse", hazard: "F22", why, remedy: stopByHand(ctx) };
     }
     if (fromSource && (await ctx.journal.done("final-snapshot")) === undefined)
       return { state: "refuse", hazard: "H2", why: "the journal names no snapshot of the stopped store" };
@@ -52,13 +52,13 @@ export const setAside: Step<"set-aside", Facts<"set-aside">> = {
       });
     refuseOnCode(result, {
       20: [
-        "the volume has an older Raft store in .openbao-raft-migration/old-raft, from an earlier migration. Move it off the volume, then run again",
+        "the volume has an older Raft store in .openbao-raft-migration/old-raft, from an earlier migration. Move it off the volume",
         "F19",
       ],
       21: [strangeMark(env.MIGRATION), "F68"],
       22: SERVER_RUNS,
       23: [
-        "a run was killed in the middle of this step, and then a server was started and made a store of its own. The old store is in .openbao-raft-migration/old-raft: leave it there. Move the files that are named here off the volume, then run again",
+        "a run was killed in the middle of this step, and then a server was started and made a store of its own. The old store is in .openbao-raft-migration/old-raft: leave it there. Move the files that are named here off the volume",
         "F68",
       ],
       29: MISSING_TOOL,

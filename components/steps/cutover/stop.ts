@@ -16,7 +16,14 @@ import { applyRaftValues, isGoingDown } from "./applyRaftValues";
 import { startAhead } from "./carryAhead";
 import { migrateJob } from "./runMigrateJob";
 import { refuseUnready } from "./readyToStop";
-import { DO_AGAIN, Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import {
+  Refused,
+  type Step,
+  type StepContext,
+  type Facts,
+  type Observation,
+  FORGET_STEPS,
+} from "../../run/step";
 import { notedDone } from "../../server/snapshotFile";
 import { isKeptDown } from "../../server/volumeGuard";
 import { readServerState, scale, type ServerState } from "../../server/serverState";
@@ -28,6 +35,7 @@ import { carry } from "./carry";
 import { flip } from "./flip";
 import { roll } from "./roll";
 import { unseal } from "./unseal";
+import { announceOutage } from "../../run/outageNotice";
 
 /** The steps that this process can run, by the names of their files. The plan says which it runs, and in what order. */
 const SCRIPTS: Readonly<Record<string, Step>> = {
@@ -62,9 +70,10 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       return {
         state: "refuse",
         hazard: "I1",
-        why:
-          (await pauseBroken(ctx)) ??
-          `the HelmRelease is not paused, and would start the server again. Run stage cutover from its beginning; ${DO_AGAIN}`,
+        ...((await pauseBroken(ctx)) ?? {
+          why: "step pause is not in effect, so the server could be started again while its data is moved",
+          remedy: FORGET_STEPS,
+        }),
       };
     }
     const found = await Promise.all(neededToStop.map((step) => notedDone(ctx, step)));
@@ -72,7 +81,8 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       return {
         state: "refuse",
         hazard: "H2",
-        why: `the journal lacks ${neededToStop.filter((_, at) => found[at] === undefined).join(", ")}. Run stage backup; ${DO_AGAIN}`,
+        why: `the journal lacks ${neededToStop.filter((_, at) => found[at] === undefined).join(", ")}, so stage backup has to run first`,
+        remedy: FORGET_STEPS,
       };
     }
     // The last moment at which a wrong key costs nothing: the server still serves. On the other paths refuseUnready
@@ -81,7 +91,8 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       return {
         state: "refuse",
         hazard: "F24",
-        why: `the key in Secret "${ctx.input.keySecret.name}" was not tested on this store, so nobody knows whether it opens it after the stop. Run stage backup, which tests it; ${DO_AGAIN}`,
+        why: `the key in Secret "${ctx.input.keySecret.name}" was not tested on this store, so nobody knows whether it opens the store after the stop. Stage backup tests it, and has to run first`,
+        remedy: FORGET_STEPS,
       };
     }
     const low = await limitProblem(ctx);
@@ -93,7 +104,10 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     const current = await readServerState(ctx);
     const { statefulSet, pod0 } = current;
     // An earlier run died while it stopped the server, which no longer answers.
-    if (statefulSet.spec?.replicas === 0) return stopOthers(ctx);
+    if (statefulSet.spec?.replicas === 0) {
+      announceOutage(ctx);
+      return stopOthers(ctx);
+    }
     const isUp = !isKeptDown(ctx, current);
     if (isUp) await repeatPreStopSteps(ctx);
     else ctx.log("the server was restarted, and is down until its data is moved");
@@ -102,7 +116,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     // The repeated steps take minutes on a large store, and the Secret may have been written meanwhile.
     const unsealMethod =
       ctx.input.path.fromFileStorage &&
-      (await assertProven(ctx, "run stage backup, which tests the new key"));
+      (await assertProven(ctx, "Repeat stage backup, which tests the new key."));
     await refuseObstacle(ctx);
     await refuseUnready(ctx, pod0?.spec?.nodeName);
     // Under RollingUpdate the values alone replace the pod.
@@ -111,6 +125,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       ctx.log("the server stops now. People are asked for their key shares as soon as its data is on Raft");
     const waitingJob = ctx.input.path.fromFileStorage ? await prepareCarry(ctx, current) : undefined;
     await ctx.fence.assertHeld();
+    announceOutage(ctx);
     await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
     await stopOthers(ctx);
     return waitingJob === undefined ? {} : { waitingJob };

@@ -1,7 +1,7 @@
 // Before: the move has landed, and clients have written since.
 // After: an inventory of the content is stored, to compare with once the servers open in another way.
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
-import { DO_AGAIN, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step";
 import { readServerState, podNames } from "../../server/serverState";
 import { takeFromLeader } from "../inventorySteps";
 
@@ -16,8 +16,8 @@ export const hardenInventory: Step<"inventory-harden"> = {
     const done = await ctx.journal.done(ID);
     if (done !== undefined) return { state: "done", observed: done.observed };
     if ((await ctx.journal.done("resume")) !== undefined) return { state: "todo", observed: {} };
-    const why = `stage land is not done, and must come before harden. Run it; ${DO_AGAIN}`;
-    return { state: "refuse", hazard: "F69", why };
+    const why = "stage land is not done, and must come before harden";
+    return { state: "refuse", hazard: "F69", why, remedy: FORGET_STEPS };
   },
 
   async act(ctx) {

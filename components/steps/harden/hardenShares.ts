@@ -16,6 +16,7 @@ import { renewInventory } from "./hardenInventory";
 import { handedOutIn, writeShares } from "./shareFile";
 import { storedToken } from "./storedToken";
 import { podUids } from "../../server/serverPods";
+import { adviseOnTimeout } from "../../run/until";
 
 /** Between two looks: people type slowly. */
 const LOOK_MS = 1000;
@@ -65,7 +66,7 @@ export const hardenShares: Step<"harden-shares"> = {
     const seen = await sharesNow(ctx);
     if (isWanted(ctx, seen)) return seen;
     throw new Refused(
-      `the key in Secret "${ctx.input.keySecret.name}" does not open the store, so no key shares were made. Put the right key there and run again`,
+      `the key in Secret "${ctx.input.keySecret.name}" does not open the store, so no key shares were made. Put the right key there`,
       "F24",
     );
   },
@@ -103,8 +104,10 @@ async function isHandedOut(
 /** Waits while the leader has a new key that people have not verified yet, and tells them what to type. */
 async function untilChecked(ctx: StepContext, leader: string, rootToken: string, end: number): Promise<void> {
   const container = (await containerOf(ctx, leader))?.name;
-  const words = "bao operator rotate-keys -verify";
-  const command = typedCommand(ctx, leader, words, { container, asksToken: true });
+  const command = typedCommand(ctx, leader, ["operator", "rotate-keys", "-verify"], {
+    container,
+    asksToken: true,
+  });
   const pods = [...(await podUids(ctx)).keys()];
   let told: Verification | undefined;
   const tell = (now: Verification): string => {
@@ -113,10 +116,10 @@ async function untilChecked(ctx: StepContext, leader: string, rootToken: string,
     const failed = told !== undefined && told.nonce !== now.nonce;
     const wrong = failed ? "At least one key share was wrong. Nothing is lost: begin again. " : "";
     told = now;
-    ctx.log(`the new key waits for people: ${seen}. ${wrong}${whatToType(ctx, command, end)}`);
+    ctx.log(`the new key waits for people: ${seen}. ${wrong}${whatToType(ctx, end)}`, [command]);
     return seen;
   };
-  const what = `people to check their new key shares (the old key still opens the servers: run \`pulumi up\` again when enough people are there)`;
+  const what = "the key holders to verify their new key shares";
   const seconds = Math.max(1, (end - Date.now()) / 1000);
   const look = async () => {
     const now = await leaderPod(ctx, pods);
@@ -124,7 +127,9 @@ async function untilChecked(ctx: StepContext, leader: string, rootToken: string,
     const seen = now === leader ? await verificationOf(ctx.bao(leader), rootToken) : undefined;
     return seen === undefined ? { value: true } : { seen: tell(seen) };
   };
-  await untilServer(ctx, leader, what, seconds, look, LOOK_MS);
+  await untilServer(ctx, leader, what, seconds, look, LOOK_MS).catch(
+    adviseOnTimeout("The old key still opens the servers. Gather enough key holders for the next run."),
+  );
 }
 
 interface Wanted {

@@ -50,7 +50,7 @@ export const removeOldKey: Step<"remove-old-key"> = {
     if (left.length === 0) return { holders: left };
     const names = left.join(", ");
     throw new Refused(
-      `the old key is in the cluster again, in Secret ${names}. Take it out where that comes from, then run again`,
+      `the old key is in the cluster again, in Secret ${names}. Take it out where that comes from`,
       "F26",
     );
   },
@@ -85,7 +85,7 @@ function keepKey(ctx: StepContext, key: UnsealKey, holders: readonly KeyHolder[]
   const held = existsSync(path) ? readFileSync(path, "utf8") : undefined;
   if (held !== undefined && held !== text && held !== lines(named)) {
     throw new Refused(
-      `"${file}" exists and does not hold the old key. Name another file in openbao-migration:harden.keepKeyIn, then run again`,
+      `"${file}" exists and does not hold the old key. Name another file in openbao-migration:harden.keepKeyIn`,
       "F26",
     );
   }
@@ -108,7 +108,7 @@ function refuseManaged(ctx: StepContext, holder: KeyHolder): void {
   const by = isApplied ? `Kustomization ${flux}` : owner;
   if (by === undefined) return;
   throw new Refused(
-    `Secret "${nameOf(holder)}" is written by ${by}, which would bring the old key back. Take the key out there ("${ctx.input.harden?.keepKeyIn}" has it), then run again`,
+    `Secret "${nameOf(holder)}" is written by ${by}, which would bring the old key back. Take the key out there ("${ctx.input.harden?.keepKeyIn}" has it)`,
     "F26",
   );
 }

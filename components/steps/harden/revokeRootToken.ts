@@ -5,10 +5,10 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import {
   GENERATE_ROOT,
   generateRootNeedsToken,
-  howToAllow,
   leasingMounts,
-  LEASES_REMEDY,
   mayDo,
+  allowRemedy,
+  LEASES_REMEDY,
 } from "../../openbao/hardenNeeds";
 import { initOutputIn } from "../../openbao/keys/keySecret";
 import { removeToken } from "../../openbao/keys/keySecretWriter";
@@ -18,6 +18,8 @@ import type { Observation, Step, StepContext, Facts } from "../../run/step";
 import { leaderOf } from "../../server/leader";
 import { storedToken } from "./storedToken";
 import { secretsPath } from "../../cluster/paths";
+import { setConfig, docsPath } from "../../config/commands";
+import type { Remedy } from "../../config/remedy";
 
 export const revokeRootToken: Step<"revoke-root-token"> = {
   id: "revoke-root-token",
@@ -30,11 +32,11 @@ export const revokeRootToken: Step<"revoke-root-token"> = {
     const own = await ctx.token();
     if (tokenFile === undefined || own === root)
       return refuse(
-        `the program itself uses the root token. Make another one with the rights of docs/openbao-policy.hcl, and name its file in openbao-migration:tokenFile`,
+        `the program itself uses the root token. Create another token with the policy in ${docsPath("openbao-policy.hcl")}, and name its file in openbao-migration:tokenFile`,
       );
     if ((await policiesOf(bao, own))?.includes("root") !== false)
       return refuse(
-        `the token in "${tokenFile}" is not known to OpenBao, or is a root token itself. Make one with the rights of docs/openbao-policy.hcl`,
+        `the token in "${tokenFile}" is not known to OpenBao, or is a root token itself. Create one with the policy in ${docsPath("openbao-policy.hcl")}`,
       );
     // A run that died may have revoked it: then nothing is left to lose.
     const isAlive = (await policiesOf(bao, root)) !== undefined;
@@ -44,12 +46,14 @@ export const revokeRootToken: Step<"revoke-root-token"> = {
       !(await mayDo(bao, own, GENERATE_ROOT))
     )
       return refuse(
-        `without the root token, the token in "${tokenFile}" could not make another one, not even with all key shares. The root token is not revoked. To go on, ${howToAllow(GENERATE_ROOT)}`,
+        `without the root token, the token in "${tokenFile}" could not make another one, not even with all key shares. The root token is not revoked`,
+        allowRemedy(GENERATE_ROOT),
       );
     const leases = isAlive && harden?.rootLeases === undefined ? await leasingMounts(bao, root) : [];
     if (leases.length > 0)
       return refuse(
-        `there are leases in ${leases.slice(0, 8).join(", ")}. Those of the root token would end with it: OpenBao drops such database users, and revokes such certificates. The root token is not revoked. ${LEASES_REMEDY}`,
+        `there are leases in ${leases.slice(0, 8).join(", ")}. Those of the root token would end with it: OpenBao drops such database users, and revokes such certificates. The root token is not revoked`,
+        LEASES_REMEDY,
       );
     // It reads what only the program's rights show.
     const voters = (await raftPeers(bao, own)).length;
@@ -66,7 +70,7 @@ export const revokeRootToken: Step<"revoke-root-token"> = {
     const { kube, input } = ctx;
     await removeToken(kube, input.namespace, input.keySecret);
     ctx.log(
-      "the root token is revoked. Keep a way to make another one before you revoke the program's token: docs/seals.md#the-root-token",
+      `the root token is revoked. Before you revoke the program's token, make sure that you can generate a new root token: ${docsPath("seals.md#the-root-token")}`,
     );
   },
 
@@ -78,8 +82,8 @@ export const revokeRootToken: Step<"revoke-root-token"> = {
   },
 };
 
-function refuse(why: string): Observation<"revoke-root-token"> {
-  return { state: "refuse", hazard: "I44", why };
+function refuse(why: string, remedy: Remedy = []): Observation<"revoke-root-token"> {
+  return { state: "refuse", hazard: "I44", why, remedy };
 }
 
 /** Nothing is left to do, unless the config names the wrong key of the Secret. */
@@ -87,9 +91,10 @@ async function withoutToken({ kube, input }: StepContext): Promise<Observation<"
   const { name } = input.keySecret;
   const key = initOutputIn(await kube.find<KubeObject>(`${secretsPath(input.namespace)}/${name}`));
   if (key === undefined) return { state: "done", observed: { found: `no token in Secret "${name}"` } };
-  return refuse(
-    `key "${key}" of Secret "${name}" holds a root token, and the config names another key. Type pulumi config set --plaintext --path openbao-migration:keySecret.rootToken ${key}, then run again`,
-  );
+  return refuse(`key "${key}" of Secret "${name}" holds a root token, and the config names another key`, [
+    "Name that key in the config:",
+    setConfig({ "keySecret.rootToken": key }),
+  ]);
 }
 
 /** @returns undefined for a token that OpenBao does not know */

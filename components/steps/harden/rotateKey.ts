@@ -3,12 +3,13 @@
 // After: OpenBao encrypts what is written from now on with a new key.
 import { isEntryOf } from "../../cluster/journal";
 import { numberAt } from "../../cluster/fields";
-import { howToAllow, mayDo, ROTATE } from "../../openbao/hardenNeeds";
+import { mayDo, ROTATE, allowRemedy } from "../../openbao/hardenNeeds";
 import { mutatingOpenBao, type OpenBao } from "../../openbao/openBaoClient";
 import { unexpected } from "../../openbao/openBaoStatus";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { leaderOf } from "../../server/leader";
 import { storedToken } from "./storedToken";
+import { bao as baoCommand } from "../../config/commands";
 
 const ID = "rotate-key";
 
@@ -62,10 +63,12 @@ async function tokenThatMay(ctx: StepContext, bao: OpenBao): Promise<string> {
   for (const token of [await ctx.token(), await storedToken(ctx)]) {
     if (token !== undefined && (await mayDo(bao, token, ROTATE))) return token;
   }
-  throw new Refused(
-    `the token may not make a new encryption key. Type bao operator rotate with a token that may, or ${howToAllow(ROTATE)}. Then run again`,
-    "F27",
-  );
+  throw new Refused("the token may not create a new encryption key", "F27", [
+    "Rotate the key yourself, with a token that may:",
+    baoCommand("operator", "rotate"),
+    "Or give the program's token that permission.",
+    ...allowRemedy(ROTATE),
+  ]);
 }
 
 export default rotateKey;

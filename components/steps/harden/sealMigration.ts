@@ -24,7 +24,10 @@ export const sealMigration: Step<"seal-migration"> = {
     await restartInTurn(ctx, async () => {
       // Somebody may take the values back at any time, and the next server would start without its seal.
       await assertSealed(ctx);
-      return [...(await sealsNow(ctx))].filter(([, seal]) => !hasNewSeal(seal)).map(([pod]) => pod);
+      const due = [...(await sealsNow(ctx))].filter(([, seal]) => !hasNewSeal(seal)).map(([pod]) => pod);
+      // From OpenBao 2.5 on, a standby with another seal than the store's fails the chart's readiness probe, and a StatefulSet
+      // creates no pod while one with a lower ordinal is not ready. So the order depends on which seal the store has.
+      return (await leadsWithOldSeal(ctx)) ? due.sort().reverse() : due.sort();
     });
   },
 
@@ -32,7 +35,7 @@ export const sealMigration: Step<"seal-migration"> = {
     const seals = await sealsNow(ctx);
     if (isMigrated(seals)) return { seals: inWords(seals) };
     throw new Refused(
-      `the servers do not all have the new seal: ${JSON.stringify(inWords(seals))}. Look at the leader's log, then run again`,
+      `the servers do not all have the new seal: ${JSON.stringify(inWords(seals))}. The leader's log says why`,
       "I45",
     );
   },

@@ -10,7 +10,7 @@ import { exactPatch } from "../../release/values/originalValues";
 import { isMarked, ownerPath } from "../../release/pause/pauseRecord";
 import { showValues } from "../../release/external/valuesToApply";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import { renderedText } from "../../server/renderedConfig";
 import { readServerState } from "../../server/serverState";
 import { sealInGit } from "./sealInGit";
@@ -38,7 +38,7 @@ export const sealValues: Step<"seal-values"> = {
     return {
       state: "refuse",
       hazard: "I45",
-      why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so all servers would restart at once, and without the old key. Set server.updateStrategyType to OnDelete, the chart's default, apply that, then run again`,
+      why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so all servers would restart at once, and without the old key. Set server.updateStrategyType to OnDelete, the chart's default, apply that`,
     };
   },
 
@@ -66,11 +66,15 @@ export const sealValues: Step<"seal-values"> = {
     }
     if (ctx.input.git === undefined && patch !== undefined)
       await showValues(ctx, "The servers keep running as they are.", "set", patch);
-    const what = `${delivery.who} to apply the values (the servers keep running; take your time, and run pulumi up again when they are applied)`;
+    const what = `${delivery.who} to apply the values`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {
       const lack = await missing(ctx, wanted);
       return lack === undefined ? { value: true } : { seen: lack };
-    });
+    }).catch(
+      adviseOnTimeout(
+        "The servers keep running, so there is no hurry. Make sure that the values with the new seal are applied.",
+      ),
+    );
   },
 
   async verify(ctx): Promise<Facts<"seal-values">> {
@@ -83,10 +87,7 @@ export const sealValues: Step<"seal-values"> = {
 export async function assertSealed(ctx: StepContext): Promise<void> {
   const lack = await missing(ctx, wantedSeal(ctx));
   if (lack === undefined) return;
-  throw new Refused(
-    `somebody has taken back the values of stage harden: ${lack}. Apply them again, then run again`,
-    "F53",
-  );
+  throw new Refused(`somebody has taken back the values of stage harden: ${lack}. Apply them again`, "F53");
 }
 
 /** What the live objects lack of what the servers are to start with, in words. */

@@ -49,7 +49,7 @@ export const cleanupFileData: Step<"cleanup-file-data", Facts<"cleanup-file-data
     });
     refuseOnCode(result, {
       24: [
-        "files could not be removed: the volume is read-only, or its folders belong to another user than the server's. Look at its disk and its folders' owner, then run again. Raft's files are as they were",
+        "files could not be removed: the volume is read-only, or its folders belong to another user than the server's. Check its disk and the owner of its folders. Raft's files are as they were",
         "F38",
       ],
       28: ["the volume has no Raft store beside the file storage, so nothing was removed", "F38"],

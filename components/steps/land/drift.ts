@@ -1,5 +1,7 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import type { ReleaseName } from "../../release/helmRelease";
+import { partsOf, type Remedy } from "../../config/remedy";
+import { kubectl } from "../../config/commands";
 
 /** One place where what runs is not what was landed. It holds no value: values can be secrets. */
 export interface Drift {
@@ -22,32 +24,49 @@ export const CHART_WORDS = "before step resume";
 const SHOWN = 12;
 const PARTS = ["pods", "values", "release", "objects"] as const;
 
-/** What to do, by part. */
-function remedy(part: Drift["part"], name: ReleaseName): string {
+/** What to do about the drifts, in the order in which they are listed. */
+export function driftRemedy(drifts: readonly Drift[], name: ReleaseName): Remedy {
   const { reapply, runsHelm } = deliveryOf(name);
-  const again = reapply(name);
-  const remedies: Readonly<Record<Drift["part"], string>> = {
-    pods: "find out what restarted them (kubectl describe pod); the next run accepts the new pods",
+  const parts = PARTS.filter((part) => drifts.some((one) => one.part === part));
+  const remedies: Readonly<Record<Drift["part"], Remedy>> = {
+    pods: [
+      "The next run accepts the new pods. Find out what restarted them:",
+      kubectl(["get", "events", "--sort-by=.lastTimestamp"]),
+    ],
     values: runsHelm
-      ? `give Helm what the landed file says (${again})`
-      : "undo the other change, or make the same change in Git by a reviewed commit",
-    release: `have Helm apply what is landed (${again}), and change the chart only after the move; if Git names a newer chart, the next run accepts it`,
-    objects: `stop the other writer, then have Helm apply its manifest again (${again}); the next run accepts what is still different, such as changes by an admission webhook`,
+      ? "Helm has to get the values of the landed file."
+      : "Undo the other change, or make the same change in Git by a reviewed commit.",
+    release: "Change the chart only after the move. If Git names a newer chart, the next run accepts it.",
+    objects:
+      "Stop the other writer. The next run accepts what is still different, such as changes by an admission webhook.",
   };
-  return remedies[part];
+  const mustReapply = parts.some(
+    (part) => part === "release" || part === "objects" || (part === "values" && runsHelm),
+  );
+  return [
+    ...parts.flatMap((part) => partsOf(remedies[part])),
+    ...(mustReapply ? partsOf(reapply(name)) : []),
+  ];
 }
 
-/** One refusal for all that was found: pods first, at most 12 places, then what to do. */
-export function driftWords(drifts: readonly Drift[], name: ReleaseName): string {
+/** One refusal for all that was found: pods first, and at most 12 places. */
+export function driftWords(drifts: readonly Drift[]): string {
   const sorted = PARTS.flatMap((part) => drifts.filter((one) => one.part === part));
-  const more = sorted.length > SHOWN ? ` and ${sorted.length - SHOWN} more` : "";
-  const todo = PARTS.filter((part) => drifts.some((one) => one.part === part)).map((part) =>
-    remedy(part, name),
-  );
+  return `what runs is not what was landed: ${listDrifts(sorted)}. Expected no difference`;
+}
+
+/** The refusal for objects that differ from Helm's manifest while a rollback is still possible. */
+export function earlyDriftMessage(drifts: readonly Drift[]): string {
   return (
-    `what runs is not what was landed: ${sorted.slice(0, SHOWN).map(words).join("; ")}${more}. ` +
-    `Expected no difference. ${sentence(todo.join("; "))}; then run pulumi up again`
+    `the cluster differs from the manifest that Helm applied: ${listDrifts(drifts)}. ` +
+    `Nothing was resumed, and a rollback is still possible. Undo these changes, because the next Helm upgrade may undo them. ` +
+    `If they are intended, as those of an admission webhook are, repeat stage land: it accepts a difference that it has reported once`
   );
+}
+
+function listDrifts(drifts: readonly Drift[]): string {
+  const more = drifts.length > SHOWN ? ` and ${drifts.length - SHOWN} more` : "";
+  return `${drifts.slice(0, SHOWN).map(words).join("; ")}${more}`;
 }
 
 function words(drift: Drift): string {
@@ -62,14 +81,10 @@ function placeWords({ object, field, how }: Drift): string {
 /**
  * Pure: the differences that no earlier refusal has reported. An object that still differs after it was reported is
  * accepted: an admission webhook may change it each time that Helm applies it, and no run would ever succeed.
- * @param refusals of this step since Flux was resumed
+ * @param refusals of steps resume and zero-drift
  */
 export function newDrifts(drifts: readonly Drift[], refusals: readonly string[]): Drift[] {
   return drifts.filter(
     (one) => one.part !== "objects" || !refusals.some((text) => text.includes(placeWords(one))),
   );
-}
-
-function sentence(text: string): string {
-  return text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -1,17 +1,26 @@
 // Before: the move has landed.
-// After: the program's finished Jobs are gone, and the user has read what stays, what could still lose the store, and whether
-// the servers can take OpenBao 2.7. What it cannot read, it says: it does not fail a move that is done.
+// After: the program's finished Jobs are gone, and the user has read what stays, what could still lose the store, and how
+// to try OpenBao 2.7 on a copy. What it cannot read, it says: it does not fail a move that is done.
 import type { V1Job } from "@kubernetes/client-node";
 import { textAt } from "../../cluster/fields";
 import { JOURNAL_NAME, lastDone, type JournalEntry } from "../../cluster/journal";
 import { KubeError, removeIfThere } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { retainCommand } from "../../cluster/claimUse";
-import { amount, shellWord } from "../../cluster/text";
+import { amount } from "../../cluster/text";
 import { hasEnded, isOwnJob } from "../../jobs/nodeJob";
 import { provedSnapshotOf } from "../../run/provedSnapshot";
-import { provedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
-import { nextVersionLines, readObstacles } from "./nextVersion";
+import {
+  provedByAct,
+  type Facts,
+  type Observation,
+  type Step,
+  type StepContext,
+  type Obstacle,
+} from "../../run/step";
+import { tryNextVersion } from "./nextVersion";
+import { docsPath, kubectl } from "../../config/commands";
+import { remedyLines } from "../../config/remedy";
+import { retainVolume } from "../../cluster/claimUse";
 
 export const ending: Step<"ending", Facts<"ending">> = {
   id: "ending",
@@ -26,18 +35,21 @@ export const ending: Step<"ending", Facts<"ending">> = {
   async act(ctx): Promise<Facts<"ending">> {
     const removedJobs = await removeFinishedJobs(ctx);
     const entries = await ctx.journal.entries();
-    const obstacles = await readObstacles(ctx);
     const lines = [
       `The move has landed. It removed ${amount(removedJobs, "finished Job")}. These stay:`,
       ...staying(ctx, entries).map((one) => `- ${one}`),
-      ...(await volumeWarnings(ctx)),
       ...(provedSnapshotOf(entries) === undefined
-        ? ["Warning: no snapshot of the new store was proved. docs/backups.md says how to take one"]
+        ? [
+            `Warning: no snapshot of the new store was proved. ${docsPath("backups.md")} describes how to take one`,
+          ]
         : []),
-      ...nextVersionLines(obstacles),
     ];
+    const advice = [...(await volumeWarnings(ctx)), await tryNextVersion(ctx)];
     for (const line of lines) ctx.log(line);
-    return { removedJobs, obstacles: "why" in obstacles ? undefined : obstacles, lines };
+    for (const { why, remedy } of advice) ctx.log(why, remedy);
+    // Plain `pulumi up` prints these lines in its summary. In a terminal, the step's log has disappeared by then.
+    const adviceLines = advice.flatMap(({ why, remedy = [] }) => [why, ...remedyLines(remedy, ctx.place)]);
+    return { removedJobs, lines: [...lines, ...adviceLines] };
   },
 
   verify: provedByAct,
@@ -72,14 +84,17 @@ function staying({ input: { release, path } }: StepContext, entries: readonly Jo
   ];
 }
 
-async function volumeWarnings({ kube, input }: StepContext): Promise<string[]> {
-  const warningOf = async (claim: string): Promise<string[]> => {
+async function volumeWarnings({ kube, input }: StepContext): Promise<Obstacle[]> {
+  const warningOf = async (claim: string): Promise<Obstacle[]> => {
     const object = await kube.find(`/api/v1/namespaces/${input.namespace}/persistentvolumeclaims/${claim}`);
     const name = textAt(object, "spec", "volumeName");
     const volume = name && (await kube.find(`/api/v1/persistentvolumes/${encodeURIComponent(name)}`));
     return name && textAt(volume, "spec", "persistentVolumeReclaimPolicy") === "Delete"
       ? [
-          `Warning: the volume of claim ${claim} has reclaim policy Delete, so it goes with its claim or namespace. To keep it: ${retainCommand(shellWord(name))}`,
+          {
+            why: `Warning: the volume of claim ${claim} has reclaim policy Delete, so it is deleted with its claim or namespace.`,
+            remedy: ["To keep it:", retainVolume(name)],
+          },
         ]
       : [];
   };
@@ -91,7 +106,10 @@ async function volumeWarnings({ kube, input }: StepContext): Promise<string[]> {
   } catch (error) {
     if (!(error instanceof KubeError)) throw error;
     return [
-      `The volumes' reclaim policy could not be read (${error.message}). It should be Retain: kubectl get pv`,
+      {
+        why: `The volumes' reclaim policy could not be read (${error.message}).`,
+        remedy: ["Check that it is Retain:", kubectl(["get", "pv"], "cluster")],
+      },
     ];
   }
 }

@@ -17,9 +17,10 @@ import {
   type SourceRef,
 } from "../../release/flux/fluxSources";
 import { isMarked, journaledRecord, ownerPath, RECONCILE, shortName } from "../../release/pause/pauseRecord";
-import type { StepContext } from "../../run/step";
+import { type StepContext, Refused } from "../../run/step";
 import { until } from "../../run/until";
 import { type HelmRelease, wantedReplicas, wantsRaft } from "../../release/helmRelease";
+import { kubectl } from "../../config/commands";
 
 /** So long may source-controller take to look at its remote. */
 const LOOK_SECONDS = 60;
@@ -52,8 +53,10 @@ export async function oldGit(ctx: StepContext, release: HelmRelease): Promise<st
     return (
       `Flux follows ${followed.from}, ` +
       `where Git still differs from what runs: ${differences.slice(0, 6).map(differenceLine).join("; ")}. ` +
-      `Expected the change set of branch ${git.branch}; Flux stays paused until then. Merge it (git push, pull request), ` +
-      `${followed.suspended ? "resume that source, because it does not fetch the merge while it is suspended, " : ""}then run pulumi up again`
+      `Flux stays paused until it has the commits of branch ${git.branch}. Push that branch, and merge it` +
+      (followed.suspended
+        ? ". Then resume that source, because it does not fetch the merge while it is suspended"
+        : "")
     );
   }
   return oldVariable(ctx, path, git);
@@ -87,8 +90,8 @@ async function oldValuesFile({ input }: StepContext): Promise<string | undefined
   const asked = { spec: { values } };
   if (wantsRaft(asked) && wantedReplicas(asked) === replicas) return undefined;
   return (
-    `${from} does not have the values for Raft with ${replicas} replicas yet. The next helm upgrade with it would stop nodes, and OpenBao with them. ` +
-    `Merge branch ${git.branch} (git push, pull request), then run pulumi up again`
+    `${from} does not have the values for Raft with ${replicas} replicas yet. The next Helm upgrade with it would stop nodes, and OpenBao with them. ` +
+    `Push branch ${git.branch}, and merge it`
   );
 }
 
@@ -138,9 +141,15 @@ async function oldVariable(
   const own = await ownVariable(ctx, path, git.replicasVariable);
   if (own !== undefined && own.said !== wanted) {
     const data = JSON.stringify({ data: { [git.replicasVariable]: wanted } });
-    return (
-      `ConfigMap ${own.map} still says ${git.replicasVariable}: "${own.said}", and ${shortName(path)} would use this old number before it applies the new one from Git. ` +
-      `Set it now: kubectl -n ${namespaceOf(path)} patch configmap ${own.map} --type merge -p '${data}', then run pulumi up again`
+    throw new Refused(
+      `ConfigMap ${own.map} still says ${git.replicasVariable}: "${own.said}", and ${shortName(path)} would use this old number before it applies the new one from Git`,
+      "F69",
+      [
+        "Set the new number now:",
+        kubectl(["patch", "configmap", own.map, "--type", "merge", "-p", data], {
+          namespace: namespaceOf(path),
+        }),
+      ],
     );
   }
   const what = `the variables of ${shortName(path)} in the cluster to say ${git.replicasVariable}: "${wanted}", as Git does (does the Kustomization run that applies them?)`;

@@ -6,6 +6,8 @@ import { substitutes, type Kustomization } from "../../release/flux/fluxObjects"
 import { ownerPath } from "../../release/pause/pauseRecord";
 import type { StepContext } from "../../run/step";
 import { type HelmRelease, wantsRaft } from "../../release/helmRelease";
+import { git as gitCommand } from "../../config/commands";
+import { remedyOf, type Remedy } from "../../config/remedy";
 
 const OWNER = "kustomize.toolkit.fluxcd.io/name";
 
@@ -13,6 +15,7 @@ const OWNER = "kustomize.toolkit.fluxcd.io/name";
 export interface GitProof {
   readonly standalone: boolean;
   readonly why: string;
+  readonly remedy?: Remedy;
 }
 
 function asksForRaft(values: Record<string, unknown>): boolean {
@@ -25,11 +28,13 @@ export async function gitProof(ctx: StepContext, release: HelmRelease): Promise<
   const isOwned = release.metadata?.labels?.[OWNER] !== undefined;
   // Whoever upgrades by Helm next takes the values from there.
   const isRead = deliveryOf(ctx.input).runsHelm && git !== undefined && (await hasRemote(git.checkout));
-  if (!isOwned && !isRead) return { standalone: true, why: "no Kustomization writes the HelmRelease" };
+  if (!isOwned && !isRead) return { standalone: true, why: "nothing applies the values from Git" };
   if (git === undefined) {
     return {
       standalone: false,
-      why: 'a Kustomization writes the HelmRelease, but "openbao-migration:git" names no checkout in which to look at the values. Make sure that Git has the old standalone values. Then set it and run again, or resume by hand',
+      why: 'a Kustomization writes the HelmRelease, but "openbao-migration:git" names no checkout in which to read the values',
+      remedy:
+        "Make sure that Git has the old standalone values. Then name the checkout in that config key, or resume Flux by hand.",
     };
   }
   try {
@@ -41,7 +46,7 @@ export async function gitProof(ctx: StepContext, release: HelmRelease): Promise<
     if (asksForRaft(said.values))
       return {
         standalone: false,
-        why: `${said.from} has the values for Raft, which Flux would apply. Revert that first`,
+        why: `${said.from} has the values for Raft, which the next upgrade of the release would apply. Revert that first`,
       };
     // Flux need not follow the remote's main branch, nor the checkout's remote.
     const followed = path === undefined ? undefined : await followedCommit(ctx, path);
@@ -55,9 +60,17 @@ export async function gitProof(ctx: StepContext, release: HelmRelease): Promise<
       ? { standalone: true, why: `${said.from} says standalone` }
       : {
           standalone: false,
-          why: `branch ${git.branch} of ${open} would bring Raft or the new keys back if somebody merged it. Close its pull request, and git push ${open} --delete ${git.branch}`,
+          why: `branch ${git.branch} of ${open} would bring Raft or the new keys back if somebody merged it`,
+          remedy: [
+            "Close its pull request, and delete the branch:",
+            gitCommand("-C", git.checkout, "push", open, "--delete", git.branch),
+          ],
         };
   } catch (error) {
-    return { standalone: false, why: error instanceof Error ? error.message : String(error) };
+    return {
+      standalone: false,
+      why: error instanceof Error ? error.message : String(error),
+      remedy: remedyOf(error),
+    };
   }
 }

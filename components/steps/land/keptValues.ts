@@ -11,6 +11,7 @@ import { valuesAsRecord } from "../../release/values/originalValues";
 import { ownValues } from "../../release/flux/ownChart";
 import { readRelease } from "../../release/releaseReader";
 import { Refused, type Facts, type StepContext } from "../../run/step";
+import { snippetOf } from "../../config/remedy";
 
 const HIDDEN =
   '# server.ha.raft.config is left out, because it holds a credential. Set "openbao-migration:valuesFile" to get it into a file';
@@ -33,7 +34,7 @@ export async function keepValues(ctx: StepContext): Promise<Facts<"land-git">> {
   const config = haRaftConfig(values);
   const secret = config !== undefined && holdsCredential(config);
   const shown = secret ? merged(values, { server: { ha: { raft: { config: null } } } }) : values;
-  ctx.log(`${whereTo(ctx)}:\n\n${secret ? `${HIDDEN}\n` : ""}${textOf(shown)}`);
+  ctx.log(`${whereTo(ctx)}:`, [snippetOf(`${secret ? `${HIDDEN}\n` : ""}${textOf(shown)}`)]);
   return { values: "shown" };
 }
 
@@ -48,9 +49,12 @@ export async function appliedValues(
 }
 
 function whereTo({ input }: StepContext): string {
-  return deliveryOf(input).runsHelm
-    ? "keep these values for your next helm upgrade (in a file for -f, or by --reuse-values)"
-    : "keep these values where the HelmRelease comes from, in its spec.values, over those that are there";
+  const { runsHelm, hasHelmRelease } = deliveryOf(input);
+  if (runsHelm)
+    return "keep these values for your next Helm upgrade (in a file for -f, or by --reuse-values)";
+  return hasHelmRelease
+    ? "keep these values where the HelmRelease comes from, in its spec.values, over those that are there"
+    : "keep these values where your tool reads the chart's values from";
 }
 
 /** The owned values alone, as a tree. */

@@ -24,7 +24,7 @@ import { askedValues } from "../../release/helmRelease";
 import { ownerPath } from "../../release/pause/pauseRecord";
 import {
   provedByAct,
-  DO_AGAIN,
+  FORGET_STEPS,
   Refused,
   type Facts,
   type Step,
@@ -45,7 +45,8 @@ export const landGit: Step<"land-git", Facts<"land-git">> = {
       return {
         state: "refuse",
         hazard: "F69",
-        why: `stage verify is not done, and must come before land. Run it; ${DO_AGAIN}`,
+        why: "stage verify is not done, and must come before land",
+        remedy: FORGET_STEPS,
       };
     // The branch of this step has the values of before.
     if ((await ctx.journal.done("seal-values")) !== undefined)

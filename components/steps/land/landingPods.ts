@@ -1,8 +1,8 @@
 import type { PodIdentities } from "../../cluster/stepFacts";
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { record } from "../../openbao/openBaoStatus";
-import { CHART_WORDS, PODS_WORDS, type Drift } from "./drift";
-import type { AppliedRelease } from "./landedRelease";
+import { CHART_WORDS, earlyDriftMessage, newDrifts, PODS_WORDS, type Drift } from "./drift";
+import { releaseLook, type AppliedRelease } from "./landedRelease";
 import { appliedByHelm } from "../../release/helm/appliedByHelm";
 import { isMarked } from "../../release/pause/pauseRecord";
 import type { Facts, StepContext } from "../../run/step";
@@ -18,6 +18,17 @@ export async function beforeUnpause(ctx: StepContext, release: HelmRelease): Pro
     revision: applied?.revision,
     chart: applied?.chart,
   };
+}
+
+/**
+ * Compares the live objects with Helm's manifest before the point of no return, as step zero-drift does after it.
+ * @returns the reason to refuse, or undefined
+ */
+export async function driftBeforeResume(ctx: StepContext, release: HelmRelease): Promise<string | undefined> {
+  if (!isMarked(release)) return undefined;
+  const objects = (await releaseLook(ctx, release, {})).drift.filter(({ part }) => part === "objects");
+  const drifts = newDrifts(objects, refusalsOf(await ctx.journal.entries()));
+  return drifts.length === 0 ? undefined : earlyDriftMessage(drifts);
 }
 
 export interface Baseline extends Partial<AppliedRelease> {
@@ -46,10 +57,11 @@ export function baselineOf(entries: readonly JournalEntry[]): Baseline {
   };
 }
 
-/** Pure: the texts of what step zero-drift has refused since step resume began. */
+/** Pure: the messages with which steps resume and zero-drift have refused. */
 export function refusalsOf(entries: readonly JournalEntry[]): string[] {
-  const since = entries.slice(entries.findLastIndex(isEntryOf("resume", "act")) + 1);
-  return since.filter(isEntryOf("zero-drift", "refused")).map(({ observed }) => String(observed.why));
+  return entries
+    .filter(isEntryOf(["resume", "zero-drift"], "refused"))
+    .map(({ observed }) => String(observed.why));
 }
 
 /** Pure: pods that are not those of before, that are gone, or that are new. */

@@ -1,5 +1,6 @@
 // Before: Git says what is live, also at the revision that Flux follows: the change set is merged. Without a checkout in the
-// config that shows only while Flux applies it, with the HelmRelease suspended.
+// config that shows only while Flux applies it, with the HelmRelease suspended. The live objects equal Helm's
+// manifest, or an earlier run has reported each difference.
 // After: what this program paused runs again, Flux has reconciled the HelmRelease without a change to any pod, and
 // the stored inventories are removed. THE NAMED POINT: from here on there is no rollback.
 import { releasePath } from "../../release/releaseReader";
@@ -7,13 +8,14 @@ import { removeInventories } from "../../openbao/inventory/inventoryStore";
 import { LandRefusal } from "../../run/landRefusal";
 import { oldGit } from "./followedSource";
 import { keepValues } from "./keptValues";
-import { beforeUnpause } from "./landingPods";
+import { beforeUnpause, driftBeforeResume } from "./landingPods";
 import { isMarked, journaledRecord } from "../../release/pause/pauseRecord";
 import { resumeWithoutRestart } from "./resuming";
 import { unseenGit } from "./unseenGit";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import type { HelmRelease } from "../../release/helmRelease";
+import { remedyOf } from "../../config/remedy";
 
 export const resume: Step<"resume"> = {
   id: "resume",
@@ -27,11 +29,13 @@ export const resume: Step<"resume"> = {
       return {
         state: "refuse",
         hazard: "F69",
-        why: "the change is not in Git yet, so Flux would apply the old values again",
+        why: "the change is not in Git yet, so the next upgrade of the release would apply the old values again",
       };
     }
     const why = await whyNotYet(ctx, release);
     if (why !== undefined) return { state: "refuse", hazard: "F69", why };
+    const drift = await driftBeforeResume(ctx, release);
+    if (drift !== undefined) return { state: "refuse", hazard: "I39", why: drift };
     return { state: "todo", observed: await beforeUnpause(ctx, release) };
   },
 
@@ -51,7 +55,7 @@ export const resume: Step<"resume"> = {
     const suspended = release.spec?.suspend === true;
     if (isMarked(release) || suspended !== (await wasSuspended(ctx))) {
       throw new Error(
-        `the HelmRelease is ${suspended ? "suspended" : "not suspended"} after resuming, expected it as before`,
+        `the release is ${suspended ? "suspended" : "not suspended"} after resuming, expected it as before`,
       );
     }
     if (statefulSet.spec?.replicas !== ctx.input.replicas) {
@@ -72,7 +76,7 @@ async function whyNotYet(ctx: StepContext, release: HelmRelease): Promise<string
   try {
     return await (ctx.input.git === undefined ? unseenGit(ctx, release) : oldGit(ctx, release));
   } catch (error) {
-    if (error instanceof LandRefusal) return error.message;
+    if (error instanceof LandRefusal) throw new Refused(error.message, "F69", remedyOf(error));
     throw error;
   }
 }

@@ -2,6 +2,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
 import { isMarked, journaledRecord, ownerUnmarked, writersOf } from "../../release/pause/pauseRecord";
 import { Refused, type StepContext } from "../../run/step";
+import { endLeaderOnly } from "../../server/leaderOnly";
 import { podUids, restartedPods } from "../../server/serverPods";
 
 /**
@@ -11,6 +12,8 @@ import { podUids, restartedPods } from "../../server/serverPods";
  * @throws Refused when somebody changed it meanwhile (F53), or Git would take it back (F69).
  */
 export async function resumeAll(ctx: StepContext): Promise<void> {
+  // An earlier release of this program may still own the selector of the Service.
+  await endLeaderOnly(ctx);
   const before = await journaledRecord(ctx);
   const release = await readRelease(ctx.kube, ctx.input);
   if (isMarked(release)) await deliveryOf(ctx.input).resume(ctx, release, before);
@@ -33,6 +36,6 @@ export async function resumeWithoutRestart(ctx: StepContext): Promise<void> {
   if (release.spec?.suspend !== true) await deliveryOf(ctx.input).waitSettled(ctx);
   const restarted = restartedPods(before, await podUids(ctx));
   if (restarted.length > 0) {
-    throw new Refused(`resuming Flux restarted ${restarted.join(", ")}, expected no restart`, "I39");
+    throw new Refused(`resuming the release restarted ${restarted.join(", ")}, expected no restart`, "I39");
   }
 }

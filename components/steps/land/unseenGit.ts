@@ -14,8 +14,7 @@ const RAFT = [
   ["spec", "values", "server", "ha", "enabled"],
   ["spec", "values", "server", "ha", "raft", "enabled"],
 ] as const;
-const NAME_IT =
-  'Name a checkout of it in "openbao-migration:git" (checkout and helmRelease), then run pulumi up again';
+const NAME_IT = 'Name a checkout of it in "openbao-migration:git" (checkout and helmRelease)';
 
 /**
  * Why the move may not land yet where the config names no checkout, in words. What Git says shows only when Flux applies it.
@@ -31,7 +30,7 @@ export async function unseenGit(ctx: StepContext, release: HelmRelease): Promise
 }
 
 async function whyOld(ctx: StepContext, path: string, release: HelmRelease): Promise<string | undefined> {
-  const commit = "Commit the values that are shown above, then run pulumi up again";
+  const commit = "Commit the values that are shown above";
   const applied = await appliedValues(ctx, release);
   const differences =
     applied === undefined ? [] : valueDifferences(release.spec?.values ?? {}, applied, OWNED_VALUES);

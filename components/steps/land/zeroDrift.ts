@@ -1,11 +1,12 @@
 // Before: step resume has given back what was paused.
 // After: it is proved that what runs is what was landed: values, Helm's record and chart, the objects of its manifest, and
 // no pod has changed since step resume. One more run of Flux changed nothing. A difference is named by object and field,
-// never by value. What an admission webhook changes each time is reported once, and the next run accepts it.
+// never by value. What an admission webhook changes each time is reported once, and the next run accepts it. A
+// checksum or timestamp that a controller such as Reloader has written into the pod template is no difference.
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
 import { valueDifferences } from "../../release/values/valueDifferences";
-import { driftWords, newDrifts, type Drift } from "./drift";
+import { driftRemedy, driftWords, newDrifts, type Drift } from "./drift";
 import { idleOwner, runOverGit } from "./gitRun";
 import { baselineOf, podDrift, refusalsOf } from "./landingPods";
 import { releaseLook } from "./landedRelease";
@@ -26,7 +27,7 @@ export const zeroDrift: Step<"zero-drift"> = {
       return {
         state: "refuse",
         hazard: "I39",
-        why: "step resume is not done, so Flux and the CronJobs are still paused",
+        why: "step resume is not done, so the release and the CronJobs are still paused",
       };
     }
     return { state: "todo", observed: { pods: Object.fromEntries(await podUids(ctx)) } };
@@ -93,7 +94,7 @@ function changedByFlux(before: HelmRelease, after: HelmRelease): Drift[] {
 
 function refuseDrift(ctx: StepContext, drifts: readonly Drift[]): void {
   if (drifts.length === 0) return;
-  throw new Refused(driftWords(drifts, ctx.input), "I39");
+  throw new Refused(driftWords(drifts), "I39", driftRemedy(drifts, ctx.input));
 }
 
 export default zeroDrift;

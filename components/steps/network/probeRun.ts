@@ -17,7 +17,7 @@ import { readRelease } from "../../release/releaseReader";
 import type { StepContext } from "../../run/step";
 import type { StepInput } from "../../run/stepInput";
 import { podsPath, statefulSetsPath } from "../../cluster/paths";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 
 /** What the clients found. */
 export interface ProbeResult {
@@ -38,16 +38,19 @@ export interface ProbeResult {
 /** Starts the servers, waits for their addresses, then starts one client a node that tries every other address. */
 export async function startProbes(ctx: StepContext, probes: readonly ProbePod[]): Promise<void> {
   const pods = podsPath(ctx.input.namespace);
-  await Promise.all(probes.map((probe) => ctx.kube.create(pods, probe.pod as V1Pod & KubeObject)));
+  await createAll(
+    ctx,
+    probes.map(({ pod }) => pod),
+  );
   const running = await Promise.all(
     probes.map((probe) =>
       ctx.kube.waitFor<V1Pod & KubeObject>(pods, probe.name, (pod) => isReady(pod, "ContainersReady"), {
-        what: `probe pod ${probe.name} on ${probe.node} to answer on both ports (cordon a node that has no room, and run again)`,
+        what: `probe pod ${probe.name} on ${probe.node} to answer on both ports`,
         // A node may have to pull the image first.
         timeoutSeconds: ctx.input.podTimeoutSeconds,
       }),
     ),
-  );
+  ).catch(adviseOnTimeout("If a node has no room for its probe pod, cordon that node."));
   const addresses = running.map((pod) => bracketed(pod?.status?.podIP ?? ""));
   const statefulSet = await withUser(
     ctx.kube,
@@ -56,15 +59,23 @@ export async function startProbes(ctx: StepContext, probes: readonly ProbePod[])
     ),
   );
   const server = ctx.input.replicas === 1 ? undefined : await runningServer(ctx);
-  await Promise.all(
+  await createAll(
+    ctx,
     probes.map((probe, i) => {
       const targets = addresses
         .filter((_, other) => other !== i)
         .flatMap((a) => PROBE_PORTS.map((p) => `${a}:${p}`));
-      const client = probeClient(statefulSet, i, probe.node, { targets, server });
-      return ctx.kube.create(pods, client as V1Pod & KubeObject);
+      return probeClient(statefulSet, i, probe.node, { targets, server });
     }),
   );
+}
+
+/** Fails only once every request has ended: the clean-up after a failure would miss a pod that is created later. */
+async function createAll({ kube, input }: StepContext, pods: readonly V1Pod[]): Promise<void> {
+  const results = await Promise.allSettled(
+    pods.map((pod) => kube.create(podsPath(input.namespace), pod as V1Pod & KubeObject)),
+  );
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 
 /** The one name of retry_join that exists before the followers do; undefined while the server is not ready. */

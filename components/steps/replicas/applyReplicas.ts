@@ -17,6 +17,8 @@ import { membership, release } from "./votes";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { podUids, restartedPods } from "../../server/serverPods";
 import { amount } from "../../cluster/text";
+import { noActiveNode } from "../../server/leader";
+import { docsPath } from "../../config/commands";
 
 const MOST_NODES = 7;
 
@@ -56,7 +58,7 @@ export const applyReplicas: Step<"apply-replicas"> = {
     await endLeaderOnly(ctx);
     if (ctx.input.replicas === 1) {
       ctx.log(
-        "one node was asked for, and it runs: no follower is added. docs/migrating.md#one-node tells how to add some later",
+        `one node was requested, and it runs, so no follower is added. ${docsPath("migrating.md#one-node")} describes how to add followers later`,
       );
       return;
     }
@@ -81,8 +83,7 @@ export const applyReplicas: Step<"apply-replicas"> = {
   async verify(ctx): Promise<Facts<"apply-replicas">> {
     const { statefulSet } = await readServerState(ctx);
     const leader = await activePod(ctx, podNames(statefulSet));
-    if (leader === undefined)
-      throw new Error("no pod says that it is the active node; look at `bao status` of each");
+    if (leader === undefined) throw noActiveNode(podNames(statefulSet));
     const peers = await raftPeers(ctx.bao(leader), await ctx.token());
     const voters = peers.filter((peer) => peer.voter).length;
     const leaders = peers.filter((peer) => peer.leader).length;

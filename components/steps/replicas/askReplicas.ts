@@ -6,7 +6,7 @@ import { disown } from "../../release/pause/pauseSecret";
 import { showValues } from "../../release/external/valuesToApply";
 import { assertProven } from "../../server/unseal/unseal";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import { readServerState } from "../../server/serverState";
 import { refuseLeftovers } from "./follower";
 import { holdBack } from "./votes";
@@ -44,11 +44,13 @@ export const askReplicas: Step<"ask-replicas"> = {
     if (before === replicas) return;
     const why = `OpenBao serves from Raft with ${amount(before, "node")}.`;
     await showValues(ctx, why, "set", { server: { ha: { replicas } } });
-    const what = `your tool to apply server.ha.replicas: ${replicas} (OpenBao keeps running; take your time, and run pulumi up again when it is applied)`;
+    const what = `your tool to apply server.ha.replicas: ${replicas}`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {
       const now = await replicasNow(ctx);
       return now === replicas ? { value: true } : { seen: `the StatefulSet has ${amount(now, "replica")}` };
-    });
+    }).catch(
+      adviseOnTimeout("OpenBao keeps running, so there is no hurry. Apply the value that is shown above."),
+    );
   },
 
   async verify(ctx): Promise<Facts<"ask-replicas">> {

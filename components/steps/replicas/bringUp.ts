@@ -3,6 +3,8 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
 import { serverContainer } from "../../cluster/serverContainer";
 import { Refused, type StepContext } from "../../run/step";
+import { sealStatusIfUp } from "../../openbao/openBaoStatus";
+import { assertNotStuck, explainingStuck } from "../../server/stuckFollower";
 import { joinPod } from "../../server/joining";
 import { troubleOf } from "../../server/crashLog";
 import { startedTwice } from "../../server/unseal/doubleUnseal";
@@ -17,14 +19,15 @@ import {
   waitForRunning,
 } from "../../server/serverState";
 import { makeLogFolders } from "../auditVolumes";
-import { assertSameCluster } from "./probation";
+import { assertSameCluster, catchUp } from "./probation";
 import { clearVolume } from "./takeOut";
 import { hasVote, holdBack, membership } from "./votes";
+import { kubectl } from "../../config/commands";
 
 /** A hook may fail once, while the follower has not met the leader yet. After so many restarts it is a crash loop. */
 const MOST_RESTARTS = 3;
 
-/** Starts a follower where it does not run, and waits until it is an open member. Its vote is held back from the start. */
+/** Starts a follower where it does not run, and waits until it is an unsealed member with all data. It gets no vote yet. */
 export async function bringUp(ctx: StepContext, ordinal: number): Promise<void> {
   const pod = `${ctx.input.release}-${ordinal}`;
   const { statefulSet } = await readServerState(ctx);
@@ -38,6 +41,7 @@ export async function bringUp(ctx: StepContext, ordinal: number): Promise<void> 
   await assertSameCluster(ctx, pod);
   const isHeld = await holdBack(ctx, pod);
   if (wasSeen) return;
+  await catchUp(ctx, pod);
   if (isHeld && runsOwnCode(statefulSet) && (await readUnsealMethod(ctx)) !== "people")
     await tryRestart(ctx, pod);
   else await mendSecondStart(ctx, pod);
@@ -46,10 +50,10 @@ export async function bringUp(ctx: StepContext, ordinal: number): Promise<void> 
 async function start(ctx: StepContext, pod: string, ordinal: number): Promise<void> {
   const { namespace, release } = ctx.input;
   // The pod's own hook gives it the Secret's key: a wrong one wedges a node that joins (hazard F26).
-  await assertProven(
-    ctx,
-    `start ${pod} by hand (kubectl -n ${namespace} scale statefulset ${release} --replicas=${ordinal + 1}) and unseal it`,
-  );
+  await assertProven(ctx, [
+    `Start ${pod} by hand, and then unseal it:`,
+    kubectl(["scale", "statefulset", release, `--replicas=${ordinal + 1}`]),
+  ]);
   await clearVolume(ctx, ordinal);
   await holdBack(ctx, pod);
   await ctx.fence.assertHeld();
@@ -60,14 +64,20 @@ async function start(ctx: StepContext, pod: string, ordinal: number): Promise<vo
 async function startAgain(ctx: StepContext, pod: string, { status }: V1StatefulSet): Promise<void> {
   const isHeld = await holdBack(ctx, pod);
   const revision = (await podObject(ctx, pod))?.metadata?.labels?.["controller-revision-hash"];
-  if (isHeld && revision !== undefined && revision !== status?.updateRevision) await replace(ctx, pod);
-  else await endBackOff(ctx, pod);
+  if (!isHeld || revision === undefined || revision === status?.updateRevision) return endBackOff(ctx, pod);
+  // A server that is sealed or down receives nothing, so there is nothing to wait for.
+  if ((await sealStatusIfUp(ctx.bao(pod)))?.sealed === false) {
+    await assertSameCluster(ctx, pod);
+    await catchUp(ctx, pod);
+  }
+  await replace(ctx, pod);
 }
 
 /** @throws Refused F42 for a crash loop */
 async function untilRunning(ctx: StepContext, pod: string): Promise<void> {
-  const seen = await waitForRunning(ctx, pod, MOST_RESTARTS);
+  const seen = await explainingStuck(ctx, pod, () => waitForRunning(ctx, pod, MOST_RESTARTS));
   if (serverRuns(seen)) return;
+  await assertNotStuck(ctx, pod);
   const trouble = (await troubleOf(ctx, pod)) ?? "Kubernetes does not say why";
   throw new Refused(`${pod} was restarted ${restartsOf(seen)} times. ${trouble}`, "F42");
 }

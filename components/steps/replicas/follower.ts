@@ -1,10 +1,12 @@
 // Before: the pods below this ordinal have joined.
-// After: the pod of this ordinal has joined the same cluster, is unsealed, and has stayed up for 20 s. A pod with a hook,
-// a sidecar or an init container is also restarted once; a hook that waits delays it. After an even ordinal all pods up to
-// it are voters. If a follower fails, those without a vote are taken out again.
+// After: the pod of this ordinal has joined the same cluster, is unsealed, has caught up with the leader, and has stayed
+// up for 20 s. A pod with a hook, a sidecar or an init container is also restarted once; a hook that waits delays it. After
+// an even ordinal all pods up to it are voters. If a follower fails, those without a vote are taken out again.
 import type { V1PersistentVolumeClaim, V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
+import { docsPath, kubectl, bao as baoCommand } from "../../config/commands";
+import { remedyOf, withRemedy } from "../../config/remedy";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { VOTE_PATHS } from "../../openbao/raftVotes";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
@@ -12,13 +14,15 @@ import { hasRun, isSetAside } from "../../run/setAside";
 import { joinPod } from "../../server/joining";
 import { withLeaderOnly } from "../../server/leaderOnly";
 import { troubleOf, untilServer } from "../../server/crashLog";
+import { StuckFollower } from "../../server/stuckFollower";
 import { readUnsealMethod } from "../../server/unseal/unseal";
 import { WRONG_KEY } from "../../server/unseal/giveKey";
 import { activePod, readServerState, podNames } from "../../server/serverState";
 import { bringUp } from "./bringUp";
 import { assertSameCluster, untilSteady } from "./probation";
 import { othersScale, takeOut } from "./takeOut";
-import { controlsVotes, hasVote, membership, release, type Membership } from "./votes";
+import { controlsVotes, hasVote, holdingNewMembers, membership, release, type Membership } from "./votes";
+import { adviseOnTimeout } from "../../run/until";
 
 /** Autopilot gives the votes at its next round, within 10 s; the rest is head-room. */
 const VOTER_SECONDS = 120;
@@ -60,30 +64,8 @@ export const follower: Step<`follower-${number}`> = {
   },
 
   async act(ctx) {
-    const { pod, ordinal } = target(ctx);
-    const { statefulSet } = await readServerState(ctx);
-    await openVoters(ctx, podNames(statefulSet), ordinal);
-    const before = await membership(ctx);
-    const ordinals = toBringUp(ctx, statefulSet, before, ordinal);
-    const pods = ordinals.map((one) => podOf(ctx, one));
-    const newcomers = pods.filter((one) => !hasVote(before, one));
-    if (before !== undefined && newcomers.length > 0 && !(await controlsVotes(before))) {
-      ctx.log(
-        `OpenBao gives ${pod} its vote ten seconds after it has joined, whether it stays up or not. To prevent that, autopilot must be on, and the token needs "update" on ${VOTE_PATHS.join(", ")}`,
-      );
-    }
-    await withLeaderOnly(ctx, async () => {
-      let atWork = pod;
-      try {
-        for (const one of ordinals) {
-          atWork = podOf(ctx, one);
-          await bringUp(ctx, one);
-        }
-        if (newcomers.length > 0) await untilSteady(ctx, newcomers);
-      } catch (error) {
-        throw (await hasFailed(ctx, atWork, error)) ? await afterTakingOut(ctx, error as Error, pods) : error;
-      }
-    });
+    const { ordinal } = target(ctx);
+    await addFollowers(ctx);
     const raft = await membership(ctx);
     if (endsPair(ordinal) && raft !== undefined) await release(ctx, raft, followersUpTo(ctx, ordinal));
   },
@@ -95,6 +77,47 @@ export const follower: Step<`follower-${number}`> = {
     return endsPair(ordinal) ? { voter: pod, clusterId } : { member: pod, clusterId };
   },
 };
+
+/** @param mayRetry whether a follower that hangs with an incomplete store is added once more */
+async function addFollowers(ctx: StepContext, mayRetry = true): Promise<void> {
+  const { pod, ordinal } = target(ctx);
+  const { statefulSet } = await readServerState(ctx);
+  await openVoters(ctx, podNames(statefulSet), ordinal);
+  const before = await membership(ctx);
+  const ordinals = toBringUp(ctx, statefulSet, before, ordinal);
+  const pods = ordinals.map((one) => podOf(ctx, one));
+  const newcomers = pods.filter((one) => !hasVote(before, one));
+  if (before !== undefined && newcomers.length > 0 && !(await controlsVotes(before))) {
+    ctx.log(
+      `OpenBao gives ${pod} its vote ten seconds after it has joined, whether it stays up or not. To prevent that, autopilot must be on, and the token needs "update" on ${VOTE_PATHS.join(", ")}`,
+    );
+  }
+  const stuck = await withLeaderOnly(ctx, async () => {
+    let atWork = pod;
+    try {
+      await holdingNewMembers(ctx, async () => {
+        for (const one of ordinals) {
+          atWork = podOf(ctx, one);
+          await bringUp(ctx, one);
+        }
+        if (newcomers.length > 0) await untilSteady(ctx, newcomers);
+      });
+      return undefined;
+    } catch (error) {
+      if (!(await hasFailed(ctx, atWork, error))) throw error;
+      const failure = await afterTakingOut(ctx, error as Error, pods);
+      if (mayRetry && error instanceof StuckFollower && (await isTakenOut(ctx, error.pod))) return error;
+      throw failure;
+    }
+  });
+  if (stuck === undefined) return;
+  ctx.log(`${stuck.why}. It was removed from the cluster, and now joins again with an empty store`);
+  await addFollowers(ctx, false);
+}
+
+async function isTakenOut(ctx: StepContext, pod: string): Promise<boolean> {
+  return !podNames((await readServerState(ctx)).statefulSet).includes(pod);
+}
 
 /** With this follower the number of nodes is odd again. */
 function endsPair(ordinal: number): boolean {
@@ -114,15 +137,22 @@ function toBringUp(
 }
 
 async function untilVoters(ctx: StepContext, pods: readonly string[]): Promise<void> {
+  let waiting: string | undefined;
   await untilServer(ctx, pods.at(-1)!, `${pods.join(" and ")} to be voters`, VOTER_SECONDS, async () => {
     const raft = await membership(ctx);
+    waiting = raft && pods.find((pod) => !hasVote(raft, pod));
     if (raft === undefined) return { seen: "no server leads" };
-    const waiting = pods.find((pod) => !hasVote(raft, pod));
-    if (waiting === undefined) return { value: true };
-    return {
-      seen: `${waiting} has no vote. If a run with another token held it back: bao operator raft promote ${waiting}`,
-    };
-  });
+    return waiting === undefined ? { value: true } : { seen: `${waiting} has no vote` };
+  }).catch((error: unknown) =>
+    adviseOnTimeout(
+      waiting === undefined
+        ? []
+        : [
+            "If a run with another token has made it a non-voter, promote it:",
+            baoCommand("operator", "raft", "promote", waiting),
+          ],
+    )(error),
+  );
 }
 
 /** False for an error that says nothing against the follower, such as a changed key Secret, or people who have not come. */
@@ -139,14 +169,20 @@ async function afterTakingOut(ctx: StepContext, error: Error, pods: readonly str
   // A pod may not come because the one before it has failed. Its words go with it, so they are read first.
   const others = pods.filter((pod) => !error.message.includes(pod));
   const troubles = await Promise.all(others.map((pod) => troubleOf(ctx, pod).catch(() => undefined)));
-  // Nobody can describe a pod that is gone, and its warnings are shown already.
+  // The pod's warnings are shown already, and its events go with it.
   const why = error instanceof Refused ? error.why : error.message;
-  const own = why.replace(/ \(kubectl -n \S+ describe pod \S+ says more\)/, "");
+  const own = why.replace(/ \(the events of pod \S+ say more\)/, "");
   const cause = [...troubles, own].filter(Boolean).join(". ");
-  const message = `a follower has failed. ${await takeOut(ctx)}. Mend the cause, then run pulumi up again (docs/troubleshooting.md#a-follower-fails). The cause: ${cause}`;
+  const message = `a follower has failed. ${await takeOut(ctx)}. The cause: ${cause}`;
+  // The next run sets the store of a follower that was taken out aside, so the user has nothing to delete.
+  const isSolved = error instanceof StuckFollower && (await isTakenOut(ctx, error.pod));
+  const remedy = [
+    ...(isSolved ? [] : remedyOf(error)),
+    `${docsPath("troubleshooting.md#a-follower-fails")} explains how to fix the cause.`,
+  ];
   return error instanceof Refused
-    ? new Refused(message, error.hazard)
-    : new KubeError(message, 0, "Timeout", { cause: error });
+    ? new Refused(message, error.hazard, remedy)
+    : withRemedy(new KubeError(message, 0, "Timeout", { cause: error }), remedy);
 }
 
 /**
@@ -189,18 +225,23 @@ export async function refuseLeftovers(ctx: StepContext, pod: string, ordinal: nu
   // Scaled down since: its data may be needed for a quorum.
   if (hasRun(entries, ordinal) || isSetAside(entries, ordinal, claim.metadata?.uid ?? "")) return;
   // The journal may be lost; the cluster knows its members, and without a leader nobody does.
-  const { namespace, release: name, replicas } = ctx.input;
+  const { release: name, replicas } = ctx.input;
   const { statefulSet } = await readServerState(ctx);
   if ((await activePod(ctx, podNames(statefulSet))) === undefined) {
     throw new Refused(
-      `there is no leader, and the election may need the node on volume "data-${pod}". Do not delete a volume. Start all nodes that there were: kubectl -n ${namespace} scale statefulset ${name} --replicas=${replicas}, then run again`,
+      `there is no leader, and the election may need the node on volume "data-${pod}"`,
       "I33",
+      [
+        "Do not delete a volume. Start all the nodes that there were:",
+        kubectl(["scale", "statefulset", name, `--replicas=${replicas}`]),
+      ],
     );
   }
   if (await isVoter(ctx, pod)) return;
   throw new Refused(
-    `PersistentVolumeClaim "data-${pod}" is from before this migration. With its old data, ${pod} could never join. If you need nothing on it, delete it: kubectl -n ${namespace} delete pvc data-${pod}`,
+    `PersistentVolumeClaim "data-${pod}" is from before this migration. With its old data, ${pod} could never join`,
     "I33",
+    ["If you need nothing on it, delete it:", kubectl(["delete", "pvc", `data-${pod}`])],
   );
 }
 

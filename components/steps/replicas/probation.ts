@@ -5,6 +5,7 @@ import { podsPath } from "../../cluster/paths";
 import { peerOf, sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { memberHealth } from "../../openbao/raftVotes";
 import { Refused, type StepContext } from "../../run/step";
+import { untilCaughtUp } from "../../server/catchUp";
 import { troubleOf, untilServer } from "../../server/crashLog";
 import { openStatus, restartsOf, serverRuns } from "../../server/serverState";
 import { membership } from "./votes";
@@ -19,9 +20,18 @@ export async function assertSameCluster(ctx: StepContext, pod: string): Promise<
   const [ours, own] = await Promise.all([openStatus(ctx, first), openStatus(ctx, pod)]);
   if (own.clusterId === ours.clusterId) return own.clusterId;
   throw new Refused(
-    `${pod} is in cluster ${own.clusterId}, ${first} in ${ours.clusterId}: something has initialised ${pod} before it could join. Look for "bao operator init" in its hook, its sidecars and your Jobs`,
+    `${pod} is in cluster ${own.clusterId}, ${first} in ${ours.clusterId}: something has initialised ${pod} before it could join. Look for a command that initialises OpenBao in its hook, its sidecars and your Jobs`,
     "I28",
   );
+}
+
+/**
+ * Waits until an unsealed follower has the leader's data.
+ * @throws Refused F42 when it ends or is sealed meanwhile; KubeError with reason Timeout
+ */
+export async function catchUp(ctx: StepContext, pod: string): Promise<void> {
+  const began = await lifeOf(ctx, pod);
+  await untilCaughtUp(ctx, [pod], () => assertStillUp(ctx, pod, began));
 }
 
 /**

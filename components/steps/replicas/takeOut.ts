@@ -15,7 +15,7 @@ import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
 import { readServerState, podNames, scale } from "../../server/serverState";
-import { controlsVotes, hasVote, membership, release, type Membership } from "./votes";
+import { cannotMarkEarly, controlsVotes, hasVote, membership, release, type Membership } from "./votes";
 
 /** Autopilot calls a member healthy for ten seconds after its last word; the rest is head-room. */
 const AUTOPILOT_SECONDS = 30;
@@ -66,7 +66,7 @@ async function backToVoters(ctx: StepContext): Promise<string> {
   return `${serves}. ${names} had no vote yet, and ${going.length === 1 ? "was" : "were"} taken out again`;
 }
 
-/** Nothing holds their votes, so a member that is stopped while autopilot calls it healthy could still get one. */
+/** Without a mark, a member that is stopped could still get a vote for as long as autopilot calls it healthy. */
 async function untilNotPromotable(ctx: StepContext, pods: readonly string[]): Promise<void> {
   await until(`autopilot to give up ${pods.join(" and ")}`, autopilotSeconds(ctx), async () => {
     const raft = await membership(ctx);
@@ -82,6 +82,11 @@ async function untilNotPromotable(ctx: StepContext, pods: readonly string[]): Pr
 /** Removes stopped nodes, and ends the hold on them, so that no later node of the same name is left without a vote. */
 export async function forget(ctx: StepContext, raft: Membership, pods: readonly string[]): Promise<void> {
   const ids = pods.flatMap((pod) => peerOf(raft.peers, pod)?.nodeId ?? []);
+  // OpenBao 2.7 changes the non-voter mark only for members, so the mark has to be removed before the node is.
+  if (ids.length > 0 && (await cannotMarkEarly(ctx, raft))) {
+    await untilNotPromotable(ctx, pods);
+    await release(ctx, raft, pods);
+  }
   for (const id of ids) {
     await ctx.fence.assertHeld();
     await removePeer(raft.bao, raft.token, id);

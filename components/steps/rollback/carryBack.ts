@@ -6,8 +6,12 @@ import {
   MISSING_TOOL,
   ranOutOfMemory,
   refuseOnCode,
+  type JobRefusals,
   type JobResult,
 } from "../../jobs/jobResult";
+import { rollback } from "../../config/commands";
+import { partsOf, type RemedyPart } from "../../config/remedy";
+import { NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
 import { runJob, type NodeJob } from "../../jobs/nodeJob";
 import { carryBackJob, fitsMemory } from "../../jobs/stepJobs";
 import { Refused, type Facts, type StepContext } from "../../run/step";
@@ -20,14 +24,14 @@ import { tryStoppedStore } from "./rollbackTrial";
 /** Exit code of the Job where the mount tables are not those of the trial. */
 const OTHER_TABLES = 26;
 
-const REFUSALS: Readonly<Record<number, [text: string, hazard: string]>> = {
+const REFUSALS: JobRefusals = {
   20: ["somebody has started a server on the volume", "F22"],
   21: [
     "Raft has an entry that file storage cannot hold, which was written just before the stop. The next run names it",
     "F67",
   ],
   22: ["no core/_keyring was found at the root of the volume", "I18"],
-  23: ["`bao operator migrate` could not read Raft's entries into files", "F17"],
+  23: ["the storage migration could not copy Raft's entries into files", "F17"],
   24: [
     "the new file storage does not fit on the volume. Enlarge it, or remove files that are not OpenBao's",
     "F33",
@@ -39,6 +43,11 @@ const REFUSALS: Readonly<Record<number, [text: string, hazard: string]>> = {
     "F68",
   ],
   29: MISSING_TOOL,
+  [NOT_REPAIRED]: [
+    NOT_REPAIRED_CAUSE,
+    "F18",
+    "Once a server has been unsealed on the Raft store, this rollback builds a new file storage from it, and does not need the old one.",
+  ],
 };
 
 /** A refusal while Raft's files and the old file storage are as they were. */
@@ -77,16 +86,20 @@ export async function carryBack(ctx: StepContext, aside: NodeJob): Promise<Facts
 function asNothingMoved(error: unknown): never {
   // Whoever has ended the pause may have started anything.
   if (!(error instanceof Refused) || error.hazard === "F53") throw error;
-  throw new NothingMoved(error.why, error.hazard);
+  throw new NothingMoved(error.why, error.hazard, error.remedy);
 }
 
-/** Starts the only voter again, where the values allow it. @returns how things stand then, in words */
-export async function serveFromRaftAgain(ctx: StepContext): Promise<string> {
+/** Starts the only voter again, where the values allow it. @returns the refusal, with the state of the server added */
+export async function serveFromRaftAgain(
+  ctx: StepContext,
+  { why, hazard, remedy }: Refused,
+): Promise<Refused> {
   const { namespace, release } = ctx.input;
   const pod = `${release}-0`;
-  const again = "Fix that, then run again";
+  const refusal = (state: string, ...more: readonly RemedyPart[]): Refused =>
+    new Refused(`${why}. Nothing was moved, ${state}`, hazard, [...partsOf(remedy), ...more]);
   if (!(await rendersRaft(ctx)))
-    return `Nothing was moved, and the server is stopped: your tool has applied the values for file storage. ${again}`;
+    return refusal("and the server is stopped: your tool has applied the values for file storage");
   await ctx.fence.assertHeld();
   await scale(ctx.kube, namespace, release, 1);
   try {
@@ -96,7 +109,11 @@ export async function serveFromRaftAgain(ctx: StepContext): Promise<string> {
     await untilActive(ctx, pod);
   } catch (error) {
     if (!(error instanceof Refused || error instanceof KubeError)) throw error;
-    return `Nothing was moved, but ${pod} does not serve from Raft again (${error.message}). ${again}`;
+    return refusal(`but ${pod} does not serve from Raft again (${error.message})`);
   }
-  return `Nothing was moved, and ${pod} serves from Raft again, as the only node. ${again}. Or stay there: npm run rollback -- STACK --one-node`;
+  return refusal(
+    `and ${pod} serves from Raft again, as the only node`,
+    "To stay on Raft with one node instead:",
+    rollback("one-node"),
+  );
 }

@@ -6,7 +6,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
 import type { Step, StepContext, Facts, Observation } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import { setGuard } from "../../server/volumeGuard";
 import { readServerState } from "../../server/serverState";
 
@@ -54,13 +54,12 @@ async function untilTakenBack(ctx: StepContext): Promise<void> {
       ? " Without the values below one node is left, which cannot serve alone: from then on clients wait until this run has ended."
       : "";
   await showValues(ctx, `Nothing was stopped yet.${quorum}`, "undo", values);
-  const what =
-    "your tool to apply the values from before the move (nothing was stopped; run pulumi up again when they are applied)";
+  const what = "your tool to apply the values from before the move";
   await until(what, ctx.input.podTimeoutSeconds, async () =>
     (await readServerState(ctx)).flipped
       ? { seen: "the server's ConfigMap still says Raft" }
       : { value: true },
-  );
+  ).catch(adviseOnTimeout("Nothing was stopped. Change the values as shown above, and apply them."));
 }
 
 export default rollbackAskValues;

@@ -15,6 +15,7 @@ import { rendersRaft } from "../../server/renderedConfig";
 import type { Observation, Step, StepContext } from "../../run/step";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { readServerState } from "../../server/serverState";
+import { docsPath } from "../../config/commands";
 
 export const rollbackBegin: Step<"rollback-begin"> = {
   id: "rollback-begin",
@@ -25,10 +26,10 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     const { release, status0, flipped } = await readServerState(ctx);
     const { path, way } = ctx.input;
     const source = path.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
-    const otherPath =
-      (way === "one-node" ? undefined : pathRefusal(path, state, source)) ??
-      otherWayRefusal(entries, way ?? "discard-writes");
+    const otherPath = way === "one-node" ? undefined : pathRefusal(path, state, source);
     if (otherPath !== undefined) return { state: "refuse", hazard: "F67", why: otherPath };
+    const otherMode = otherWayRefusal(entries, way ?? "discard-writes");
+    if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
     // Without the mark of the pause Flux has its work back, whatever a lost journal says.
     if (state.landedAt !== undefined || (flipped && !isMarked(release) && !state.underWay)) {
       return {
@@ -47,10 +48,10 @@ export const rollbackBegin: Step<"rollback-begin"> = {
       return {
         state: "refuse",
         hazard: "I1",
-        why: `the HelmRelease carries no record of its old values; ${
+        why: `the release carries no record of its old values; ${
           state.fileDataAsOf === undefined && status0?.storageType !== "file"
             ? "and the journal has no record of a stop. So the move has landed, and the file storage lacks everything written since. Set openbao-migration:rollback to false"
-            : "put them back by hand, leave it suspended, and run again (docs/rollback.md)"
+            : `put them back by hand as ${docsPath("rollback.md")} describes, and leave the release paused`
         }`,
       };
     }

@@ -24,7 +24,8 @@ export const rollbackFlux: Step<"rollback-flux"> = {
       : {
           state: "refuse",
           hazard: "I1",
-          why: `the rollback is done and the server serves from its file storage, but Flux and the CronJobs stay paused: ${proof.why}. Then run pulumi up again`,
+          why: `the rollback is done and the server serves from its file storage, but the release and the CronJobs stay paused: ${proof.why}`,
+          remedy: proof.remedy ?? [],
         };
   },
 

@@ -5,8 +5,9 @@ import { moveClaim, readClaim } from "../../openbao/initClaim";
 import { isCopied, putCopyBack } from "../../openbao/keys/keySecretWriter";
 import { heldAsRefusal } from "../../server/emptyStore";
 import { copyOf } from "../../server/unseal/keyBackup";
-import { Refused, type Step, type Facts, type Observation } from "../../run/step";
+import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
 import { readServerState } from "../../server/serverState";
+import { docsPath } from "../../config/commands";
 
 export const rollbackInit: Step<"rollback-init"> = {
   id: "rollback-init",
@@ -25,7 +26,8 @@ export const rollbackInit: Step<"rollback-init"> = {
       return {
         state: "refuse",
         hazard: "F26",
-        why: "Raft's files are not set aside yet, and the Secret still has the keys that they need. Run step rollback-swap by hand (docs/steps.md), then pulumi up",
+        why: "Raft's files are not set aside yet, and the Secret still has the keys that they need",
+        remedy: runByHand("rollback-swap"),
       };
     }
     return { state: "todo", observed: { keyCopy: copy, claim: claim?.state } };
@@ -49,12 +51,12 @@ export const rollbackInit: Step<"rollback-init"> = {
     const copy = await copyOf(ctx);
     if (copy !== undefined && !(await isCopied(ctx.kube, namespace, keySecret, copy))) {
       throw new Refused(
-        `Secret "${keySecret.name}" was changed after the old keys were put back. Suspend whatever changed it, then run again`,
+        `Secret "${keySecret.name}" was changed after the old keys were put back. Suspend whatever changed it`,
         "F26",
       );
     }
     ctx.log(
-      `Secret "${keySecret.name}" holds the old keys again. Flux still leaves it alone: docs/data-paths.md, "Going back"`,
+      `Secret "${keySecret.name}" contains the old keys again. It is still excluded from reconciliation: see ${docsPath("data-paths.md#going-back")}`,
     );
     return { keyCopy: copy };
   },

@@ -15,6 +15,7 @@ import {
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import { isBack } from "./isBack";
+import { setConfig } from "../../config/commands";
 
 export const rollbackKey: Step<"rollback-key", Facts<"rollback-key">> = {
   id: "rollback-key",
@@ -51,10 +52,10 @@ async function keysIn({ kube, input }: StepContext, name: string): Promise<Unsea
 }
 
 function missingKey(why: string): Refused {
-  return new Refused(
-    `there is no key for the old file storage: ${why}. Nothing was stopped. Put its keys into that Secret, then run again. To stay on Raft, set openbao-migration:rollback to false`,
-    "F24",
-  );
+  return new Refused(`there is no key for the old file storage: ${why}. Nothing was stopped`, "F24", [
+    "Put its keys into that Secret. Or, to stay on Raft, cancel the rollback:",
+    setConfig({ rollback: "false" }),
+  ]);
 }
 
 export default rollbackKey;

@@ -9,7 +9,7 @@ import { layerPath } from "../../release/helm/heldRelease";
 import { wantedReplicas } from "../../release/helmRelease";
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
-import { until } from "../../run/until";
+import { until, adviseOnTimeout } from "../../run/until";
 import { isOnLostNode, serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
 import { readServerState, scale } from "../../server/serverState";
 import { forget } from "../replicas/takeOut";
@@ -41,7 +41,7 @@ export const rollbackOneNode: Step<"rollback-one-node"> = {
     const [{ peers }, replicas] = await Promise.all([soleVoter(ctx), replicasNow(ctx)]);
     if (peers.length === 1 && replicas === 1) return { replicas, peers: peers.length };
     throw new Refused(
-      `Raft has ${peers.length} members and the StatefulSet ${replicas} replicas, expected one of each. Clients are served. Run again`,
+      `Raft has ${peers.length} members and the StatefulSet ${replicas} replicas, expected one of each. OpenBao is available`,
       "I35",
     );
   },
@@ -53,7 +53,7 @@ async function soleVoter(ctx: StepContext): Promise<Membership> {
   const raft = await membership(ctx);
   if (raft?.leader === first && raft.peers.filter(({ voter }) => voter).length === 1) return raft;
   throw new Refused(
-    `${first} does not lead as the only voter, so no node was stopped. Unseal it if it is sealed, then run again`,
+    `${first} does not lead as the only voter, so no node was stopped. Unseal it if it is sealed`,
     "I35",
   );
 }
@@ -82,12 +82,11 @@ async function applyOne(ctx: StepContext): Promise<void> {
 async function askForOne(ctx: StepContext): Promise<void> {
   if ((await replicasNow(ctx)) === 1) return;
   await showValues(ctx, `${ctx.input.release}-0 serves, and needs no other node any more.`, "set", ONE);
-  const what =
-    "your tool to apply server.ha.replicas: 1 (OpenBao keeps running; run again when it is applied)";
+  const what = "your tool to apply server.ha.replicas: 1";
   await until(what, ctx.input.podTimeoutSeconds, async () => {
     const now = await replicasNow(ctx);
     return now === 1 ? { value: true } : { seen: `the StatefulSet has ${now} replicas` };
-  });
+  }).catch(adviseOnTimeout("OpenBao keeps running. Apply the value that is shown above."));
 }
 
 /** A pod on a lost node stays, and Raft hears no more of it. */

@@ -4,10 +4,12 @@ import { memberHealth } from "../../openbao/raftVotes";
 import { peerOf } from "../../openbao/openBaoStatus";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
+import { withLeaderOnly } from "../../server/leaderOnly";
 import { podNames, readServerState } from "../../server/serverState";
 import { stepDown } from "../../server/stepDown";
 import { controlsVotes, demote, membership, type Membership } from "../replicas/votes";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
+import { kubectl, docsPath } from "../../config/commands";
 
 /** Raft may elect the same node again. */
 const STEP_DOWNS = 5;
@@ -32,7 +34,7 @@ export const rollbackOneVoter: Step<"rollback-one-voter"> = {
     return {
       state: "refuse",
       hazard: "F70",
-      why: `${first} is no healthy voter, and it is the node that stays. Nothing was changed. Start and unseal it, then run again`,
+      why: `${first} is no healthy voter, and it is the node that stays. Nothing was changed. Start and unseal it`,
     };
   },
 
@@ -47,14 +49,13 @@ export const rollbackOneVoter: Step<"rollback-one-voter"> = {
     const voters = raft.peers.filter(({ voter }) => voter).length;
     if (voters === 1 && raft.leader === `${ctx.input.release}-0`) return { voters, leader: raft.leader };
     throw new Refused(
-      `${raft.leader} leads ${voters} voters, expected ${ctx.input.release}-0 alone. Clients are served. Run again`,
+      `${raft.leader} leads ${voters} voters, expected ${ctx.input.release}-0 alone. OpenBao is available`,
       "F70",
     );
   },
 };
 
-const NO_CONTROL =
-  "the program cannot take the followers' votes: autopilot is off, or the token lacks a right of docs/openbao-policy.hcl. Nothing was changed";
+const NO_CONTROL = `the program cannot take the followers' votes: autopilot is off, or the token lacks a permission of ${docsPath("openbao-policy.hcl")}. Nothing was changed`;
 
 async function ledByFirst(ctx: StepContext): Promise<Membership> {
   const first = `${ctx.input.release}-0`;
@@ -64,12 +65,12 @@ async function ledByFirst(ctx: StepContext): Promise<Membership> {
     if (raft.leader === first) return raft;
     if (left === 0)
       throw new Refused(
-        `${first} did not become the leader in ${STEP_DOWNS} elections, so it probably lags behind. Clients are served. Look at its log, then run again`,
+        `${first} did not become the leader in ${STEP_DOWNS} elections, so it probably lags behind. OpenBao is available`,
         "F70",
+        ["Read its log:", kubectl(["logs", first])],
       );
     ctx.log(`${raft.leader} leads, and is asked to step down`);
-    await ctx.fence.assertHeld();
-    await stepDown(ctx, pods, raft.leader);
+    await withLeaderOnly(ctx, () => stepDown(ctx, pods, raft.leader));
   }
 }
 

@@ -12,6 +12,7 @@ import { resumeWithoutRestart } from "../land/resuming";
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
 import { readServerState } from "../../server/serverState";
+import { kubectl } from "../../config/commands";
 
 export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> = {
   id: "rollback-resume",
@@ -31,7 +32,7 @@ export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> =
     await removeStrayObjects(ctx, release);
     const proof = await gitProof(ctx, release);
     if (!proof.standalone) {
-      ctx.log(`Flux stays paused: ${proof.why}`);
+      ctx.log(`the release stays paused: ${proof.why}`, proof.remedy);
       return { suspended: true, why: proof.why };
     }
     // Also when the HelmRelease runs already: a killed run may have left what comes after it.
@@ -55,7 +56,11 @@ export async function notServing(ctx: StepContext): Promise<Observation<"rollbac
   return {
     state: "refuse",
     hazard: "I1",
-    why: `${ctx.input.release}-0 does not run on the old file storage with the old values, so Flux stays paused. Look at the pod, unseal it if it is sealed, and run pulumi up again`,
+    why: `${ctx.input.release}-0 does not run on the old file storage with the old values, so the release stays paused`,
+    remedy: [
+      "Unseal the server if it is sealed. Otherwise its log says what is wrong:",
+      kubectl(["logs", `${ctx.input.release}-0`]),
+    ],
   };
 }
 
@@ -64,7 +69,7 @@ export async function refuseRaft(ctx: StepContext): Promise<boolean> {
   const { release, flipped } = await readServerState(ctx);
   if (flipped || (await rendersRaft(ctx))) {
     throw new Refused(
-      "Flux has applied the values for Raft again, because Git still has them. Suspend the HelmRelease and revert the change in Git",
+      "the values for Raft were applied again, because Git still has them. Suspend whatever applies them, and revert the change in Git",
       "I1",
     );
   }

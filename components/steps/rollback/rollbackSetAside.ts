@@ -6,7 +6,7 @@ import { CLOSED_FOLDER, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult"
 import { runJob } from "../../jobs/nodeJob";
 import { provedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { asideName, isSetAside, VOLUME_FULL } from "../../run/setAside";
-import { lostNodeWords, serverPods } from "../../server/serverPods";
+import { lostNodeRemedy, serverPods } from "../../server/serverPods";
 import { readServerState } from "../../server/serverState";
 
 export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollback-set-aside-${number}`>> = {
@@ -36,7 +36,8 @@ export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollb
       return {
         state: "refuse",
         hazard: "I33",
-        why: `${pod} runs or may start, or ${ctx.input.release}-0 is not on ${store}, so the volume was left as it is. Run pulumi up again when ${ctx.input.release}-0 alone runs, on ${store} (${pod}: ${lostNodeWords(ctx, pod)})`,
+        why: `${pod} runs or may start, or ${ctx.input.release}-0 is not on ${store}, so the volume was left as it is. The rollback can continue when ${ctx.input.release}-0 alone runs, on ${store}`,
+        remedy: lostNodeRemedy([pod]),
       };
     }
     return { state: "todo", observed: { claim: claim.metadata?.name } };

@@ -4,10 +4,10 @@ import { holdsProvenKey } from "../../server/unseal/provenKey";
 import { deliveryOf } from "../../release/deliveryOf";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { OTHER_KEY, rollbackState } from "../../run/rollbackState";
-import type { Step, StepContext, Facts, Observation } from "../../run/step";
+import { type Step, type StepContext, type Facts, type Observation, runByHand } from "../../run/step";
 import {
   isOnLostNode,
-  lostNodeWords,
+  lostNodeRemedy,
   podsInTheWay,
   serverPods,
   stopPods,
@@ -19,6 +19,8 @@ import { readyToKeepWrites } from "./rollbackTrial";
 import { rollbackSwap } from "./rollbackSwap";
 import { rollbackUnseal } from "./rollbackUnseal";
 import { rollbackValues } from "./rollbackValues";
+import { setConfig } from "../../config/commands";
+import { announceOutage } from "../../run/outageNotice";
 
 export const rollbackStop: Step<"rollback-stop"> = {
   id: "rollback-stop",
@@ -34,7 +36,8 @@ export const rollbackStop: Step<"rollback-stop"> = {
       return {
         state: "refuse",
         hazard: "I1",
-        why: "the HelmRelease is not paused by a rollback, and would start the server again. Run step rollback-begin by hand (docs/steps.md), then pulumi up",
+        why: "no rollback has paused the release, so the server could be started again while its data is moved",
+        remedy: runByHand("rollback-begin"),
       };
     }
     const pod0 = `${ctx.input.release}-0`;
@@ -42,11 +45,17 @@ export const rollbackStop: Step<"rollback-stop"> = {
       return {
         state: "refuse",
         hazard: "F22",
-        why: `the node of ${pod0} is not ready, and the old file storage is on the volume of that pod. Nothing was stopped. Run pulumi up again when ${pod0} runs (${lostNodeWords(ctx, pod0)}). To stay on Raft, set openbao-migration:rollback to false`,
+        why: `the node of ${pod0} is not ready, and the old file storage is on the volume of that pod. Nothing was stopped`,
+        remedy: [
+          `The rollback can continue when ${pod0} runs.`,
+          ...lostNodeRemedy([pod0]),
+          "To stay on Raft instead, cancel the rollback:",
+          setConfig({ rollback: "false" }),
+        ],
       };
     }
     const obstacle = current.status0?.sealed === false && (await deliveryOf(ctx.input).obstacle(ctx));
-    if (obstacle) return { state: "refuse", hazard: "F54", why: obstacle };
+    if (obstacle) return { state: "refuse", hazard: "F54", ...obstacle };
     // On the other paths step rollback-init puts the old key back. With the writes, Raft's own key comes back, too.
     if (
       ctx.input.path.fromFileStorage &&
@@ -64,6 +73,7 @@ export const rollbackStop: Step<"rollback-stop"> = {
   async act(ctx) {
     if (ctx.input.way === "keep-writes") await readyToKeepWrites(ctx);
     await ctx.fence.assertHeld();
+    announceOutage(ctx);
     await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
     await stopPods(ctx, await serverPods(ctx));
   },

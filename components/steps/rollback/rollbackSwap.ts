@@ -3,18 +3,13 @@
 // lie aside on the same volume, none is deleted. Where the writes are kept, it is a new file storage with Raft's entries, and
 // the old one lies aside, too.
 import { isEntryOf, allDone, type JournalEntry } from "../../cluster/journal";
-import { CLOSED_FOLDER, MISSING_TOOL, refuseOnCode } from "../../jobs/jobResult";
+import { kubectl, rollback, setConfig } from "../../config/commands";
+import { logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
+import { CLOSED_FOLDER, MISSING_TOOL, refuseOnCode, type JobRefusals } from "../../jobs/jobResult";
 import { removeJob, runJob, type NodeJob } from "../../jobs/nodeJob";
 import { rollbackState } from "../../run/rollbackState";
-import {
-  provedByAct,
-  Refused,
-  type Facts,
-  type Step,
-  type StepContext,
-  type Observation,
-} from "../../run/step";
-import { lostNodeWords, podsInTheWay } from "../../server/serverPods";
+import { provedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
+import { lostNodeRemedy, podsInTheWay } from "../../server/serverPods";
 import { asideName, VOLUME_FULL } from "../../run/setAside";
 import { readServerState } from "../../server/serverState";
 import { carryBack, NothingMoved, serveFromRaftAgain } from "./carryBack";
@@ -31,7 +26,12 @@ export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
       return {
         state: "refuse",
         hazard: "F22",
-        why: `a pod of the server runs or may start, and would write to the files while they are moved. Stop it with kubectl -n ${ctx.input.namespace} scale statefulset ${ctx.input.release} --replicas=0, and run pulumi up again once no pod is left (${lostNodeWords(ctx)})`,
+        why: `a pod of the server runs or may start, and would write to the files while they are moved`,
+        remedy: [
+          "Stop the server, and wait until no pod is left:",
+          kubectl(["scale", "statefulset", ctx.input.release, "--replicas=0"]),
+          ...(pods.length === 0 ? [] : lostNodeRemedy(pods.map(({ metadata }) => metadata?.name ?? ""))),
+        ],
       };
     }
     return { state: "todo", observed: ctx.input.way === "keep-writes" ? { keepsWrites: true } : {} };
@@ -47,6 +47,9 @@ export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
     const job = {
       name: "openbao-raft-rollback",
       script: "rollbackAside.sh",
+      reads: ["migrate.sh", "guards.sh", "carriedFiles.sh"],
+      // A repair reads the whole Raft store into the work folder.
+      memory: false,
       files: {
         ...{ aside: asideName(entries), role: "first" },
         source: rollbackState(entries).setAsideFrom ?? "unknown",
@@ -54,12 +57,11 @@ export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(typeof node === "string" && { node }),
     };
-    if (ctx.input.way === "keep-writes") return keepingWrites(ctx, job);
-    const result = await runJob(ctx, job);
-    const refusals = refusalsOf(ctx, entries);
-    if (result.exitCode in refusals) await noteNothingMoved(ctx);
-    refuseOnCode(result, refusals);
-    return result.facts;
+    const facts = await (ctx.input.way === "keep-writes"
+      ? keepingWrites(ctx, job)
+      : discardingWrites(ctx, job, entries));
+    logDamage(ctx, facts);
+    return facts;
   },
 
   verify: provedByAct,
@@ -71,6 +73,18 @@ function noteNothingMoved({ journal, input }: StepContext): Promise<void> {
   return journal.append({ step: input.step, beat: "refused", observed });
 }
 
+async function discardingWrites(
+  ctx: StepContext,
+  job: NodeJob,
+  entries: readonly JournalEntry[],
+): Promise<Facts<"rollback-swap">> {
+  const result = await runJob(ctx, job);
+  const refusals = refusalsOf(ctx, entries);
+  if (result.exitCode in refusals) await noteNothingMoved(ctx);
+  refuseOnCode(result, refusals);
+  return result.facts;
+}
+
 /** Where the writes cannot go back, clients must not wait until somebody has found out why. */
 async function keepingWrites(ctx: StepContext, job: NodeJob): Promise<Facts<"rollback-swap">> {
   try {
@@ -78,15 +92,12 @@ async function keepingWrites(ctx: StepContext, job: NodeJob): Promise<Facts<"rol
   } catch (error) {
     if (!(error instanceof NothingMoved)) throw error;
     await noteNothingMoved(ctx);
-    throw new Refused(`${error.why}. ${await serveFromRaftAgain(ctx)}`, error.hazard);
+    throw await serveFromRaftAgain(ctx, error);
   }
 }
 
-function refusalsOf(
-  { input }: StepContext,
-  entries: readonly JournalEntry[],
-): Record<number, [string, string]> {
-  const { namespace, release } = input;
+function refusalsOf({ input }: StepContext, entries: readonly JournalEntry[]): JobRefusals {
+  const { release } = input;
   const begun = entries.findLastIndex(isEntryOf("rollback-begin", "act"));
   // One that was killed while it stopped them noted all; its next try those that were left.
   const stops = entries.slice(Math.max(0, begun)).filter(isEntryOf("rollback-stop"));
@@ -94,25 +105,43 @@ function refusalsOf(
   // Where somebody had scaled to 0 before, it noted none: the way forward tells which followers joined.
   const followers = allDone(entries).map(({ step }) => 1 + Number(/^follower-(\d+)$/.exec(step)?.[1] ?? 0));
   const count = Math.max(1, ...counts, ...followers);
-  const forward =
-    `Nothing was moved. To stay on Raft: kubectl -n ${namespace} scale statefulset ${release} --replicas=${count}, unseal ` +
-    `where no hook does it, set openbao-migration:rollback to false, and run pulumi up: the move goes on`;
+  const start = kubectl(["scale", "statefulset", release, `--replicas=${count}`]);
+  const stayOnRaft = [
+    "To stay on Raft, start the servers, unseal them unless a hook does that, and call the rollback off. The migration can then continue:",
+    start,
+    setConfig({ rollback: "false" }),
+  ];
+  const refusal = (text: string, hazard: string): JobRefusals[number] => [
+    `${text}. Nothing was moved`,
+    hazard,
+    stayOnRaft,
+  ];
   return {
-    22: [
-      `no core/_keyring was found at the root of the volume: there is no file storage to go back to. ${forward}`,
+    22: refusal(
+      "no core/_keyring was found at the root of the volume: there is no file storage to go back to",
       "I18",
-    ],
-    24: [`${VOLUME_FULL[0]}. ${forward}`, VOLUME_FULL[1]],
-    25: [`${CLOSED_FOLDER[0]}. ${forward}`, CLOSED_FOLDER[1]],
-    27: [
-      `clients have written to both stores, the file storage and Raft, so each has data that the other lacks. ${forward}. What was written to the file storage stays on the volume of ${release}-0`,
+    ),
+    24: refusal(...VOLUME_FULL),
+    25: refusal(...CLOSED_FOLDER),
+    27: refusal(
+      `clients have written to both stores, the file storage and Raft, so each has data that the other lacks. What was written to the file storage stays on the volume of ${release}-0`,
       "F68",
-    ],
-    28: [
-      `the source was a Raft store, which is in .openbao-raft-migration/old-raft. The file storage beside it is older. ${forward}`,
+    ),
+    28: refusal(
+      "the source was a Raft store, which is in .openbao-raft-migration/old-raft. The file storage beside it is older",
       "F67",
+    ),
+    29: refusal(...MISSING_TOOL),
+    [NOT_REPAIRED]: [
+      `${NOT_REPAIRED_CAUSE}. Nothing was moved`,
+      "F18",
+      [
+        "Start the servers on Raft again, and unseal them unless a hook does that:",
+        start,
+        "Then use the rollback that keeps every write. It builds a new file storage from Raft:",
+        rollback("keep-writes"),
+      ],
     ],
-    29: [`${MISSING_TOOL[0]}. ${forward}`, MISSING_TOOL[1]],
   };
 }
 

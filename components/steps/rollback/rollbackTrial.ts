@@ -21,6 +21,7 @@ import { actAndRecord } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
 import { refuseUnfitNames } from "./unfitNames";
 import { amount } from "../../cluster/text";
+import { pulumi as pulumiCommand } from "../../config/commands";
 
 const SHOWN = 10;
 
@@ -59,8 +60,12 @@ export async function readyToKeepWrites(ctx: StepContext): Promise<void> {
   if (raft === undefined) return;
   if (raft.leader !== `${ctx.input.release}-0` || raft.peers.filter(({ voter }) => voter).length > 1) {
     throw new Refused(
-      `${ctx.input.release}-0 is not the only voter, so its volume may lack writes. Nothing was stopped. Run \`pulumi destroy\`, which leaves OpenBao as it is, then run the rollback again`,
+      `${ctx.input.release}-0 is not the only voter, so its volume may lack writes. Nothing was stopped`,
       "F67",
+      [
+        "The rollback has to start from its first step. Clear Pulumi's state, which leaves OpenBao as it is:",
+        pulumiCommand("destroy"),
+      ],
     );
   }
   const done = await ctx.journal.done("rollback-trial");
@@ -80,7 +85,7 @@ export async function tryStoppedStore(ctx: StepContext, node: string | undefined
 
 async function leading(ctx: StepContext): Promise<Membership | undefined> {
   const raft = await servingRaft(ctx);
-  if (raft !== undefined && "state" in raft) throw new Refused(raft.why, raft.hazard);
+  if (raft !== undefined && "state" in raft) throw new Refused(raft.why, raft.hazard, raft.remedy);
   return raft;
 }
 

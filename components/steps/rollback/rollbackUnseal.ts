@@ -1,7 +1,7 @@
 // Before: the standalone server is asked for, on the file storage.
 // After: openbao-0 serves from it, unsealed, under the cluster id that it had before the move.
 import { rollbackState } from "../../run/rollbackState";
-import { Refused, type Step, type Facts, type Observation } from "../../run/step";
+import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { answeredStatus, readServerState, untilActive, waitForPod } from "../../server/serverState";
 
@@ -24,7 +24,8 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
       return {
         state: "refuse",
         hazard: "I2",
-        why: `${ctx.input.release}-0 runs on Raft, expected file storage. Run step rollback-values by hand (docs/steps.md), then pulumi up`,
+        why: `${ctx.input.release}-0 runs on Raft, expected file storage`,
+        remedy: runByHand("rollback-values"),
       };
     }
     return { state: "todo", observed: { phase: pod0?.status?.phase ?? "absent", sealed: status0?.sealed } };
@@ -52,7 +53,7 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
     const before = (await ctx.journal.done("inventory-cutover"))?.observed.clusterId;
     if (typeof before === "string" && status.clusterId !== before) {
       throw new Refused(
-        `the cluster id is ${status.clusterId}, the source's was ${before}: this is another store. Flux stays paused; look at the volume data-${pod} before anything writes to it`,
+        `the cluster id is ${status.clusterId}, the source's was ${before}: this is another store. The release stays paused. Check the volume data-${pod} before anything writes to it`,
         "I28",
       );
     }

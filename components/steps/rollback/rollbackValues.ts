@@ -6,9 +6,10 @@ import { applyRelease, holdAgain, isLeftOpen } from "../../release/applyRelease"
 import { originalValues } from "../../release/values/originalValues";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { rendersRaft } from "../../server/renderedConfig";
-import { Refused, type Step, type Facts, type Observation } from "../../run/step";
+import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
 import { setGuard } from "../../server/volumeGuard";
 import { readServerState, scale } from "../../server/serverState";
+import { kubectl, docsPath } from "../../config/commands";
 
 export const rollbackValues: Step<"rollback-values"> = {
   id: "rollback-values",
@@ -26,21 +27,24 @@ export const rollbackValues: Step<"rollback-values"> = {
       return {
         state: "refuse",
         hazard: "I1",
-        why: "the HelmRelease is not paused, so Flux could undo the change. Run step rollback-begin by hand (docs/steps.md), then pulumi up",
+        why: "the release is not paused, so the change could be undone",
+        remedy: runByHand("rollback-begin"),
       };
     }
     if (current.flipped && originalValues(current.release) === undefined) {
       return {
         state: "refuse",
         hazard: "I1",
-        why: "the HelmRelease carries no record of its old values; put them back by hand (docs/rollback.md)",
+        why: "the release carries no record of its old values",
+        remedy: `Put them back by hand, as ${docsPath("rollback.md")} describes.`,
       };
     }
     if (current.status0?.storageType !== "file" && (await ctx.journal.done("rollback-swap")) === undefined) {
       return {
         state: "refuse",
         hazard: "F40",
-        why: "Raft's files are not set aside yet, so the old server would start beside them. Run step rollback-swap by hand (docs/steps.md), then pulumi up",
+        why: "Raft's files are not set aside yet, so the old server would start beside them",
+        remedy: runByHand("rollback-swap"),
       };
     }
     return { state: "todo", observed: { replicas, flipped: current.flipped } };
@@ -74,10 +78,10 @@ export const rollbackValues: Step<"rollback-values"> = {
     const replicas = statefulSet.spec?.replicas ?? 0;
     if (flipped || (await rendersRaft(ctx))) throw new Error("the release still asks for Raft");
     if (replicas !== 1) {
-      throw new Refused(
-        `the StatefulSet has ${replicas} replicas after the way back, expected 1. Scale it to 1, and run pulumi up again`,
-        "I35",
-      );
+      throw new Refused(`the StatefulSet has ${replicas} replicas after the rollback, expected 1`, "I35", [
+        "Scale it to one replica:",
+        kubectl(["scale", "statefulset", ctx.input.release, "--replicas=1"]),
+      ]);
     }
     return { rendered: "file", replicas };
   },

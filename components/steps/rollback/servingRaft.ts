@@ -1,7 +1,8 @@
-import { firstHasEveryWrite, NEEDS_LEADER } from "../../run/rollbackState";
+import { firstHasEveryWrite } from "../../run/rollbackState";
 import type { Refusal, StepContext } from "../../run/step";
 import { activePod, podNames, readServerState } from "../../server/serverState";
 import { membership, type Membership } from "../replicas/votes";
+import { docsPath } from "../../config/commands";
 
 export const NOT_SERVING = "Raft does not serve, and no other node has a write that the first one lacks";
 
@@ -14,5 +15,10 @@ export async function servingRaft(ctx: StepContext): Promise<Membership | Refusa
   const isDown = mayGoOn && status0?.sealed !== false;
   const raft = isDown || (await activePod(ctx, pods)) === undefined ? undefined : await membership(ctx);
   if (raft !== undefined || mayGoOn) return raft;
-  return { state: "refuse", hazard: "F67", why: `no server leads. Nothing was changed. ${NEEDS_LEADER}` };
+  return {
+    state: "refuse",
+    hazard: "F67",
+    why: "no server leads. Nothing was changed",
+    remedy: `Only a leader knows which volume has every write. Scale the StatefulSet to the replicas that it had, and unseal the servers. If Raft is beyond repair, read ${docsPath("rollback.md")} first.`,
+  };
 }

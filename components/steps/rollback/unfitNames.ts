@@ -7,6 +7,7 @@ import { Refused, type StepContext } from "../../run/step";
 import { takeFrom } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import type { Membership } from "../replicas/votes";
+import { setConfig } from "../../config/commands";
 
 const SHOWN = 10;
 /** KV v2 encrypts each part of a name, which makes it longer: from about so many bytes on it no longer fits. */
@@ -31,12 +32,15 @@ export async function refuseUnfitNames(
   const shown = unfit.slice(0, SHOWN).map(({ id, why }) => `entry ${id}: ${why}`);
   const where =
     ctx.input.namesFile === undefined
-      ? "To have the next run write their names into a file: pulumi config set --path openbao-migration:inventory.namesFile names.txt"
-      : `Their names are in "${ctx.input.namesFile}"`;
+      ? [
+          "To have the next run write their names into a file:",
+          setConfig({ "inventory.namesFile": "names.txt" }),
+        ]
+      : [`Their names are in "${ctx.input.namesFile}".`];
   throw new Refused(
-    `${unfit.length} of Raft's entries cannot go back to file storage (${shown.join("; ")}). Nothing was stopped. ` +
-      `Store each under another name and delete it, then run again. ${where}`,
+    `${unfit.length} of Raft's entries cannot go back to file storage (${shown.join("; ")}). Nothing was stopped`,
     "F67",
+    ["Store each of them under another name, and delete it.", ...where],
   );
 }
 

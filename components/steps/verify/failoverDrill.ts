@@ -1,10 +1,13 @@
 // Before: all nodes are voters under one leader.
 // After: the leader has stepped down, another node took over within the bound, and all are voters still. An only node has
 // nobody to hand over to, and is left alone.
+import { kubectl } from "../../config/commands";
 import { raftPeers } from "../../openbao/openBaoStatus";
+import { untilCaughtUp } from "../../server/catchUp";
+import { withLeaderOnly } from "../../server/leaderOnly";
 import { stepDown } from "../../server/stepDown";
 import { startedTwice } from "../../server/unseal/doubleUnseal";
-import { Refused, type Facts, type Step, type Observation } from "../../run/step";
+import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { activePod, leaderPod, readServerState, openStatus, podNames } from "../../server/serverState";
 import { until } from "../../run/until";
 
@@ -34,23 +37,7 @@ export const failoverDrill: Step<"failover-drill", Facts<"failover-drill">> = {
       ctx.log("there is one node, so no other could take over, and no failover is tried");
       return {};
     }
-    let seen = "";
-    for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
-      const before = await activePod(ctx, pods);
-      if (before === undefined) throw new Error("no pod says that it is the active node");
-      await ctx.fence.assertHeld();
-      const started = Date.now();
-      const after = await stepDown(ctx, pods, before);
-      if (after !== before)
-        return { from: before, to: after, seconds: (Date.now() - started) / 1000, attempts: attempt };
-      seen = after;
-      ctx.log(`${before} was asked to step down but leads again. It is asked once more`);
-    }
-    const why = `${ATTEMPTS} times the leader was asked to step down, but ${seen} leads again. If that node were lost, no other might take over`;
-    const remedy = (await startedTwice(ctx, seen, 0))
-      ? `Its log says "vault is unsealed" twice: it got the unseal key twice and cannot hand over its leadership. Restart it: kubectl -n ${ctx.input.namespace} delete pod ${seen}. Wait until all nodes are unsealed, then run again`
-      : "Look at the logs of the others, then run again";
-    throw new Refused(`${why}. ${remedy}`, "F70");
+    return withLeaderOnly(ctx, () => handOver(ctx, pods));
   },
 
   async verify(ctx, drill): Promise<Facts<"failover-drill">> {
@@ -68,5 +55,30 @@ export const failoverDrill: Step<"failover-drill", Facts<"failover-drill">> = {
     return { ...drill, voters, clusterId: [...ids][0] };
   },
 };
+
+async function handOver(ctx: StepContext, pods: readonly string[]): Promise<Facts<"failover-drill">> {
+  let seen = "";
+  for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
+    await untilCaughtUp(ctx, pods);
+    const before = await activePod(ctx, pods);
+    if (before === undefined) throw new Error("no pod says that it is the active node");
+    const { leader: after, seconds } = await stepDown(ctx, pods, before);
+    if (after !== before) return { from: before, to: after, seconds, attempts: attempt };
+    seen = after;
+    ctx.log(`${before} was asked to step down but leads again. It is asked once more`);
+  }
+  const why = `${ATTEMPTS} times the leader was asked to step down, but ${seen} leads again. If that node were lost, no other might take over`;
+  const remedy = (await startedTwice(ctx, seen, 0))
+    ? [
+        `Its log says "vault is unsealed" twice: it got the unseal key twice and cannot hand over its leadership. Restart it:`,
+        kubectl(["delete", "pod", seen]),
+        "Wait until all nodes are unsealed.",
+      ]
+    : [
+        "The logs of the other nodes show why they were not elected:",
+        ...pods.filter((pod) => pod !== seen).map((pod) => kubectl(["logs", pod])),
+      ];
+  throw new Refused(why, "F70", remedy);
+}
 
 export default failoverDrill;

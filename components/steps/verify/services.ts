@@ -2,12 +2,11 @@
 // After: the active Service has one endpoint, each node has answered a read, its data volume has 32 MiB free, and its
 // audit volume takes its log: a full one blocks every request while health stays 200. A ReadWriteOncePod volume cannot be
 // tried.
-import type { V1EndpointSlice } from "@kubernetes/client-node";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { unexpected } from "../../openbao/openBaoStatus";
 import { tryVolumes } from "../auditVolumes";
-import type { Facts, Step, StepContext, Observation } from "../../run/step";
+import type { Facts, Step, Observation } from "../../run/step";
 import { untilServer } from "../../server/crashLog";
+import { podsBehind, slicesOf } from "../../server/endpoints";
 import { readServerState, podNames } from "../../server/serverState";
 import { until } from "../../run/until";
 
@@ -65,20 +64,5 @@ export const services: Step<"services", Facts<"services">> = {
     return { activeService: name, endpoints, replicas: ctx.input.replicas, ...volumes };
   },
 };
-
-function slicesOf(ctx: StepContext, service: string) {
-  return ctx.kube.list<V1EndpointSlice & KubeObject>(
-    `/apis/discovery.k8s.io/v1/namespaces/${ctx.input.namespace}/endpointslices`,
-    { labelSelector: `kubernetes.io/service-name=${service}` },
-  );
-}
-
-/** A Service of two IP families has a slice for each, with the same pod in both. */
-function podsBehind(slices: readonly V1EndpointSlice[]): string[] {
-  const names = slices
-    .flatMap((slice) => slice.endpoints ?? [])
-    .map((endpoint) => endpoint.targetRef?.name ?? "?");
-  return [...new Set(names)];
-}
 
 export default services;

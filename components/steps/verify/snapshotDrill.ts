@@ -5,7 +5,7 @@ import type { V1StatefulSet } from "@kubernetes/client-node";
 import { rename, rm } from "node:fs/promises";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
-import { howToAllow, mayDo, SNAPSHOT } from "../../openbao/hardenNeeds";
+import { mayDo, SNAPSHOT, allowRemedy } from "../../openbao/hardenNeeds";
 import {
   compareInventory,
   differenceNames,
@@ -16,7 +16,9 @@ import {
 import type { Inventory } from "../../openbao/inventory/entries";
 import { isSecret, takeInventory } from "../../openbao/inventory/inventory";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { mountsOfCopy } from "../../openbao/passiveEngines";
+import { deadMounts } from "../../openbao/deadMounts";
+import type { OpenBao } from "../../openbao/openBaoClient";
+import { listMounts, mountsOfCopy, type Mount } from "../../openbao/passiveEngines";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { provedByAct, Refused, type Facts, type Step, type StepContext } from "../../run/step";
 import { runDrill } from "../../server/drillRun";
@@ -24,7 +26,8 @@ import { activePod, answeredStatus, podNames } from "../../server/serverState";
 import { HOW_TO_ACCEPT, takeFromLeader } from "../inventorySteps";
 import { keepFile, observeKept } from "../keptFile";
 import { writeNames } from "../namesFile";
-import { amount } from "../../cluster/text";
+import { amount, clean } from "../../cluster/text";
+import { docsPath, setConfig } from "../../config/commands";
 
 /** The copy has none: it must write no audit log. */
 const AUDIT = "sys/audit";
@@ -33,12 +36,15 @@ const SHOWN = 10;
 export const snapshotDrill: Step<"snapshot-drill", Facts<"snapshot-drill">> = {
   id: "snapshot-drill",
   observe: (ctx) => observeKept(ctx, "snapshot-drill"),
-  act: saveProvedSnapshot,
+  act: (ctx) => saveProvedSnapshot(ctx),
   verify: provedByAct,
 };
 
-/** Saves a snapshot as the input's file, and proves it. If the drill fails, the snapshot stays under the name of its draft. */
-export async function saveProvedSnapshot(ctx: StepContext): Promise<Facts<"snapshot-drill">> {
+/**
+ * Saves a snapshot as the input's file, and proves it. If the drill fails, the snapshot stays under the name of its draft.
+ * @param image proves it with this image, and not with the server's
+ */
+export async function saveProvedSnapshot(ctx: StepContext, image?: string): Promise<Facts<"snapshot-drill">> {
   const facts = await keepFile(ctx, async (draft) => {
     const { kube, input } = ctx;
     const pods = podNames(
@@ -46,10 +52,10 @@ export async function saveProvedSnapshot(ctx: StepContext): Promise<Facts<"snaps
     );
     const token = await ctx.token();
     if (!(await mayDo(ctx.bao(await raftLeader(ctx, pods)), token, SNAPSHOT)))
-      throw new Refused(
-        `the token has ended, or may not take a snapshot. Use a living one, or ${howToAllow(SNAPSHOT)}`,
-        "F27",
-      );
+      throw new Refused("the token has expired, or may not take a snapshot", "F27", [
+        "If it has expired, use a valid token.",
+        ...allowRemedy(SNAPSHOT),
+      ]);
     const before = await takeFromLeader(ctx, pods);
     const beside = await raftLeader(ctx, pods);
     const { quiet, asleep } = await mountsOfCopy(ctx.bao(beside), token);
@@ -65,11 +71,16 @@ export async function saveProvedSnapshot(ctx: StepContext): Promise<Facts<"snaps
     await rename(fresh, draft);
     ctx.log(`the snapshot is in "${draft}" until a shut-in server has restored it`);
     const hmacKey = await inventoryKey(kube, input.namespace);
+    const mounts = image === undefined ? [] : await workingMounts(ctx.bao(beside), token);
     const copy = await runDrill(ctx, {
       file: draft,
       beside,
       quiet,
-      read: (bao) => takeInventory(bao, token, { hmacKey, before }),
+      image,
+      async read(bao) {
+        refuseDeadMounts(await deadMounts(bao, token, mounts));
+        return takeInventory(bao, token, { hmacKey, before });
+      },
     });
     const allowed = { volatile: [...input.volatile, ...asleep, TOKENS, AUDIT], accepted: input.accepted };
     const counts = await compareCopy(
@@ -77,7 +88,7 @@ export async function saveProvedSnapshot(ctx: StepContext): Promise<Facts<"snaps
       { before, copy, after: () => takeFromLeader(ctx, pods, before) },
       allowed,
     );
-    return { sha256, bytes, index, ...counts };
+    return { sha256, bytes, index, ...counts, ...(image !== undefined && { image }) };
   });
   const rest =
     facts.notCompared === 0
@@ -89,19 +100,35 @@ export async function saveProvedSnapshot(ctx: StepContext): Promise<Facts<"snaps
   return facts;
 }
 
+/** A mount that fails on the real server says nothing about another image. */
+async function workingMounts(bao: OpenBao, token: string): Promise<Mount[]> {
+  const mounts = await listMounts(bao, token);
+  const dead = await deadMounts(bao, token, mounts);
+  return mounts.filter((mount) => !dead.includes(mount));
+}
+
+/** Only the command `snapshot` shows this, on the user's own terminal, so it may name the mounts. */
+export function refuseDeadMounts(dead: readonly Mount[]): void {
+  if (dead.length === 0) return;
+  const names = dead.map(({ path, type }) => `${clean(path)} (type ${clean(type)})`).join(", ");
+  throw new Refused(`${amount(dead.length, "mount")} did not come up: ${names}`, "F71", [
+    `The image lacks the plugin, or cannot run it. OpenBao 2.7 no longer has LDAP, Kerberos and RADIUS built in. Install the plugin, or disable the mount if nobody uses it, and try again: see ${docsPath("day-after.md#upgrade-openbao")}.`,
+  ]);
+}
+
 /** @throws Refused without an active node on Raft */
 async function raftLeader(ctx: StepContext, pods: readonly string[]): Promise<string> {
   const [only] = pods;
   if (only !== undefined && pods.length === 1 && (await answeredStatus(ctx, only)).storageType === "file") {
-    throw new Refused(
-      `${only} is on file storage, which has no snapshots. Stage backup saves that, with: pulumi config set --path openbao-migration:backup.file FILE`,
-      "H2",
-    );
+    throw new Refused(`${only} is on file storage, which has no snapshots`, "H2", [
+      "Stage backup can save the file storage into a file instead:",
+      setConfig({ "backup.file": "openbao-backup.tar.gz" }),
+    ]);
   }
   const leader = await activePod(ctx, pods);
   if (leader !== undefined) return leader;
   throw new Refused(
-    "no server is active, and only an active one gives a snapshot. Unseal the servers, then run again",
+    "no server is active, and only an active one gives a snapshot. Unseal the servers",
     "I23",
   );
 }
@@ -138,7 +165,7 @@ export async function compareCopy(
   const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
   throw new Refused(
     `the snapshot is not proved: its restore had ${amount(wrong.length, "entry")} of the real server missing or different (${shown.join("; ")}). ` +
-      `The servers were not touched. Run again. ${HOW_TO_ACCEPT} clients delete and write again go into inventory.accepted`,
+      `The servers were not touched. ${HOW_TO_ACCEPT} clients delete and write again go into inventory.accepted`,
     "F28",
   );
 }

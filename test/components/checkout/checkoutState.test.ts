@@ -5,6 +5,8 @@ import { execFileSync } from "node:child_process";
 import { type LandPlan, land } from "../../../components/checkout/landing";
 import { HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles";
 import { LandingCheckout } from "../../support/fixtures/landingCheckout";
+import { rejection } from "../../support/refuses";
+import { printed } from "../../support/printed";
 
 describe("landing refuses a checkout in which a commit could surprise, and leaves it as it is (hazard F69)", () => {
   let made: LandingCheckout;
@@ -24,10 +26,7 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
   const read = (file: string) => made.read(file);
 
   const cases: Record<string, [prepare: () => void, words: RegExp]> = {
-    "a detached HEAD": [
-      () => git("switch", "--quiet", "--detach"),
-      /a detached HEAD.*git -C .* switch BRANCH/,
-    ],
+    "a detached HEAD": [() => git("switch", "--quiet", "--detach"), /a detached HEAD.*Switch to a branch/],
     "an unfinished merge": [
       () => {
         git("switch", "--quiet", "--create", "other");
@@ -38,11 +37,11 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
         commitAll();
         assert.throws(() => execFileSync("git", ["-C", checkout, "merge", "other"], { stdio: "ignore" }));
       },
-      /an unfinished merge.*git merge --abort/,
+      /an unfinished merge.*Finish or abort the merge[^]*\n {2}git -C \S+ status/,
     ],
     "an unfinished rebase": [
       () => mkdirSync(join(checkout, ".git/rebase-merge")),
-      /an unfinished rebase.*--abort/,
+      /an unfinished rebase.*Finish or abort the rebase[^]*\n {2}git -C \S+ status/,
     ],
     "a lock of another git": [
       () => writeFileSync(join(checkout, ".git/index.lock"), ""),
@@ -50,7 +49,7 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
     ],
     "the branch in another working tree": [
       () => git("worktree", "add", "--quiet", "-b", "openbao-raft", join(dir, "tree")),
-      /openbao-raft is checked out in another working tree \(.*tree\).*git worktree remove/,
+      /openbao-raft is checked out in another working tree \(.*tree\)[^]*\n {2}git -C \S+ worktree remove/,
     ],
     "a branch behind its upstream": [
       () => {
@@ -62,7 +61,7 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
         git("push", "--quiet", "--set-upstream", "origin", "openbao-raft");
         git("reset", "--quiet", "--hard", "HEAD~1");
       },
-      /openbao-raft is behind its upstream \(origin\/openbao-raft \[behind 1\]\).* pull --rebase/,
+      /openbao-raft is behind its upstream \(origin\/openbao-raft \[behind 1\]\)[^]* pull --rebase/,
     ],
     "a main that has moved on, where the branch is to begin": [
       () => {
@@ -73,14 +72,16 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
         git("push", "--quiet", "--set-upstream", "origin", "main");
         git("reset", "--quiet", "--hard", "HEAD~1");
       },
-      /main is behind its upstream \(.*behind 1.*\).* pull --rebase/,
+      /main is behind its upstream \(.*behind 1.*\)[^]* pull --rebase/,
     ],
   };
   for (const [title, [prepare, words]] of Object.entries(cases)) {
     it(title, async () => {
       prepare();
       const before = [git("rev-parse", "HEAD"), git("for-each-ref"), read(HELM_RELEASE_FILE)];
-      await assert.rejects(land(plan), { name: "LandRefusal", message: words });
+      const error = await rejection(land(plan));
+      assert.equal(error.name, "LandRefusal");
+      assert.match(printed(error), words);
       assert.deepEqual([git("rev-parse", "HEAD"), git("for-each-ref"), read(HELM_RELEASE_FILE)], before);
     });
   }

@@ -22,7 +22,7 @@ describe("what status says about the rehearsal", () => {
   const plan = () => ({ ...PLAN, program: programDigest() });
 
   it("is the one command, until the folder has evidence", async () => {
-    assert.deepEqual((await advice())?.commands, ["npm run rehearse -- --like prod"]);
+    assert.deepEqual((await advice())?.commands, [{ tool: "own", verb: "rehearse", args: [] }]);
     assert.equal(await advice(evidence(RECENT, plan())), undefined);
   });
 

@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readStatus } from "../../../components/cli/statusCommand";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { statusJson } from "../../../components/gate/status";
 import { statusLines } from "../../../components/gate/statusText";
 import {
   configOf,
@@ -15,6 +16,7 @@ import {
 } from "../../support/fixtures/gateFixture";
 import {
   landed,
+  landedWith,
   sealed,
   sealedInCutover,
   UNTIL_BACKUP,
@@ -30,7 +32,7 @@ const UNSEAL = "  kubectl --context eu -n openbao exec -it openbao-0 -- bao oper
 async function statusIn(fixture: GateFixture, values: Record<string, unknown> = {}) {
   const status = await readStatus(configOf({ context: "eu", ...values }), fixture.access, "prod");
   const lines = statusLines(status);
-  return { ...status, lines, text: lines.join("\n") };
+  return { ...JSON.parse(statusJson(status)), lines, text: lines.join("\n") };
 }
 
 describe("npm run status", () => {
@@ -63,6 +65,15 @@ describe("npm run status", () => {
     assert.ok(lines.includes(UNSEAL));
     assert.deepEqual(next.commands, ["npm run stage -- prod cutover"]);
     assert.deepEqual(wayBack?.commands, ["npm run rollback -- prod"]);
+  });
+
+  it("shows a stage as refused, not as interrupted, until a later run gets past the refusal", async () => {
+    const statusAfter = (...more: Parameters<typeof withJournal>[1]) =>
+      statusIn(withJournal(standaloneFixture(), [...UNTIL_BACKUP, ["pause", "done"], ...more]), PEOPLE);
+    const { text, stages, next } = await statusAfter(["stop", "act"], ["stop", "refused"]);
+    assert.match(text, /cutover REFUSED/);
+    assert.deepEqual([stages[2]?.state, next.commands], ["refused", ["npm run stage -- prod cutover"]]);
+    assert.match((await statusAfter(["stop", "refused"], ["stop", "act"])).text, /cutover INTERRUPTED/);
   });
 
   it("asks nobody for a key that the next run takes from the Secret", async () => {
@@ -115,9 +126,10 @@ describe("npm run status", () => {
     fixture.patch(`${NS}/configmaps/openbao-config`, {
       data: { "extraconfig-from-values.hcl": 'storage "file" {\n  path = "/openbao/data"\n}\n' },
     });
-    const { clients, next } = await statusIn(fixture, { stage: "land" });
+    const { clients, diagnosis } = await statusIn(fixture, { stage: "land" });
     assert.deepEqual([clients.served, /OUT-OF-DATE/.test(clients.why ?? "")], [false, true]);
-    assert.match(next.text, /apply the landed values again/);
+    assert.match(diagnosis.warning ?? "", /Do not unseal or initialise openbao-0 /);
+    assert.match(diagnosis.fix, /^Revert the change of HelmRelease/);
   });
 
   it("names a run that is at work elsewhere, and offers no second one", async () => {
@@ -152,16 +164,44 @@ describe("npm run status", () => {
   it("does not call a landed move complete while no client is served", async () => {
     const fixture = landed();
     for (const server of Object.values(fixture.servers)) server.health = 429;
-    assert.match((await statusIn(fixture, { stage: "land" })).next.text, /OpenBao is down/);
+    const { diagnosis, next } = await statusIn(fixture, { stage: "land" });
+    assert.deepEqual([diagnosis.state, next.commands], ["no-leader", ["npm run status -- prod"]]);
   });
 
   it("ends a landed move with its report, and no way back", async () => {
     const { next, wayBack, lines } = await statusIn(landed(), { stage: "land" });
     assert.deepEqual([next.commands, wayBack?.commands], [["npm run report -- prod"], []]);
     assert.deepEqual(
-      lines.filter((line) => line.length > 80),
+      lines.filter((line: string) => line.length > 80),
       [],
     );
+  });
+
+  it("does not call a landed move complete until the nodes of a raised replica count are added and verified", async () => {
+    const statusAfter = async (...more: Parameters<typeof withJournal>[1]) => {
+      const { stages, next } = await statusIn(withJournal(landed(), [...landedWith(1), ...more]), {
+        stage: "land",
+      });
+      return [stages[3].state, stages[4].state, ...next.commands];
+    };
+    const again = "npm run stage -- prod land";
+    const added = ["apply-replicas", "done", { peers: [{}, {}, {}] }] as const;
+    assert.deepEqual(await statusAfter(), ["to do", "to do", again]);
+    assert.deepEqual(await statusAfter(["follower-1", "act"]), ["interrupted", "to do", again]);
+    assert.deepEqual(await statusAfter(added), ["passed", "to do", again]);
+    assert.deepEqual(await statusAfter(added, ["services", "done", { replicas: 3 }]), [
+      "passed",
+      "passed",
+      "npm run report -- prod",
+    ]);
+  });
+
+  it("does not ask anybody to unseal a follower that the next run has yet to add", async () => {
+    const waitsFor = async (nodes: number) =>
+      (await statusIn(sealed(withJournal(landed(), landedWith(nodes)), "openbao-1"), { stage: "land" }))
+        .waitsFor;
+    assert.equal(await waitsFor(1), undefined);
+    assert.match((await waitsFor(3)).commands[0], /openbao-1 -- bao operator unseal/);
   });
 
   it("shows what the cluster says as text", async () => {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { printed } from "../../support/printed";
 import { parseConfig } from "../../../config";
 import { DATA_PATHS, PATH_NAMES, type PathName } from "../../../components/config/dataPath";
 import { coverage, covers } from "../../../components/openbao/inventory/coverage";
@@ -83,7 +84,7 @@ describe("the config of the data paths", () => {
       "unknown",
     ]);
     assert.equal(found.get("reseed.jobs[1].rebuild")?.expected, "one of: kind, name, rebuilds");
-    assert.match(found.get("reseed.jobs[0].name")?.fix ?? "", /--path '\S+:reseed\.jobs\[0\]\.name'/);
+    assert.match(printed(found.get("reseed.jobs[0].name")?.fix), /--path '\S+:reseed\.jobs\[0\]\.name'/);
   });
 
   it("judges nothing between keys of which one is broken", () => {

@@ -1,29 +1,50 @@
 import assert from "node:assert/strict";
-import { remedyFor } from "../../../components/config/commands";
+import { execFileSync } from "node:child_process";
+import {
+  commandLine,
+  docsPath,
+  helm,
+  kubectl,
+  own,
+  removeConfig,
+  rollback,
+  setConfig,
+} from "../../../components/config/commands";
 
-const PLACE = {
-  stack: "prod",
-  kubeContext: "eu",
-  namespace: "vault",
-  release: "bao-openbao",
-  installedAs: { name: "bao", namespace: "flux" },
-  installed: true,
-};
+const PLACE = { stack: "prod", context: "eu", namespace: "vault", installed: true };
 
-describe("a remedy for the place where the user is", () => {
-  for (const [written, printed] of Object.entries({
-    "kubectl get jobs -n NAMESPACE": "kubectl --context eu get jobs -n vault",
-    "kubectl logs POD": "kubectl --context eu logs -n vault bao-openbao-0",
-    "helm history RELEASE -n NAMESPACE": "helm --kube-context eu history bao -n flux",
-    "point them at RELEASE-active": "point them at bao-openbao-active",
-    "npm run rehearse -- --kill (docs/rehearsal.md)":
-      "npx openbao-raft-migration rehearse --kill (node_modules/openbao-raft-migration/docs/rehearsal.md)",
-    "pulumi config set openbao-migration:namespace NAMESPACE":
-      "pulumi config set --stack prod --plaintext openbao-migration:namespace NAMESPACE",
-    "kubectl patch application NAME -n NAMESPACE": "kubectl --context eu patch application NAME -n NAMESPACE",
-    "https://openbao.org/docs/": "https://openbao.org/docs/",
-  }))
-    it(`prints "${written}" as "${printed}", also a second time`, () => {
-      assert.deepEqual([remedyFor(written, PLACE), remedyFor(printed, PLACE)], [printed, printed]);
+describe("a command for this user", () => {
+  for (const [command, line] of [
+    [kubectl(["get", "jobs"]), "kubectl --context eu -n vault get jobs"],
+    [kubectl(["get", "nodes"], "cluster"), "kubectl --context eu get nodes"],
+    [kubectl(["get", "pods"], "all-namespaces"), "kubectl --context eu get pods -A"],
+    [helm(["history", "bao"], { namespace: "apps" }), "helm --kube-context eu -n apps history bao"],
+    [own("stage", "cutover"), "npx openbao-raft-migration stage prod cutover"],
+    [own("rehearse"), "npx openbao-raft-migration rehearse --like prod"],
+    [rollback("one-node"), "npx openbao-raft-migration rollback prod --one-node"],
+    [setConfig({ replicas: "1" }), "pulumi config set --stack prod --plaintext openbao-migration:replicas 1"],
+    [
+      setConfig({ "tls.serverName": "bao" }),
+      "pulumi config set --stack prod --plaintext --path openbao-migration:tls.serverName bao",
+    ],
+    [removeConfig("waivers[1]"), "pulumi config rm --stack prod --path 'openbao-migration:waivers[1]'"],
+  ] as const)
+    it(`is printed as ${line}`, () => assert.equal(commandLine(command, PLACE), line));
+
+  it("is an npm script in a checkout, where the manual is in docs/", () => {
+    assert.equal(commandLine(own("status"), { ...PLACE, installed: false }), "npm run status -- prod");
+    assert.deepEqual(
+      [docsPath("seals.md", false), docsPath("seals.md", true)],
+      ["docs/seals.md", "node_modules/openbao-raft-migration/docs/seals.md"],
+    );
+  });
+
+  it("reaches the tool with each argument unchanged, whatever a name contains", () => {
+    const context = `it's $(a) "b" \`c\`; *`;
+    const line = commandLine(kubectl(["get", "a b"], "cluster"), { ...PLACE, context });
+    const echoed = execFileSync("sh", ["-c", `kubectl() { printf '%s\\n' "$@"; }; ${line}`], {
+      encoding: "utf8",
     });
+    assert.deepEqual(echoed.trimEnd().split("\n"), ["--context", context, "get", "a b"]);
+  });
 });

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { printed } from "../../support/printed";
 import { z } from "zod";
 import { parseConfig, plainConfig } from "../../../config";
 import { bareSchema } from "../../../components/config/configPath";
@@ -101,6 +102,6 @@ describe("config keys that hold something else", () => {
     );
     assert.match(finding(given(["replicas"], 0)).expected, /^at least 1$/);
     assert.match(finding(given(["stage"], "moon")).expected, /^one of: network, backup, /);
-    assert.match(finding(given(["waivers"], "all")).fix, /docs\/config\.md/);
+    assert.match(printed(finding(given(["waivers"], "all")).fix), /docs\/config\.md/);
   });
 });

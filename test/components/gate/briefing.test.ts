@@ -6,7 +6,13 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
-import { UNTIL_BACKUP, UNTIL_UNSEAL, withJournal, withShares } from "../../support/fixtures/movedStates";
+import {
+  landedWith,
+  UNTIL_BACKUP,
+  UNTIL_UNSEAL,
+  withJournal,
+  withShares,
+} from "../../support/fixtures/movedStates";
 
 async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
   const config = configOf(values);
@@ -24,11 +30,29 @@ describe("what stage says before its question", () => {
   it("names the stop, the outage, the rounds of key shares and the way back", async () => {
     assert.equal(
       await briefed(beforeCutover(), { stage: "cutover", unseal: "people" }),
-      "Stage cutover stops openbao-0, moves 6,184 entries to Raft, and compares the content." +
-        " Outage about 7 s on a local disk, then until it is unsealed by 3 key holders" +
+      "Stage cutover stops openbao-0, moves all its data to Raft, and compares the content." +
+        " Outage about 7 s on a local disk if the store has not grown since stage backup counted 6,184 entries, then until it is unsealed by 3 key holders" +
         " Key shares 1 round now, 6 until stage land, each with 3 of 5 shares" +
         " Way back rollback, with every write, until stage land Stop the server of",
     );
+  });
+
+  it("names the new nodes, the restarts and the key shares after the replica count was raised", async () => {
+    const grown = (from: number, replicas: number) =>
+      briefed(withJournal(withShares(raftFixture()), landedWith(from)), {
+        stage: "land",
+        unseal: "people",
+        replicas,
+      });
+    assert.match(
+      await grown(1, 3),
+      /^Stage replicas adds 2 nodes.* Stage verify tests a failover, and restarts each node once.* 5 rounds now/,
+    );
+    assert.match(
+      await grown(3, 5),
+      /^Stage replicas adds 2 nodes, one at a time\. Outage none Key shares 2 rounds now/,
+    );
+    assert.match(await grown(3, 3), /^Stage land is passed already/);
   });
 
   it("names each stage that a config further ahead runs, and that land has no way back", async () => {

@@ -161,10 +161,7 @@ describe("gate", () => {
     const gate = await runGate(parseConfig(raw), fixture.access);
     const text = formatReport(gate.report);
     assert.match(text, /- openbao-migration:stage: "moon"/);
-    assert.match(
-      text,
-      /- source-unsealed: openbao-0 is sealed\n +Expected: .+\n +If you ignore it: .+\n +To fix it: .+\n/,
-    );
+    assert.match(text, /- server: openbao-0 is sealed\n +To fix it: .+\n/);
   });
 
   it("gives the same report in whatever order the checks come", async () => {

@@ -162,6 +162,26 @@ describe("the gate sends nobody to delete a volume that holds data (I33)", () =>
   });
 });
 
+describe("the gate of a rollback where the source was on Raft already (F67)", () => {
+  const rowsOf = (rollback: unknown, ...later: [string, string][]) => {
+    const fixture = raftFixture();
+    fixture.kube.put(JOURNAL, journalOf(["pause", "done"], ["follower-1", "done"], ...later));
+    return rows(fixture, { stage: "replicas", carry: "none", rollback });
+  };
+
+  it("allows the rollback to one node until the migration has landed", async () => {
+    assert.match((await rowsOf("one-node"))("rollback-not-landed"), /^PASS/);
+    assert.match((await rowsOf("one-node", ["resume", "done"]))("rollback-not-landed"), /^FAIL/);
+  });
+
+  it("refuses a rollback to file storage because of the data path, and for no other reason", async () => {
+    const row = await rowsOf(true);
+    assert.match(row("rollback-file-data"), /^FAIL this rollback mode does not fit the data path/);
+    assert.match(row("rollback-not-landed"), /^PASS/);
+    assert.match(row("rollback-old-values"), /^NONE/);
+  });
+});
+
 describe("the gate of a rollback where the journal is lost (F67)", () => {
   it("tells nobody to start the old storage: the move has landed, though it was paused anew since", async () => {
     const row = await rows(raftFixture(), { stage: "verify", rollback: true });

@@ -60,7 +60,7 @@ describe("the gate's report of a stack", () => {
     assert.match(text, /^ +pulumi config set --stack prod --plaintext openbao-migration:release openbao$/m);
     assert.match(
       text,
-      /^ +pulumi config set --stack prod --plaintext --path 'openbao-migration:keySecret.name' openbao-keys$/m,
+      /^ +pulumi config set-all --stack prod --path --plaintext openbao-migration:keySecret.name=openbao-keys /m,
     );
   });
 });

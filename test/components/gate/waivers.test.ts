@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { findingLines } from "../../../components/gate/findingLines";
 import { blocks, formatReport, reportJson } from "../../../components/gate/report";
 import { PAUSED_ANNOTATION } from "../../../components/release/helmRelease";
 import {
@@ -11,6 +12,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
+import { setConfig } from "../../../components/config/commands";
 
 async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}) {
   return fixture.gate(configOf(values));
@@ -48,9 +50,9 @@ describe("gate waivers", () => {
 
   it("are refused for a check that cannot be waived", async () => {
     const fixture = standaloneFixture();
-    fixture.servers["openbao-0"]!.seal["sealed"] = true;
-    const { report } = await gateOf(fixture, waive("source-unsealed"));
-    assert.equal(report.rows.find((row) => row.check.id === "source-unsealed")?.outcome, "FAIL");
+    fixture.servers["openbao-0"]!.seal["version"] = "2.5.0";
+    const { report } = await gateOf(fixture, waive("version-source"));
+    assert.equal(report.rows.find((row) => row.check.id === "version-source")?.outcome, "FAIL");
     assert.match(report.config[0]!.expected, /cannot/);
   });
 
@@ -100,7 +102,7 @@ describe("gate waivers", () => {
         key: "openbao-migration:waivers[0]",
         found: 'check "quota-room", expires 2027-02-23',
         expected: "a day at most 90 days ahead, so 2027-02-22 or before",
-        fix: "pulumi config set --path 'openbao-migration:waivers[0].expires' 2027-02-22",
+        fix: ["Choose an earlier date:", setConfig({ "waivers[0].expires": "2027-02-22" })],
       },
     ]);
   });
@@ -108,10 +110,10 @@ describe("gate waivers", () => {
   it("are shown when nothing needs them, and on the way back too", async () => {
     const line = /- quota-room until 2026-12-31: not used, (.*?)\. Reason: agreed/;
     const done = (await gateOf(raftFixture(), waive("quota-room"))).report;
-    assert.equal(line.exec(formatReport(done))?.[1], "because the check's stage is done");
+    assert.equal(line.exec(findingLines(done).join("\n"))?.[1], "because the check's stage is done");
     assert.match(reportJson(done), /"waivers":\[\{"check":"quota-room"/);
     const back = (await gateOf(raftFixture(), { ...waive("quota-room"), rollback: true })).report;
-    assert.equal(line.exec(formatReport(back))?.[1], "because this run has no such check");
+    assert.equal(line.exec(findingLines(back).join("\n"))?.[1], "because this run has no such check");
   });
 
   it("are no error any more once their stage is done", async () => {

@@ -170,7 +170,7 @@ describe("a Job's pod whose volume does not attach (F37)", () => {
     assert.equal(fixture.said.length, 1);
     assert.match(
       fixture.said[0]!,
-      /for the script of Job openbao-raft-carry to start; last seen: ContainerCreating \(kubectl -n openbao describe pod p says more\)$/,
+      /for the script of Job openbao-raft-carry to start; last seen: ContainerCreating \(the events of pod p say more\)$/,
     );
   });
 });

@@ -85,6 +85,7 @@ describe("rollbackAside.sh on the volume of openbao-0", () => {
 
   it("goes on where one started so, and the old server took writes after the carry (hazard F67)", () => {
     carry.run(COPYING_BAO);
+    script.removeEntry("core/_migration");
     script.put("logical/m1/_one", "other");
     script.put(`${ASIDE}/vault.db`, script.read("vault.db"));
     script.put("vault.db", "empty");
@@ -94,6 +95,7 @@ describe("rollbackAside.sh on the volume of openbao-0", () => {
 
   it("keeps what the old server took after the carry, while none has run on the copy (hazard F68)", () => {
     carry.run(COPYING_BAO);
+    script.removeEntry("core/_migration");
     script.put("logical/m1/_one", "other");
     script.succeeds(NO_BAO);
     assert.equal(script.read("logical/m1/_one"), "other");
@@ -102,6 +104,7 @@ describe("rollbackAside.sh on the volume of openbao-0", () => {
 
   it("goes on after a death between its renames where the old server took writes after the carry (hazard F67)", () => {
     carry.run(COPYING_BAO);
+    script.removeEntry("core/_migration");
     script.put("logical/m1/_one", "other");
     script.put(`${ASIDE}/vault.db`, script.read("vault.db"));
     rmSync(join(script.data, "vault.db"));
@@ -111,6 +114,7 @@ describe("rollbackAside.sh on the volume of openbao-0", () => {
 
   it("refuses when both were written to since, and moves nothing (hazard F68)", () => {
     carry.run(COPYING_BAO);
+    script.removeEntry("core/_migration");
     script.put("logical/m1/_one", "other");
     script.put("vault.db", "a server has run here");
     assert.equal(script.run(NO_BAO).code, 27);

@@ -1,14 +1,21 @@
 import assert from "node:assert/strict";
 import type { V1Service } from "@kubernetes/client-node";
+import { OUR_MANAGERS, ownersOf } from "../../../components/cluster/fieldOwners";
 import { KubeError } from "../../../components/cluster/kubeClient";
 import { endLeaderOnly, withLeaderOnly } from "../../../components/server/leaderOnly";
 import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin";
+import { managedBy } from "../../support/fakes/fakeFields";
 import { PODS, SERVER_LABELS, StepFixture } from "../../support/fixtures/stepContext";
 import { fixtures } from "../../support/fixtures/stepFixtures";
+import { logTo } from "../../support/printed";
 
 const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
 const ALL = { component: "server" };
 const LEADER = { ...ALL, "openbao-active": "true" };
+const OWNERS = [
+  managedBy("helm", "Apply", "2026-11-24T08:00:00Z", [["spec", "ports"]]),
+  managedBy(OUR_MANAGERS.calls, "Update", "2026-11-24T08:00:00Z", [["spec", "selector"]]),
+];
 
 function served(selector: object = ALL, active = "true", fixture = new StepFixture("follower-1")) {
   fixture.kube.put(SERVICE, { metadata: { name: "openbao" }, spec: { selector } });
@@ -37,6 +44,19 @@ describe("the Service of the servers while one is added or restarted", () => {
     assert.deepEqual(now(), ALL);
   });
 
+  it("does not keep this program as the owner of its selector, at which Helm 4 would refuse", async () => {
+    const { fixture, ctx, during } = served();
+    await withLeaderOnly(ctx, () => {
+      fixture.kube.patch(SERVICE, { metadata: { managedFields: OWNERS } });
+      return during();
+    });
+    const service = fixture.kube.peek(SERVICE);
+    assert.deepEqual(
+      [ownersOf(service, ["spec", "selector"]), ownersOf(service, ["spec", "ports"]).length],
+      [[], 1],
+    );
+  });
+
   it("is left alone where no server has the label, or its owner selects the leader", async () => {
     for (const [selector, active] of [
       [ALL, "false"],
@@ -53,7 +73,7 @@ describe("the Service of the servers while one is added or restarted", () => {
     const said: string[] = [];
     const kube = Object.create(ctx.kube) as typeof ctx.kube;
     kube.mergePatch = () => Promise.reject(new KubeError("forbidden", 403, "Forbidden"));
-    assert.deepEqual(await withLeaderOnly({ ...ctx, kube, log: (line) => said.push(line) }, during), ALL);
+    assert.deepEqual(await withLeaderOnly({ ...ctx, kube, log: logTo(said) }, during), ALL);
     assert.match(said.join(), /HTTP 403.*Service openbao-active/);
   });
 
@@ -73,5 +93,13 @@ describe("the Service of the servers while one is added or restarted", () => {
     const fence = { ...ctx.fence, assertHeld: () => Promise.reject(new Error("lost")) };
     await assert.rejects(endLeaderOnly({ ...ctx, fence }), /lost/);
     assert.deepEqual(now(), LEADER);
+  });
+
+  it("keeps its owners if the run has lost its Lease", async () => {
+    const { fixture, ctx } = served();
+    fixture.kube.patch(SERVICE, { metadata: { managedFields: OWNERS } });
+    const fence = { ...ctx.fence, assertHeld: () => Promise.reject(new Error("lost")) };
+    await assert.rejects(endLeaderOnly({ ...ctx, fence }), /lost/);
+    assert.deepEqual(fixture.kube.writesTo(SERVICE), []);
   });
 });

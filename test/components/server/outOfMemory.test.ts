@@ -5,6 +5,7 @@ import type { StepContext } from "../../../components/run/step";
 import { comparing } from "../../support/comparing";
 import type { FakeKube } from "../../support/fakes/fakeKube";
 import { intercepted } from "../../support/fakes/fakeOpenBao";
+import { prints } from "../../support/printed";
 
 const POD = "/api/v1/namespaces/openbao/pods/openbao-0";
 
@@ -40,7 +41,9 @@ describe("a server whose memory does not hold all that is read (hazard F23)", ()
     const killed = ending(context, "OOMKilled");
     await assert.rejects(
       runPhases(compareStep("compare-verify"), killed),
-      /^Error: openbao-0: its server was killed for memory \(OOMKilled, limit 512Mi\).*Raise server\.resources\.limits\.memory.*run again$/,
+      prints(
+        /^openbao-0: its server ran out of memory \(OOMKilled, limit 512Mi\).*\nRaise server\.resources\.limits\.memory in the Helm values/,
+      ),
     );
     assert.equal(said.filter((line) => line.includes("read again from the next one")).length, 0);
   });

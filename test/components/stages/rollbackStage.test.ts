@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import * as pulumi from "@pulumi/pulumi";
 import { CleanupStage } from "../../../components/stages/cleanupStage";
 import { RollbackStage } from "../../../components/stages/rollbackStage";
+import { exportAfter } from "../../../components/stages/stackOutputs";
 import { stageName } from "../../../components/run/rollbackState";
 import { stepsOf } from "../../../components/run/plan";
 import { configOf } from "../../support/fixtures/gateFixture";
@@ -48,6 +49,18 @@ describe("the stages of the way back and of cleanup", () => {
       );
     }
   });
+
+  it("an update gives its final outputs only after the last step of a rollback, so that they follow the early ones", async () => {
+    const config = configOf({ rollback: true });
+    const outputs = exportAfter(new RollbackStage("rollback", { config }).finished, "final");
+    const stepsBefore = await new Promise((resolve) =>
+      pulumi.output(outputs).apply(() => resolve(commands().length)),
+    );
+    assert.equal(stepsBefore, stepsOf(config).filter((step) => step.stage === "rollback").length);
+  });
+
+  it("the final outputs of a rollback do not become secret, which would violate the saved plan", async () =>
+    assert.equal(await pulumi.isSecret(pulumi.output(exportAfter(pulumi.secret("result"), "final"))), false));
 
   it("a rollback after a new try runs each step again, though an earlier one is in Pulumi's state (hazard F67)", async () => {
     const inputs: unknown[] = [];

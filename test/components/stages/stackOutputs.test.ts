@@ -35,7 +35,7 @@ describe("a stage that Pulumi's state has as passed", () => {
   it("fails the run where the cluster has no journal and nothing was moved (F5)", async () => {
     assert.equal(await evidenceIn(standaloneFixture(), "network"), undefined);
     assert.equal(errors.length, 1);
-    assert.match(errors[0]!, /^Stage network is NOT done.*pulumi destroy.*\[F5\]$/);
+    assert.match(errors[0]!, /^Stage network is NOT done.*\[F5\]\n.*\n {2}pulumi destroy --stack \w+$/);
   });
 
   it("fails the run where the cluster's journal ends at an earlier stage (F5)", async () => {

@@ -10,6 +10,7 @@ import { VerifyStage } from "../../../components/stages/verifyStage";
 import { LandStage } from "../../../components/stages/landStage";
 import { STEP_INPUT } from "../../../components/run/stepInput";
 import { type Recorded, recordResources } from "../../support/recordResources";
+import { STEP_STACK } from "../../../components/run/stepOutput";
 
 const COMMAND = "command:local:Command";
 
@@ -126,7 +127,11 @@ for (const preview of [true, false]) {
         assert.deepEqual(inputs["interpreter"], ["node", "components/steps/launch.mjs"]);
         assert.equal(inputs["addPreviousOutputInEnv"], false);
         const environment = inputs["environment"] as Record<string, string>;
-        assert.deepEqual(Object.keys(environment).sort(), ["OPENBAO_MIGRATION_SCRIPT_SHA256", STEP_INPUT]);
+        assert.deepEqual(Object.keys(environment).sort(), [
+          "OPENBAO_MIGRATION_SCRIPT_SHA256",
+          STEP_STACK,
+          STEP_INPUT,
+        ]);
         assert.match(environment["OPENBAO_MIGRATION_SCRIPT_SHA256"] ?? "", /^[0-9a-f]{64}$/);
       }
     });

@@ -8,6 +8,7 @@ import { planSteps } from "../../../components/run/plan";
 import { tempFolder } from "../../support/tempFolder";
 
 const CACHE = "node_modules/.cache/openbao-raft-migration";
+const ONLY_THE_FAILURE = /^\w+: failed: .*\nTo see whether .*\n {2}npm run status -- STACK\n$/;
 const NO_INPUT = /OPENBAO_MIGRATION_STEP is not set/;
 
 describe("launching a step and the program (hazard F66: what runs is what the sources say)", () => {
@@ -51,7 +52,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
       assert.equal(status, 1);
       assert.equal((JSON.parse(stdout) as { step: string }).step, step);
       assert.match(stdout, NO_INPUT);
-      assert.equal(stderr, "");
+      assert.match(stderr, ONLY_THE_FAILURE);
     }
     assert.equal(bundles().length, 1);
   });
@@ -84,7 +85,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     writeFileSync(codeCache(), Buffer.from(whole).fill(0, whole.length >> 1));
     const { stdout, stderr } = launch("flip");
     assert.match(stdout, /is missing in this test/);
-    assert.equal(stderr, "");
+    assert.match(stderr, ONLY_THE_FAILURE);
     assert.ok(
       readFileSync(codeCache())
         .subarray(whole.length >> 1)
@@ -107,7 +108,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     for (const name of ["flip", "roll"]) {
       const { stdout, stderr } = launch(name);
       assert.match(stdout, /is missing in this test/);
-      assert.equal(stderr, "");
+      assert.match(stderr, ONLY_THE_FAILURE);
     }
     assert.equal(node("--print", 'typeof require("./program.cjs")').stdout, "function\n");
     const made = readdirSync(join(project, "of-user"), { recursive: true, encoding: "utf8" });

@@ -39,6 +39,20 @@ describe("the restart of each node", () => {
     assert.deepEqual(removed, ["openbao-1", "openbao-2", "openbao-0"]);
   });
 
+  it("restarts no node while a follower has not applied the leader's index", async () => {
+    const { fixture, context, removed } = cluster();
+    await fixture.wrote("restart-nodes", "act", { pods: { "openbao-1": "openbao-1-1/0" } });
+    for (const pod of NAMES) fixture.servers[pod]!.applied = pod === "openbao-1" ? 400 : 900;
+    await assert.rejects(
+      Promise.resolve(restartNodes.act(context)),
+      /openbao-1 to catch up with the leader's Raft log; last seen: it has applied index 400 of 900/,
+    );
+    assert.deepEqual(removed, []);
+    fixture.servers["openbao-1"]!.applied = 900;
+    await restartNodes.act(context);
+    assert.deepEqual(removed, ["openbao-1"]);
+  });
+
   it("goes on with those that a run which died has left", async () => {
     const { fixture, context, removed } = cluster();
     await fixture.wrote("restart-nodes", "act", {

@@ -189,6 +189,7 @@ interface Release extends KubeObject {
 
   function stepContext(): StepContext {
     return {
+      place: { stack: "dev", namespace: NS },
       input: {
         step: "resume",
         namespace: NS,

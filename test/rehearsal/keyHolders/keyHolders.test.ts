@@ -6,13 +6,16 @@ import { answeredStatus } from "../../../components/server/serverState";
 import {
   KeyHolders,
   type KeyHolderOptions,
-  terminalProblem,
+  hasLinuxScript,
   terminalWith,
   wrongShare,
 } from "../../../rehearsal/keyHolders/keyHolders";
 import { keyShares, SharedServer } from "../../support/fixtures/sharedSeal";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { tempFolder } from "../../support/tempFolder";
+import { messageText } from "../../../components/run/stepOutput";
+import { PLACE } from "../../support/printed";
+import type { Remedy } from "../../../components/config/remedy";
 
 const SHARES = [1, 2, 3, 4, 5].map((one) => Buffer.alloc(33, one).toString("base64"));
 
@@ -128,7 +131,7 @@ describe("people who hold the key shares of a rehearsed source", () => {
       ...context,
       input: { ...context.input, unseal: "people" as const, unsealTimeoutSeconds: 30 },
       bao: () => server,
-      log: (line: string) => some.hear(`${line}\n`),
+      log: (line: string, remedy: Remedy = []) => some.hear(`${messageText(line, remedy, PLACE)}\n`),
     };
     await ensureUnsealed(ctx, "openbao-0", await answeredStatus(ctx, "openbao-0"));
     assert.deepEqual([server.sealed, server.given.length], [false, 4]);
@@ -144,7 +147,7 @@ describe("people who hold the key shares of a rehearsed source", () => {
   });
 
   it("have a terminal that gives the key share to the command alone, by its prompt", async function () {
-    if (terminalProblem() !== undefined) return this.skip();
+    if (!hasLinuxScript()) return this.skip();
     const script = join(folder, "ask.sh");
     writeFileSync(
       script,

@@ -13,6 +13,13 @@ describe("a key holder without a terminal on this machine", () => {
     });
   });
 
+  it("passes the quoted script that asks for a token to sh as one argument", () => {
+    const script =
+      "stty -echo; echo 'Token (will be hidden):'; read BAO_TOKEN; bao operator rotate-keys -verify";
+    const { words } = podCommandOf(`kubectl -n openbao exec -it bao-1 -c openbao -- sh -c "${script}"`);
+    assert.deepEqual(words, ["sh", "-c", script]);
+  });
+
   it("guesses nothing for another command", () => {
     assert.throws(() => podCommandOf("kubectl exec -it bao-1 -- sh"), /expected kubectl -n NAMESPACE/);
   });

@@ -4,6 +4,7 @@ import {
   type OpenBaoCall,
   type OpenBaoReply,
 } from "../../../components/openbao/openBaoClient";
+import { OPENBAO_2_7 } from "../fixtures/openBao27";
 
 export interface FakePeer {
   readonly node_id: string;
@@ -28,12 +29,18 @@ export function peer(ordinal: number, more: Partial<FakePeer> = {}): FakePeer {
 export interface FakeServer {
   /** False: every call fails as a connection would. */
   up: boolean;
+  /** Every call fails with this cause. @default none does */
+  failure?: Error;
   seal: Record<string, unknown>;
   health: number;
   isLeader: boolean;
+  /** The last Raft index that it has applied. @default 1 */
+  applied?: number;
   peers?: FakePeer[];
   /** Node ids that autopilot may not make voters. @default autopilot is off */
   held?: Set<string>;
+  /** It refuses to demote or promote a node that is no member, as OpenBao 2.7 does. @default false */
+  marksOnlyMembers?: boolean;
   /** Node ids that autopilot knows, and whether it calls each healthy. @default all peers are healthy */
   healthy?: Record<string, boolean>;
   capabilities: string[] | Record<string, string[]>;
@@ -82,6 +89,7 @@ export class FakeOpenBao implements OpenBao {
   async request(method: string, path: string, call: OpenBaoCall = {}): Promise<OpenBaoReply> {
     this.requests.push(`${method} ${path}`);
     const { server } = this;
+    if (server.failure) throw new OpenBaoUnreachable(server.failure.message, { cause: server.failure });
     if (!server.up) throw new OpenBaoUnreachable(`${this.where}: ${method} ${path}: connection refused`);
     const needsToken = !/\/sys\/(seal-status|health|leader)$/.test(path);
     if (needsToken && call.token !== server.token)
@@ -89,6 +97,9 @@ export class FakeOpenBao implements OpenBao {
     const { server_id: id = "" } = (call.body ?? {}) as { server_id?: string };
     const data = call.namespace ? undefined : server.data?.[`${method} ${path}`];
     if (data !== undefined) return { status: 200, body: { data } };
+    const isMember = server.peers?.some((one) => one.node_id === id) === true;
+    if (/\/raft\/(demote|promote)$/.test(path) && server.marksOnlyMembers === true && !isMember)
+      return OPENBAO_2_7.noMember(id);
     switch (path) {
       case "/v1/sys/seal-status":
         return { status: 200, body: server.seal };
@@ -98,7 +109,7 @@ export class FakeOpenBao implements OpenBao {
           ...(server.certificateNames !== undefined && { certificateNames: server.certificateNames }),
         };
       case "/v1/sys/leader":
-        return { status: 200, body: { is_self: server.isLeader } };
+        return { status: 200, body: { is_self: server.isLeader, raft_applied_index: server.applied ?? 1 } };
       case "/v1/sys/storage/raft/configuration":
         return server.peers === undefined
           ? { status: 404, body: { errors: ["unsupported path"] } }

@@ -23,7 +23,7 @@ import { tempFolder } from "../../../support/tempFolder";
 async function configFor(fixture: GateFixture, answers: Answers = {}, context = "eu") {
   const [server] = await findServers(fixture.kube, "openbao");
   const text = stackText(
-    await discover(fixture.kube, context, server!, () => fixture.access.openBao("openbao-0")),
+    await discover(fixture.kube, context, server!, (_config, read) => read(fixture.access)),
     answers,
   );
   assert.deepEqual(fixture.kube.writes, []);
@@ -88,6 +88,7 @@ describe("the config that init writes", () => {
     const text =
       'listener "tcp" {\n  tls_cert_file = "/tls/tls.crt"\n}\nstorage "raft" {\n  path = "/openbao/data"\n}\n';
     fixture.kube.put(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": text } });
+    fixture.servers["openbao-0"]!.seal["storage_type"] = "raft";
     const { tls, carry } = await configFor(fixture);
     assert.deepEqual([tls, carry], [{ caSecret: "server-tls", caKey: "ca.crt" }, "none"]);
     for (const [subPath, caFile] of [

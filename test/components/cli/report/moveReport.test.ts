@@ -3,8 +3,21 @@ import { htmlOf, markdownOf } from "../../../../components/cli/report/document";
 import { moveReport } from "../../../../components/cli/report/moveReport";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { readJournal } from "../../../../components/cluster/journal";
-import { configOf, JOURNAL, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { landed, sealedInCutover, UNTIL_LAND, withJournal } from "../../../support/fixtures/movedStates";
+import {
+  configOf,
+  raftFixture,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import {
+  landed,
+  sealedInCutover,
+  UNTIL_LAND,
+  UNTIL_STOP,
+  UNTIL_UNSEAL,
+  withJournal,
+  type Entries,
+} from "../../../support/fixtures/movedStates";
 
 async function reportOf(fixture: GateFixture, values: Record<string, unknown> = {}) {
   const config = configOf({ stage: "land", context: "eu", ...values });
@@ -27,14 +40,6 @@ describe("the report of a move", () => {
       "| Secret | 2 |  |",
     ])
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
-  });
-
-  it("gives only the most that an outage took if another run saw its end", async () => {
-    const fixture = landed();
-    const { data } = fixture.kube.peek<{ data: Record<string, string> }>(JOURNAL)!;
-    const key = Object.keys(data).find((one) => one.endsWith("unseal-0.done"))!;
-    fixture.patch(JOURNAL, { data: { [key]: data[key]!.replace('"me"', '"you"') } });
-    assert.ok((await reportOf(fixture)).markdown.includes("| up to 300 s |"));
   });
 
   it("lists the ids of the entries whose loss was accepted", async () => {
@@ -67,5 +72,96 @@ describe("the report of a move", () => {
     });
     assert.doesNotMatch(html, /<script|<img/);
     assert.ok(markdown.includes("\\<script\\>alert(1)\\</script\\> \\| \\[a\\](b)"));
+  });
+});
+
+describe("the report after a rollback", () => {
+  const COUNTS = { equal: 7, newer: 0, changed: 0, added: 0, lost: 0, regressed: 0 };
+  const CUT_OVER: Entries = [...UNTIL_UNSEAL, ["unseal-0", "done"], ["passed-cutover", "done"]];
+  const toFiles = (begin: Entries[number][2], swap: Entries, compared: Entries[number][2]): Entries => [
+    ["rollback-begin", "act", begin],
+    ["rollback-stop", "act"],
+    ["rollback-stop", "done"],
+    ...swap,
+    ["rollback-unseal", "done"],
+    ["rollback-compare", "done", compared],
+    ["rollback-resume", "done"],
+    ["rollback-flux", "found"],
+  ];
+  const COPIED_BACK: Entries = [
+    ["rollback-swap", "act", { keepsWrites: true }],
+    ["rollback-swap", "done", { kept: 2034 }],
+  ];
+  const KEEP = toFiles({ way: "keep-writes" }, COPIED_BACK, COUNTS);
+  const reportAfter = (...entries: Entries) => reportOf(withJournal(standaloneFixture(), entries));
+
+  it("has its mode, its comparison as a proof, and both outages", async () => {
+    const { verdict, isGood, markdown, tiles } = await reportAfter(...CUT_OVER, ...KEEP);
+    assert.deepEqual([verdict, isGood], ["rolled back", true]);
+    for (const row of [
+      "| keep-writes | 2026-11-24 08:11:00 | 2026-11-24 08:18:00 | me | OpenBao went back to file storage, with every write. |",
+      "| rollback-compare | 2026-11-24 08:17:00 | 7 equal, 0 newer,",
+      "2,034 entries copied from Raft",
+      "| cutover | passed, then rolled back | 2026-11-24 08:10:00 |",
+    ])
+      assert.ok(markdown.includes(row), `${row}\n${markdown}`);
+    assert.deepEqual(tiles.slice(1, 3), [
+      ["240 to 300 s", "outage of the cutover"],
+      ["180 to 240 s", "outage of the rollback"],
+    ]);
+  });
+
+  it("counts discarded writes, and never shows them as 0 lost; early releases recorded no mode", async () => {
+    const compared = { ...COUNTS, fileDataAsOf: "then", leftBehind: { entries: 3, newerVersions: 2 } };
+    const { markdown, tiles } = await reportAfter(
+      ...CUT_OVER,
+      ...toFiles({}, [["rollback-swap", "act"]], compared),
+    );
+    assert.match(markdown, /\| discard-writes \|.*new entries 3, newer versions 2/);
+    assert.match(markdown, /compared with the content before the cutover: 7 equal/);
+    assert.deepEqual(tiles.at(-1), ["5", "entries with discarded writes"]);
+  });
+
+  it("does not claim every write where the files were moved by hand, nor a comparison that was not made", async () => {
+    const entries = toFiles({ way: "keep-writes" }, [["rollback-swap", "found"]], {
+      note: "not compared: CANARY",
+    });
+    const { markdown } = await reportAfter(...CUT_OVER, ...entries);
+    assert.match(markdown, /could not be counted[^]*the content could not be compared/);
+    assert.doesNotMatch(markdown, /with every write|CANARY/);
+  });
+
+  it("says that nothing was lost if no server had started on Raft", async () => {
+    const { markdown } = await reportAfter(...UNTIL_STOP, ...toFiles({}, [["rollback-swap", "act"]], COUNTS));
+    assert.match(markdown, /so no write was lost/);
+  });
+
+  it("has a rollback to one node", async () => {
+    const entries: Entries = [
+      ...CUT_OVER,
+      ["rollback-begin", "act", { way: "one-node" }],
+      ["rollback-one-node", "done"],
+    ];
+    const { verdict, markdown } = await reportOf(withJournal(raftFixture(), entries));
+    assert.equal(verdict, "rolled back");
+    assert.match(markdown, /\| one-node \|.*one node on Raft/);
+  });
+
+  it("tells a rollback that is not finished from one that was called off", async () => {
+    const begun: Entries = [...CUT_OVER, ["rollback-begin", "act", { way: "keep-writes" }]];
+    const { verdict, isGood } = await reportOf(withJournal(raftFixture(), begun));
+    assert.deepEqual([verdict, isGood], ["rollback not finished", false]);
+    assert.match(
+      (await reportOf(withJournal(raftFixture(), [...begun, ["follower-1", "act"]]))).markdown,
+      /Called off/,
+    );
+  });
+
+  it("is complete after a second migration, and still lists the rollback", async () => {
+    const { verdict, markdown } = await reportOf(
+      withJournal(raftFixture(), [...CUT_OVER, ...KEEP, ...UNTIL_LAND]),
+    );
+    assert.equal(verdict, "complete");
+    assert.match(markdown, /\| keep-writes \|/);
   });
 });

@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { helpLines, Progress } from "../../../../components/cli/stage/progress";
 import { STEP_INPUT } from "../../../../components/run/stepInput";
-import { remedyFor } from "../../../../components/config/commands";
+import { OUTAGE_BEGINS, OUTAGE_ENDS } from "../../../../components/run/outageNotice";
+import { failureText } from "../../../../components/run/stepOutput";
+import { PLACE } from "../../../support/printed";
+import { kubectl } from "../../../../components/config/commands";
 
 const type = "command:local:Command";
 const urn = `urn:pulumi:prod::p::openbao-migration:steps:MigrationStep$${type}::cutover-stop`;
@@ -13,7 +16,7 @@ const ends = (step: string, op?: string) => ({ resOutputsEvent: metadata(step, o
 const logs = (message: string, severity = "info") => ({ diagnosticEvent: { urn, severity, message } });
 const request = (given: number, more = "") =>
   logs(
-    `unseal-0: bao-0 is sealed and waits for people: ${given} of 3 key shares are in. ${more}Type: kubectl -n vault exec -it bao-0 -- bao operator unseal`,
+    `unseal-0: bao-0 is sealed and waits for people: ${given} of 3 key shares are in. ${more}Type:\n  kubectl -n vault exec -it bao-0 -- bao operator unseal`,
   );
 
 function followed(...events: object[]) {
@@ -21,7 +24,6 @@ function followed(...events: object[]) {
   const progress = new Progress(
     { line: (text) => lines.push(text), working: (text) => working.push(text) },
     (_, text) => text,
-    (text) => remedyFor(text, { stack: "prod", kubeContext: "eu", namespace: "vault", release: "bao" }),
     () => 0,
   );
   for (const event of events) progress.take(JSON.stringify(event));
@@ -31,11 +33,29 @@ function followed(...events: object[]) {
 }
 
 describe("the progress of a stage", () => {
-  it("names the context in a command for the user, and not in one for key holders", () => {
-    const { lines } = followed(logs("ending: To keep it: kubectl patch pv one"), request(0));
+  it("wraps sentences, and never a command or text to copy", () => {
+    const [sentence, command] = ["word ".repeat(40).trim(), `kubectl patch pv ${"one ".repeat(40).trim()}`];
+    const { lines } = followed(logs(`ending: ${sentence}`), logs(sentence), logs(`  ${command}`));
+    assert.equal(lines.pop(), command);
+    assert.ok(lines.length >= 4);
+    assert.equal(lines.join(" "), `${sentence} ${sentence}`);
+  });
+
+  it("shows the beginning and the end of an outage once, without advice on how to continue", () => {
+    const down = (step: string) => logs(`${step}: ${OUTAGE_BEGINS}\nThen:\n  npm run status -- prod`);
+    const { lines } = followed(down("stop"), down("restore"), logs(`unseal-0: ${OUTAGE_ENDS}`));
+    assert.deepEqual(lines, [OUTAGE_BEGINS, OUTAGE_ENDS]);
+  });
+
+  it("shows a step's refusal once, with its remedy, and without advice on how to continue", () => {
+    const text = failureText("stop", "refused", "no room [F33]", ["Look:", kubectl(["get", "pvc"])], PLACE);
+    const { lines, errors } = followed(
+      logs(text),
+      logs(`exit status 10: running "stop":\n${text}\n{"step":"stop"}`, "error"),
+    );
     assert.deepEqual(
-      lines.filter((line) => line.startsWith("kubectl")),
-      ["kubectl --context eu patch pv one", "kubectl -n vault exec -it bao-0 -- bao operator unseal"],
+      [lines, errors],
+      [[], ["no room [F33]\nLook:\n  kubectl --context eu -n openbao get pvc"]],
     );
   });
 

@@ -57,7 +57,7 @@ describe("a kubeconfig that leads to http", () => {
     write("http://api.example:8080");
     assert.throws(
       () => loadKubeConfig(),
-      /"c" has an http:\/\/ address without insecure-skip-tls-verify.*kubectl config set-cluster c --insecure/,
+      /"c" has an http:\/\/ address without insecure-skip-tls-verify.*setting insecure-skip-tls-verify: true/,
     );
   });
 });

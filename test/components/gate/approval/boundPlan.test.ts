@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { printed } from "../../../support/printed";
 import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { bindPlan, readBoundPlan } from "../../../../components/gate/approval/boundPlan";
@@ -138,7 +139,7 @@ describe("an update that is bound to its preview", () => {
       assert.ok(one !== undefined, JSON.stringify(found));
       assert.match(one.expected, /, as previewed at 2026-11-24T09:00:00\.000Z$/);
       assert.notEqual(one.expected.replace(/, as previewed at .*$/, ""), one.found);
-      assert.match(one.fix, /^npm run stage -- prod verify/);
+      assert.match(printed(one.fix), /^ {2}npm run stage -- prod verify$/m);
     });
   }
 

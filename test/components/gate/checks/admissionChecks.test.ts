@@ -210,6 +210,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.deepEqual(snapshot.admission, {
       known: false,
       why: "the dry runs of pods and Jobs: no answer within 120 ms",
+      failure: "timeout",
     });
   });
 });

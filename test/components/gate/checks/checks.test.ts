@@ -9,6 +9,7 @@ import type { PlantedHazard } from "./planted/plantedHazard";
 import {
   configOf,
   LEASE,
+  NOW,
   NS,
   OWNER,
   raftFixture,
@@ -17,6 +18,9 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
+import { remedyOf } from "../../../../components/gate/checks/check";
+import { fluxFacts } from "../../../../components/release/flux/fluxFacts";
+import { printed } from "../../../support/printed";
 
 /** Every check is in reach, those of the checkout apart (gateCheckout, gateKeyCopies and gateGitKey plant them on disk). */
 const config = configOf({ stage: "verify", backup: { file: "openbao-backup.tar.gz" } });
@@ -132,10 +136,15 @@ describe("gate checks", () => {
   });
 
   it("send nobody to move or rename a HelmRelease: Flux would uninstall the live server (I1)", () => {
-    const { remedy } = checks.find(({ id }) => id === "delivery-fits")!;
-    assert.match(remedy, /Do not move, rename or delete it: Flux uninstalls the server/);
+    const { remedy } = fluxFacts.fits({ flux: "other/vault" }, config);
+    assert.match(
+      JSON.stringify(remedy),
+      /Do not move, rename or delete the HelmRelease: Flux would uninstall/,
+    );
     const urging = checks.filter((check) =>
-      /\b(?:move|rename|delete) [^.;]*\bHelmRelease/i.test(check.remedy),
+      /\b(?:move|rename|delete) [^.;]*\bHelmRelease/i.test(
+        printed(remedyOf(check, config, NOW.toISOString())),
+      ),
     );
     assert.deepEqual(urging, []);
   });

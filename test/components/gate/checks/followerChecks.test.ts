@@ -13,6 +13,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
+import { printed } from "../../../support/printed";
 
 async function reportOn(fixture: GateFixture, values: Record<string, unknown> = {}) {
   return (await fixture.gate(configOf({ stage: "network", backup: { file: "a.tar.gz" }, ...values }))).report;
@@ -168,11 +169,31 @@ describe("nodes for the followers (I42)", () => {
       assert.equal(blocks(await reportOn(fixture)), true);
     });
 
-  it("servers may share a node, unless they take a port of it", async () => {
+  it("servers may share a node after a warning, unless they take a port of it", async () => {
     const fixture = standaloneFixture().patch(STATEFUL_SET, template({ affinity: null, nodeName: "node-0" }));
-    assert.deepEqual(await complaints(fixture), []);
+    assert.deepEqual(await complaints(fixture), [
+      "servers-apart: all 3 servers would run on the same node, node-0",
+    ]);
+    assert.equal(blocks(await reportOn(fixture)), false);
     withServer(fixture, { ports: [{ containerPort: 8200, hostPort: 8200 }] });
     assert.deepEqual(await complaints(fixture), ["nodes-for-replicas: 1 of 3 nodes fit"]);
+  });
+
+  it("a preference for different nodes is enough, if there are enough nodes", async () => {
+    const topologySpreadConstraints = [{ topologyKey: "kubernetes.io/hostname", labelSelector: {} }];
+    const fixture = standaloneFixture().patch(
+      STATEFUL_SET,
+      template({ affinity: null, topologySpreadConstraints }),
+    );
+    assert.deepEqual(await complaints(fixture), []);
+  });
+
+  it("too few nodes: the remedy offers a single server, and a whole waiver", async () => {
+    const fixture = standaloneFixture().patch(STATEFUL_SET, template({ nodeName: "node-0" }));
+    const { rows } = await reportOn(fixture);
+    const remedy = printed(rows.find(({ check }) => check.id === "nodes-for-replicas")?.remedy);
+    assert.match(remedy, /openbao-migration:replicas 1$/m);
+    assert.match(remedy, /waivers\[0\]\.check=nodes-for-replicas.*waivers\[0\]\.expires=2026-12-24/);
   });
 
   it("a pool that grows on demand can be waived", async () => {
@@ -234,7 +255,7 @@ describe("volumes that are made by hand (F37)", () => {
     });
     assert.match(
       formatReport(await reportOn(before!)),
-      /free-volumes: could not be checked.*needs the right to list persistentvolumes/s,
+      /not read: \S+persistentvolumes: HTTP 403.*could not run: free-volumes.*Ask for that permission/s,
     );
     assert.equal(blocks(await reportOn(after!, { stage: "replicas" })), false);
   });
@@ -279,7 +300,7 @@ describe("a StatefulSet that somebody has scaled down", () => {
       const { report } = await fixture.gate(configOf({ stage }));
       assert.match(
         formatReport(report),
-        /raft-leftovers.*: data-openbao-1, data-openbao-2: nodes of this Raft/,
+        /raft-leftovers.*: data-openbao-1, data-openbao-2: nodes of\s+this Raft/,
       );
     });
 });

@@ -38,8 +38,9 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
       "on a claim of the user's",
       (fixture) => onOwnVolume(fixture, OWN_CLAIM),
       /lies on claim bao-store, which server\.volumes names/,
-      /copy the store to data-openbao-0; claim bao-store stays as it is/,
-      /kubectl -n openbao delete statefulset openbao --cascade=orphan/,
+      /Copy the store to the claim data-openbao-0, and leave claim bao-store as it is/,
+      /Point every tool that backs it up at the claim data-openbao-0/,
+      /kubectl -n \w+ delete statefulset openbao --cascade=orphan/,
     ],
     [
       "on a hostPath volume with the name of the chart's",
@@ -59,7 +60,7 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
       "in the container's own file system",
       (fixture) => storeAt(fixture, "/openbao/my file's"),
       /DO NOT RESTART/,
-      /cp -c openbao 'openbao-0:\/openbao\/my file'\\''s' store-copy/,
+      /cp -c openbao "openbao-0:\/openbao\/my file's" store-copy/,
       /^(?![^]*--cascade)/,
     ],
     [
@@ -167,7 +168,7 @@ describe("a server on Raft in mode standalone (I29)", () => {
   it("names the data path, too, where the config has the default", async () => {
     const found = await gateFindings(standaloneOnRaft());
     assert.deepEqual(idsOf(found), ["standalone-on-raft"]);
-    assert.match(found, /pulumi config set openbao-migration:carry none/);
+    assert.match(found, /pulumi config set-all .* openbao-migration:carry=none/);
     assert.doesNotMatch(found, /retry_join/);
   });
 
@@ -297,10 +298,7 @@ describe("delivery helm, where another tool owns the release and Helm has its re
     it(`is refused, and delivery external is taken: ${tool}`, async () => {
       const fixture = mark(helmFixture());
       const { outcome, found } = await fit(fixture);
-      assert.deepEqual(
-        [outcome, found],
-        ["FAIL", `${tool} applies the chart: set openbao-migration:delivery to external`],
-      );
+      assert.deepEqual([outcome, found], ["FAIL", `${tool} applies the chart`]);
       assert.equal((await fit(fixture, { delivery: "external" })).outcome, "PASS");
     });
 

@@ -89,7 +89,7 @@ describe("reading the rehearsal's stack", () => {
     // Of another organization or project the name alone may be another stack.
     for (const stack of ["o/openbao-migration/old", "organization/other/old"]) {
       const { fault } = (await ask(stack)) as { fault: string };
-      assert.match(fault, /the stack's name is "old" alone: set that, or run pulumi state upgrade$/);
+      assert.match(fault, /the stack's name is "old" alone: set that, or upgrade the backend's state$/);
     }
   });
 

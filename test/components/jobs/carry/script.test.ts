@@ -37,6 +37,31 @@ describe("carry.sh", () => {
     assert.deepEqual(second.result, first.result);
   });
 
+  it("promotes no store that the disk has refused to sync", () => {
+    const sync = '[ $# -eq 0 ] || { echo "sync: error syncing: Input/output error" >&2; exit 1; }';
+    assert.notEqual(script.run(COPYING_BAO, {}, { fakes: { sync } }).code, 0);
+    assert.deepEqual([promoted(), script.has(".openbao-raft-migration/carried")], [false, false]);
+  });
+
+  it("copies again if the store that waited for its last rename is damaged", () => {
+    script.succeeds(COPYING_BAO);
+    const store = script.read("vault.db");
+    script.removeEntry("vault.db");
+    script.put(".openbao-raft-migration/promoting", "");
+    script.put(".openbao-raft-migration/incoming/vault.db", "");
+    script.succeeds(COPYING_BAO);
+    assert.notEqual(store, "");
+    assert.equal(script.read("vault.db").length, store.length);
+  });
+
+  it("keeps an outdated Raft store on which a server has started during the new copy (hazard F68)", () => {
+    script.succeeds(COPYING_BAO);
+    script.removeEntry("core/_migration");
+    script.put("logical/m1/_later", '{"Value":"eA=="}');
+    assert.equal(script.run(`echo written >> $DATA/vault.db\n${COPYING_BAO}`).code, 25);
+    assert.match(script.read("vault.db"), /written\n$/);
+  });
+
   it("prints no entry's name: the names of KV v1 secrets are plain", () => {
     script.put("logical/m1/_canary-name", '{"Value":"eA=="}');
     assert.doesNotMatch(script.run(COPYING_BAO).output, /canary-name/);
@@ -202,6 +227,7 @@ describe("carry.sh", () => {
 
   it("carries anew what the file storage has taken since, while no server has run on the copy (hazard F68)", () => {
     script.run(COPYING_BAO);
+    script.removeEntry("core/_migration");
     script.put("logical/m1/_late", '{"Value":"bA=="}');
     const again = script.run(COPYING_BAO);
     assert.deepEqual([again.code, again.result["entries"]], [0, 6], again.output);
@@ -210,6 +236,7 @@ describe("carry.sh", () => {
 
   it("carries anew after a death between finding the copy old and removing it (hazard F68)", () => {
     script.run(COPYING_BAO);
+    script.removeEntry("core/_migration");
     script.put("logical/m1/_late", '{"Value":"bA=="}');
     script.put(".openbao-raft-migration/promoting", "");
     rmSync(join(script.data, ".openbao-raft-migration/carried"));
@@ -218,6 +245,7 @@ describe("carry.sh", () => {
 
   it("refuses when both were written to since: each holds what the other lacks (hazard F68)", () => {
     script.run(COPYING_BAO);
+    script.removeEntry("core/_migration");
     script.put("logical/m1/_late", '{"Value":"bA=="}');
     script.put("vault.db", "written by a server");
     assert.equal(script.run(COPYING_BAO).code, 25);

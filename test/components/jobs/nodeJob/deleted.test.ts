@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { removeJob, runJob } from "../../../../components/jobs/nodeJob";
 import { podOfJob } from "../../../support/jobsEnd";
 import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
+import { prints } from "../../../support/printed";
 
 const NS = "/api/v1/namespaces/openbao";
 const NAME = "openbao-raft-carry";
@@ -20,7 +21,9 @@ describe("a Job that somebody deletes while it runs (hazard F17)", () => {
     whileItRuns(fixture, () => fixture.kube.drop(`${JOBS}/${NAME}`));
     await assert.rejects(
       runJob(fixture.context, JOB),
-      /^Error: Job openbao-raft-carry was deleted by somebody else while it ran.*pulumi up again.*\[F17\]$/,
+      prints(
+        /^Job openbao-raft-carry was deleted by somebody else while it ran.*\[F17\]\nFind out who deletes Jobs/,
+      ),
     );
   });
 

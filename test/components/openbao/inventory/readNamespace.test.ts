@@ -5,6 +5,7 @@ import { takeInventory } from "../../../../components/openbao/inventory/inventor
 import { InventoryReader, NotActive } from "../../../../components/openbao/inventory/inventoryReader";
 import { openBaoAt, type OpenBaoReply } from "../../../../components/openbao/openBaoClient";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { prints } from "../../../support/printed";
 
 /** Each is a name that OpenBao accepts (helper/namespace/namespace.go, Validate). */
 const NAMES = ["team", "team@x", "a:b", "(a)", "müller", "100%", "a?b#c", "名前", "a&b=c;d,e$f"];
@@ -45,14 +46,14 @@ async function serving(name: string): Promise<Server> {
 describe("a namespace of OpenBao that lets nobody read", () => {
   const closed: Record<string, RegExp> = {
     "API access to this namespace has been locked by an administrator":
-      /^Error: namespace "team\/a" is locked, .*bao namespace unlock team\/a/,
-    "namespace is sealed": /^Error: namespace "team\/a" is sealed, .*bao namespace unseal team\/a/,
+      /^namespace "team\/a" is locked, [^]*bao namespace unlock team\/a$/,
+    "namespace is sealed": /^namespace "team\/a" is sealed, [^]*bao namespace unseal team\/a$/,
   };
   for (const [said, words] of Object.entries(closed))
     it(`is named, and not taken for a node that leads no longer: ${said}`, async () => {
       const reply = { status: 503, body: { errors: [said] } };
       const bao = { where: "openbao-0", request: () => Promise.resolve(reply), close: () => undefined };
-      await assert.rejects(new InventoryReader(bao, "token").read("team/a/", "sys/mounts"), words);
+      await assert.rejects(new InventoryReader(bao, "token").read("team/a/", "sys/mounts"), prints(words));
       await assert.rejects(new InventoryReader(bao, "token").read("", "sys/mounts"), NotActive);
     });
 });

@@ -71,7 +71,7 @@ describe("keys as people store them (F25)", () => {
       assert.ok(error instanceof NoKey);
       assert.equal(
         error.message,
-        'key "init" of Secret "openbao-unseal" is neither one value nor all that one `bao operator init` has printed',
+        'key "init" of Secret "openbao-unseal" is neither one value nor the whole output of one initialisation',
       );
     }
   });
@@ -137,10 +137,7 @@ describe("keys as people store them (F25)", () => {
     it("give one finding with the commands to type, where the config does not name their key", async () => {
       const found = await gateFindings(fixtureWith({ "init.json": init }));
       assert.deepEqual(found.match(/^- [\w-]+/gm), ["- key-secret-present"]);
-      assert.match(
-        found,
-        /--plaintext --path \S+unsealKey init\.json; .*--plaintext --path \S+rootToken init\.json$/,
-      );
+      assert.match(found, / --path --plaintext \S+unsealKey=init\.json --plaintext \S+rootToken=init\.json$/);
     });
   });
 });

@@ -89,7 +89,7 @@ describe("the fields that are taken by force (hazard F53)", () => {
   it("go on once a person lets what is there count, by removing the record", async () => {
     const fixture = await stopped();
     await writeValues(fixture, { server: { ha: { replicas: 2 } } }, "kubectl-edit");
-    await refusedByName(fixture, new RegExp(`remove the annotation ${OWNERS_ANNOTATION}`));
+    await refusedByName(fixture, new RegExp(`annotate helmrelease openbao ${OWNERS_ANNOTATION}-$`));
     await fixture.kube.mergePatch(RELEASE, { metadata: { annotations: { [OWNERS_ANNOTATION]: null } } });
     await goesOn(fixture);
   });

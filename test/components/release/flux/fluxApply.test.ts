@@ -3,6 +3,7 @@ import { applyOnce, upgradeResult } from "../../../../components/release/flux/fl
 import { fluxDelivery } from "../../../../components/release/flux/fluxDelivery";
 import type { HelmRelease } from "../../../../components/release/helmRelease";
 import { RAFT_VALUES, StepFixture, RELEASE } from "../../../support/fixtures/stepContext";
+import { prints } from "../../../support/printed";
 
 type Conditions = NonNullable<NonNullable<HelmRelease["status"]>["conditions"]>;
 
@@ -59,7 +60,11 @@ describe("an upgrade that Helm never stores, such as one that the chart's schema
     Object.assign(fixture.context.input, { podTimeoutSeconds: 60 });
     await assert.rejects(
       applyOnce(fixture.context, nothing, 300),
-      /could not upgrade the release: UpgradeFailed\..*\[F54\]/,
+      prints(
+        /could not upgrade the release: UpgradeFailed \[F54\]/,
+        /kubectl .* describe helmrelease openbao\n/,
+        /rollback -- prod$/,
+      ),
     );
     assert.equal(fixture.kube.peek<HelmRelease>(RELEASE)?.spec?.suspend, true);
   });

@@ -63,7 +63,7 @@ describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
     await removeStrayObjects(context, release);
     assert.match(
       said.at(-1)!,
-      /\nkubectl -n openbao delete --ignore-not-found poddisruptionbudget\/openbao$/,
+      /\n {2}kubectl --context eu -n openbao delete --ignore-not-found poddisruptionbudget\/openbao$/,
     );
   });
 

@@ -73,7 +73,11 @@ describe("resuming puts back exactly what was there", () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     await fixture.kube.mergePatch(RELEASE, { spec: { upgrade: { remediation: { retries: 9 } } } });
-    await refuses(landAndResume(fixture), "F53", /spec\.upgrade.*"retries":9.*run pulumi up again/s);
+    await refuses(
+      landAndResume(fixture),
+      "F53",
+      /spec\.upgrade.*"retries":9.*annotate helmrelease openbao \S+original-upgrade-$/s,
+    );
     assert.deepEqual(peek(fixture, RELEASE).spec.upgrade?.["remediation"], {
       retries: 9,
       strategy: "rollback",
@@ -118,7 +122,7 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
       await refuses(
         fixture.runAs(pause),
         "F53",
-        new RegExp(`resumed ${name} during the migration.*run pulumi up again`),
+        new RegExp(`resumed ${name} during the migration.*\\nSet spec.suspend: true there again`),
       );
       await refuses(fixture.runAs(roll), "F53", new RegExp(`resumed ${name} during the migration`));
       assert.deepEqual(fixture.kube.writes, []);

@@ -25,6 +25,7 @@ import { recordingRights } from "../../../support/usedRights";
 import { refuses } from "../../../support/refuses";
 import { managedBy } from "../../../support/fakes/fakeFields";
 import { HelmFixture } from "../../../support/fixtures/helmFixture";
+import { logTo } from "../../../support/printed";
 
 describe("somebody ends the pause while a step is at work (hazard F53)", () => {
   let fixture: StepFixture;
@@ -187,7 +188,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     const kube = Object.create(fixture.kube) as typeof fixture.kube;
     kube.waitFor = () => Promise.reject(new KubeError("no right to watch", 403, "Forbidden"));
     const work = whilePaused(
-      { ...fixture.context, kube, log: (line) => void said.push(line) },
+      { ...fixture.context, kube, log: logTo(said) },
       async () => {
         setImmediate(() => void resumeAs(fixture, OWNER));
         await forAnswer();

@@ -10,6 +10,7 @@ import { refuses } from "../../../support/refuses";
 import { noServer, annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { CRON_JOB } from "../../../support/fixtures/pausedFixture";
 import { fixtureOf, landAndResume, peek, READY } from "../../../support/fixtures/fluxWriters";
+import { prints } from "../../../support/printed";
 
 /** What the policy helm-release-remediation-retries of devantler-tech/platform writes, at every write. */
 const FORCED = { retries: 3, remediateLastFailure: true };
@@ -78,7 +79,7 @@ async function refusesToPause(cluster: Cluster): Promise<void> {
   await refuses(
     cluster.fixture.runAs(pause),
     "F54",
-    /"retries":3,"remediateLastFailure":true.*Kyverno.*run pulumi up again/,
+    /"retries":3,"remediateLastFailure":true.*Kyverno.*\n.*exempt the HelmRelease/,
   );
 }
 
@@ -159,7 +160,7 @@ describe("a run of the owner that began before it was suspended (hazards I1, I38
     const fixture = ownedFixture({}, BUSY);
     await assert.rejects(
       fixture.runAs(pause),
-      /waited 1\.1 s for Kustomization apps to finish the run.*run pulumi up again/,
+      prints(/waited 1\.1 s for Kustomization apps to finish the run.*\n.*resume the Kustomization/),
     );
     assert.equal(peek(fixture, OWNER).spec.suspend, true);
     assert.equal(peek(fixture, RELEASE).spec.suspend, undefined);

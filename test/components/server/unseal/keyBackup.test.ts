@@ -8,6 +8,7 @@ import { setAside } from "../../../../components/steps/cutover/setAside";
 import { EmptyStoreFixture, keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
 import { KEY_SECRET, SECRETS } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
+import { printed } from "../../../support/printed";
 
 describe("the only keys of the old store, while an init that nobody paused may write over them (platform#1982)", () => {
   let empty: EmptyStoreFixture;
@@ -35,7 +36,9 @@ describe("the only keys of the old store, while an init that nobody paused may w
 
   async function refusesWith(step: Step, copy: string): Promise<void> {
     const error = await refuses(run(step), "F26");
-    assert.ok(error.message.includes(`get secret ${copy} -o jsonpath='data: {.data}' | kubectl`));
+    assert.ok(
+      printed(error).includes(`get secret ${copy} -o 'jsonpath=data: {.data}' | kubectl --context eu`),
+    );
     assert.equal(empty.server.inits, 0);
   }
 
@@ -73,8 +76,9 @@ describe("the only keys of the old store, while an init that nobody paused may w
     it(`are put back by a command that writes over others, which are copied first (F26, ${path})`, async () => {
       const copy = await aside(path);
       writtenOver();
-      const why = await (path === "reseed" ? keepKeys(empty.context) : run(restore)).then(String, String);
-      const besides = / are in "(openbao-unseal-kept-[0-9a-f]+)" besides/.exec(why)?.[1];
+      const why = await (path === "reseed" ? keepKeys(empty.context) : run(restore)).then(String, printed);
+      const besides = / also in "(openbao-unseal-kept-[0-9a-f]+)"/.exec(why)?.[1];
+      assert.ok(besides !== undefined, why);
       assert.equal(empty.stored("unseal-key", besides), "theirs");
       assert.ok(why.includes(`get secret ${copy} `));
     });

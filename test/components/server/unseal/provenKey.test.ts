@@ -6,6 +6,7 @@ import { runPhases } from "../../../../components/steps/runStep";
 import { follower } from "../../../../components/steps/replicas/follower";
 import { unseal } from "../../../../components/steps/cutover/unseal";
 import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
+import { prints } from "../../../support/printed";
 
 const NS = "/api/v1/namespaces/openbao";
 
@@ -52,7 +53,7 @@ describe("a key that was changed after its proof (hazard F26)", () => {
       const { context } = fixture;
       await assert.rejects(
         runPhases(follower, { ...context, input: { ...context.input, path: DATA_PATHS[path] } }),
-        /If the store was rekeyed since then, .* --replicas=2\) and unseal it, then run again \[F26\]$/,
+        prints(/\[F26\]\n[^]*If the store was rekeyed since then, .*\n.*then unseal it:\n.* --replicas=2$/),
       );
       assert.ok(!fixture.kube.writes.some(({ path }) => path.endsWith("/scale")));
     });

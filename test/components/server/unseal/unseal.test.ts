@@ -21,6 +21,7 @@ import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao"
 import { sealedStore } from "../../../support/fixtures/sealedStore";
 import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY, StepFixture, POD } from "../../../support/fixtures/stepContext";
+import { logTo, printed, prints } from "../../../support/printed";
 
 const SECRET = "/api/v1/namespaces/openbao/secrets/openbao-unseal";
 const NAMES = ["a", "b", "c"];
@@ -42,7 +43,7 @@ function sharing(fixture: StepFixture, shares = keyShares()): StepContext {
 /** Opens openbao-0, and keeps what the run says. */
 async function open(ctx: StepContext, server: SharedServer, during = () => {}): Promise<string[]> {
   const said: string[] = [];
-  const own = { ...ctx, bao: () => server, log: (line: string) => void said.push(line) };
+  const own = { ...ctx, bao: () => server, log: logTo(said) };
   const opened = ensureUnsealed(own, "openbao-0", await answeredStatus(own, "openbao-0"));
   during();
   await opened;
@@ -132,7 +133,7 @@ describe("key shares that people hold", () => {
     });
     assert.match(
       said[0]!,
-      /^openbao-0 is sealed .*0 of 2 key shares.*kubectl -n openbao exec -it openbao-0 -c openbao -- bao operator unseal$/,
+      /^openbao-0 is sealed .*0 of 2 key shares.*\n {2}kubectl -n openbao exec -it openbao-0 -c openbao -- bao operator unseal$/,
     );
     assert.match(said[1]!, /1 of 2 key shares are in/);
     assert.equal(said.length, 3, said.join("\n"));
@@ -169,7 +170,7 @@ describe("key shares that people hold", () => {
     const said = await open(ctx, Object.assign(new SharedServer(), { request }));
     assert.match(
       said[0]!,
-      /2 of 3 .* with this cluster \(k8s\.example:6443\) as the current context: kubectl /,
+      /2 of 3 .* with this cluster \(k8s\.example:6443\) as the current context:\n {2}kubectl /,
     );
     assert.match(said[1]!, /1 of 3 .*all of them are needed again/);
   });
@@ -177,7 +178,7 @@ describe("key shares that people hold", () => {
   it("end the wait at its bound with the exit code of a timeout, and with what to run", () =>
     assert.rejects(open(held("unseal-0", 0.1), new SharedServer()), (error: unknown) => {
       assert.equal(error instanceof KubeError && error.reason, "Timeout");
-      assert.match(String(error), /the store is sound: run `pulumi up` again/);
+      assert.match(printed(error), /The store is intact. Gather enough key holders/);
       return true;
     }));
 
@@ -234,7 +235,9 @@ describe("a server with auto-unseal", () => {
     );
     return assert.rejects(
       open(context, new SharedServer([], seal)),
-      /unseal itself by its transit seal \(the store is sound: .* The server says: .*connection refused$/,
+      prints(
+        /unseal itself by its transit seal.* The server says: .*connection refused\nThe store is intact/,
+      ),
     );
   });
 

@@ -13,6 +13,7 @@ import { sealedStore } from "../../../support/fixtures/sealedStore";
 import { STEP_KEY, StepFixture, JOBS, STATEFUL_SET, KEY_SECRET } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
+import { printed } from "../../../support/printed";
 
 const JOB = `${JOBS}/openbao-raft-key-proof`;
 
@@ -118,8 +119,8 @@ describe("step key-proof (hazard F24)", () => {
 
       fixture.kube.put(KEY_SECRET, keySecretOf("REPLACE_AFTER_INIT", "REPLACE_AFTER_INIT"));
       await assert.rejects(provenKey(ctx), (error: Error) =>
-        error.message.includes(
-          `from its copy: kubectl -n openbao get secret ${copy} -o jsonpath='data: {.data}' |`,
+        printed(error).includes(
+          `from its copy:\n  kubectl --context eu -n openbao get secret ${copy} -o 'jsonpath=data: {.data}' |`,
         ),
       );
       fixture.kube.put(KEY_SECRET, { data: kept.data });

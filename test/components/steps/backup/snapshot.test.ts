@@ -11,6 +11,7 @@ import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/s
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses, refusesToAct } from "../../../support/refuses";
 import { tempFolder } from "../../../support/tempFolder";
+import { prints } from "../../../support/printed";
 
 /** @param taken when, in milliseconds since 1970 */
 function writeSnapshot(file: string, taken: number): void {
@@ -116,7 +117,7 @@ describe("step snapshot of a source, and a file that lies at its place already (
     assert.equal((await run()).result, "done");
     await assert.rejects(
       run("0d".repeat(32)),
-      /leave the Secret as it is: move ".*a\.snap" away, then run again \[F26\]$/,
+      prints(/\[F26\]\n[^]*leave the Secret as it is.*\nMove ".*a\.snap" away\.$/),
     );
   });
 

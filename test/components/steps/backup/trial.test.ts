@@ -18,6 +18,7 @@ import { JOBS, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepC
 import { jobsEnd } from "../../../support/jobsEnd";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { tempFolder } from "../../../support/tempFolder";
+import { prints } from "../../../support/printed";
 
 const NS = "/api/v1/namespaces/openbao";
 const JOB = `${JOBS}/openbao-raft-trial`;
@@ -133,7 +134,7 @@ describe("a trial under a memory limit (F59)", () => {
   it("names the config key where that is not enough", async () => {
     const { jobs, ends, run } = await listed();
     ends.log = () => KILLED;
-    await assert.rejects(run(), /more memory than its limit.*jobResources\.limits\.memory/);
+    await assert.rejects(run(), prints(/more memory than its limit.*jobResources\.limits\.memory/s));
     assert.equal(jobs.length, 2);
   });
 });

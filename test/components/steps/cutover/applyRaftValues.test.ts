@@ -18,6 +18,7 @@ import { obeyed } from "../../../support/fixtures/obeyedFixture";
 import { annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { fixtures } from "../../../support/fixtures/stepFixtures";
 import { guardOf } from "../../../support/jobsEnd";
+import { prints } from "../../../support/printed";
 
 /** What was written, in words and in order. */
 function told(fixture: StepFixture): string[] {
@@ -88,7 +89,10 @@ describe("the values for Raft, which step stop has applied while the server stil
     upgradeFails(fixture);
     await assert.rejects(
       runPhases(stop, context),
-      /Clients are still served.*could not upgrade the release.*\[F54\]/,
+      prints(
+        /OpenBao is still available.*could not upgrade the release.*\[F54\]/,
+        /describe helmrelease openbao\nTo roll back instead, keeping every write:\n {2}npm run rollback -- prod$/,
+      ),
     );
     assert.ok(!told(fixture).includes("scale to 0"));
   });
@@ -131,7 +135,10 @@ describe("the values for Raft, which step stop has applied while the server stil
     fixture.kube.fail("mergePatch", POD, 403);
     await runPhases(stop, obeyed(fixture));
     assert.equal(told(fixture).at(-1), "scale to 0");
-    assert.match(fixture.said.join("\n"), /kubectl -n openbao label pod openbao-0 openbao-active=true/);
+    assert.match(
+      fixture.said.join("\n"),
+      /kubectl --context eu -n openbao label pod openbao-0 openbao-active=true/,
+    );
   });
 
   it("are taken back with the guard by a rollback of a server that was never stopped", async () => {

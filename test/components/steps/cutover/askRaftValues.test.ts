@@ -10,6 +10,7 @@ import {
   appliesWhenAsked,
 } from "../../../support/fixtures/externalFixture";
 import { jobsMade, guardOf } from "../../../support/jobsEnd";
+import { prints } from "../../../support/printed";
 
 describe("delivery by another tool", () => {
   it("sets the guard, shows the values, and goes on once they are applied; the server still runs (F56)", async () => {
@@ -18,14 +19,17 @@ describe("delivery by another tool", () => {
     const ctx = fixture.with({ step: "ask-raft-values" });
     await askRaftValues.act(ctx);
     assert.equal(guardOf(fixture), "raft");
-    assert.match(fixture.said.join("\n"), /server:\n {2}standalone:\n {4}enabled: false\n {2}ha:/);
+    assert.match(fixture.said.join("\n"), /\n {2}server:\n {4}standalone:\n {6}enabled: false\n {4}ha:/);
     assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
     assert.deepEqual(await askRaftValues.verify(ctx), { rendered: "raft" });
   });
 
   it("ends in time where nobody applies them, with nothing changed but the guard, and can run again", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
-    await assert.rejects(fixture.runAs(askRaftValues), /take your time.*still says file storage/);
+    await assert.rejects(
+      fixture.runAs(askRaftValues),
+      prints(/still says file storage\nThe server keeps running/),
+    );
     fixture.applied();
     assert.equal((await fixture.runAs(askRaftValues)).result, "done");
     assert.equal((await fixture.runAs(askRaftValues)).result, "already-done");
@@ -87,7 +91,7 @@ describe("delivery by another tool", () => {
     });
     await assert.rejects(
       fixture.applied().runAs(askRaftValues),
-      /ApplicationSet argocd\/platform switches.*ignoreApplicationDifferences.*\[F53\]/,
+      prints(/ApplicationSet argocd\/platform switches.*\[F53\]\n.*ignoreApplicationDifferences/),
     );
     assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
   });

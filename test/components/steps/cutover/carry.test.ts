@@ -6,6 +6,7 @@ import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
 import { refusesToAct, notDone } from "../../../support/refuses";
 import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
 import { jobsEnd } from "../../../support/jobsEnd";
+import { prints } from "../../../support/printed";
 
 const running = () => new StepFixture("file-copy");
 
@@ -26,7 +27,10 @@ describe("the checks before the stop", () => {
   it("miss an entry that was written in the seconds since: carry says what to do (hazard I13)", async () => {
     const fixture = new StepFixture("carry").release({}, true).stopped();
     jobsEnd(fixture, 30, { problem: "migrate-failed", why: "too large" });
-    await assert.rejects(fixture.run(carry), /too large for Raft.*rollback: true.*\[I13\]$/);
+    await assert.rejects(
+      fixture.run(carry),
+      prints(/too large for Raft.*\[I13\]\n.*npm run rollback -- prod$/s),
+    );
   });
 });
 
@@ -35,7 +39,9 @@ describe("a carry whose proof differs (hazard F18)", () => {
     const fixture = new StepFixture("carry").release({}, true).stopped();
     return assert.rejects(
       jobsEnd(fixture, 32, { source: 5, raft: 4 }).run(carry),
-      /is as it was\. Make sure that nothing else writes.*rollback: true \(\{"source":5,"raft":4.*\}\) \[F18\]$/,
+      prints(
+        /is as it was \(\{"source":5,"raft":4.*\}\) \[F18\]\nMake sure that nothing else writes.*rollback -- prod$/s,
+      ),
     );
   });
 });
@@ -56,10 +62,15 @@ describe("exit status 0 of a Job is no result (F16)", () => {
 describe("what a Job's script refuses", () => {
   for (const [step, exitCode, says] of [
     [fileCopy, 20, /a Raft store that this program did not make.*\[F19\]$/],
-    [fileCopy, 21, /migration lock.*the server cannot start again.*\[F17\]$/],
+    [
+      fileCopy,
+      21,
+      /migration lock.*the server cannot start again.*\[F17\]\n.*\n {2}bao operator migrate -reset$/,
+    ],
     [carry, 20, /a Raft store that this program did not make.*\[F19\]$/],
-    [carry, 21, /empty or \.temp files.*\[F20\]$/],
-    [carry, 23, /migration lock.*Clear it with `bao operator migrate -reset`.*\[F17\]$/],
+    [carry, 21, /empty or \.temp files.*\[F20\]\nFirst roll back/],
+    [carry, 37, /damaged, most likely by a power failure.*\[F18\]\n.*Do not remove any file/],
+    [carry, 23, /migration lock.*\[F17\]\n.*\n {2}bao operator migrate -reset$/],
   ] as const)
     it(`step ${step.id} names: exit code ${exitCode} (hazards F17, F19, F20)`, () =>
       notDone(step, jobsEnd(step === carry ? stopped() : running(), exitCode, { problem: "x" }), says));
@@ -71,7 +82,7 @@ describe("entries larger than a Raft entry may be (hazards I13, F21)", () => {
     await notDone(
       carry,
       fixture,
-      /needs max_entry_size 2097152, the planned server config has 1048576.*\[I13\]/,
+      /needs max_entry_size 2097152, but the planned server config has 1048576.*\[I13\]/,
     );
     assert.deepEqual(fixture.kube.writesTo(JOBS), []);
   });

@@ -9,6 +9,7 @@ import { StepFixture, RAFT_VALUES, RELEASE, pausedOnRaft } from "../../../suppor
 import { refusesToAct } from "../../../support/refuses";
 import { jobsEnd } from "../../../support/jobsEnd";
 import { carried, scalings } from "../../../support/fixtures/stepFixtures";
+import { prints } from "../../../support/printed";
 
 describe("step flip refuses before it writes", () => {
   it("flip: the HelmRelease does not ask for Raft yet (hazard I4)", () =>
@@ -60,7 +61,9 @@ describe("step flip where Flux cannot apply the values (F54)", () => {
     });
     await assert.rejects(
       fixture.run(flip),
-      /^Refused: Flux could not upgrade the release: UpgradeFailed\. kubectl -n openbao describe helmrelease openbao says why\..*\[F54\]$/,
+      prints(
+        /^Flux could not upgrade the release: UpgradeFailed \[F54\]\n.*\n {2}kubectl --context eu -n openbao describe helmrelease openbao\n.*\n {2}npm run rollback -- prod$/,
+      ),
     );
   });
 

@@ -10,6 +10,7 @@ import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/f
 import { jobsEnd } from "../../../support/jobsEnd";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../support/tempFolder";
+import { printed } from "../../../support/printed";
 
 const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };
 
@@ -55,10 +56,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
     });
     const snapshot = { file, from: path === "restore" ? "source" : "file", maxAgeHours: 24 } as const;
     const keys = () => Promise.resolve({ ...KEYS, unsealKey: one.key ?? KEYS.unsealKey });
-    const why = await stop.act({ ...fixture.on(path, { snapshot }), keys }).then(
-      () => "",
-      (error: unknown) => String(error),
-    );
+    const why = await stop.act({ ...fixture.on(path, { snapshot }), keys }).then(() => "", printed);
     return { why, stopped };
   }
 
@@ -75,18 +73,18 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
     [
       "a key that was changed since stage backup (F26)",
       { key: "0d".repeat(32) },
-      /from its copy: kubectl -n openbao get secret openbao-unseal-kept-1 .*move ".*source\.snap" away and run stage backup.*\[F26\]$/,
+      /\[F26\]\n.*from its copy:\n {2}kubectl --context eu -n openbao get secret openbao-unseal-kept-1 [^]*Move ".*source\.snap" away, and repeat stage backup/,
     ],
     [
       "the same before a snapshot at hand is restored, which the new key does not open (F26)",
       { path: "restore-file", key: "0d".repeat(32) },
-      /rekeyed since then, .*name a snapshot of the new keys.*\[F26\]$/,
+      /\[F26\]\n[^]*rekeyed since then, .*\nName a snapshot of the new keys/,
     ],
     ["an image without a tool of the Jobs (I18)", { tools: 29 }, /lacks the tool.*find.*\[I18\]$/],
     [
       "a Raft store in a folder of its volume, which would be neither copied nor set aside (I18)",
       { store: "/openbao/data/store" },
-      /is in "\/openbao\/data\/store", but must be at the root of the data volume, "\/openbao\/data".*carry to none.*\[I18\]$/,
+      /is in "\/openbao\/data\/store", but must be at the root of the data volume, "\/openbao\/data".*\[I18\]\n[^]*openbao-migration:carry none$/,
     ],
     ["the same before a reseed (I18)", { tools: 29, path: "reseed" }, /\[I18\]$/],
     [
@@ -102,7 +100,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
     [
       "a snapshot that takes longer to send than the listener waits (F14)",
       { seconds: 40 },
-      /took 40 s to download.* after 30 s.*http_read_timeout = "3m".* edit configmap openbao-config .*delete pod openbao-0.*\[F14\]$/,
+      /took 40 s to download.* after 30 s.*\[F14\]\n.*http_read_timeout = "3m"[^]* edit configmap openbao-config\n[^]*delete pod openbao-0$/,
     ],
   ];
   for (const [title, one, says] of refused)

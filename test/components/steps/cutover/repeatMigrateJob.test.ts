@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
-import { mayHaveServed } from "../../../../components/steps/cutover/repeatMigrateJob";
+import { mayHaveServed, repeatMigrateJob } from "../../../../components/steps/cutover/repeatMigrateJob";
+import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { carry } from "../../../../components/steps/cutover/carry";
 import { flip } from "../../../../components/steps/cutover/flip";
 import { readServerState } from "../../../../components/server/serverState";
 import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { guardOf, jobsEnd } from "../../../support/jobsEnd";
 import { carried } from "../../../support/fixtures/stepFixtures";
+import { prints } from "../../../support/printed";
 
 const served = async (fixture: StepFixture) =>
   mayHaveServed(fixture.context, await readServerState(fixture.context));
@@ -37,7 +39,8 @@ describe("a server that was started by hand between the carry and the flip (haza
     const acts: string[] = [];
     fixture.kube.onWrite(({ verb, path, body }) => {
       if (path === `${STATEFUL_SET}/scale`) fixture.stopped();
-      if (verb === "create" && path === JOBS) acts.push("carry");
+      if (verb === "create" && (body as KubeObject).metadata?.name === "openbao-raft-carry")
+        acts.push("carry");
       // Flux's part: it applies once the HelmRelease is let go.
       const { spec } = body as { spec?: { suspend?: boolean } };
       if (spec?.suspend !== false) return;
@@ -47,6 +50,23 @@ describe("a server that was started by hand between the carry and the flip (haza
     await fixture.run(flip).catch(() => undefined);
     assert.deepEqual(acts.slice(0, 2), ["carry", "applied"]);
   });
+
+  for (const [storageType, jobs] of [
+    ["file", ["openbao-raft-guard", "openbao-raft-carry"]],
+    ["raft", ["openbao-raft-carry"]],
+  ] as const)
+    it(`has the fence removed first only if it answers on file storage, so that its writes count: ${storageType}`, async () => {
+      const fixture = jobsEnd((await carried()).statefulSet(1).pod0("rev-1"), 0, { entries: 5 });
+      if (storageType === "raft") fixture.onRaft();
+      const made: unknown[] = [];
+      fixture.kube.onWrite(({ verb, path, body }) => {
+        if (path === `${STATEFUL_SET}/scale`) fixture.stopped();
+        if (verb === "create" && path === JOBS) made.push((body as KubeObject).metadata?.name);
+      });
+      await repeatMigrateJob(fixture.context);
+      assert.deepEqual(made, jobs);
+      assert.equal(guardOf(fixture), storageType === "file" ? "none" : undefined);
+    });
 
   it("may not have been carried at all where the journal is lost: it is, before a Raft server starts (F5, F40)", async () => {
     const fixture = jobsEnd(new StepFixture("flip").release(RAFT_VALUES, true).stopped(), 0, {
@@ -64,6 +84,9 @@ describe("a server that was started by hand between the carry and the flip (haza
 
   it("is not taken by step carry for the pod on Raft that starts", async () => {
     const fixture = (await carried()).statefulSet(1).pod0("rev-1");
-    await assert.rejects(fixture.run(carry), /clients can still write to the old store.*--replicas=0/);
+    await assert.rejects(
+      fixture.run(carry),
+      prints(/clients can still write to the old store[^]*--replicas=0/),
+    );
   });
 });

@@ -191,7 +191,7 @@ describe("step restore", () => {
     empty.server.after.push((name) => {
       if (name === "PUT /v1/sys/init" && empty.server.inits === 1) throw new OpenBaoUnreachable("cut");
     });
-    await refuses(run(), "F15", /run again/);
+    await refuses(run(), "F15", /The next run sets that store aside/);
     assert.deepEqual([empty.server.inits, empty.wipes], [1, 0]);
     await run();
     assert.deepEqual([empty.server.inits, empty.wipes], [2, 1]);

@@ -13,6 +13,7 @@ import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/
 import { PGP } from "../../../support/pgp";
 import { SealFixture } from "../../../support/fixtures/sealFixture";
 import { configOf } from "../../../support/fixtures/gateFixture";
+import { logTo } from "../../../support/printed";
 
 const SHARES = { pgpKeys: [PGP.alice, PGP.bob], needed: 2, file: "no-such-folder/shares" };
 const POLICY = "check-key-share";
@@ -38,7 +39,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
       journal: new Journal(context.kube, "openbao", holder),
       fence: { ...context.fence, holder },
       bao: killedAtRotation(served(context, new ModelOpenBao(content))),
-      log: (line) => void said.push(line),
+      log: logTo(said),
     });
   }
 

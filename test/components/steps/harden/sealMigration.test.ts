@@ -5,11 +5,11 @@ import { sealValues } from "../../../../components/steps/harden/sealValues";
 import { SealFixture } from "../../../support/fixtures/sealFixture";
 
 describe("the change of the seal (I45)", () => {
-  it("takes the standbys one by one, and the former leader once another one leads", async () => {
+  it("takes the standbys from the highest ordinal down, so that one that is not ready holds up no other pod, and the former leader once another one leads", async () => {
     const { context, removed, nodes } = new SealFixture("seal-migration");
     const { result, observed } = await runPhases(sealMigration, context);
     assert.equal(result, "done");
-    assert.deepEqual(removed, ["openbao-1", "openbao-2", "openbao-0"]);
+    assert.deepEqual(removed, ["openbao-2", "openbao-1", "openbao-0"]);
     assert.deepEqual(observed, {
       seals: { "openbao-0": "static", "openbao-1": "static", "openbao-2": "static" },
     });
@@ -21,14 +21,14 @@ describe("the change of the seal (I45)", () => {
     const fixture = new SealFixture("seal-migration");
     fixture.reported = "acme-kms";
     await fixture.run(sealMigration);
-    assert.deepEqual(fixture.removed, ["openbao-1", "openbao-2", "openbao-0"]);
+    assert.deepEqual(fixture.removed, ["openbao-2", "openbao-1", "openbao-0"]);
   });
 
   it("stops at the first server that comes back with the old seal", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.reported = "shamir";
-    await assert.rejects(fixture.run(sealMigration), /openbao-1 was restarted, and runs as it did before/);
-    assert.deepEqual(fixture.removed, ["openbao-1"]);
+    await assert.rejects(fixture.run(sealMigration), /openbao-2 was restarted, and runs as it did before/);
+    assert.deepEqual(fixture.removed, ["openbao-2"]);
   });
 
   it("does not begin where the servers have another auto-unseal from elsewhere than their ConfigMap", async () => {
@@ -56,9 +56,9 @@ describe("the change of the seal (I45)", () => {
   it("touches no second server while the first does not open", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.keyIsThere = false;
-    await assert.rejects(fixture.run(sealMigration), /openbao-1 to be unsealed/);
-    await assert.rejects(fixture.run(sealMigration), /openbao-1 to be unsealed/);
-    assert.deepEqual(fixture.removed, ["openbao-1"]);
+    await assert.rejects(fixture.run(sealMigration), /openbao-2 to be unsealed/);
+    await assert.rejects(fixture.run(sealMigration), /openbao-2 to be unsealed/);
+    assert.deepEqual(fixture.removed, ["openbao-2"]);
     assert.equal(fixture.leader, "openbao-0");
   });
 

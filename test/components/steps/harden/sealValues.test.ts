@@ -88,7 +88,7 @@ describe("the values with another seal (I45, F69)", () => {
       ].map(([key, value]) => [`kustomize.toolkit.fluxcd.io/${key}`, value]),
     );
     await fixture.kube.mergePatch(RELEASE, { metadata: { labels } });
-    await assert.rejects(runPhases(sealValues, context), /openbao-raft-harden .* Merge the branch/);
+    await assert.rejects(runPhases(sealValues, context), /openbao-raft-harden .* Merge that branch/);
     assert.doesNotMatch(landed.live.server.ha.raft.config, /seal/);
     landed.follow(branch());
     await assert.rejects(runPhases(sealValues, context), /Flux to apply the values/);

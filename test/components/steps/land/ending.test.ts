@@ -2,16 +2,11 @@ import assert from "node:assert/strict";
 import { OUR_LABELS } from "../../../../components/cluster/fieldOwners";
 import { nameOf } from "../../../../components/cluster/fields";
 import { ending } from "../../../../components/steps/land/ending";
-import { JOBS, oneNode } from "../../../support/fixtures/stepContext";
+import { JOBS, oneNode, STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { findsDone, refusesToAct } from "../../../support/refuses";
 
 async function landed() {
   const fixture = oneNode("ending").rendered("raft");
-  fixture.servers["openbao-0"]!.data = {
-    "GET /v1/sys/audit": {},
-    "GET /v1/sys/mounts": {},
-    "GET /v1/sys/auth": {},
-  };
   await fixture.done("key-proof", { keyCopy: "openbao-unseal-copy" });
   return fixture.done("resume");
 }
@@ -31,7 +26,7 @@ describe("step ending", () => {
     await findsDone(ending, fixture);
   });
 
-  it("says what stays, which volume goes with its claim, that no snapshot is proved, and that 2.7 can come (hazard F38)", async () => {
+  it("says what stays, which volume goes with its claim, that no snapshot is proved, and how to try 2.7 (hazard F38)", async () => {
     const fixture = await landed();
     for (const [template, policy] of [
       ["data", "Retain"],
@@ -49,18 +44,26 @@ describe("step ending", () => {
     for (const words of [
       /old file storage .* data-openbao-0/,
       /Secret openbao-unseal-copy/,
-      /kubectl patch pv audit /,
+      /kubectl --context eu patch pv audit /,
       /no snapshot/,
-      /This server can take OpenBao 2\.7/,
+      /snapshot -- prod openbao-backup.upgrade.snap --image /,
     ])
       assert.match(said, words);
     assert.doesNotMatch(said, /patch pv data/);
+    const summary = (await fixture.context.journal.done("ending"))?.observed.lines;
+    assert.equal(summary?.join("\n"), said, "the summary of plain pulumi up has the commands, too");
   });
 
-  it("does not fail, nor say yes to 2.7, when the token has ended", async () => {
-    const fixture = await landed();
-    Object.assign(fixture.context, { token: () => Promise.resolve("ended") });
-    assert.equal((await fixture.run(ending)).result, "done");
-    assert.match(fixture.said.at(-1)!, /^Whether this server can take OpenBao 2\.7 is not known/);
-  });
+  for (const [image, next] of [
+    ["mirror.example:5000/openbao/openbao:2.6.2", "mirror.example:5000/openbao/openbao:2.7.3"],
+    [`openbao/openbao-hsm-ubi:2.6.2@sha256:${"a".repeat(64)}`, "openbao/openbao-ubi:2.7.3"],
+    ["mirror.example:5000/bao", "mirror.example:5000/bao:2.7.3"],
+  ])
+    it(`offers ${next} to a server with ${image}`, async () => {
+      const fixture = await landed();
+      const containers = [{ name: "openbao", image }];
+      fixture.kube.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
+      await fixture.run(ending);
+      assert.ok(fixture.said.at(-1)!.endsWith(`--image ${next}`), fixture.said.at(-1));
+    });
 });

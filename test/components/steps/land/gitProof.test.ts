@@ -9,6 +9,8 @@ import { gitProof } from "../../../../components/steps/land/gitProof";
 import type { HelmRelease } from "../../../../components/release/helmRelease";
 import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
 import { StepFixture } from "../../../support/fixtures/stepContext";
+import { remedyText } from "../../../../components/config/remedy";
+import { PLACE } from "../../../support/printed";
 
 const OWNED: HelmRelease = { metadata: { labels: { "kustomize.toolkit.fluxcd.io/name": "infra" } } };
 
@@ -59,7 +61,7 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     git(checkout, "merge", "--quiet", "openbao-raft");
     assert.deepEqual(await proof(), {
       standalone: false,
-      why: "branch main has the values for Raft, which Flux would apply. Revert that first",
+      why: "branch main has the values for Raft, which the next upgrade of the release would apply. Revert that first",
     });
   });
 
@@ -96,12 +98,10 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     publish();
     await landIt();
     git(checkout, "push", "--quiet", "origin", "openbao-raft");
-    const { standalone, why } = await proof();
+    const { standalone, why, remedy = [] } = await proof();
     assert.equal(standalone, false);
-    assert.match(
-      why,
-      /^branch openbao-raft of origin would bring Raft or the new keys back .*git push origin --delete/,
-    );
+    assert.match(why, /^branch openbao-raft of origin would bring Raft or the new keys back /);
+    assert.match(remedyText(remedy, PLACE), /\n {2}git -C \S+ push origin --delete openbao-raft$/);
     git(checkout, "push", "--quiet", "origin", "--delete", "openbao-raft");
     assert.equal((await proof()).standalone, true);
   });

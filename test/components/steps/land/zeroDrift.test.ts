@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { PAUSED_ANNOTATION } from "../../../../components/release/helmRelease";
+import { driftBeforeResume } from "../../../../components/steps/land/landingPods";
 import { managedBy } from "../../../support/fakes/fakeFields";
 import {
   byFlux,
@@ -11,6 +13,7 @@ import {
 import { RELEASE, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext";
 import { revisionPath } from "../../../support/fixtures/helmRelease";
 import { rejection } from "../../../support/refuses";
+import { printed } from "../../../support/printed";
 
 const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
 const POLICY = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao";
@@ -162,7 +165,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       await landed.refused(
         /Helm release openbao config\.server\.resources \(asked for, not applied\)/,
         /config\.server\.extraEnvironmentVars\.TOKEN \(not asked for\)/,
-        /flux reconcile helmrelease openbao -n openbao --force/,
+        /kubectl --context eu -n openbao annotate --overwrite helmrelease openbao \S+requestedAt=(\S+) \S+forceAt=\1$/,
       );
     });
 
@@ -247,7 +250,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       await landed.refused(
         /StatefulSet openbao spec\.template\.spec\.containers\[openbao\]\.image \(different, by kubectl-set \(Update, 2026-11-24T11:00:00Z\)\)/,
         /containers\[openbao\]\.resources\.limits\.cpu \(different/,
-        /have Helm apply its manifest again/,
+        /Stop the other writer.*\nHave Flux apply the release once more/,
       );
     });
 
@@ -264,12 +267,40 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
+    it("ignores the checksum and timestamp of a controller such as Reloader, but no variable beside them", async () => {
+      const withAnnotation = "  template:\n    metadata: { annotations: { restartedAt: never } }\n";
+      const add = (name: string, value: string) =>
+        landed.edit(STATEFUL_SET, ({ spec }) => {
+          (containerOf(spec)["env"] as object[]).unshift({ name, value });
+          Object.assign(spec["template"]!, { metadata: { annotations: { restartedAt: AT } } });
+        });
+      landed.helm({ manifest: MANIFEST.replace("  template:\n", withAnnotation) });
+      const marked = add("STAKATER_OPENBAO_CONFIG_CONFIGMAP", "ab12".repeat(10)).kube.peek(STATEFUL_SET)!;
+      add("BAO_LOG_LEVEL", "trace");
+      await landed.refused(/landed: StatefulSet openbao \S+env\[BAO_LOG_LEVEL\] \(added\)\. /);
+      landed.kube.put(STATEFUL_SET, marked);
+      assert.equal((await landed.run()).observed["differ"], 0);
+    });
+
+    it("does not refuse again what step resume has reported before the point of no return", async () => {
+      landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
+      const { context } = landed.fixture;
+      const paused = { metadata: { annotations: { [PAUSED_ANNOTATION]: "me" } }, spec: { suspend: true } };
+      const why = await driftBeforeResume(context, paused);
+      assert.match(why ?? "", /\.image \(different\).*a rollback is still possible/);
+      await context.journal.append({ step: "resume", beat: "refused", observed: { why } });
+      assert.equal(await driftBeforeResume(context, paused), undefined);
+      await landed.fixture.wrote("resume", "act", {});
+      assert.equal((await landed.run()).observed["differ"], 1);
+    });
+
     it("names once what an admission webhook puts there each time: told, the next run takes it as it is", async () => {
       landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
-      const { message: why } = await rejection(landed.run());
+      const error = await rejection(landed.run());
+      const why = error.message;
       assert.match(
-        why,
-        /containers\[openbao\]\.image \(different\).*the next run accepts what is still different/,
+        printed(error),
+        /containers\[openbao\]\.image \(different\).*\n.*The next run accepts what is still different/,
       );
       await landed.fixture.context.journal.append({ step: "zero-drift", beat: "refused", observed: { why } });
       const budget = landed.kube.peek(BUDGET)!;
@@ -360,7 +391,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       landed.helm({ values: landed.valuesWith((server) => delete server["resources"]) });
       await landed.refused(
         /Helm release openbao values\.server\.resources \(only in Git\)/,
-        /helm upgrade openbao -n openbao with all files and --set that you deploy with, the landed file among them/,
+        /Upgrade the Helm release openbao once more, .* all the values that you deploy with, including the landed file/,
       );
       const old = { standalone: { enabled: true } };
       landed.helm({ values: landed.valuesWith((server) => Object.assign(server, old)) });
@@ -373,7 +404,10 @@ describe("the proof that what was landed is what runs (I39)", () => {
       Object.assign(secret.metadata.labels, { name: "bao" });
       landed.kube.put(revisionPath(8), secret);
       Object.assign(landed.fixture.context.input, { chart: "openbao 0.30.0" });
-      await landed.refused(/: Helm release bao chart \(openbao 0\.29\.2, /, /helm upgrade bao -n openbao/);
+      await landed.refused(
+        /: Helm release bao chart \(openbao 0\.29\.2, /,
+        /Upgrade the Helm release bao once more/,
+      );
       Object.assign(landed.fixture.context.input, { chart: "openbao 0.29.2" });
       assert.equal((await landed.run()).observed["revision"], 8);
     });

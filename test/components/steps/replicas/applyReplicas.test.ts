@@ -67,7 +67,7 @@ describe("a move that ends with one node", () => {
     one.kube.writes.length = 0;
     const { observed } = await one.run({ ...applyReplicas, needsPause: false });
     assert.equal((observed["peers"] as unknown[]).length, 1);
-    assert.match(one.said.join(), /^one node was asked for, and it runs/);
+    assert.match(one.said.join(), /^one node was requested, and it runs/);
     assert.deepEqual(
       one.kube.writes.filter(({ path }) => path.includes("helmreleases")),
       [],

@@ -36,7 +36,7 @@ describe("a rollback without the record of the old values (hazard F67)", () => {
 
   it("says how they come back where it does", async () => {
     const { message } = await refusesToAct(rollbackBegin, await marked().done("stop"), "I1");
-    assert.match(message, /by hand, leave it suspended/);
+    assert.match(message, /by hand as .* leave the release paused/);
   });
 });
 

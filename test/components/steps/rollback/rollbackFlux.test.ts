@@ -5,6 +5,7 @@ import { PAUSED_ANNOTATION, type HelmRelease } from "../../../../components/rele
 import { StepFixture, RELEASE } from "../../../support/fixtures/stepContext";
 import { findsDone, refusesToAct } from "../../../support/refuses";
 import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
+import { printed } from "../../../support/printed";
 
 /** A rollback that has ended with all still paused; the user had suspended the HelmRelease before the move. */
 async function ended(labels: Record<string, string>): Promise<StepFixture> {
@@ -20,8 +21,11 @@ async function ended(labels: Record<string, string>): Promise<StepFixture> {
 describe("what is paused after a rollback (I1)", () => {
   it("is told with each run while Git is not proved to say standalone, and stays paused", async () => {
     const fixture = await ended({ "kustomize.toolkit.fluxcd.io/name": "infra" });
-    const { message } = await refusesToAct(rollbackFlux, fixture, "I1");
-    assert.match(message, /the server serves .* stay paused: .*openbao-migration:git.* run pulumi up again/);
+    const error = await refusesToAct(rollbackFlux, fixture, "I1");
+    assert.match(
+      printed(error),
+      /the server serves .* stay paused: .*openbao-migration:git.*\n.*name the checkout/,
+    );
   });
 
   it("runs again once Git is, and what the user had suspended before the move stays suspended (I38)", async () => {

@@ -9,6 +9,7 @@ import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { sealedStore } from "../../../support/fixtures/sealedStore";
 import { rejection } from "../../../support/refuses";
 import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
+import { printed } from "../../../support/printed";
 
 const COPY = "openbao-unseal-before-reseed";
 const keys = (unsealKey: string) => keySecretOf(unsealKey, "of-a-test");
@@ -45,7 +46,7 @@ describe("the keys of the file storage that a reseed is taken back to (F24)", ()
       const { fixture, context } = await reseeded(copied);
       const error = await rejection(runPhases(rollbackKey, context));
       assert.match(error.message, why);
-      assert.match(error.message, /Nothing was stopped.*rollback to false \[F24\]/);
+      assert.match(printed(error), /Nothing was stopped \[F24\]\n[^]*openbao-migration:rollback false$/);
       assert.equal(rollbackState(await fixture.context.journal.entries()).callOff, "now");
     });
 

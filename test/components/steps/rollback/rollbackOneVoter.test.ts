@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter";
 import { noServer } from "../../../support/fixtures/rollbackFixture";
 import { VotersFixture } from "../../../support/fixtures/votersFixture";
+import { prints } from "../../../support/printed";
 
 describe("step rollback-one-voter (hazard F67)", () => {
   for (const [leader, stepDowns] of [
@@ -43,6 +44,9 @@ describe("step rollback-one-voter (hazard F67)", () => {
     assert.equal((await raft.run(rollbackOneVoter)).result, "already-done");
     await assert.rejects(raft.run(rollbackOneVoter, "one-node"), /no server leads/);
     await raft.fixture.wrote("follower-1", "act");
-    await assert.rejects(raft.run(rollbackOneVoter), /no server leads.*--discard-writes \[F67\]/);
+    await assert.rejects(
+      raft.run(rollbackOneVoter),
+      prints(/^no server leads.*\[F67\]\n.*unseal the servers.*$/),
+    );
   });
 });

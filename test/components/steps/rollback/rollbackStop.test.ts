@@ -6,14 +6,18 @@ import { PODS, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext";
 import { moved, CLAIM, threeNodes } from "../../../support/fixtures/rollbackFixture";
 import { refusesToAct } from "../../../support/refuses";
 import { jobsEnd } from "../../../support/jobsEnd";
+import { printed, prints } from "../../../support/printed";
 
 describe("a rollback or a restore with a node lost", () => {
   it("that of openbao-0: two others serve, and are not stopped for a volume that cannot be had (F41)", async () => {
-    const { message } = await refusesToAct(rollbackStop, await threeNodes("rollback-stop", 0), "F22");
-    assert.match(message, /the node of openbao-0 is not ready.*Nothing was stopped.*rollback to false/);
+    const error = await refusesToAct(rollbackStop, await threeNodes("rollback-stop", 0), "F22");
     assert.match(
-      message,
-      /make sure that the node is off, then kubectl -n openbao delete pod openbao-0 --force/,
+      printed(error),
+      /the node of openbao-0 is not ready.*Nothing was stopped[^]*rollback false$/,
+    );
+    assert.match(
+      printed(error),
+      /made sure that the node is off:\n {2}kubectl --context eu -n openbao delete pod openbao-0 --force/,
     );
   });
 
@@ -39,7 +43,7 @@ describe("a rollback or a restore with a node lost", () => {
     fixture.kube.put(CLAIM.replace("-1", "-2"), { metadata: { uid: "u2" } });
     await assert.rejects(
       fixture.runAs(rollbackSetAside, "rollback-set-aside-2"),
-      /delete pod openbao-2 --force.*\[I33\]/,
+      prints(/\[I33\]\n[^]*delete pod openbao-2 --force$/),
     );
   });
 
@@ -47,11 +51,16 @@ describe("a rollback or a restore with a node lost", () => {
     const fixture = await threeNodes("rollback-stop", 1, 2);
     await assert.rejects(
       fixture.run(rollbackStop),
-      /kubectl -n openbao delete pod POD --force\); last seen: openbao-1, openbao-2$/,
+      prints(
+        /last seen: openbao-1, openbao-2\n.*node is off:\n.* delete pod openbao-1 --force\n.* delete pod openbao-2 --force$/,
+      ),
     );
     fixture.servers["openbao-0"]!.up = false;
     const swap = fixture.runAs(rollbackSwap, "rollback-swap");
-    await assert.rejects(swap, /delete pod POD --force.*\[F22\]/);
+    await assert.rejects(
+      swap,
+      prints(/\[F22\]\n[^]*delete pod openbao-1 --force\n.*delete pod openbao-2 --force$/),
+    );
   });
 });
 

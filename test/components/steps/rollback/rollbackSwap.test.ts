@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap";
-import { rollbackState } from "../../../../components/run/rollbackState";
-import { refusesToAct } from "../../../support/refuses";
+import { otherWayRefusal, rollbackState } from "../../../../components/run/rollbackState";
+import { refuses, refusesToAct } from "../../../support/refuses";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
 import { JOBS } from "../../../support/fixtures/stepContext";
 import { jobsEnd, claimsOfJobs } from "../../../support/jobsEnd";
@@ -42,15 +42,24 @@ describe("the Jobs of a rollback", () => {
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0", "openbao-1", "openbao-2"] });
     // A second try found the last one only.
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0"] });
-    const way =
-      /Nothing was moved.*kubectl -n openbao scale statefulset openbao --replicas=3.*rollback to false.*\[I18\]/;
-    await assert.rejects(fixture.run(rollbackSwap), way);
+    const way = /Nothing was moved.*-n openbao scale statefulset openbao --replicas=3.*:rollback false/s;
+    await refuses(fixture.run(rollbackSwap), "I18", way);
     assert.equal(rollbackState(await fixture.context.journal.entries()).callOff, "when-serving");
   });
 
   it("say so of a cluster that somebody had scaled to 0 before, too: one of three has no quorum (hazard F68)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 22, { problem: "no-keyring" });
     for (const step of ["follower-1", "follower-2"]) await fixture.done(step);
-    await assert.rejects(fixture.run(rollbackSwap), /scale statefulset openbao --replicas=3/);
+    await refuses(fixture.run(rollbackSwap), "I18", /scale statefulset openbao --replicas=3/);
+  });
+
+  it("point to the rollback that keeps every write where the old file storage is damaged (F18)", async () => {
+    const fixture = jobsEnd(noServer(await begun("rollback-swap")), 37, { damagedEntries: 3 });
+    await refuses(
+      fixture.run(rollbackSwap),
+      "F18",
+      /power failure.*--replicas=1.*npm run rollback -- prod$/s,
+    );
+    assert.equal(otherWayRefusal(await fixture.context.journal.entries(), "keep-writes"), undefined);
   });
 });

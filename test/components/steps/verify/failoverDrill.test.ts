@@ -1,8 +1,13 @@
 import assert from "node:assert/strict";
+import type { V1Service } from "@kubernetes/client-node";
+import { kubectl } from "../../../../components/config/commands";
+import { commandsOf, remedyOf } from "../../../../components/config/remedy";
+import { rejection } from "../../../support/refuses";
 import { failoverDrill } from "../../../../components/steps/verify/failoverDrill";
 import { activePod } from "../../../../components/server/serverState";
 import { fakeServer, type FakePeer, intercepted } from "../../../support/fakes/fakeOpenBao";
-import { StepFixture, oneNode } from "../../../support/fixtures/stepContext";
+import { SERVER_LABELS, StepFixture, oneNode } from "../../../support/fixtures/stepContext";
+import { prints } from "../../../support/printed";
 
 const PODS = ["openbao-0", "openbao-1", "openbao-2"];
 
@@ -33,6 +38,40 @@ describe("the failover drill (F70)", () => {
     assert.deepEqual([from, to, attempts], ["openbao-1", "openbao-2", 1]);
   });
 
+  it("lets the leader step down only once the Service has stopped sending clients to the standbys", async () => {
+    const { context, kube } = cluster("openbao-2");
+    const service = "/api/v1/namespaces/openbao/services/openbao";
+    const slice = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/openbao";
+    const setEndpoints = (pods: readonly string[]) =>
+      kube.put(slice, {
+        metadata: { labels: { "kubernetes.io/service-name": "openbao" } },
+        endpoints: pods.map((name) => ({ targetRef: { name } })),
+      });
+    kube.put(service, { metadata: { name: "openbao" }, spec: { selector: SERVER_LABELS } });
+    kube.put("/api/v1/namespaces/openbao/pods/openbao-1", {
+      metadata: { labels: { ...SERVER_LABELS, "openbao-active": "true" } },
+    });
+    setEndpoints(PODS);
+    let narrowedAt = Infinity;
+    kube.onWrite(({ path }) => {
+      if (path !== service || narrowedAt !== Infinity) return;
+      setTimeout(() => {
+        setEndpoints(["openbao-1"]);
+        narrowedAt = performance.now();
+      }, 500);
+    });
+    let steppedDownAt = 0;
+    const bao = intercepted(context, ({ path }) => {
+      if (path === "/v1/sys/step-down") steppedDownAt = performance.now();
+    });
+    await failoverDrill.act({ ...context, bao });
+    assert.ok(
+      steppedDownAt - narrowedAt >= 2000,
+      `${steppedDownAt - narrowedAt} ms after the endpoints changed`,
+    );
+    assert.deepEqual(kube.peek<V1Service>(service)?.spec?.selector, SERVER_LABELS);
+  });
+
   it("asks again when the same node is elected again, as after a run that was killed in the drill", async () => {
     const { context, asked } = cluster("openbao-1", "openbao-0");
     const drill = await failoverDrill.act(context);
@@ -54,8 +93,9 @@ describe("the failover drill (F70)", () => {
     const { context, servers } = cluster();
     const { seal } = servers["openbao-2"]!;
     servers["openbao-2"]!.seal = { ...seal, sealed: true, cluster_id: undefined };
-    const stays =
-      /for openbao-2 to be unsealed.*kubectl -n openbao exec -it openbao-2 -- bao operator unseal/;
+    const stays = prints(
+      /for openbao-2 to be unsealed[^]*\n {2}kubectl -n openbao exec -it openbao-2 -- bao operator unseal/,
+    );
     await assert.rejects(Promise.resolve(failoverDrill.verify(context, {})), stays);
     setTimeout(() => (servers["openbao-2"]!.seal = seal), 300);
     assert.equal((await failoverDrill.verify(context, {}))["clusterId"], seal["cluster_id"]);
@@ -67,10 +107,8 @@ describe("the failover drill (F70)", () => {
     const { context, kube } = cluster();
     const start = "core: vault is unsealed\n";
     kube.answer("text", "/api/v1/namespaces/openbao/pods/openbao-1/log", () => start + start);
-    await assert.rejects(
-      Promise.resolve(failoverDrill.act(context)),
-      /kubectl -n openbao delete pod openbao-1/,
-    );
+    const error = await rejection(Promise.resolve(failoverDrill.act(context)));
+    assert.deepEqual(commandsOf(remedyOf(error)), [kubectl(["delete", "pod", "openbao-1"])]);
   });
 });
 

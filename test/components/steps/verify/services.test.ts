@@ -9,6 +9,7 @@ import { statefulSet } from "../../../support/fixtures/workloadObjects";
 import { STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { fakeServer, intercepted } from "../../../support/fakes/fakeOpenBao";
 import { jobPassesDeadline, podOfJob, fileOfJob } from "../../../support/jobsEnd";
+import { logTo } from "../../../support/printed";
 
 const LOG = "audit.log";
 const NS = "/api/v1/namespaces/openbao";
@@ -122,7 +123,7 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
     [
       "is full",
       [24, { freeKiB: 5 }],
-      /audit-openbao-2 is full, .*Free or enlarge it, .*"freeKiB":5.*\[F35\]$/,
+      /audit-openbao-2 is full, .*Free or enlarge it .*"freeKiB":5.*\[F35\]$/,
     ],
     ["takes no file", [25, {}], /cannot make a file on the audit volume audit-openbao-2.*\[F36\]$/],
     [
@@ -191,10 +192,13 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
   it("are not waited for where no Job can mount them beside the server, and that is said (F35)", async () => {
     const fixture = cluster([], ["ReadWriteOncePod"]);
     const lines: string[] = [];
-    const context = { ...fixture.context, log: (line: string) => void lines.push(line) };
+    const context = { ...fixture.context, log: logTo(lines) };
     const { observed } = await runPhases(services, context);
     assert.deepEqual([observed["auditVolumes"], made(fixture)], ["not tried: ReadWriteOncePod", []]);
-    assert.match(lines.join("\n"), /audit-openbao-2\) are ReadWriteOncePod.*they were not tested.*kubectl/);
+    assert.match(
+      lines.join("\n"),
+      /audit-openbao-2\) are ReadWriteOncePod.*they were not tested\n.*\n {2}kubectl .* exec openbao-0 -- df/,
+    );
   });
 
   it("have the logs that lie on them, wherever the server mounts them", () => {

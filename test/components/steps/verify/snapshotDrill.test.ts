@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Inventory } from "../../../../components/openbao/inventory/entries";
-import { compareCopy, saveProvedSnapshot } from "../../../../components/steps/verify/snapshotDrill";
+import { buildJob } from "../../../../components/jobs/nodeJob";
+import { deadMounts } from "../../../../components/openbao/deadMounts";
+import {
+  compareCopy,
+  refuseDeadMounts,
+  saveProvedSnapshot,
+} from "../../../../components/steps/verify/snapshotDrill";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { oneNode, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { tempFolder } from "../../../support/tempFolder";
@@ -58,5 +65,42 @@ describe("a snapshot is refused with nothing written", () => {
     const fixture = oneNode("snapshot-drill");
     fixture.servers["openbao-0"]!.capabilities = { "sys/storage/raft/snapshot": ["deny"] };
     return refuses(saved(fixture), "F27", /path "sys\/storage\/raft\/snapshot"/);
+  });
+});
+
+describe("the drill with another image (F71)", () => {
+  const mount = (path: string, type: string) => ({ path, type, storage: "", isQuiet: true });
+  const MOUNTS = [mount("shop/", "kv"), mount("team a/auth/people/", "ldap")];
+  const server = (deadPath: string) => ({
+    where: "the copy",
+    close: () => undefined,
+    request: (_method: string, path: string) =>
+      Promise.resolve(path === deadPath ? OPENBAO_2_7.mountWithoutPlugin : { status: 200, body: {} }),
+  });
+
+  it("names each mount that does not come up, with its namespace and type", async () => {
+    const dead = await deadMounts(server("/v1/team%20a/auth/people/?help=1"), "token", MOUNTS);
+    assert.throws(
+      () => refuseDeadMounts(dead),
+      /1 mount did not come up: team a\/auth\/people\/ \(type ldap\)/,
+    );
+  });
+
+  it("finds none on a server that has all plugins", async () =>
+    assert.deepEqual(await deadMounts(server(""), "token", MOUNTS), []));
+
+  it("runs that image, also where the Jobs have an image of their own", () => {
+    const set = {
+      spec: { selector: {}, template: { spec: { containers: [{ name: "openbao", image: "bao:2.6.2" }] } } },
+    };
+    const job = { name: "drill", script: "drill.sh", timeoutSeconds: 1, serverImage: "bao:2.7.3" };
+    const images = (settings: object) => {
+      const { initContainers = [], containers } = buildJob(set, job, settings).spec!.template.spec!;
+      return [...initContainers, ...containers].map(({ image }) => image);
+    };
+    assert.deepEqual(
+      [images({}), images({ jobImage: "tools:1" })],
+      [["bao:2.7.3"], ["bao:2.7.3", "tools:1"]],
+    );
   });
 });

@@ -20,7 +20,14 @@ export const accessHazards: readonly PlantedHazard[] = [
     title: "a journal that may not be read (F5)",
     plant: ({ kube }) => kube.fail("get", /openbao-raft-migration-journal$/, 403, "Forbidden"),
     found: /Forbidden/,
-    beside: ["carry-unchanged", "copy-fresh", "expected-outage", "key-proven", "rollback-finished"],
+    beside: [
+      "carry-unchanged",
+      "copy-fresh",
+      "expected-outage",
+      "key-proven",
+      "raft-leftovers",
+      "rollback-finished",
+    ],
   },
   {
     check: "rights",

@@ -9,8 +9,7 @@ export const deliveryHazards: readonly PlantedHazard[] = [
     title: "a Helm release where the config says Flux (I1)",
     fixture: helmFixture,
     plant: () => undefined,
-    found:
-      /no HelmRelease, but a Helm release \(revision 3, deployed\): set openbao-migration:delivery to helm/,
+    found: /Helm itself installed the release \(revision 3, deployed\)/,
     beside: ["helm-release-exists", ...OF_THE_RELEASE],
   },
   {
@@ -27,7 +26,7 @@ export const deliveryHazards: readonly PlantedHazard[] = [
           },
         },
       }),
-    found: /HelmRelease flux-system\/vault installs the server: set openbao-migration:delivery to flux/,
+    found: /HelmRelease flux-system\/vault installs the server/,
     // No Helm runs in a unit test.
     beside: ["helm-renders-same"],
   },

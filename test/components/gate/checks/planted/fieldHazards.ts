@@ -1,5 +1,5 @@
 import { managedBy } from "../../../../support/fakes/fakeFields";
-import { RELEASE } from "../../../../support/fixtures/gateFixture";
+import { RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
 
 export const fieldHazards: readonly PlantedHazard[] = [
@@ -23,5 +23,16 @@ export const fieldHazards: readonly PlantedHazard[] = [
       return fixture.patch(RELEASE, { metadata: { managedFields: fields }, spec: { suspend: false } });
     },
     found: /^Git sets spec\.suspend: false on the HelmRelease$/,
+  },
+  {
+    check: "restart-controller",
+    title: "Reloader on a StatefulSet with rolling updates (I4)",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, {
+        metadata: { annotations: { "reloader.stakater.com/auto": "true" } },
+        spec: { updateStrategy: { type: "RollingUpdate" } },
+      }),
+    found: /watched by Reloader, and has updateStrategy RollingUpdate$/,
+    beside: ["update-on-delete"],
   },
 ];

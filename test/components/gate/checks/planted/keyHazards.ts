@@ -26,7 +26,7 @@ export const keyHazards: readonly PlantedHazard[] = [
     config: { keySecret: { unsealKey: "init.json", rootToken: "init.json" } },
     plant: (fixture) =>
       fixture.patch(SECRET, { data: { "init.json": base64(`{\n  "keys": ["${UNSEAL_KEY}`) } }),
-    found: /^it is neither one value nor all that one `bao operator init` has printed$/,
+    found: /^it is neither one value nor the whole output of one initialisation$/,
   },
   {
     check: "unseal-key-shape",

@@ -49,6 +49,31 @@ const seeding = {
 
 export const networkHazards: readonly PlantedHazard[] = [
   {
+    check: "servers-apart",
+    title: "a node affinity that replaces the chart's anti-affinity (I42)",
+    plant: (fixture) => {
+      const matchFields = [{ key: "metadata.name", operator: "In", values: ["node-0"] }];
+      const nodeAffinity = {
+        requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [{ matchFields }] },
+      };
+      fixture.patch(STATEFUL_SET, template({ affinity: { podAntiAffinity: null, nodeAffinity } }));
+    },
+    found: /all 3 servers would run on the same node, node-0/,
+  },
+  {
+    check: "servers-apart",
+    title: "two nodes for three servers without anti-affinity (I42)",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, template({ affinity: null })).kube.drop("/api/v1/nodes/node-2"),
+    found: /only node-0, node-1 can run them/,
+  },
+  {
+    check: "servers-apart",
+    title: "enough nodes, and nothing that keeps the servers apart (I42)",
+    plant: (fixture) => fixture.patch(STATEFUL_SET, template({ affinity: null })),
+    found: /may run on the same node/,
+  },
+  {
     check: "nodes-for-replicas",
     title: "a cordoned node (I42)",
     plant: (fixture) => fixture.patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } }),

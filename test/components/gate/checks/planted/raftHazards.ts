@@ -92,7 +92,7 @@ export const raftHazards: readonly PlantedHazard[] = [
       fixture.kube.put(JOURNAL, journalOf(["resume", "done"]));
       fixture.patch(STATEFUL_SET, { spec: { replicas: 5 } });
     },
-    found: /^5 replicas$/,
+    found: /^the StatefulSet has 5 replicas$/,
   },
   {
     check: "update-on-delete",

@@ -14,7 +14,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
     check: "source-unsealed",
     title: "a source that does not answer",
     plant: ({ servers }) => (servers["openbao-0"]!.up = false),
-    found: /connection refused/,
+    found: /does not answer through a port-forward/,
     beside: [
       "carry-fits-storage",
       "seal-one-share",
@@ -60,7 +60,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
         metadata: { annotations: { "openbao-raft-migration/paused": null } },
         spec: { suspend: null },
       }),
-    found: /Flux is not paused, and the journal has no move/,
+    found: /the release is not paused, and the journal has no move/,
   },
   {
     check: "pod-revision",

@@ -37,6 +37,6 @@ export const targetHazards: readonly PlantedHazard[] = [
     title: "the values from before the move, applied after the landing (I1)",
     fixture: raftFixture,
     plant: oldValuesAgain,
-    found: /^somebody has applied the values from before the move again. openbao-0 still runs on Raft/,
+    found: /^somebody has applied values for storage "file" after the migration, and openbao-0 will not open/,
   },
 ];

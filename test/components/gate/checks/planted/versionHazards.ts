@@ -88,6 +88,7 @@ export const versionHazards: readonly PlantedHazard[] = [
     check: "version-source",
     title: "OpenBao 2.7 (I12)",
     plant: (fixture) => runVersion(fixture, "2.7.0"),
+    beside: ["source-unsealed"],
     found: /2\.7\.0/,
   },
   {
@@ -110,7 +111,7 @@ export const versionHazards: readonly PlantedHazard[] = [
     title: "OpenBao 2.7 in the template, which the Jobs have, while an old pod runs on (I12)",
     plant: (fixture) => templateVersion(fixture, "2.7.1"),
     found: /image tag 2\.7\.1 in the template, running 2\.4\.0/,
-    beside: ["version-target"],
+    beside: ["source-unsealed", "version-target"],
   },
   {
     check: "version-target",

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { formatReport } from "../../../../../components/gate/report";
 import {
   configOf,
   JOURNAL,
@@ -45,6 +46,29 @@ describe("the gate of the way forward while a rollback is under way (hazards F67
     assert.match(await found([...stopped, ...refused], down), /^FAIL.*Raft's files are untouched/);
     assert.match(await found([...stopped, ...refused]), /^PASS.*Raft serves again/);
   });
+
+  for (const way of ["keep-writes", "one-node"])
+    it(`never advises to discard writes after a ${way} rollback has died, at any of its steps`, async () => {
+      const moved = [
+        ["pause", "done"],
+        ["stop", "done"],
+        ["roll", "done"],
+        ["follower-1", "done"],
+      ] as const;
+      const steps: readonly Entry[] = [
+        ["rollback-begin", "act", { flipped: true, way }],
+        ["rollback-stop", "act"],
+        ["rollback-swap", "act", { keepsWrites: true }],
+      ];
+      for (const count of [2, 3]) {
+        const fixture = raftFixture();
+        fixture.kube.put(JOURNAL, journalOf(...moved, ...steps.slice(0, count)));
+        down(fixture);
+        const text = formatReport((await fixture.gate(forward)).report);
+        assert.doesNotMatch(text, /rollback (?:to )?true|--discard-writes/);
+        assert.match(text, way === "one-node" ? /run rollback -- \w+ --one-node$/m : /run rollback -- \w+$/m);
+      }
+    });
 
   it("holds while every node is sealed after the stop", async () => {
     const sealed = ({ servers }: GateFixture) => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { parseConfig } from "../../../../../config";
 import { checks } from "../../../../../components/gate/checks/checks";
+import { findingLines } from "../../../../../components/gate/findingLines";
 import { blocks, formatReport, type GateReport } from "../../../../../components/gate/report";
 import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
 import { VALUES_ANNOTATION } from "../../../../../components/release/values/originalValues";
@@ -51,7 +52,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     assert.deepEqual(outcomes(report, "WARN"), ["rollback-loss"]);
     assert.match(formatReport(report), /^Nothing stops the rollback\./);
     assert.match(
-      formatReport(report),
+      findingLines(report).join("\n"),
       /as of 2026-11-24T08:00:00\.000Z, 60 minutes ago; what was written since is lost/,
     );
   });
@@ -72,8 +73,8 @@ describe("the gate of a rollback (hazard F67)", () => {
     const report = await judge(fixture);
     assert.deepEqual(outcomes(report, "FAIL"), ["rollback-file-data"]);
     assert.match(
-      formatReport(report),
-      /file storage at its root, .* Do not delete it; docs\/data-paths\.md, "Going back"/,
+      findingLines(report).join("\n"),
+      /docs\/data-paths\.md#going-back\. The old store is still complete .* do not delete/,
     );
   });
 
@@ -170,7 +171,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     [
       "rollback-key",
       "a key that was written after a rekey on Raft: the file storage has its old one (F24, F26)",
-      /^has another unseal key than the one that opens the file storage/,
+      /has another unseal key than the one that opens the file storage/,
       ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["key-proof", "done", ANOTHER_KEY])),
     ],
     [
@@ -323,7 +324,8 @@ describe("the gate of a way back that keeps the writes (hazard F67)", () => {
     it(`stops ${way} where followers have voted and none leads`, async () => {
       const report = await judge(leaderless(wrote(moved(), ["follower-1", "act"])), by(way));
       assert.deepEqual(outcomes(report, "FAIL"), ["rollback-every-write"]);
-      assert.match(formatReport(report), /--discard-writes/);
+      assert.match(formatReport(report), /exec -it openbao-2 -- bao operator unseal/);
+      assert.doesNotMatch(formatReport(report), /--discard-writes/);
     });
 
     it(`stops ${way} once a rollback that discards the writes has moved files`, async () => {

@@ -103,7 +103,7 @@ describe("a file of Helm values at land", () => {
       files: [],
       journal: [],
     };
-    assert.match(pullRequestText({ ...request, delivery: "helm" }), /so that the next `helm upgrade`/);
+    assert.match(pullRequestText({ ...request, delivery: "helm" }), /so that the next Helm upgrade/);
     assert.doesNotMatch(pullRequestText({ ...request, delivery: "helm" }), /Flux/);
     assert.match(pullRequestText(request), /Flux/);
   });

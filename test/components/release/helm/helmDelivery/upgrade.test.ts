@@ -28,6 +28,7 @@ import { FakeHelm } from "../../../../support/fakes/fakeHelm";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { HelmFixture, NAME, SECRET_VALUE, STANDALONE } from "../../../../support/fixtures/helmFixture";
 import { rejection } from "../../../../support/refuses";
+import { printed, prints } from "../../../../support/printed";
 
 describe("delivery by Helm itself", () => {
   let helm: FakeHelm;
@@ -117,8 +118,11 @@ describe("delivery by Helm itself", () => {
     helm.answers({ code: 1, stderr });
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
     const error = await rejection(fixture.runAs(flip));
-    assert.match(error.message, /helm upgrade ended with 1\..*\[F54\]/);
-    assert.ok(!error.message.includes(SECRET_VALUE) && !error.message.includes("UPGRADE FAILED"));
+    assert.match(
+      printed(error),
+      /helm upgrade ended with 1 \[F54\]\n.*\n {2}helm --kube-context eu -n openbao history openbao$/,
+    );
+    assert.ok(!printed(error).includes(SECRET_VALUE) && !printed(error).includes("UPGRADE FAILED"));
   });
 
   it("ends a Helm that does not stop, and waits for no plugin that holds its pipes (F54)", async () => {
@@ -169,7 +173,7 @@ describe("delivery by Helm itself", () => {
       fixture.kube.put(revisionPath(6), foreign);
       await assert.rejects(
         fixture.runAs(flip),
-        /somebody else upgraded.*revision 6.*annotate secret .*revision=6 \[F53\]/,
+        prints(/somebody else upgraded.*revision 6.*\[F53\]/, /annotate secret .*revision=6$/),
       );
       assert.deepEqual(helm.calls, []);
       // A person has looked, and lets it stand.

@@ -14,6 +14,7 @@ import { jobsEnd } from "../../../../support/jobsEnd";
 import { RaftModel } from "../../../../support/fakes/raftModel";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../../support/tempFolder";
+import { prints } from "../../../../support/printed";
 
 const COPY = "openbao-raft-final-snapshot";
 const ASIDE = "openbao-raft-set-aside";
@@ -114,7 +115,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     for (const step of [finalSnapshot, setAside])
       await assert.rejects(
         run(step),
-        /--replicas=0, and run again: what clients have written is moved, too \[F22\]$/,
+        prints(/What (?:they|clients) have written will be moved, too \[F22\]\nStop it:\n.* --replicas=0$/),
       );
   });
 

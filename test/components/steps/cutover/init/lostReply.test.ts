@@ -12,6 +12,7 @@ import {
 } from "../../../../support/fixtures/emptyStoreFixture";
 import { KEY_SECRET } from "../../../../support/fixtures/stepContext";
 import { refuses, rejection } from "../../../../support/refuses";
+import { printed } from "../../../../support/printed";
 
 const SEAL = "GET /v1/sys/seal-status";
 
@@ -31,7 +32,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
       setTimeout(() => (empty.server.store = made), 300);
       throw new OpenBaoUnreachable("cut");
     });
-    await refuses(run(), "F15", /run again/);
+    await refuses(run(), "F15", /The next run sets that store aside/);
     empty.server.after.length = 0;
     await run();
     assert.equal(empty.stored("unseal-key"), "made-key-2");
@@ -39,7 +40,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
 
   it("a lost reply of init: it holds, and the next run takes the empty store away and makes it anew (F15)", async () => {
     empty.killAt("after", "PUT /v1/sys/init", new OpenBaoUnreachable("cut"));
-    await refuses(run(), "F15", /run again/);
+    await refuses(run(), "F15", /The next run sets that store aside/);
     assert.deepEqual([empty.server.inits, empty.wipes], [1, 0]);
     empty.server.after.length = 0;
     await run();
@@ -128,7 +129,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     dead = false;
     await empty.kube.mergePatch(KEY_SECRET, keySecretOf("x", "y"));
     const error = await rejection(run());
-    assert.match(String(error), /openbao-unseal-kept-/);
+    assert.match(printed(error), /openbao-unseal-kept-/);
     assert.doesNotMatch(String(error), /rm -rf/);
   });
 });

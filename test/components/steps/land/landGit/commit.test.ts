@@ -14,6 +14,7 @@ import { LandingCheckout } from "../../../../support/fixtures/landingCheckout";
 import { RELEASE } from "../../../../support/fixtures/gateFixture";
 import { StepFixture } from "../../../../support/fixtures/stepContext";
 import { refusesToAct, rejection } from "../../../../support/refuses";
+import { logTo } from "../../../../support/printed";
 
 const NETPOL = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft";
 const { spec } = networkPolicyObject({ namespace: "openbao", release: "openbao" }, ["Ingress", "Egress"]);
@@ -34,7 +35,7 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
       ...{ checkout, branch, helmRelease, variables, replicasVariable, push: false },
       ...{ networkPolicy: RAFT_POLICY_FILE, replicaFloor: REPLICA_FLOOR_FILE },
     };
-    Object.assign(fixture.context, { log: (line: string) => said.push(line) });
+    Object.assign(fixture.context, { log: logTo(said) });
     Object.assign(fixture.context.input, { git });
   });
 
@@ -127,7 +128,7 @@ describe("step land-git of a config with variables from elsewhere (hazard F69)",
     fixture.kube.put(SOURCE, { spec: { suspend: true }, status: { artifact: before } });
     assert.match(
       (await oldGit(fixture.context, release)) ?? "",
-      /Merge it .*, resume that source, because it does not fetch/,
+      /and merge it\. Then resume that source, because it does not fetch/,
     );
   });
 });

@@ -22,6 +22,7 @@ import { StepFixture, RELEASE, SERVER_LABELS, POD } from "../../../../support/fi
 import { recordingRights } from "../../../../support/usedRights";
 import { refuses } from "../../../../support/refuses";
 import { tempFolder } from "../../../../support/tempFolder";
+import { prints } from "../../../../support/printed";
 
 const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
 const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
@@ -99,7 +100,10 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     const ctx = { ...fixture.context, input };
     git("switch", "main");
     mainAsks({ standalone: { enabled: true } });
-    assert.match((await oldGit(ctx, {})) ?? "", /the values for Raft with 3 replicas yet.*Merge branch/);
+    assert.match(
+      (await oldGit(ctx, {})) ?? "",
+      /the values for Raft with 3 replicas yet.*Push branch .*, and merge it/,
+    );
     mainAsks({ ha: { enabled: true, replicas: 3, raft: { enabled: true } } });
     assert.equal(await oldGit(ctx, {}), undefined);
     mainAsks({ standalone: { enabled: true } });
@@ -143,7 +147,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
   it("is refused while the change set is not merged, and nothing is resumed", async () => {
     assert.equal(await mainSays(bare), "standalone");
     await refused(
-      /gitrepositories\/flux-system at main@sha1:[0-9a-f]{40}.*server\.standalone\.enabled.*openbao-raft.*pulumi up again/,
+      /gitrepositories\/flux-system at main@sha1:[0-9a-f]{40}.*server\.standalone\.enabled.*openbao-raft.*and merge it/,
     );
     assert.equal(peek(OWNER).spec.suspend, true);
     assert.equal(peek(RELEASE).spec.suspend, true);
@@ -231,12 +235,17 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
   for (const [what, labels, data, says] of [
     ["still ask for one replica: Raft with one of three loses its quorum", {}, OLD, /waited 1 s.*"1"$/],
     ["lack it, which another Kustomization brings", {}, { other: "x" }, /waited 1 s.*not there yet$/],
-    ["come by the one that waits for them", LABELS, OLD, /Set it now: kubectl -n flux-system patch.*"3"/],
+    [
+      "come by the one that waits for them",
+      LABELS,
+      OLD,
+      /Set the new number now:\n {2}kubectl --context eu -n flux-system patch.*"3"/,
+    ],
   ] as const)
     it(`is refused while the cluster's variables ${what}`, async () => {
       await squashMerge(bare, GIT.branch);
       fixture.kube.put(VARIABLES, { metadata: { name: "variables-cluster", labels }, data });
-      await assert.rejects(run(), says);
+      await assert.rejects(run(), prints(says));
       assert.equal(peek(OWNER).spec.suspend, true);
     });
 
@@ -268,7 +277,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     assert.equal(await landedAt(), undefined);
     assert.equal(isAsPaused(peek(RELEASE)), true);
     await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false } });
-    assert.match((await pauseBroken(fixture.context)) ?? "", /somebody resumed helmreleases\/openbao/);
+    assert.match((await pauseBroken(fixture.context))?.why ?? "", /somebody resumed helmreleases\/openbao/);
     await fixture.kube.mergePatch(RELEASE, { spec: { suspend: true } });
     applies = { standalone: { enabled: false } };
     await run();
@@ -283,7 +292,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
       const before = { [OWNER]: { suspend: true } };
       await fixture.context.journal.append({ step: "pause", beat: "act", observed: { before } });
       if (!marked) fixture.kube.put(OWNER, { ...peek(OWNER), metadata: { name: "infra", generation: 2 } });
-      await refused(/server\.standalone\.enabled.*Merge it/);
+      await refused(/server\.standalone\.enabled.*and merge it/);
       await squashMerge(bare, GIT.branch);
       assert.equal((await run()).result, "done");
       assert.equal(peek(OWNER).spec.suspend, true);

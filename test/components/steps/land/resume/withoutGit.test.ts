@@ -9,11 +9,13 @@ import { landGit } from "../../../../../components/steps/land/landGit";
 import { resume } from "../../../../../components/steps/land/resume";
 import { valuesLook } from "../../../../../components/steps/land/landedValues";
 import { readRelease } from "../../../../../components/release/releaseReader";
+import { rollbackState } from "../../../../../components/run/rollbackState";
 import { followGit } from "./followGit";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { StepFixture, RELEASE, pausedOnRaft } from "../../../../support/fixtures/stepContext";
 import { refusesToAct } from "../../../../support/refuses";
 import { tempFolder } from "../../../../support/tempFolder";
+import { logTo } from "../../../../support/printed";
 
 const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
 const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
@@ -70,14 +72,14 @@ describe("stage land without a checkout", () => {
   const context = (step: string, more: Partial<StepContext["input"]> = {}): StepContext => ({
     ...fixture.context,
     input: { ...fixture.context.input, ...more, step },
-    log: (line) => void told.push(line),
+    log: logTo(told),
   });
   const peek = (path: string) => fixture.kube.peek<Seen>(path)!;
 
   it("shows the values of the move and no others, ready to be pasted", async () => {
     await moved();
     await runPhases(landGit, context("land-git"));
-    const [, yaml = ""] = told.join("\n").split(":\n\n");
+    const [, yaml = ""] = /:\n( {2}[^]*)/.exec(told.join("\n")) ?? [];
     assert.deepEqual(parse(yaml), { server: raft() });
     assert.match(yaml, /config: \|\n/);
   });
@@ -100,6 +102,17 @@ describe("stage land without a checkout", () => {
     await fixture.done("land-git");
     assert.equal((await runPhases(resume, context("resume"))).result, "done");
     assert.equal(peek(RELEASE).spec.suspend, undefined);
+  });
+
+  it("refuses an object that differs from Helm's manifest before it resumes anything (I39)", async () => {
+    await moved(raft(), false);
+    await fixture.done("land-git");
+    const manifest =
+      "{ apiVersion: apps/v1, kind: StatefulSet, metadata: { name: openbao }, spec: { replicas: 5 } }";
+    fixture.kube.put(revisionPath(3), releaseSecret({ revision: 3, values: {}, manifest }));
+    await assert.rejects(runPhases(resume, context("resume")), /spec\.replicas \(different\).*\[I39\]/);
+    assert.equal(peek(RELEASE).spec.suspend, true);
+    assert.equal(rollbackState(await fixture.context.journal.entries()).landedAt, undefined);
   });
 
   it("lets Flux apply nothing while its source has no newer commit, and shows the values again (F69)", async () => {

@@ -7,6 +7,7 @@ import { StepFixture, SERVER_LABELS, PODS, pausedOnRaft } from "../../../../supp
 import { CLAIM, moved } from "../../../../support/fixtures/rollbackFixture";
 import { peer } from "../../../../support/fakes/fakeOpenBao";
 import { waits } from "../../../../support/fixtures/workloadObjects";
+import { prints } from "../../../../support/printed";
 
 const SCALE = /\/scale$/;
 
@@ -33,7 +34,7 @@ describe("a StatefulSet that somebody has scaled down", () => {
     const fixture = pausedOnRaft("follower-1").statefulSet(1);
     fixture.kube.put(CLAIM, { metadata: { uid: "u" } });
     fixture.servers["openbao-0"]!.peers = [peer(0)];
-    await assert.rejects(fixture.run(follower), /delete pvc data-openbao-1 \[I33\]$/);
+    await assert.rejects(fixture.run(follower), prints(/\[I33\]\n.*\n.* delete pvc data-openbao-1$/));
     await fixture.wrote("follower-1", "act");
     assert.equal((await follower.observe(fixture.context)).state, "todo");
   });
@@ -47,7 +48,7 @@ describe("a StatefulSet that somebody has scaled down", () => {
     server.isLeader = false;
     await assert.rejects(
       follower.observe(fixture.context),
-      /Do not delete a volume\. Start all nodes .*--replicas=3/,
+      prints(/Do not delete a volume\. Start all the nodes .*\n.*--replicas=3/),
     );
   });
 });

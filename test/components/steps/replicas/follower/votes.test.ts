@@ -90,7 +90,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     );
     await assert.rejects(
       raft.run("follower-1", Infinity, { unseal: "people" }),
-      /^KubeError: waited 1 s for people/,
+      /^KubeError: waited 1 s for the key holders/,
     );
     assert.equal(raft.replicas, 2);
   });
@@ -117,6 +117,43 @@ describe("a run that dies while it adds a follower (F1, F42)", () => {
     await assert.rejects(raft.run("follower-1", 4), /killed/);
     assert.deepEqual([raft.replicas, [...raft.leader.held!]], [1, ["openbao-1"]]);
     await applyReplicas.act(raft.context("apply-replicas", Infinity, { replicas: 1 }));
+    assertAlone(raft);
+  });
+});
+
+describe("a server that marks only members, as OpenBao 2.7 does", () => {
+  const newer = () => {
+    const raft = Object.assign(new FollowerFixture(), { stabilisationMs: 1500 });
+    raft.leader.marksOnlyMembers = true;
+    return raft;
+  };
+
+  it("grows from one voter to three, and never has two", async () => {
+    const raft = newer();
+    await raft.run("follower-1");
+    assert.deepEqual([...raft.leader.held!], ["openbao-1"]);
+    raft.stabilisationMs = 1000;
+    await assertGoesOn(raft, "follower-2");
+    assert.deepEqual(raft.voterCounts, [1, 3]);
+  });
+
+  it("gives no vote to a follower that joins while its pod is still starting", async () => {
+    const raft = newer();
+    const pod = "/api/v1/namespaces/openbao/pods/openbao-1";
+    const phase = (name: string) => raft.fixture.kube.patch(pod, { status: { phase: name } });
+    raft.fixture.kube.onWrite(({ path }) => {
+      if (!path.endsWith("/scale")) return;
+      phase("Pending");
+      setTimeout(() => phase("Running"), 2000);
+    });
+    await raft.run("follower-1");
+    assert.deepEqual(raft.members, ["openbao-0", "openbao-1 (no vote)"]);
+  });
+
+  it("takes out a follower that fails, and leaves no mark on it", async () => {
+    const raft = newer();
+    raft.faults.set("openbao-1", "ends after joining");
+    await assert.rejects(raft.run("follower-1"), /was taken out again/);
     assertAlone(raft);
   });
 });

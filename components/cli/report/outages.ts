@@ -1,0 +1,127 @@
+// The outages of a migration, from its journal. The journal only has what a run observed, and key holders or a hook can
+// unseal the server while no run is active. The duration of such an outage is an upper limit, and is marked as one.
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
+import { firstHasEveryWrite } from "../../run/rollbackState";
+
+export interface Outage {
+  /** Such as "cutover", or "cutover and rollback" if the server was not seen available between the two. */
+  readonly cause: string;
+  /** When the server was seen stopped; absent if the run ended before that. RFC 3339. */
+  readonly stoppedAt?: string;
+  /** When the server was next seen available. RFC 3339. */
+  readonly availableAt?: string;
+  /** Such as "12 to 15 s", "at most 300 s" or "not ended". */
+  readonly duration: string;
+  /** True if one run observed both the stop and the unseal. */
+  readonly isMeasured: boolean;
+}
+
+/** What the report itself has read. `available` is null if that could not be told. */
+export interface Present {
+  readonly time: string;
+  readonly available: boolean | null;
+}
+
+/** An outage whose end has not been found yet. */
+interface Open {
+  readonly causes: Set<string>;
+  /** The earliest time at which it can have begun. */
+  earliest: string;
+  stopped?: JournalEntry;
+  /** True once a step has found the server unsealed by somebody else. */
+  foundUnsealed?: boolean;
+  /** True if the step that stops the server refused. It usually does so before it has stopped anything. */
+  refused?: boolean;
+}
+
+const STOPS = ["stop", "rollback-stop"] as const;
+const UNSEALS = ["unseal-0", "rollback-unseal"] as const;
+/** Steps that can only be done while OpenBao is available. */
+const NEEDS_SERVER =
+  /^(?:inventory-|compare-|follower-|failover-drill$|snapshot-command$|rollback-(?:compare|resume|one-node)$)/;
+
+/** Pure: each outage by itself, oldest first. @param history all entries, also those from before a rollback */
+export function outagesOf(history: readonly JournalEntry[], now: Present): Outage[] {
+  const outages: Outage[] = [];
+  let open: Open | undefined;
+  for (const [index, entry] of history.entries()) {
+    if (isEntryOf(STOPS, "act")(entry) || losesQuorum(entry, () => history.slice(0, index))) {
+      if (open === undefined || (open.refused && !open.stopped))
+        open = { causes: new Set(), earliest: entry.time };
+      open.causes.add(entry.step === "stop" ? "cutover" : "rollback");
+    }
+    outages.push(...restartOutage(entry));
+    if (open === undefined) continue;
+    if (isEntryOf("rollback-swap", "act")(entry)) open.causes.add("rollback");
+    if (isEntryOf(UNSEALS, "act")(entry) && entry.observed.sealed === false) open.foundUnsealed = true;
+    if (open.stopped !== undefined) {
+      if (!showsAvailable(entry)) continue;
+      outages.push(ended(open, entry.time, sawUnseal(open, entry)));
+      open = undefined;
+    } else if (isEntryOf(STOPS, "done", "found")(entry) && entry.observed.note === undefined) {
+      open.stopped = entry;
+    } else if (isEntryOf(STOPS, "refused")(entry)) {
+      open.refused = true;
+    } else if (isEntryOf(UNSEALS, "done", "found")(entry)) {
+      // The server was never stopped.
+      open = undefined;
+    } else if (showsAvailable(entry)) {
+      // The step that stops the server first repeats other steps, which can take minutes.
+      open.earliest = entry.time;
+    }
+  }
+  if (open === undefined) return outages;
+  if (now.available === true) return open.stopped ? [...outages, ended(open, now.time, false)] : outages;
+  const duration = now.available === false ? "not ended" : "not known";
+  return [...outages, { cause: causeOf(open), stoppedAt: open.stopped?.time, duration, isMeasured: false }];
+}
+
+/** With external delivery the old values remove the followers, which costs the quorum if they still vote. */
+function losesQuorum(entry: JournalEntry, before: () => readonly JournalEntry[]): boolean {
+  return isEntryOf("rollback-ask-values", "act")(entry) && !firstHasEveryWrite(before());
+}
+
+/** True if OpenBao was available at the time of the entry, or shortly before it. */
+function showsAvailable(entry: JournalEntry): boolean {
+  if (isEntryOf("rollback-inventory", "done")(entry)) return entry.observed.entries !== undefined;
+  if (isEntryOf("rollback-one-voter")(entry)) return entry.observed.leader !== undefined;
+  // A rollback that could not copy the writes back has started Raft again.
+  if (isEntryOf("rollback-swap", "refused")(entry))
+    return /serves from Raft again/.test(entry.observed.why ?? "");
+  if (isEntryOf(UNSEALS, "done", "found")(entry)) return entry.observed.note === undefined;
+  return (
+    isEntryOf("rollback-trial", "act")(entry) || (entry.beat === "done" && NEEDS_SERVER.test(entry.step))
+  );
+}
+
+function sawUnseal({ stopped, foundUnsealed }: Open, end: JournalEntry): boolean {
+  return isEntryOf(UNSEALS, "done")(end) && end.holder === stopped?.holder && foundUnsealed !== true;
+}
+
+function ended(open: Open, availableAt: string, isMeasured: boolean): Outage {
+  const { earliest, stopped } = open;
+  const secondsSince = (time: string) => (Date.parse(availableAt) - Date.parse(time)) / 1000;
+  const most = Math.ceil(secondsSince(earliest));
+  const duration =
+    isMeasured && stopped ? `${Math.floor(secondsSince(stopped.time))} to ${most} s` : `at most ${most} s`;
+  return { cause: causeOf(open), stoppedAt: stopped?.time, availableAt, duration, isMeasured };
+}
+
+function causeOf({ causes }: Open): string {
+  return [...causes].join(" and ");
+}
+
+/** A step that restarts the only node measures that outage itself. */
+function restartOutage(entry: JournalEntry): Outage[] {
+  if (!isEntryOf(["restart-nodes", "restart-sealed"], "done")(entry)) return [];
+  const seconds = entry.observed.outageSeconds;
+  if (typeof seconds !== "number") return [];
+  return [
+    {
+      cause: "restart of the only node",
+      availableAt: entry.time,
+      duration: `${seconds} s`,
+      isMeasured: true,
+    },
+  ];
+}

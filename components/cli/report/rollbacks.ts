@@ -1,0 +1,67 @@
+// The rollbacks of a migration, from its journal.
+import {
+  currentEntries,
+  isEntryOf,
+  isForward,
+  ONE_NODE_END,
+  ROLLBACK_END,
+  type JournalEntry,
+} from "../../cluster/journal";
+import type { Facts } from "../../cluster/stepFacts";
+import type { WayBack } from "../../config/wayBack";
+import { wayUnderWay } from "../../run/rollbackState";
+
+export interface Rollback {
+  readonly mode: WayBack;
+  readonly began: JournalEntry;
+  /** Absent if it is not finished, or was called off. */
+  readonly ended?: JournalEntry;
+  /** False once the migration has gone forward again. */
+  readonly isCurrent: boolean;
+  /** The entries of the migration that it takes back. */
+  readonly attempt: readonly JournalEntry[];
+  /** What became of the writes on Raft. This can differ from the mode, for example after a rollback by hand. */
+  readonly writes: "kept" | "discarded" | "none";
+  readonly movedFiles: boolean;
+  /** How many entries were copied from Raft to file storage. */
+  readonly copiedBack?: number;
+  /** What was written on Raft and is not in the file storage; absent if it was not counted. */
+  readonly discarded?: Facts<"rollback-compare">["leftBehind"];
+}
+
+/** Pure: oldest first. Several runs of one rollback count as one, in the mode of the last. */
+export function rollbacksOf(history: readonly JournalEntry[], from = 0): Rollback[] {
+  const start = history.findIndex(
+    (entry, index) => index >= from && isEntryOf("rollback-begin", "act")(entry),
+  );
+  if (start < 0) return [];
+  const rest = history.slice(start);
+  const last = rest.findIndex((entry) => isEnd(entry) || isForward(entry));
+  const [own, later] = last < 0 ? [rest, []] : [rest.slice(0, last + 1), rest.slice(last + 1)];
+  const swap = own.findLast(isEntryOf("rollback-swap", "done"));
+  const [mode, attempt] = [wayUnderWay(own), currentEntries(history.slice(0, start))];
+  const isKept = mode === "one-node" || own.findLast(isEntryOf("rollback-swap", "act"))?.observed.keepsWrites;
+  const rollback: Rollback = {
+    mode,
+    attempt,
+    writes: isKept ? "kept" : mayHaveRunOnRaft(attempt, own) ? "discarded" : "none",
+    began: history[start]!,
+    ended: own.find(isEnd),
+    isCurrent: !rest.some(isForward) && !later.some(isEntryOf("rollback-begin", "act")),
+    movedFiles: own.some(isEntryOf("rollback-swap", "act")),
+    copiedBack: swap?.observed.kept,
+    discarded: own.findLast(isEntryOf("rollback-compare", "done"))?.observed.leftBehind,
+  };
+  return [rollback, ...rollbacksOf(history, start + own.length)];
+}
+
+function mayHaveRunOnRaft(attempt: readonly JournalEntry[], rollback: readonly JournalEntry[]): boolean {
+  if (attempt.some(isEntryOf("pause")))
+    return attempt.some(isEntryOf(["carry", "set-aside", "flip"], "done", "found"));
+  // The cutover has not begun, or its entries were lost with the journal.
+  return rollback.find(isEntryOf("rollback-begin", "act"))?.observed.flipped === true;
+}
+
+function isEnd(entry: JournalEntry): boolean {
+  return isEntryOf([ROLLBACK_END, ONE_NODE_END], "done")(entry);
+}

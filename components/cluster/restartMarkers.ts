@@ -1,0 +1,46 @@
+// Reloader, Wave and `kubectl rollout restart` make a workload restart by writing a checksum or a timestamp into its pod
+// template. Such a marker changes the template's revision, but not what the server does.
+import { at, labelsAt, listAt, textAt } from "./fields";
+
+/** Variables that OpenBao, its seals or the Go runtime read. */
+const SETTING = /^(?:BAO|VAULT|AWS|AZURE|GOOGLE|GCP|OCI|ALICLOUD|PKCS11)_|^GO[A-Z]+$/;
+const MARKER_NAME = /checksum|hash|digest|restart|reload|redeploy|rollout|timestamp/i;
+/** A key or a token can look like a checksum. */
+const CREDENTIAL_NAME = /key|token|secret|pass|credential/i;
+const CHECKSUM = /^(?:(?:sha\d+|md5):)?[0-9a-f]{32,128}$/i;
+/** A shortened or base64 checksum, which is only recognisable together with its name. */
+const SHORT_CHECKSUM = /^(?:[0-9a-f]{6,}|[\w+/-]{20,}={0,2})$/i;
+/** A date with a time of day, or seconds to nanoseconds since 1970. */
+const TIMESTAMP =
+  /^(?:(?=.*\d{4})[\w ,+-]*\d\d:\d\d:\d\d[\w :.+-]*|\d{8}[T_-]?\d{6}Z?|\d{10}(?:\d{3}){0,3})$/;
+
+/** Pure: true if an environment variable, annotation or label with this name and value only exists to cause a restart. */
+export function isRestartMarker(name: string, value: unknown): boolean {
+  if (typeof value !== "string" || SETTING.test(name)) return false;
+  if (name.startsWith("STAKATER_") || TIMESTAMP.test(value)) return true;
+  if (MARKER_NAME.test(name)) return CHECKSUM.test(value) || SHORT_CHECKSUM.test(value);
+  return !CREDENTIAL_NAME.test(name) && CHECKSUM.test(value);
+}
+
+/** What shows that a controller watches a workload: an annotation that enables it, or a marker that it has written. */
+const CONTROLLERS: Readonly<Record<string, RegExp>> = {
+  Reloader:
+    /^(?:(?:configmap|secret)\.)?reloader\.stakater\.com\/(?:auto|search|reload|last-reloaded-from)$|^STAKATER_/,
+  Wave: /^wave\.pusher\.com\/(?:update-on-config-change|config-hash)$/,
+};
+
+/** Pure: the controllers that change this StatefulSet's pod template whenever one of its ConfigMaps or Secrets changes. */
+export function restartControllers(statefulSet: unknown): string[] {
+  const template = at(statefulSet, "spec", "template");
+  const annotations = Object.entries({
+    ...labelsAt(template, "metadata", "annotations"),
+    ...labelsAt(statefulSet, "metadata", "annotations"),
+  });
+  const variables = listAt(template, "spec", "containers")
+    .flatMap((container) => listAt(container, "env"))
+    .map((variable) => textAt(variable, "name") ?? "");
+  const names = [...annotations.filter(([, value]) => value !== "false").map(([name]) => name), ...variables];
+  return Object.entries(CONTROLLERS)
+    .filter(([, sign]) => names.some((name) => sign.test(name)))
+    .map(([controller]) => controller);
+}

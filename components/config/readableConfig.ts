@@ -1,0 +1,64 @@
+import type { z } from "zod";
+import { configSchema, PROJECT, type MigrationConfig } from "./configSchema";
+import { configValues, type ConfigResult } from "./readConfig";
+
+/** Takes the place of a waiver with a fault, so that the waivers after it keep their index. It waives nothing. */
+export const UNREADABLE_WAIVER: MigrationConfig["waivers"][number] = { check: "", reason: "", expires: "" };
+
+/**
+ * The config by which the cluster is read and judged. A value that the schema refuses costs only itself: it gets its
+ * default, and an object is left out only if it is incomplete without that value.
+ */
+export function readableConfig(result: ConfigResult): MigrationConfig {
+  if (result.ok) return result.config;
+  const { waivers, ...values } = configValues(result.raw);
+  const readable = Object.entries(configSchema.shape).flatMap(([key, schema]) => {
+    const value = withoutFaults(schema, values[key]);
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  const config = configSchema.parse({ stage: "network", ...Object.fromEntries(readable) });
+  const waiver = configSchema.shape.waivers.unwrap().element;
+  const list: unknown[] = Array.isArray(waivers) ? waivers.slice(0, 100) : [];
+  return { ...config, waivers: list.map((one) => waiver.safeParse(one).data ?? UNREADABLE_WAIVER) };
+}
+
+/** The keys that say which server is meant, and how to read it. */
+const READ_BY =
+  /^(?:context|namespace|release|helmRelease|delivery|carry|snapshot|keySecret|tls|unseal|tokenFile|rehearsal)$/;
+
+/** True if `readableConfig` has lost a value on which the findings about the cluster depend, so that they may be false. */
+export function isGuessed(result: ConfigResult): boolean {
+  if (result.ok) return false;
+  const issues = configSchema.safeParse(configValues(result.raw)).error?.issues ?? [];
+  return issues.some(({ path: [key] }) => READ_BY.test(String(key)));
+}
+
+/** Removes what the schema refuses, one member at a time. Undefined if nothing valid remains. */
+function withoutFaults(schema: z.ZodType, value: unknown): unknown {
+  for (let removed = 0; removed < MAX_FAULTS; removed++) {
+    const issue = schema.safeParse(value).error?.issues[0];
+    if (issue === undefined) return value;
+    const path = issue.code === "unrecognized_keys" ? [...issue.path, ...issue.keys.slice(0, 1)] : issue.path;
+    if (!removeMember(value, path)) break;
+  }
+  return undefined;
+}
+
+const MAX_FAULTS = 100;
+
+/** Removes the deepest member on the path that exists, which is the incomplete object if its member is missing. */
+function removeMember(parent: unknown, [key, ...rest]: readonly PropertyKey[]): boolean {
+  if (key === undefined || typeof parent !== "object" || parent === null || !Object.hasOwn(parent, key))
+    return false;
+  if (removeMember(Reflect.get(parent, key), rest)) return true;
+  if (!Array.isArray(parent)) return Reflect.deleteProperty(parent, key);
+  parent.splice(Number(key), 1);
+  return true;
+}
+
+/** The keys that say where the server is. */
+export const PLACE_KEYS: readonly string[] = ["context", "namespace", "release"];
+
+export function topKey(key: string): string {
+  return key.slice(PROJECT.length + 1).split(/[.[]/)[0] ?? "";
+}

@@ -1,0 +1,116 @@
+// What to type next, by the journal and the diagnosis.
+import { isEntryOf } from "../cluster/journal";
+import { docsPath, own, rollback, setConfig, type Command } from "../config/commands";
+import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
+import { wayBackOf, type WayBack } from "../config/wayBack";
+import { deliveryInfo } from "../release/deliveryInfo";
+import { isTakenBack, pathRefusal, rollbackState, wayUnderWay } from "../run/rollbackState";
+import type { Diagnosis } from "./diagnosis/diagnosis";
+import { serversToUnseal, sharesNeeded, unsealCommand } from "./diagnosis/remedies";
+import { repeatsForMoreNodes } from "./growth";
+import { valueOr } from "./read/observed";
+import type { StatusFacts } from "./read/readStatusFacts";
+import { unsealMethodIn } from "./seal";
+
+/** Something to do: a sentence, and the commands that do it, in their order. */
+export interface Advice {
+  readonly text: string;
+  readonly commands: readonly Command[];
+}
+
+/** The parts of a status that the advice follows from. */
+interface Seen {
+  readonly stages: readonly { readonly stage: Stage; readonly state: string }[];
+  readonly diagnosis: Diagnosis;
+  /** Present while a run holds the Lease. */
+  readonly run?: object;
+}
+
+/** What people have to do before the migration can go on. */
+export function waitedFor(facts: StatusFacts, config: MigrationConfig, seen: Seen): Advice | undefined {
+  const journal = valueOr(facts.journal, []);
+  const last = journal.at(-1);
+  if (deliveryInfo(config).asksPeople && last?.beat === "act" && /\bask-/.test(last.step))
+    return { text: "Somebody has to apply the values that the run shows.", commands: [] };
+  if (["old-values", "second-store"].includes(seen.diagnosis.state)) return undefined;
+  // After stage land, the user's Helm values start the pod of a new follower before any run has begun.
+  const addsNodes =
+    seen.diagnosis.served !== false && repeatsForMoreNodes("replicas", journal, config.replicas);
+  const isUnderWay = addsNodes || seen.stages.some(({ state }) => state !== "passed" && state !== "to do");
+  // The next run brings the key of the Secret.
+  if (isUnderWay && unsealMethodIn(facts, config) !== "people") return undefined;
+  // A follower gets its key shares only when its step asks for them: until then it could cost the quorum.
+  if (seen.diagnosis.served !== false && isUnderWay && seen.run === undefined) return undefined;
+  const sealed = serversToUnseal(facts, config);
+  const [first] = sealed;
+  return (
+    first && {
+      text: `${sharesNeeded(first)}. Each key holder types:`,
+      commands: sealed.map(({ pod }) => unsealCommand(pod, config)),
+    }
+  );
+}
+
+export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: Seen): Advice {
+  const { stages, run, diagnosis } = seen;
+  const journal = valueOr(facts.journal, []);
+  if (!facts.journal.known || valueOr(facts.statefulSet, undefined) === undefined)
+    return {
+      text: "The preview says what is wrong, and changes nothing:",
+      commands: [own("stage", config.stage)],
+    };
+  if (run !== undefined) return { text: "Let that run end. To look again:", commands: [own("status")] };
+  const isBack = isTakenBack(journal, config);
+  const { underWay, callOff } = rollbackState(journal);
+  if (!config.rollback && underWay && callOff !== "never" && wayUnderWay(journal) === "discard-writes")
+    return {
+      text: "A rollback that discards writes has begun, and it has discarded nothing yet. The preview says how to keep them:",
+      commands: [own("stage", config.stage)],
+    };
+  if (!isBack && (config.rollback || underWay))
+    return {
+      text: "To finish the rollback:",
+      commands: [rollback(wayBackOf(config) ?? wayUnderWay(journal))],
+    };
+  // A snapshot file takes the place of the source, so that migration does not wait for a healthy server.
+  const needsNoSource = facts.path.fromSnapshotFile && !journal.some(isEntryOf("restore", "done"));
+  if (diagnosis.remedy.length > 0 && !needsNoSource)
+    return { text: "To check the server again:", commands: [own("status")] };
+  if (isBack) return afterRollback(config);
+  const due = stages.find(({ state }) => state !== "passed");
+  if (due === undefined)
+    return { text: "The move is complete. To write its report:", commands: [own("report")] };
+  const text = due.state === "to do" ? `Next is stage ${due.stage}:` : `To go on with stage ${due.stage}:`;
+  if (reaches(config.stage, due.stage)) return { text, commands: [own("stage", config.stage)] };
+  return { text, commands: [setConfig({ stage: due.stage }), own("stage", due.stage)] };
+}
+
+function afterRollback({ rollback: mode }: MigrationConfig): Advice {
+  if (mode !== "one-node")
+    return { text: "The move was taken back. To begin again:", commands: [own("stage", "network")] };
+  return {
+    text: "The move is back at the end of stage cutover. What that stage has paused stays paused until stage land. To stay with one node, first set the config key replicas to 1. To go on:",
+    commands: [own("stage", "replicas")],
+  };
+}
+
+/** Undefined before the cutover, when there is nothing to take back, and during a rollback. */
+export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Advice | undefined {
+  const journal = valueOr(facts.journal, []);
+  const state = rollbackState(journal);
+  if (state.landedAt !== undefined)
+    return { text: "The move has landed, so there is no way back.", commands: [] };
+  const isBegun = config.rollback !== false && !isTakenBack(journal, config);
+  if (isBegun || state.underWay || !journal.some(isEntryOf("pause"))) return undefined;
+  const advice = (text: string, way: WayBack): Advice => ({ text, commands: [rollback(way)] });
+  if (pathRefusal(facts.path, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
+    return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1
+      ? advice("To go back to one node on Raft, with every write:", "one-node")
+      : { text: `The way back is by hand: ${docsPath("rollback.md")}.`, commands: [] };
+  }
+  if (facts.path.fromFileStorage)
+    return advice("To go back to file storage, with every write:", "keep-writes");
+  // From the flip on, people or a hook may unseal it at any time, and no step need have seen that.
+  const loss = journal.some(isEntryOf("flip")) ? " as it was at the stop, WITHOUT any writes since" : "";
+  return advice(`To go back to the file storage${loss}:`, "discard-writes");
+}

@@ -1,0 +1,67 @@
+// Parts that the remedies of several checks share.
+import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../config/commands";
+import type { MigrationConfig, Stage } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import { deliveryOf } from "../../release/deliveryOf";
+import { server0 } from "../progress";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage";
+import { unsealCommand } from "../diagnosis/remedies";
+
+/** The sentence that follows a change to the Helm values. */
+export function applyValues(config: MigrationConfig): string {
+  return deliveryOf(config).applyValues;
+}
+
+export function runStage(config: MigrationConfig, stage: Stage): RemedyPart[] {
+  return [...(config.stage === stage ? [] : [setConfig({ stage })]), own("stage", stage)];
+}
+
+/** The alternative to whatever only the followers need. */
+export function stayWithOneNode(): RemedyPart[] {
+  return ["Or run Raft with a single server, without high availability:", setConfig({ replicas: "1" })];
+}
+
+export function showQuotas(): Command {
+  return kubectl(["describe", "resourcequota"]);
+}
+
+export function writePolicy(): Command {
+  return bao("policy", "write", "raft-migration", docsPath("openbao-policy.hcl"));
+}
+
+export function unsealServer(config: MigrationConfig, ordinal = 0): Command {
+  return unsealCommand(`${config.release}-${ordinal}`, config);
+}
+
+export const DO_NOT_RESTART =
+  "Do not restart the server yet: its next start is not known to open the store that it serves now. Resolve the other findings first, and then run the preview again for the remaining steps.";
+
+/** Restarts and unseals the first server, but only if its next start is known to open the store. */
+export function restartServer(config: MigrationConfig, state: ClusterState | undefined): RemedyPart[] {
+  if (state !== undefined && (!keepsStorage(state) || valueOr(state.storePlace, undefined)?.on === "pod"))
+    return [DO_NOT_RESTART];
+  return [
+    "Then restart the server. OpenBao is unavailable until it is unsealed again:",
+    kubectl(["delete", "pod", `${config.release}-0`]),
+    "If it does not unseal itself, unseal it:",
+    unsealServer(config),
+  ];
+}
+
+/** True if the ConfigMap, the Helm values and the pod template all fit the storage that the first server runs on. */
+export function keepsStorage(state: ClusterState): boolean {
+  const storage = server0(state)?.seal.storageType;
+  return (storage === "file" || storage === "raft") && startsOn(state, storage);
+}
+
+/** True if a new pod of the server is known to start on this storage type. */
+export function startsOn(state: ClusterState, storage: "file" | "raft"): boolean {
+  const [release, set] = [valueOr(state.release, undefined), valueOr(state.statefulSet, undefined)];
+  if (release === undefined || set === undefined || !state.renderedStorage.known) return false;
+  const ofValues = release.mode === "raft" ? "raft" : valueOr(state.serverConfig, undefined)?.storage;
+  if (ofValues !== storage || (state.renderedStorage.value ?? storage) !== storage) return false;
+  const tags = [set.image.replace(/@.*/, "").split(":").at(-1), release.imageTag.text];
+  return storage === "raft" || !tags.some(lacksFileStorage);
+}

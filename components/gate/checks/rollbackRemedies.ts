@@ -1,0 +1,92 @@
+// What to do about a rollback that was interrupted. No remedy here turns it into one that discards writes.
+import { textsAt } from "../../cluster/fields";
+import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../cluster/journal";
+import { kubectl, rollback } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import type { WayBack } from "../../config/wayBack";
+import { rollbackState, wayUnderWay } from "../../run/rollbackState";
+import { hasMoved } from "../progress";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import { startsOn, unsealServer } from "./remedyParts";
+
+const FINISH: Readonly<Record<WayBack, string>> = {
+  "keep-writes": "Finish the rollback. It returns to file storage and keeps every write:",
+  "one-node": "Finish the rollback. It returns to one node on Raft and keeps every write:",
+  "discard-writes":
+    "Finish the rollback. It returns to the file storage as it was at the cutover, and Raft's files stay on the volumes:",
+};
+
+/** Ends the rollback in the mode in which it began. */
+export function finishRollback(entries: readonly JournalEntry[]): RemedyPart[] {
+  const way = wayUnderWay(entries);
+  return [FINISH[way], rollback(way)];
+}
+
+/** For a run that goes forward while a rollback is under way. */
+export function leaveRollback(state: ClusterState, config: MigrationConfig): RemedyPart[] {
+  const entries = valueOr(state.journal, []);
+  if (rollbackState(entries).callOff === "never" || !raftHasStore(state)) return finishRollback(entries);
+  const start = startRaft(state, config);
+  if (wayUnderWay(entries) !== "discard-writes")
+    return [...finishRollback(entries), "Or cancel the rollback and stay on Raft.", ...start];
+  return [
+    "That rollback would discard what was written on Raft, but it has not done so yet. It is cancelled once Raft serves again, and you can then continue or choose a rollback mode.",
+    ...start,
+  ];
+}
+
+/** For followers that have data and a vote, but no pod. */
+export function scaledDownRemedy(state: ClusterState, config: MigrationConfig): RemedyPart[] {
+  return rollbackState(valueOr(state.journal, [])).underWay
+    ? leaveRollback(state, config)
+    : startRaft(state, config);
+}
+
+/** For followers' claims of an earlier attempt. The last steps of a rollback set their data aside. */
+export function leftoversRemedy(state: ClusterState, claims: readonly string[]): RemedyPart[] {
+  const entries = valueOr(state.journal, []);
+  if (rollbackState(entries).underWay) return ["End the rollback first, as the finding about it says."];
+  const afterOneNode = hasMoved(state) && entries.some(isEntryOf(ONE_NODE_END));
+  const isBack = state.path.fromFileStorage && !hasMoved(state) && !entries.some(isEntryOf("pause"));
+  return [
+    ...(afterOneNode || isBack
+      ? [
+          "If an interrupted rollback left these claims, finish it. It keeps every write:",
+          rollback(afterOneNode ? "one-node" : "keep-writes"),
+        ]
+      : []),
+    "If you are sure that they contain nothing that you need, or you have a copy of it, delete them:",
+    kubectl(["delete", "pvc", ...claims]),
+  ];
+}
+
+/** Starts and unseals the Raft servers that were stopped, if they are known to start on their store. */
+export function startRaft(state: ClusterState, config: MigrationConfig): RemedyPart[] {
+  if (!raftHasStore(state) || !startsOn(state, "raft"))
+    return [
+      "Do not start the servers yet: they are not known to start on the Raft store. Make sure that the Helm values for Raft are applied, and run the preview again.",
+    ];
+  const entries = valueOr(state.journal, []);
+  const stop = entries.find(isEntryOf("rollback-stop", "act"));
+  const hadFollowers = entries.some(({ step }) => /^follower-\d+$/.test(step));
+  const count = textsAt(stop?.observed, "pods").length || (hadFollowers ? config.replicas : 1);
+  const isScaledDown = (valueOr(state.statefulSet, undefined)?.replicas ?? 0) < count;
+  return [
+    ...(isScaledDown
+      ? ["Start the servers again:", kubectl(["scale", "statefulset", config.release, `--replicas=${count}`])]
+      : []),
+    "Unseal each server that stays sealed:",
+    ...Array.from({ length: count }, (_, ordinal) => unsealServer(config, ordinal)),
+  ];
+}
+
+/** True if the data has reached Raft, and no rollback may have moved Raft's files since. */
+function raftHasStore({ journal, path }: ClusterState): boolean {
+  const entries = valueOr(journal, []);
+  const hasArrived =
+    path.keepsStore || entries.some(isEntryOf("roll")) || entries.some(isEntryOf(path.readyBy, "done"));
+  const swaps = entries.filter(isEntryOf("rollback-swap"));
+  return hasArrived && (swaps.length === 0 || rollbackState(entries).callOff !== "never");
+}

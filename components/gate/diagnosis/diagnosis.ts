@@ -1,0 +1,149 @@
+// The one diagnosis of OpenBao. `init`, `status`, the gate and the last screen of a run all show it before anything else.
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
+import { clean } from "../../cluster/text";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import { rollbackState } from "../../run/rollbackState";
+import { sealIsChanging } from "../progress";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import type { Diagnosis, Finding } from "./finding";
+import { nextStartOf } from "./nextStart";
+import { noLeader } from "./noLeader";
+import { diagnosePod, mayReplace, replace } from "./podDiagnosis";
+import { revertChange } from "./revertChange";
+import { secondStore } from "./secondStore";
+
+export type { Diagnosis };
+
+/** Pure. */
+export function diagnose(facts: StatusFacts, config: MigrationConfig): Diagnosis {
+  const { statefulSet, pods } = facts;
+  if (!statefulSet.known) return unknown(statefulSet.why);
+  if (!pods.known) return unknown(pods.why);
+  if (statefulSet.value === undefined && pods.value.length === 0)
+    return unknown(`namespace ${config.namespace} has no StatefulSet ${config.release}`);
+  const leader = Object.entries(facts.servers).find(([, one]) => one.known && one.value.health === 200)?.[0];
+  const wrongStore = oldValues(facts, config) ?? secondStore(facts, config);
+  if (wrongStore !== undefined) return wrongStore;
+  return leader === undefined
+    ? withoutLeader(facts, config)
+    : { ...withLeader(facts, config, leader), served: true };
+}
+
+/** For a check, whose result has no field for the warning. */
+export function remedyWithWarning({ warning, remedy }: Diagnosis): readonly RemedyPart[] {
+  return warning === undefined ? remedy : [warning, ...remedy];
+}
+
+function unknown(cause: string): Diagnosis {
+  return { state: "unknown", served: null, cause, evidence: [], remedy: [] };
+}
+
+function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string): Finding {
+  const journal = valueOr(facts.journal, []);
+  const endpoints = valueOr(facts.activeEndpoints, undefined);
+  const evidence =
+    endpoints?.exists === true && endpoints.pods.length === 0
+      ? [
+          `Service ${endpoints.service} has no endpoint, so requests through it fail. The chart's Ingress uses it.`,
+        ]
+      : [];
+  const next = nextStartOf(facts);
+  if (next.opensStore === false && !changesStorage(journal))
+    return {
+      state: "breaks-on-restart",
+      cause: `${leader} will not open the store after its next restart, because ${next.why}`,
+      warning:
+        "The data is intact. DO NOT RESTART THE POD, and do not drain its node. If it restarts all the same, do not initialise it.",
+      evidence,
+      remedy: revertChange(facts, config),
+    };
+  // The steps add and restart the other nodes, but they all expect the first one to be unsealed.
+  const first = sealIsChanging(facts) ? undefined : diagnosePod(facts, config, `${config.release}-0`);
+  return first ?? { state: "available", cause: `${leader} is the active node`, evidence, remedy: [] };
+}
+
+/** True while this program has the values for the other storage applied on purpose, with the old pod still running. */
+function changesStorage(journal: readonly JournalEntry[]): boolean {
+  const isCutOver = journal.some(isEntryOf("unseal-0", "done", "found"));
+  const hasAsked = journal.some(isEntryOf("ask-raft-values")) || journal.some(isEntryOf("stop", "act"));
+  return (hasAsked && !isCutOver) || rollbackState(journal).underWay;
+}
+
+function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
+  const first = `${config.release}-0`;
+  const pods = valueOr(facts.pods, []);
+  const names = [...new Set([first, ...pods.map(({ name }) => name)])];
+  const findings = names.flatMap((name) => diagnosePod(facts, config, name) ?? []);
+  const since = stoppedAt(valueOr(facts.journal, []));
+  // A server that gives no answer may be the active one.
+  const silent = findings.find(({ state }) => state === "unknown");
+  if (silent !== undefined && (since === undefined || !isStarting(facts))) return { ...silent, served: null };
+  const [main] = findings;
+  if (since !== undefined || sealIsChanging(facts)) {
+    const cause = pods.length === 0 ? "the server is stopped" : (main?.cause ?? "no node is active yet");
+    const evidence = main?.state === "empty" ? [] : (main?.evidence ?? []);
+    return { state: "stopped", served: false, cause, evidence, remedy: [], ...(since && { since }) };
+  }
+  const isAnyUnsealed = findings.length < names.length;
+  return {
+    ...(main === undefined || isAnyUnsealed ? noLeader(facts, config, findings) : main),
+    served: false,
+  };
+}
+
+/** True if each silent server has not opened its port yet, as is usual for a pod that a step has just created. */
+function isStarting({ pods, servers }: StatusFacts): boolean {
+  return valueOr(pods, []).every(({ name, ready }) => {
+    const answer = servers[name];
+    return (
+      answer?.known !== false || (!ready && (answer.silence?.kind ?? "no-connection") === "no-connection")
+    );
+  });
+}
+
+/** The first stop since the last unseal. */
+function stoppedAt(journal: readonly JournalEntry[]): string | undefined {
+  const stops = ["stop", "rollback-stop"] as const;
+  const unsealed = journal.findLastIndex(isEntryOf(["unseal-0", "rollback-unseal"], "done", "found"));
+  const since = journal.slice(unsealed + 1);
+  return (since.find(isEntryOf(stops, "done")) ?? since.findLast(isEntryOf(stops, "act")))?.time;
+}
+
+/** After stage land: the values select another storage than Raft, or the first pod still runs with such values. */
+function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosis | undefined {
+  if (rollbackState(valueOr(facts.journal, [])).landedAt === undefined) return undefined;
+  const pod = valueOr(facts.pods, []).find(({ ordinal }) => ordinal === 0);
+  const answer = pod && facts.servers[pod.name];
+  const first = answer?.known === true ? answer.value : undefined;
+  const rendered = valueOr(facts.renderedStorage, undefined) ?? "raft";
+  const running = first?.seal.storageType ?? "raft";
+  if (rendered === "raft" && running === "raft") return undefined;
+  const name = `${config.release}-0`;
+  const effect =
+    first === undefined
+      ? `${name} does not answer`
+      : running === "raft"
+        ? `${name} will not open the store after its next restart`
+        : first.seal.sealed
+          ? `${name} has started on that storage`
+          : running === "file"
+            ? `${name} serves OUT-OF-DATE secrets from that storage`
+            : `${name} serves a NEW store there, without your secrets`;
+  const isReverted = rendered === "raft" && pod !== undefined && mayReplace(facts, pod);
+  const isSilent = diagnosePod(facts, config, name)?.state === "unknown";
+  return {
+    state: "old-values",
+    served: isSilent ? null : running === "raft" && first?.health === 200,
+    cause: `somebody has applied values for storage "${clean(rendered === "raft" ? running : rendered)}" after the migration, and ${effect}`,
+    warning: `The data on Raft is intact. ${running === "raft" ? "Do not restart a pod" : `Do not unseal or initialise ${name} as it runs now`}.`,
+    evidence:
+      first?.seal.initialized === true && !["raft", "file"].includes(running)
+        ? [
+            "Somebody has initialised that other store. Only the keys from before open the data on Raft, and what clients have written since is only in the other store.",
+          ]
+        : [],
+    remedy: isReverted ? replace(pod) : revertChange(facts, config),
+  };
+}

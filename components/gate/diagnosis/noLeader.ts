@@ -1,0 +1,41 @@
+// Raft has unsealed nodes, and none of them is active.
+import { amount } from "../../cluster/text";
+import type { MigrationConfig } from "../../config/configSchema";
+import { partsOf } from "../../config/remedy";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import type { Finding } from "./finding";
+import { showLog } from "./remedies";
+
+/** @param others the findings about the nodes that are not unsealed */
+export function noLeader(facts: StatusFacts, config: MigrationConfig, others: readonly Finding[]): Finding {
+  const unsealed = Object.entries(facts.servers).flatMap(([pod, answer]) =>
+    answer.known && !answer.value.seal.sealed ? pod : [],
+  );
+  const size = Math.max(
+    valueOr(facts.statefulSet, undefined)?.replicas ?? 0,
+    unsealed.length + others.length,
+  );
+  const [main] = others;
+  if (main !== undefined && unsealed.length <= size / 2)
+    return {
+      state: "no-leader",
+      cause: `no server leads, because only ${unsealed.length} of ${amount(size, "node")} ${unsealed.length === 1 ? "is" : "are"} unsealed`,
+      evidence: others.flatMap(({ cause, evidence }) => [`${cause}.`, ...evidence]),
+      // The remedy for a sealed node covers all sealed nodes, and is the quickest way to a quorum.
+      remedy: (others.find(({ state }) => state === "sealed") ?? main).remedy,
+    };
+  const evidence = others.map(({ cause }) => `${cause}.`);
+  const elections = valueOr(facts.elections, undefined);
+  if (elections !== undefined)
+    return { state: "no-leader", cause: elections.cause, evidence, remedy: partsOf(elections.remedy) };
+  return {
+    state: "no-leader",
+    cause: `no server leads, although ${amount(unsealed.length, "node")} ${unsealed.length === 1 ? "is" : "are"} unsealed`,
+    evidence,
+    remedy: [
+      "Either the nodes cannot reach each other on port 8201, or they lack the CPU to answer in time. The log shows which:",
+      showLog(unsealed[0] ?? `${config.release}-0`, "current"),
+    ],
+  };
+}

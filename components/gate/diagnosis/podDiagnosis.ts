@@ -1,0 +1,238 @@
+// The state of one server pod.
+import type { PodView } from "../../cluster/readWorkload";
+import { clean } from "../../cluster/text";
+import { docsPath, kubectl } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import type { SealStatus } from "../../openbao/openBaoStatus";
+import { rollbackState } from "../../run/rollbackState";
+import type { PodTrouble } from "../../server/podTrouble";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { unsealMethodIn } from "../seal";
+import type { Finding } from "./finding";
+import { nextStartOf } from "./nextStart";
+import { serversToUnseal, showLog, unsealByHand } from "./remedies";
+import { revertChange } from "./revertChange";
+import { silentServer } from "./silentServer";
+
+/** Undefined if the server in the pod is initialised and unsealed. */
+export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
+  const pod = valueOr(facts.pods, []).find((one) => one.name === name);
+  const answer = facts.servers[name];
+  if (pod === undefined) return missingPod(facts, config, name);
+  if (answer?.known === true) {
+    const { seal } = answer.value;
+    if (!seal.initialized) return emptyServer(facts, config, pod, seal);
+    return seal.sealed ? sealedServer(facts, config, pod, seal) : undefined;
+  }
+  if (pod.phase !== "Running" || pod.terminating) return notRunning(facts, pod);
+  const { why = "no answer in time", silence = { kind: "timeout" } as const } = answer ?? {};
+  // A server that shows a certificate, or accepts a connection and says nothing, is running now.
+  const isClosed = silence.kind === "no-connection";
+  const trouble = troubleOf(facts, name);
+  if (isClosed && trouble?.log?.showsFence === true) return fencedServer(facts, config, pod);
+  if (isClosed && pod.isCrashing) return crashingServer(facts, config, pod);
+  if (isClosed && pod.waitingFor !== undefined) return notRunning(facts, pod);
+  if (silence.kind === "timeout" && trouble?.log?.showsStuckFollower === true) return stuckFollower(name);
+  return silentServer(facts, config, { pod: name, silence, why, seen: evidenceOf(trouble) });
+}
+
+function fencedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
+  return {
+    state: "not-running",
+    cause: `${pod.name} was started on the old file storage, which the migration has fenced`,
+    evidence: ["The data on Raft is intact."],
+    remedy: mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config),
+  };
+}
+
+function stuckFollower(name: string): Finding {
+  return {
+    state: "not-running",
+    cause: `${name} hangs, because it was restarted before it had received all data from the leader`,
+    evidence: [],
+    remedy: [
+      `The unseal key is not the cause, and another restart does not help. The node needs an empty store, which is safe only while another node leads: see ${docsPath("troubleshooting.md#a-follower-fails")}.`,
+    ],
+  };
+}
+
+function missingPod(facts: StatusFacts, { release, replicas }: MigrationConfig, name: string): Finding {
+  const evidence = evidenceOf(troubleOf(facts, name));
+  if (valueOr(facts.statefulSet, undefined)?.replicas !== 0) {
+    const remedy = [
+      "The data is not affected. The StatefulSet's events say why Kubernetes does not create the pod:",
+      kubectl(["describe", "statefulset", release]),
+    ];
+    return { state: "not-running", cause: `pod ${name} does not exist`, evidence, remedy };
+  }
+  const next = nextStartOf(facts);
+  const hasLanded = rollbackState(valueOr(facts.journal, [])).landedAt !== undefined;
+  const count = valueOr(facts.renderedStorage, undefined) === "file" ? 1 : hasLanded ? replicas : undefined;
+  const start =
+    next.opensStore === true && count !== undefined
+      ? [
+          "If nobody needs it stopped, start it:",
+          kubectl(["scale", "statefulset", release, `--replicas=${count}`]),
+        ]
+      : ["If nobody needs it stopped, scale it back to the number of replicas that it had."];
+  return {
+    state: "not-running",
+    cause: `StatefulSet ${release} is scaled to 0, and the journal shows no step that did this`,
+    evidence,
+    remedy: next.opensStore === false ? [`Do not start it yet: ${next.why}.`] : start,
+  };
+}
+
+function notRunning(facts: StatusFacts, { name, phase, terminating, waitingFor }: PodView): Finding {
+  const reason = waitingFor === undefined ? "" : ` (${clean(waitingFor)})`;
+  const how = terminating ? "is terminating" : phase === "Running" ? "has not started" : `is ${clean(phase)}`;
+  return {
+    state: "not-running",
+    cause: `pod ${name} ${how}${reason}`,
+    evidence: evidenceOf(troubleOf(facts, name)),
+    remedy: [
+      "The data is not affected. If the pod does not come up by itself, its events say what it waits for:",
+      kubectl(["describe", "pod", name]),
+    ],
+  };
+}
+
+function crashingServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
+  const trouble = troubleOf(facts, pod.name);
+  const finding = (cause: string, remedy: readonly RemedyPart[]): Finding => ({
+    state: "crashing",
+    cause: `${pod.name} ${cause}`,
+    evidence: evidenceOf(trouble),
+    remedy,
+  });
+  const next = nextStartOf(facts);
+  if (next.opensStore === false)
+    return {
+      ...finding(`crashes, because ${next.why}`, revertChange(facts, config)),
+      warning:
+        "The data is intact. Another restart does not help. Do not initialise the server, and do not delete its claim.",
+    };
+  if (isOutdated(facts, pod) && mayReplace(facts, pod))
+    return finding("crashes, and it still runs an older template than its StatefulSet has", replace(pod));
+  if (trouble?.log?.sealIsOutOfReach === true)
+    return finding("crashes, because it cannot get the key of its auto-unseal", [
+      "The data is not affected, and no unseal key helps. Restore the server's access to that key. Kubernetes then starts it by itself.",
+    ]);
+  if (trouble?.exit?.outOfMemory === true)
+    return finding("is killed, because it needs more memory than its limit", [
+      "Raise server.resources.limits.memory in the Helm values, apply them, and check the status again.",
+    ]);
+  return finding(trouble?.exit === undefined ? "crashes" : `crashes with exit code ${trouble.exit.code}`, [
+    "Do not initialise the server, and do not delete its claim. The log of its last start shows the cause:",
+    showLog(pod.name, pod.waitingFor === undefined ? "current" : "previous"),
+    "If a change of the Helm values caused this, revert that change, and check the status again.",
+  ]);
+}
+
+function emptyServer(facts: StatusFacts, config: MigrationConfig, pod: PodView, seal: SealStatus): Finding {
+  const storage = clean(seal.storageType);
+  const next = nextStartOf(facts);
+  const finding = (remedy: readonly RemedyPart[], evidence: readonly string[]): Finding => ({
+    state: "empty",
+    cause:
+      next.opensStore === false && next.isUpdate
+        ? `${pod.name} has started empty, because ${next.why}`
+        : `${pod.name} has started empty, on storage "${storage}" that is not initialised`,
+    warning: "The data is intact. DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.",
+    evidence,
+    remedy,
+  });
+  if (storage === "raft" && valueOr(facts.pods, []).length > 1 && next.opensStore !== false)
+    return finding(
+      [
+        "A Raft node without data joins the other nodes by itself. Its log says why it has not:",
+        showLog(pod.name, "current"),
+      ],
+      evidenceOf(troubleOf(facts, pod.name)),
+    );
+  const whyEmpty =
+    "A server starts empty when the type, path or volume of its storage has changed. It deletes nothing, so the data is still where it was.";
+  const rendered = valueOr(facts.renderedStorage, undefined);
+  const isReverted = isOutdated(facts, pod) || rendered !== seal.storageType;
+  if (isReverted && mayReplace(facts, pod)) return finding(replace(pod), [whyEmpty]);
+  const afterRevert = mayReplace(facts, pod)
+    ? ["If you have reverted the change already, replace the pod:", kubectl(["delete", "pod", pod.name])]
+    : [];
+  return finding([...revertChange(facts, config), ...afterRevert], [whyEmpty]);
+}
+
+function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView, seal: SealStatus): Finding {
+  const next = nextStartOf(facts);
+  const finding = (
+    cause: string,
+    remedy: readonly RemedyPart[],
+    evidence: readonly string[] = [],
+  ): Finding => ({
+    state: "sealed",
+    cause: `${pod.name} ${cause}`,
+    evidence,
+    remedy: [...(next.opensStore === false ? [`Do not restart it: ${next.why}.`] : []), ...remedy],
+  });
+  // Without BAO_RAFT_NODE_ID the server takes a random id, under which it is no member of its own cluster.
+  const lacksNodeId =
+    seal.storageType === "raft" &&
+    valueOr(facts.statefulSet, undefined)?.setsNodeId === true &&
+    !pod.setsNodeId;
+  const hasOtherStorage = valueOr(facts.renderedStorage, undefined) !== seal.storageType;
+  if (((lacksNodeId && isOutdated(facts, pod)) || hasOtherStorage) && mayReplace(facts, pod))
+    return finding("is sealed, and was started with older values than the release has", replace(pod));
+  const seen = evidenceOf(troubleOf(facts, pod.name));
+  if (seal.migrating === true)
+    return finding("is sealed, and waits for a seal migration", [
+      "Its seal stanza differs from the seal of its store. Finish that seal migration as OpenBao's documentation describes, or revert the stanza.",
+    ]);
+  const method = unsealMethodIn(facts, config);
+  if (method === "itself")
+    return finding(
+      `is sealed, although it has auto-unseal (${clean(seal.type)})`,
+      [
+        "It unseals itself as soon as it can use its key. Its log says what prevents that:",
+        showLog(pod.name, "current"),
+      ],
+      seen,
+    );
+  const servers = serversToUnseal(facts, config);
+  // While another node leads, the other followers are left to the step that brings them up.
+  const hasLeader = Object.values(facts.servers).some((one) => one.known && one.value.health === 200);
+  const due = hasLeader ? servers.filter((one) => one.pod === pod.name) : servers;
+  return finding("is sealed", unsealByHand(due, config, method === "people"));
+}
+
+export function isOutdated({ statefulSet }: StatusFacts, { revision }: PodView): boolean {
+  const wanted = valueOr(statefulSet, undefined)?.updateRevision ?? "";
+  return wanted !== "" && revision !== wanted;
+}
+
+/** True if the next pod is known to open the store, and the store cannot end with this pod. */
+export function mayReplace(facts: StatusFacts, { name, claims }: PodView): boolean {
+  return nextStartOf(facts).opensStore === true && claims.includes(`data-${name}`);
+}
+
+export function replace({ name }: PodView): RemedyPart[] {
+  return [
+    "The StatefulSet and the server config fit the data now. Replace the pod, and check the status again to see whether it has to be unsealed:",
+    kubectl(["delete", "pod", name]),
+  ];
+}
+
+function troubleOf({ troubles }: StatusFacts, pod: string): PodTrouble | undefined {
+  return valueOr(troubles, undefined)?.[pod];
+}
+
+function evidenceOf(trouble: PodTrouble | undefined): string[] {
+  if (trouble === undefined) return [];
+  return [
+    ...trouble.warnings.map((warning) => `Event of ${warning}`),
+    ...trouble.failedContainers.map(
+      ({ name, exitCode }) => `Container ${name} exited with code ${exitCode}.`,
+    ),
+    ...(trouble.log?.lines ?? []).map((line) => `Log: ${line}`),
+  ];
+}

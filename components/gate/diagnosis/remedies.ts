@@ -1,0 +1,66 @@
+// The remedies that several states of the diagnosis share.
+import { isEntryOf } from "../../cluster/journal";
+import { amount } from "../../cluster/text";
+import { kubectl, type Command } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import { wayBackOf } from "../../config/wayBack";
+import { rollbackState, wayUnderWay } from "../../run/rollbackState";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+
+export function showLog(pod: string, run: "current" | "previous"): Command {
+  return kubectl(["logs", pod, "--tail=50", ...(run === "previous" ? ["--previous"] : [])]);
+}
+
+export function unsealCommand(pod: string, { tls }: MigrationConfig): Command {
+  // The command runs inside the pod, on loopback, for which few certificates are issued.
+  const trust = tls === undefined ? [] : ["-tls-skip-verify"];
+  return kubectl(["exec", "-it", pod, "--", "bao", "operator", "unseal", ...trust]);
+}
+
+export interface SealedServer {
+  readonly pod: string;
+  readonly given: number;
+  readonly needed: number;
+}
+
+/** The sealed servers that take key shares, and that can be unsealed now without losing a write. */
+export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): SealedServer[] {
+  const journal = valueOr(facts.journal, []);
+  const begun = rollbackState(journal).underWay ? wayUnderWay(journal) : undefined;
+  // A rollback that discards writes would lose what clients wrote to Raft from now on.
+  const raftIsAbandoned = (wayBackOf(config) ?? begun) === "discard-writes";
+  // What clients wrote to the file storage after the stop would not be on Raft.
+  const filesAreAbandoned =
+    journal.some(isEntryOf("stop", "act")) && !journal.some(isEntryOf("rollback-values", "done"));
+  return Object.entries(facts.servers).flatMap(([pod, answer]) => {
+    if (!answer.known) return [];
+    const { initialized, sealed, threshold, progress, recoverySeal, migrating, storageType } =
+      answer.value.seal;
+    const takesShares = initialized && sealed && threshold > 0 && recoverySeal !== true && migrating !== true;
+    const isAbandoned =
+      storageType === "raft" ? raftIsAbandoned : storageType === "file" && filesAreAbandoned;
+    return takesShares && !isAbandoned ? { pod, given: progress, needed: threshold } : [];
+  });
+}
+
+/** Such as "2 more key shares are needed". */
+export function sharesNeeded({ given, needed }: SealedServer): string {
+  const left = needed - given;
+  return `${amount(left, given > 0 ? "more key share" : "key share")} ${left === 1 ? "is" : "are"} needed`;
+}
+
+/** @param hasKeyHolders false if the key Secret has the unseal key */
+export function unsealByHand(
+  servers: readonly SealedServer[],
+  config: MigrationConfig,
+  hasKeyHolders: boolean,
+): RemedyPart[] {
+  const [first] = servers;
+  if (first === undefined) return [];
+  const who = hasKeyHolders
+    ? "Each key holder types:"
+    : `The stack's config says that Secret ${config.keySecret.name} has the key. This command asks for one share:`;
+  return [`${sharesNeeded(first)}. ${who}`, ...servers.map(({ pod }) => unsealCommand(pod, config))];
+}

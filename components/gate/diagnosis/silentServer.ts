@@ -1,0 +1,141 @@
+// A server that runs and gives no usable answer. None of these findings says that it is down, and no remedy touches it.
+import { clean } from "../../cluster/text";
+import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import type { Silence } from "../../openbao/silence";
+import { shortList } from "../checks/check";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { moreTime } from "../unreadRemedy";
+import type { Finding } from "./finding";
+import { showLog } from "./remedies";
+
+/**
+ * @param why the message of the failed request
+ * @param seen events and log lines of the pod, which matter only where the cause is not known
+ */
+export function silentServer(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  { pod, silence, why, seen }: { pod: string; silence: Silence; why: string; seen: readonly string[] },
+): Finding {
+  const finding = (
+    cause: string,
+    remedy: readonly RemedyPart[],
+    evidence: readonly string[] = [],
+  ): Finding => ({
+    state: "unknown",
+    cause,
+    evidence,
+    remedy,
+  });
+  const { caSecret = "", caKey = "", serverName = `${pod}.${config.release}-internal` } = config.tls ?? {};
+  switch (withListener(silence, facts, config)) {
+    case "listener-has-tls":
+      return finding(`${pod} listens with TLS, but the stack's config has no tls settings`, nameCa(facts));
+    case "listener-has-no-tls":
+      return finding(`${pod} listens without TLS, but the stack's config has tls settings`, [
+        "Remove the settings:",
+        removeConfig("tls"),
+      ]);
+    case "ca-unreadable":
+      return finding(`no CA certificate can be read from key ${caKey} of Secret ${caSecret}`, nameCa(facts), [
+        why,
+      ]);
+    case "certificate-untrusted":
+      return finding(
+        `the certificate of ${pod} is not signed by the CA in key ${caKey} of Secret ${caSecret}`,
+        [
+          "If the certificate was renewed, the server may still show the old one: it reads its files only at a start or on SIGHUP.",
+          ...nameCa(facts),
+        ],
+      );
+    case "certificate-expired":
+      return finding(`the certificate of ${pod} has expired, or is not valid yet`, [
+        "Check this machine's clock, and renew the certificate. Once the pod has the new file, this makes the server load it without a restart:",
+        kubectl(["exec", pod, "--", "sh", "-c", "kill -HUP $(pidof bao)"]),
+      ]);
+    case "certificate-name": {
+      const names = silence.kind === "certificate-name" ? silence.dnsNames : [];
+      const chosen = serverNameAmong(names, config);
+      return finding(
+        `the certificate of ${pod} does not contain the name ${serverName}`,
+        chosen === undefined
+          ? [`Issue the certificate again with the DNS name *.${config.release}-internal.`]
+          : [
+              "The server itself needs no change. Let this program and the new nodes check a name that the certificate has:",
+              setConfig({ "tls.serverName": chosen }),
+            ],
+        [`The configured CA has signed it, and its DNS names are: ${shortList(names) || "none"}.`],
+      );
+    }
+    case "client-certificate-required":
+      return finding(`${pod} accepts only clients that show a certificate, and this program has none`, [
+        "Switch tls_require_and_verify_client_cert off in the listener of the server config until the migration has landed.",
+      ]);
+    case "port-forward-forbidden":
+      return finding(`your Kubernetes user may not open a port-forward to ${pod}`, [
+        `Ask for the verbs get and create on pods/portforward. ${docsPath("security.md#rights-in-kubernetes")} has the whole Role.`,
+      ]);
+    case "timeout":
+      return finding(`${pod} gave ${why}`, waitLonger(pod, config), [readiness(facts, pod), ...seen]);
+    case "no-connection":
+    case "unexpected-reply":
+      return finding(
+        `${pod} runs, but does not answer through a port-forward`,
+        [
+          "The server may still be starting, or its listener may not include 127.0.0.1:8200, which a port-forward needs. Its log shows both:",
+          showLog(pod, "current"),
+        ],
+        [`The request failed: ${why}`, readiness(facts, pod), ...seen],
+      );
+  }
+}
+
+/** A listener of the other kind may just close the connection. The server config then tells the cause. */
+function withListener({ kind }: Silence, facts: StatusFacts, { tls }: MigrationConfig): Silence["kind"] {
+  const hasTls = valueOr(facts.nextPod, undefined)?.hasTls;
+  if (kind !== "no-connection" || hasTls === undefined || hasTls === (tls !== undefined)) return kind;
+  return hasTls ? "listener-has-tls" : "listener-has-no-tls";
+}
+
+function readiness(facts: StatusFacts, pod: string): string {
+  const isReady = valueOr(facts.pods, []).some(({ name, ready }) => name === pod && ready);
+  return isReady
+    ? "Kubernetes reported the pod as ready when this check began."
+    : "The server's process is running, but Kubernetes reports the pod as not ready.";
+}
+
+function waitLonger(pod: string, config: MigrationConfig): RemedyPart[] {
+  return [
+    "The server may be short of CPU or waiting for its disk. This is no reason to restart it. Read its log:",
+    showLog(pod, "current"),
+    ...moreTime(config),
+  ];
+}
+
+/** The Secret with the listener's certificate usually has the CA, too. */
+function nameCa({ statefulSet, nextPod }: StatusFacts): RemedyPart[] {
+  const certFile = valueOr(nextPod, undefined)?.certFile ?? "";
+  const mounts = valueOr(statefulSet, undefined)?.mounts ?? [];
+  const secret = mounts.find(({ kind, path }) => kind === "secret" && certFile.startsWith(`${path}/`))?.name;
+  const ask =
+    "Config keys tls.caSecret and tls.caKey have to name the Secret, and its key, with the CA that signed the server's certificate.";
+  return secret === undefined
+    ? [ask]
+    : [
+        `${ask} The certificate itself is in Secret ${clean(secret)}. If that has the CA as ca.crt:`,
+        setConfig({ "tls.caSecret": secret, "tls.caKey": "ca.crt" }),
+      ];
+}
+
+/** A name to check the certificate by. The names of the release's Services are the most likely to survive a renewal. */
+export function serverNameAmong(
+  dnsNames: readonly string[],
+  { release }: Pick<MigrationConfig, "release">,
+): string | undefined {
+  const names = dnsNames.map((name) => name.replace(/^\*/, `${release}-0`));
+  const isOfService = (name: string): boolean => name.split(".")[0] === release;
+  return names.find(isOfService) ?? names.find((name) => name !== "localhost") ?? names[0];
+}

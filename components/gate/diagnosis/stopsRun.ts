@@ -1,0 +1,51 @@
+import { isEntryOf } from "../../cluster/journal";
+import { rollbackState } from "../../run/rollbackState";
+import type { Row } from "../checks/check";
+import { cutoverIsUnderWay, hasMoved, replicasAreUnderWay, sealIsChanging, server0 } from "../progress";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import type { Diagnosis } from "./diagnosis";
+
+/** Why a run may go forward although the server is not healthy; undefined if it needs a healthy server. */
+export function whyHealthIsNotNeeded(state: ClusterState, diagnosis: Diagnosis): string | undefined {
+  if (cutoverIsUnderWay(state) && !isOnlyPaused(state)) return "the cutover is under way";
+  if (state.path.fromSnapshotFile && !hasMoved(state)) return "a snapshot file takes the place of the source";
+  if (sealIsChanging(state)) return "step seal-migration unseals the servers";
+  if (diagnosis.state === "stopped") return "this program has stopped the server";
+  const hasLanded = rollbackState(valueOr(state.journal, [])).landedAt !== undefined;
+  const isFirstUnsealed = server0(state)?.seal.sealed === false && diagnosis.served !== true;
+  return !hasLanded && isFirstUnsealed && replicasAreUnderWay(state)
+    ? "the steps unseal the other nodes"
+    : undefined;
+}
+
+/** True if the journal shows that the cutover has paused the release, and has not touched the server yet. */
+function isOnlyPaused({ journal }: ClusterState): boolean {
+  const entries = valueOr(journal, []);
+  return entries.some(isEntryOf("pause")) && !entries.some(isEntryOf(["ask-raft-values", "stop"]));
+}
+
+/** The checks whose verdict is the diagnosis. They give it an id in the report for machines. */
+export const SERVER_CHECKS: readonly string[] = ["source-unsealed", "old-values-again"];
+
+/** While one of these fails, the diagnosis is about the wrong server, or about one that another run or a rollback is changing. */
+const BEFORE_DIAGNOSIS: readonly string[] = [
+  "api-reachable",
+  "namespace-exists",
+  "stateful-set-exists",
+  "stack-target",
+  "no-other-run",
+  "rollback-finished",
+];
+
+/** True if the state of the server is the reason why the run stops. It is the only finding then. */
+export function isOnlyFinding({ state, remedy }: Diagnosis, rows: readonly Row[]): boolean {
+  const blocking = rows.filter(({ outcome }) => outcome === "FAIL" || outcome === "UNKNOWN");
+  const judged = blocking
+    .filter(({ judgement }) => judgement.unread === undefined)
+    .map(({ check }) => check.id);
+  if (judged.some((id) => BEFORE_DIAGNOSIS.includes(id))) return false;
+  if (judged.some((id) => SERVER_CHECKS.includes(id))) return true;
+  // A rollback does not ask for a healthy server, but some of its checks need the server's answers.
+  return state === "unknown" && remedy.length > 0 && blocking.length > 0 && judged.length === 0;
+}

@@ -1,0 +1,40 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { OpenBaoUnreachable, type OpenBao } from "../../openbao/openBaoClient";
+import { mayPass, silenceOf } from "../../openbao/silence";
+
+/** The pause between two attempts. */
+export const RETRY_PAUSE_MS = 250;
+
+/** A stalled port-forward never answers, so no single attempt gets the whole time limit. */
+const ATTEMPTS_IN_LIMIT = 3;
+
+export interface Patience {
+  /** How long a request may take in all, in milliseconds. */
+  readonly timeoutMs: number;
+  /** How long a connection that is refused or cut is tried again, in milliseconds. */
+  readonly retryMs: number;
+}
+
+/** A client that repeats each request until the server answers or the time is over. Use it only for reads. */
+export function patientOpenBao(bao: OpenBao, { timeoutMs, retryMs }: Patience): OpenBao {
+  return {
+    where: bao.where,
+    close: () => bao.close(),
+    async request(method, path, call) {
+      const started = performance.now();
+      const elapsed = (): number => performance.now() - started;
+      for (;;) {
+        const attemptMs = Math.ceil(Math.min(timeoutMs / ATTEMPTS_IN_LIMIT, timeoutMs - elapsed()));
+        try {
+          return await bao.request(method, path, { ...call, timeoutMs: attemptMs });
+        } catch (error) {
+          const silence = silenceOf(error);
+          const limit = silence.kind === "timeout" ? timeoutMs : Math.min(retryMs, timeoutMs);
+          const isOver = elapsed() + 2 * RETRY_PAUSE_MS >= limit;
+          if (!(error instanceof OpenBaoUnreachable) || !mayPass(silence) || isOver) throw error;
+        }
+        await delay(RETRY_PAUSE_MS);
+      }
+    },
+  };
+}

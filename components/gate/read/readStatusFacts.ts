@@ -1,0 +1,88 @@
+// The part of the cluster's state that the diagnosis and the status need. `init` and `status` read only this.
+import { currentEntries, readJournal } from "../../cluster/journal";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { leasePath } from "../../cluster/lease";
+import { podsPath, statefulSetsPath } from "../../cluster/paths";
+import { podView, statefulSetView } from "../../cluster/readWorkload";
+import type { MigrationConfig } from "../../config/configSchema";
+import { dataPath } from "../../config/dataPath";
+import { renderedStorage } from "../../release/external/liveRelease";
+import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState";
+import { located } from "./liveAccess";
+import { valueOr, viewed } from "./observed";
+import { readActiveEndpoints } from "./readCluster";
+import { leaseView } from "./readLease";
+import { readEach } from "./readServers";
+import { readSymptoms } from "./readSymptoms";
+
+export type StatusFacts = Pick<
+  ClusterState,
+  | "takenAt"
+  | "path"
+  | "statefulSet"
+  | "pods"
+  | "servers"
+  | "journal"
+  | "lease"
+  | "renderedStorage"
+  | "nextPod"
+  | "troubles"
+  | "elections"
+  | "revisions"
+  | "activeEndpoints"
+>;
+
+/** Somebody waits for these commands, and nothing depends on them, so they give up sooner than the gate. */
+const SHARE_OF_READ_TIMEOUT = 1 / 3;
+
+/**
+ * Needs no token, and writes nothing. Of the Secrets it reads only a CA's, and Helm's records if a change has to be reverted.
+ * @param hasEnded tells whether the run that holds the Lease is known to have ended
+ * @returns the facts, and the config with the names that the cluster has for the release
+ */
+export async function readStatusFacts(
+  asked: MigrationConfig,
+  live: ClusterAccess,
+  hasEnded: (holder: string) => boolean,
+): Promise<{ readonly facts: StatusFacts; readonly config: MigrationConfig }> {
+  const takenAt = (live.now ?? new Date()).toISOString();
+  const groupTimeoutMs = Math.ceil(asked.readTimeoutSeconds * 1000 * SHARE_OF_READ_TIMEOUT);
+  const limited = { groupTimeoutMs, ...live };
+  // An API server that is out of reach is waited for once, and not by each read.
+  const api = await readerWith(asked, limited).read("the API server", (kube) => kube.get("/version"));
+  const access: ClusterAccess = api.known ? limited : { why: api.why, openBao: live.openBao };
+  const config = await located(asked, access);
+  const { namespace, release } = config;
+  const reader = readerWith(config, access);
+  const find = (what: string, path: string) => reader.read(what, (kube) => kube.find<KubeObject>(path));
+  const set = find("the StatefulSet", `${statefulSetsPath(namespace)}/${release}`);
+  const configMap = find("the ConfigMap", `/api/v1/namespaces/${namespace}/configmaps/${release}-config`);
+  const pods = reader.read("the pods", async (kube) =>
+    (await kube.list<KubeObject>(podsPath(namespace)))
+      .flatMap((pod) => podView(pod, release) ?? [])
+      .sort((a, b) => a.ordinal - b.ordinal),
+  );
+  const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), access.openBao));
+  const { nextPod, troubles, elections, revisions } = readSymptoms(reader, { set, configMap, pods, servers });
+  const journal = reader.read("the journal", async (kube) =>
+    currentEntries(await readJournal(kube, namespace)),
+  );
+  const lease = find("the Lease", leasePath(namespace));
+  const activeEndpoints = readActiveEndpoints(reader);
+  const facts = {
+    takenAt,
+    path: dataPath(config),
+    statefulSet: await viewed(set, "the StatefulSet", (object) => object && statefulSetView(object)),
+    pods: await pods,
+    servers: await servers,
+    journal: await journal,
+    lease: await viewed(lease, "the Lease", (object) => object && leaseView(object, hasEnded)),
+    renderedStorage: await viewed(configMap, "the ConfigMap", (object) => object && renderedStorage(object)),
+    nextPod: await nextPod,
+    troubles: await troubles,
+    elections: await elections,
+    revisions: await revisions,
+    activeEndpoints: await activeEndpoints,
+  };
+  return { facts, config };
+}

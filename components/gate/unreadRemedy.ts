@@ -1,0 +1,41 @@
+import { docsPath, setConfig } from "../config/commands";
+import { MAX_READ_TIMEOUT_SECONDS, type MigrationConfig } from "../config/configSchema";
+import type { RemedyPart } from "../config/remedy";
+import type { Check } from "./checks/check";
+import type { ReadFailure } from "./read/observed";
+import { waive } from "./waivers";
+
+/**
+ * What to do about a read that failed.
+ * @param stopped the checks that needed it, and that stop this run without it
+ */
+export function unreadRemedy(
+  failure: ReadFailure,
+  stopped: readonly Check[],
+  config: MigrationConfig,
+  now: string,
+): RemedyPart[] {
+  if (failure === "timeout") return moreTime(config);
+  const ask =
+    failure === "forbidden"
+      ? [`Ask for that permission. ${docsPath("security.md#rights-in-kubernetes")} has the Roles.`]
+      : [];
+  if (stopped.length === 0 || stopped.some(({ waivable }) => !waivable)) return ask;
+  return [
+    ...ask,
+    "If this cannot be made readable, verify it yourself, and waive what could not run:",
+    waive(
+      stopped.map(({ id }) => id),
+      "verified by hand, because the program cannot read it",
+      config,
+      now,
+    ),
+  ];
+}
+
+export function moreTime({ readTimeoutSeconds }: MigrationConfig): RemedyPart[] {
+  const longer = Math.min(MAX_READ_TIMEOUT_SECONDS, 4 * readTimeoutSeconds);
+  return longer > readTimeoutSeconds
+    ? ["If the answer is only slow, allow more time:", setConfig({ readTimeoutSeconds: String(longer) })]
+    : [];
+}

@@ -1,0 +1,5 @@
+/** True for OpenBao 2.7 and later, which have removed file storage. False if the text names no version. */
+export function lacksFileStorage(version = ""): boolean {
+  const [major = 0, minor = 0] = (/^v?(\d+)(?:\.(\d+))?/.exec(version) ?? []).slice(1).map(Number);
+  return major > 2 || (major === 2 && minor >= 7);
+}

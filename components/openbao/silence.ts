@@ -1,0 +1,79 @@
+// Why a request to an OpenBao server got no usable answer, read from the error and its causes.
+import { KubeError } from "../cluster/kubeClient";
+import { textAt } from "../cluster/fields";
+import { NoAnswer } from "./openBaoClient";
+import { UnexpectedReply } from "./openBaoStatus";
+import { NoCaCertificate } from "./podTrust";
+
+export type Silence =
+  | {
+      readonly kind:
+        | "timeout"
+        | "no-connection"
+        | "port-forward-forbidden"
+        | "unexpected-reply"
+        | "listener-has-tls"
+        | "listener-has-no-tls"
+        | "client-certificate-required"
+        | "ca-unreadable"
+        | "certificate-untrusted"
+        | "certificate-expired";
+    }
+  /** The CA vouches for the certificate, but it does not contain the name that was checked. */
+  | { readonly kind: "certificate-name"; readonly dnsNames: readonly string[] };
+
+/** Node's and OpenSSL's error codes. */
+const BY_CODE: Readonly<Record<string, Exclude<Silence["kind"], "certificate-name">>> = {
+  CERT_HAS_EXPIRED: "certificate-expired",
+  CERT_NOT_YET_VALID: "certificate-expired",
+  CERT_SIGNATURE_FAILURE: "certificate-untrusted",
+  DEPTH_ZERO_SELF_SIGNED_CERT: "certificate-untrusted",
+  SELF_SIGNED_CERT_IN_CHAIN: "certificate-untrusted",
+  UNABLE_TO_GET_ISSUER_CERT: "certificate-untrusted",
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: "certificate-untrusted",
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: "certificate-untrusted",
+  ERR_SSL_PACKET_LENGTH_TOO_LONG: "listener-has-no-tls",
+  ERR_SSL_WRONG_VERSION_NUMBER: "listener-has-no-tls",
+  ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: "client-certificate-required",
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: "client-certificate-required",
+};
+
+const MAX_NAMES = 100;
+
+export function silenceOf(error: unknown): Silence {
+  for (let cause = error; cause !== undefined && cause !== null; cause = (cause as Error).cause) {
+    const silence = ownSilence(cause);
+    if (silence !== undefined) return silence;
+  }
+  return { kind: "no-connection" };
+}
+
+/** True if the same request may succeed a moment later. */
+export function mayPass({ kind }: Silence): boolean {
+  return kind === "timeout" || kind === "no-connection";
+}
+
+function ownSilence(error: unknown): Silence | undefined {
+  if (error instanceof NoAnswer) return { kind: "timeout" };
+  // Go answers plain HTTP on a TLS port with status 400.
+  if (error instanceof UnexpectedReply)
+    return { kind: error.status === 400 ? "listener-has-tls" : "unexpected-reply" };
+  // The only object that a connection reads from the API server is the Secret with the CA.
+  if (error instanceof NoCaCertificate || (error instanceof KubeError && [403, 404].includes(error.status)))
+    return { kind: "ca-unreadable" };
+  const { code = "", message = "", cert } = error as { code?: string; message?: string; cert?: unknown };
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return { kind: "certificate-name", dnsNames: dnsNames(textAt(cert, "subjectaltname") ?? "") };
+  // The WebSocket library reports the refusal of a port-forward only in its message.
+  if (message.endsWith("server response: 403")) return { kind: "port-forward-forbidden" };
+  const kind = Object.hasOwn(BY_CODE, code) ? BY_CODE[code] : undefined;
+  return kind && { kind };
+}
+
+/** Node puts a name with unusual characters in quotes. Such a name is left out. */
+function dnsNames(subjectAltName: string): string[] {
+  return subjectAltName
+    .split(", ")
+    .flatMap((entry) => /^DNS:((?:\*\.)?[-a-z0-9.]{1,253})$/i.exec(entry)?.[1]?.toLowerCase() ?? [])
+    .slice(0, MAX_NAMES);
+}

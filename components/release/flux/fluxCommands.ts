@@ -1,0 +1,17 @@
+// What a user of Flux can type to inspect a release. These are kubectl commands, because the flux CLI may be missing.
+import { kubectl, type Command } from "../../config/commands";
+import type { Remedy } from "../../config/remedy";
+import { helmReleaseOf, type ReleaseName } from "../helmRelease";
+
+export function describeRelease(of: ReleaseName): Command {
+  const { namespace, name } = helmReleaseOf(of);
+  return kubectl(["describe", "helmrelease", name], { namespace });
+}
+
+export function whatFluxWaitsFor(of: ReleaseName): Remedy {
+  return [
+    "Find out what Flux is waiting for, and fix it. These commands show the HelmRelease, its dependencies and its chart:",
+    describeRelease(of),
+    kubectl(["get", "helmreleases,helmcharts.source.toolkit.fluxcd.io"], "all-namespaces"),
+  ];
+}

@@ -1,0 +1,37 @@
+// Tells the user that OpenBao is down while a run keeps it stopped or sealed.
+// After Ctrl-C, Pulumi's command plugin kills the step without a signal that it could handle, and Pulumi prints what the
+// step had logged until then. So the notice is logged when the outage begins, and withdrawn when it ends.
+import { isEntryOf } from "../cluster/journal";
+import { own } from "../config/commands";
+import type { StepContext } from "./step";
+
+export const OUTAGE_BEGINS = "OpenBao is DOWN until this run has started and unsealed it again.";
+export const OUTAGE_ENDS = "OpenBao is available again.";
+
+const STOPS = ["stop", "rollback-stop"] as const;
+const UNSEALS = ["unseal-0", "rollback-unseal"] as const;
+/** The steps that act between a stop and the unseal that follows it. */
+const DURING_OUTAGE: readonly string[] = [
+  ...["carry", "final-snapshot", "set-aside", "flip", "roll", "restore", "init"],
+  ...["rollback-swap", "rollback-init", "rollback-values"],
+  ...UNSEALS,
+];
+
+export function announceOutage(ctx: StepContext): void {
+  ctx.log(OUTAGE_BEGINS, [
+    "If you interrupt the run, OpenBao stays down. This command then says how to bring it back:",
+    own("status"),
+  ]);
+}
+
+/** Repeats the notice in a step that has a process of its own, because Pulumi shows only that process's output. */
+export async function repeatOutageNotice(ctx: StepContext): Promise<void> {
+  if (ctx.input.withNext === true || !DURING_OUTAGE.includes(ctx.input.step)) return;
+  const last = (await ctx.journal.entries()).findLast(isEntryOf([...STOPS, ...UNSEALS], "done", "found"));
+  if (STOPS.some((step) => step === last?.step)) announceOutage(ctx);
+}
+
+/** Withdraws the notice if the step that has just succeeded is one that ends an outage. */
+export function withdrawOutageNotice(ctx: StepContext): void {
+  if (UNSEALS.some((step) => step === ctx.input.step)) ctx.log(OUTAGE_ENDS);
+}

@@ -1,0 +1,51 @@
+import { KubeError } from "../cluster/kubeClient";
+import { podsPath } from "../cluster/paths";
+import { serverContainer } from "../cluster/serverContainer";
+import { partsOf, remedyOf, withRemedy } from "../config/remedy";
+import { Refused, type ServerAccess, type StepContext } from "../run/step";
+import { ELECTION_LOG_SECONDS, multiplierOf, repeatedElections, type ElectionFacts } from "./elections";
+import { serverConfig } from "./renderedConfig";
+import { serverPods } from "./serverPods";
+
+/** The codes of the refusals that a missing or changing leader leads to. */
+const LEADER_HAZARDS = ["F70", "I28", "I33", "I35"];
+
+/**
+ * Adds repeated elections to the error of a failed step, if the servers' logs show them. They make any request or wait
+ * fail, so the step's own error rarely names them.
+ */
+export async function explainElections(ctx: StepContext, error: unknown): Promise<unknown> {
+  if (!(error instanceof Error) || !mayBeCausedByElections(error)) return error;
+  // The step's own error must not be lost because the cluster cannot be read either.
+  const found = await readElectionFacts(ctx).then(repeatedElections, () => undefined);
+  if (found === undefined) return error;
+  const remedy = [...partsOf(found.remedy), ...remedyOf(error)];
+  const explain = (message: string) => `${found.cause}. The step ended with: ${message}`;
+  if (error instanceof Refused) return new Refused(explain(error.why), error.hazard, remedy);
+  // The error keeps its class, which decides the exit code.
+  error.message = explain(error.message);
+  return withRemedy(error, remedy);
+}
+
+function mayBeCausedByElections(error: Error): boolean {
+  if (error instanceof Refused) return LEADER_HAZARDS.includes(error.hazard);
+  return !(error instanceof KubeError) || error.reason === "Timeout";
+}
+
+export async function readElectionFacts(ctx: ServerAccess): Promise<ElectionFacts> {
+  const pods = await serverPods(ctx);
+  const logs = await Promise.all(
+    pods.map(({ metadata, spec }) => {
+      const container = serverContainer(spec?.containers)?.name ?? "";
+      const query = { container, sinceSeconds: String(ELECTION_LOG_SECONDS), tailLines: "5000" };
+      return ctx.kube.text(`${podsPath(ctx.input.namespace)}/${metadata?.name}/log`, query).catch(() => "");
+    }),
+  );
+  return {
+    logs,
+    cpuLimit: serverContainer(pods[0]?.spec?.containers)?.resources?.limits?.["cpu"],
+    multiplier: await serverConfig(ctx)
+      .then(multiplierOf)
+      .catch(() => undefined),
+  };
+}

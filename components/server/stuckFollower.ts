@@ -1,0 +1,79 @@
+// How a step reports a follower that hangs because it was restarted too early. stuckFollowerLog.ts explains that state.
+import type { V1Pod } from "@kubernetes/client-node";
+import { KubeError } from "../cluster/kubeClient";
+import type { KubeObject } from "../cluster/kubeObject";
+import { podsPath } from "../cluster/paths";
+import { serverContainer } from "../cluster/serverContainer";
+import { bao, kubectl } from "../config/commands";
+import type { Remedy } from "../config/remedy";
+import { peerOf, raftPeers, sealStatusIfUp } from "../openbao/openBaoStatus";
+import { Refused, type StepContext } from "../run/step";
+import { currentLeader } from "./serverState";
+import { logShowsStuckFollower } from "./stuckFollowerLog";
+
+const LOG_BYTES = 1024 * 1024;
+
+export class StuckFollower extends Refused {
+  constructor(
+    readonly pod: string,
+    remedy: Remedy,
+  ) {
+    super(
+      `${pod} was restarted before it had received all data from the leader. Its copy lacks Raft's TLS keyring, so OpenBao hangs whenever it is unsealed. The unseal key is not the cause, and another restart does not help`,
+      "F42",
+      remedy,
+    );
+  }
+}
+
+/** For a pod whose server does not answer. @throws StuckFollower if its log shows this state */
+export async function assertNotStuck(ctx: StepContext, pod: string): Promise<void> {
+  if (logShowsStuckFollower(await serverLog(ctx, pod))) throw new StuckFollower(pod, await remedy(ctx, pod));
+}
+
+/** Runs a wait for the server in `pod`. @throws StuckFollower in place of a timeout that this state has caused */
+export async function explainingStuck<T>(ctx: StepContext, pod: string, wait: () => Promise<T>): Promise<T> {
+  try {
+    return await wait();
+  } catch (error) {
+    const isTimeout = error instanceof KubeError && error.reason === "Timeout";
+    if (isTimeout && (await sealStatusIfUp(ctx.bao(pod)).catch(() => null)) === undefined)
+      await assertNotStuck(ctx, pod);
+    throw error;
+  }
+}
+
+/** The log of the running container, or of the last one if a probe or a hook has ended it. Empty if there is none. */
+async function serverLog({ kube, input }: StepContext, name: string): Promise<string> {
+  const path = `${podsPath(input.namespace)}/${name}`;
+  try {
+    const pod = await kube.find<V1Pod & KubeObject>(path);
+    const container = serverContainer(pod?.spec?.containers)?.name;
+    if (container === undefined) return "";
+    return await kube.text(`${path}/log`, { container, limitBytes: String(LOG_BYTES) });
+  } catch (error) {
+    if (error instanceof KubeError) return "";
+    throw error;
+  }
+}
+
+/** The node needs an empty volume. That is safe only while another node leads, and the first volume has the file storage. */
+async function remedy(ctx: StepContext, pod: string): Promise<Remedy> {
+  const leader = await currentLeader(ctx);
+  if (leader === undefined)
+    return "Do not delete any volume while there is no leader. Start and unseal the other nodes first.";
+  if (pod === `${ctx.input.release}-0`)
+    return `Do not delete the volume of ${pod}, which may contain the old storage. Stop the pod, and move vault.db and the folder raft on its volume into another folder. It then joins again.`;
+  const nodeId = peerOf(await raftPeers(ctx.bao(leader), await ctx.token()), pod)?.nodeId ?? pod;
+  return [
+    ...(nodeId === pod
+      ? []
+      : [
+          `${pod} will get a new node id, so remove the old one from the Raft cluster:`,
+          bao("operator", "raft", "remove-peer", nodeId),
+        ]),
+    `${leader} is the leader and has all data, and the volume of ${pod} has only a part of it. Give ${pod} an empty volume, so that it joins again:`,
+    kubectl(["delete", "pvc", `data-${pod}`, "--wait=false"]),
+    kubectl(["delete", "pod", pod]),
+  ];
+}

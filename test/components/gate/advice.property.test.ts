@@ -1,0 +1,179 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { parseConfig } from "../../../components/config/readConfig";
+import { partsOf, type RemedyPart } from "../../../components/config/remedy";
+import { runGate } from "../../../components/gate/gate";
+import { blocks, formatReport } from "../../../components/gate/report";
+import { placeOf, statusOf } from "../../../components/gate/status";
+import { statusLines } from "../../../components/gate/statusText";
+import {
+  foreignWords,
+  lostWrites,
+  restarts,
+  unsafeRestarts,
+  unusableParts,
+} from "../../support/adviceOracle";
+import { FakeHelm } from "../../support/fakes/fakeHelm";
+import {
+  hazardOf,
+  hazardScenarios,
+  scenarios,
+  worldOf,
+  type Scenario,
+  type World,
+} from "../../support/fixtures/generatedWorld";
+import { previewError } from "../../support/previewError";
+import { propertyRuns } from "../../support/propertyRuns";
+
+const RUNS = 400;
+const TARGET = { stack: "prod", context: "eu" };
+
+const UNTOUCHED: Scenario = {
+  ...{ delivery: "flux", seal: "secret", replicas: 3, stage: "network", forward: 0, back: 0 },
+  ...{ diedInStep: false, asksForRollback: false, mode: undefined, pending: undefined, server: undefined },
+  ...{ unreadable: undefined, configFault: undefined, hazard: undefined },
+};
+
+/** States in which advice was wrong once. They are tried in every run, however short. */
+const KNOWN: readonly Scenario[] = [
+  { ...UNTOUCHED, hazard: hazardOf("server-config") },
+  { ...UNTOUCHED, delivery: "external", stage: "replicas", forward: 44, pending: "postgresql" },
+  { ...UNTOUCHED, pending: "other values", server: "empty" },
+  { ...UNTOUCHED, delivery: "helm", hazard: hazardOf("update-on-delete") },
+  { ...UNTOUCHED, stage: "replicas", forward: 70, mode: "keep-writes", back: 40 },
+  { ...UNTOUCHED, stage: "replicas", forward: 70, mode: "discard-writes", back: 25 },
+];
+
+/** What a preview and the status command show in one generated world. */
+interface Case {
+  readonly scenario: Scenario;
+  readonly world: World;
+  readonly screen: string;
+  /** Each printed remedy and piece of advice, by where it is printed. */
+  readonly advice: readonly (readonly [source: string, parts: readonly RemedyPart[]])[];
+  readonly isBlocked: boolean;
+  /** The checks that would block, and that the gate lets pass because they guard a later stage. */
+  readonly postponed: string;
+}
+
+async function caseOf(scenario: Scenario): Promise<Case> {
+  const world = worldOf(scenario);
+  const { config, snapshot, report } = await runGate(parseConfig(world.config), world.fixture.access);
+  const status = statusOf(snapshot, config, TARGET);
+  const preview = formatReport({ ...report, status, place: placeOf(config, TARGET) });
+  const isShown = (id: string, isUnread: boolean): boolean =>
+    isUnread || new RegExp(`^- ${id}[: ]`, "m").test(preview);
+  const rows = report.rows.filter(({ check, judgement }) =>
+    isShown(check.id, judgement.unread !== undefined),
+  );
+  const ofStatus = Object.entries({ next: status.next, waitsFor: status.waitsFor, wayBack: status.wayBack });
+  const advice = [
+    ...rows.map(({ check, remedy }) => [check.id, partsOf(remedy)] as const),
+    ...report.config.map(({ key, fix }) => [key, partsOf(fix)] as const),
+    ...ofStatus.flatMap(([name, one]) =>
+      one ? [[`status ${name}`, [one.text, ...one.commands]] as const] : [],
+    ),
+    [`diagnosis ${status.diagnosis.state}`, status.diagnosis.remedy] as const,
+  ];
+  return {
+    scenario,
+    world,
+    screen: [preview, ...statusLines(status)].join("\n"),
+    advice,
+    isBlocked: blocks(report),
+    postponed: report.rows
+      .flatMap(({ check, outcome }) => (outcome === "LATER" && check.severity === "block" ? check.id : []))
+      .join(),
+  };
+}
+
+describe("the advice in generated clusters", () => {
+  const cases: Case[] = [];
+  let helm: FakeHelm;
+
+  before(async function () {
+    this.timeout(900_000);
+    helm = new FakeHelm();
+    helm.runs(`if [ "$1" = version ]; then echo v3.19.5; else cat > /dev/null; echo '{"manifest":""}'; fi`);
+    const { seed, numRuns } = propertyRuns(RUNS);
+    const planted = hazardScenarios(UNTOUCHED).map((scenario, n): Scenario => ({
+      ...scenario,
+      delivery: n % 2 === 0 ? "helm" : "external",
+    }));
+    const some = (all: readonly Scenario[]): Scenario[] => all.slice(0, numRuns);
+    for (const scenario of [...KNOWN, ...some(planted), ...fc.sample(scenarios, { seed, numRuns })])
+      cases.push(await caseOf(scenario));
+  });
+  after(() => helm.remove());
+
+  /** Lists each kind of violation once, with the first scenario that has it. */
+  function assertNone(violations: readonly (readonly [string, Scenario])[]): void {
+    const first = new Map([...violations].reverse());
+    const lines = [...first].map(([violation, scenario]) => `${violation}\n  in ${JSON.stringify(scenario)}`);
+    assert.equal(lines.length, 0, lines.join("\n"));
+  }
+
+  function holds(oracle: (parts: readonly RemedyPart[], world: World) => string[]): void {
+    assertNone(
+      cases.flatMap(({ scenario, world, advice }) =>
+        advice.flatMap(([source, parts]) =>
+          oracle(parts, world).map((one) => [`${source} ${one}`, scenario] as const),
+        ),
+      ),
+    );
+  }
+
+  it("restarts no pod whose next start would not open the store", () => holds(unsafeRestarts));
+
+  it("discards no write where a lossless path exists", () => holds(lostWrites));
+
+  it("has only whole commands of tools that this user has", () => holds(unusableParts));
+
+  it("names no object of another delivery, and no placeholder", () =>
+    assertNone(
+      cases.flatMap(({ scenario, world, screen }) =>
+        foreignWords(screen, world).map((one) => [one, scenario] as const),
+      ),
+    ));
+
+  it("says that nothing stops a stage only if the program's preview ends without an error", async () => {
+    const errors: [string, Scenario][] = [];
+    // A preview is slow, so one case stands for all with the same goal and the same postponed checks.
+    const kindOf = ({ world: { config }, postponed }: Case): string =>
+      `${String(config["rollback"] || config["stage"])} ${postponed}`;
+    const passed = cases.filter(({ isBlocked }) => !isBlocked);
+    const firsts = passed.filter(
+      (one, at) => passed.findIndex((other) => kindOf(other) === kindOf(one)) === at,
+    );
+    for (const { scenario, world } of firsts.slice(0, propertyRuns(RUNS).numRuns / 4)) {
+      const error = await previewError(world.config, world.fixture.access);
+      if (error !== undefined) errors.push([error, scenario]);
+    }
+    assertNone(errors);
+  }).timeout(900_000);
+
+  const KINDS: Readonly<Record<string, (one: Case) => boolean>> = {
+    "a pod that must not restart": ({ world }) => world.startFaults.length > 0,
+    "advice to restart a pod": ({ advice }) => advice.some(([, parts]) => restarts(parts)),
+    "an interrupted rollback with writes to keep, and a config that goes forward": ({ world }) =>
+      world.isRollingBack && world.canKeepWrites && world.config["rollback"] === false,
+    "a preview that nothing stops, after the cutover": ({ isBlocked, world }) =>
+      !isBlocked && world.canKeepWrites,
+    "a preview that nothing stops, beside a planted hazard": ({ isBlocked, world }) =>
+      !isBlocked && world.hazard !== undefined,
+    ...Object.fromEntries(
+      ["available", "unknown", "sealed", "crashing", "empty", "stopped", "breaks-on-restart"].map((state) => [
+        `the diagnosis ${state}`,
+        ({ advice }: Case) => advice.some(([source]) => source === `diagnosis ${state}`),
+      ]),
+    ),
+  };
+  it("was tried on each kind of state that these properties are about", function () {
+    if (propertyRuns(RUNS).numRuns < RUNS) this.skip();
+    const counts = Object.entries(KINDS).map(([kind, isOne]) => [kind, cases.filter(isOne).length] as const);
+    assert.deepEqual(
+      counts.filter(([, count]) => count < 3),
+      [],
+    );
+  });
+});

@@ -1,0 +1,410 @@
+import assert from "node:assert/strict";
+import { discover } from "../../../../components/cli/init/discover";
+import { readStatus } from "../../../../components/cli/statusCommand";
+import { commandLine } from "../../../../components/config/commands";
+import { commandsOf } from "../../../../components/config/remedy";
+import { diagnosePod } from "../../../../components/gate/diagnosis/podDiagnosis";
+import { NoAnswer } from "../../../../components/openbao/openBaoClient";
+import { FENCE_TEXT } from "../../../../components/jobs/stepJobs";
+import { evaluate } from "../../../../components/gate/evaluate";
+import { findingLines, problemCount } from "../../../../components/gate/findingLines";
+import { readClusterState } from "../../../../components/gate/read/clusterState";
+import { blocks, formatReport } from "../../../../components/gate/report";
+import { unsealMethodIn } from "../../../../components/gate/seal";
+import {
+  configOf,
+  helmFixture,
+  LEASE,
+  NOW,
+  NS,
+  raftFixture,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import { landed, sealed, UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../support/fixtures/movedStates";
+import { crashing, empty, outdated, rendered, silent } from "../../../support/fixtures/sickServers";
+
+const PLACE = { stack: "prod", namespace: "openbao", installed: false };
+const HELM = { delivery: "helm" };
+const STATUS = "npm run status -- prod";
+const REVERT = ["helm -n openbao history openbao", "helm -n openbao rollback openbao", STATUS];
+const DELETE = "kubectl -n openbao delete pod openbao-0";
+const LOG = "kubectl -n openbao logs openbao-0 --tail=50";
+const unseal = (n: number) => `kubectl -n openbao exec -it openbao-${n} -- bao operator unseal`;
+const source = (chart = {}) => rendered(helmFixture(), chart);
+const STATIC_SEAL = 'seal "static" {\n  current_key_id = "a"\n}\n';
+const wrongName = (subjectaltname: string) =>
+  Object.assign(new Error("no match"), { code: "ERR_TLS_CERT_ALTNAME_INVALID", cert: { subjectaltname } });
+
+interface Case {
+  readonly title: string;
+  readonly plant: () => GateFixture;
+  readonly config?: Record<string, unknown>;
+  readonly state: string;
+  readonly served: boolean | null;
+  readonly says: RegExp;
+  /** Every command of the remedy. */
+  readonly commands: readonly string[];
+}
+
+const CASES: readonly Case[] = [
+  {
+    title: "a frozen server with auto-unseal",
+    plant: () => silent(source({ more: STATIC_SEAL })),
+    state: "unknown",
+    served: null,
+    says: /openbao-0 gave no answer within 1 s/,
+    commands: [LOG, "pulumi config set --stack prod --plaintext openbao-migration:readTimeoutSeconds 120"],
+  },
+  {
+    title: "a certificate with only the Service's names",
+    plant: () =>
+      silent(source(), wrongName("DNS:bao.example.org, DNS:openbao.openbao.svc, IP Address:127.0.0.1")),
+    config: { tls: { caSecret: "ca" } },
+    state: "unknown",
+    served: null,
+    says: /does not contain the name openbao-0.openbao-internal\n.*bao.example.org, openbao.openbao.svc/,
+    commands: [
+      "pulumi config set --stack prod --plaintext --path openbao-migration:tls.serverName openbao.openbao.svc",
+    ],
+  },
+  {
+    title: "a certificate without any DNS name",
+    plant: () => silent(source(), wrongName("IP Address:127.0.0.1")),
+    config: { tls: { caSecret: "ca" } },
+    state: "unknown",
+    served: null,
+    says: /Issue the certificate again/,
+    commands: [],
+  },
+  {
+    title: "a sealed server",
+    plant: () => sealed(source()),
+    state: "sealed",
+    served: false,
+    says: /openbao-0 is sealed\n.*3 key shares are needed/,
+    commands: [unseal(0)],
+  },
+  {
+    title: "a sealed server whose next pod would start empty",
+    plant: () => sealed(source({ storage: "raft" })),
+    state: "sealed",
+    served: false,
+    says: /Do not restart it: the server config now selects storage "raft"/,
+    commands: [unseal(0)],
+  },
+  {
+    title: "a sealed server with auto-unseal",
+    plant: () => sealed(source(), "openbao-0", { type: "transit", recovery_seal: true }),
+    state: "sealed",
+    served: false,
+    says: /although it has auto-unseal \(transit\)/,
+    commands: [LOG],
+  },
+  {
+    title: "a crash loop after an update to 2.7",
+    plant: () => crashing(source({ tag: "2.7.3" }), "unknown storage type file\n"),
+    state: "crashing",
+    served: false,
+    says: /OpenBao 2.7.3, which has no file storage any more\n +Log: unknown storage type file/,
+    commands: REVERT,
+  },
+  {
+    title: "a crash loop after that update was reverted",
+    plant: () => outdated(crashing(source(), "unknown storage type file\n")),
+    state: "crashing",
+    served: false,
+    says: /older template/,
+    commands: [DELETE],
+  },
+  {
+    title: "a crash loop of an outdated pod whose store is not on the data claim",
+    plant: () =>
+      outdated(crashing(source(), "boom\n")).patch(`${NS}/pods/openbao-0`, { spec: { volumes: [] } }),
+    state: "crashing",
+    served: false,
+    says: /crashes with exit code 1\n +Log: boom/,
+    commands: [`${LOG} --previous`],
+  },
+  {
+    title: "a server that cannot reach the key of its seal",
+    plant: () =>
+      crashing(source(), 'Error configuring seal "transit": refused, token s.abcdefghijklmnopqrstuvwx\n'),
+    state: "crashing",
+    served: false,
+    says: /cannot get the key of its auto-unseal(?![^]*abcdefgh)/,
+    commands: [],
+  },
+  {
+    title: "a server that runs out of memory",
+    plant: () => crashing(source(), "", "OOMKilled"),
+    state: "crashing",
+    served: false,
+    says: /more memory than its limit/,
+    commands: [],
+  },
+  ...["raft", "pebbledb"].flatMap((storage): Case[] => [
+    {
+      title: `pending values for storage ${storage}`,
+      plant: () => outdated(source({ storage })),
+      state: "breaks-on-restart",
+      served: true,
+      says: /DO NOT RESTART THE POD/,
+      commands: REVERT,
+    },
+    {
+      title: `an empty server on storage ${storage}`,
+      plant: () => empty(source({ storage }), storage),
+      state: "empty",
+      served: false,
+      says: /DO NOT INITIALISE THE SERVER[^]*still where it was/,
+      commands: REVERT,
+    },
+    {
+      title: `an empty server on storage ${storage}, after the values were reverted`,
+      plant: () => empty(source(), storage),
+      state: "empty",
+      served: false,
+      says: /fit the data now/,
+      commands: [DELETE],
+    },
+  ]),
+  {
+    title: "a pending update to 2.7",
+    plant: () => outdated(source({ tag: "2.7.3" })),
+    state: "breaks-on-restart",
+    served: true,
+    says: /OpenBao 2.7.3/,
+    commands: REVERT,
+  },
+  {
+    title: "a pod that cannot pull its image",
+    plant: () =>
+      source().patch(`${NS}/pods/openbao-0`, {
+        status: {
+          phase: "Pending",
+          containerStatuses: [{ name: "openbao", state: { waiting: { reason: "ImagePullBackOff" } } }],
+        },
+      }),
+    state: "not-running",
+    served: false,
+    says: /is Pending \(ImagePullBackOff\)/,
+    commands: ["kubectl -n openbao describe pod openbao-0"],
+  },
+  {
+    title: "a StatefulSet that somebody scaled to 0",
+    plant() {
+      const fixture = source().patch(STATEFUL_SET, { spec: { replicas: 0 } });
+      fixture.kube.drop(`${NS}/pods/openbao-0`);
+      return fixture;
+    },
+    state: "not-running",
+    served: false,
+    says: /scaled to 0/,
+    commands: ["kubectl -n openbao scale statefulset openbao --replicas=1"],
+  },
+  {
+    title: "a landed cluster with two sealed nodes",
+    plant: () => {
+      const fixture = sealed(sealed(landed(), "openbao-1"), "openbao-2");
+      Object.assign(fixture.servers["openbao-0"]!, { health: 429, isLeader: false });
+      return fixture;
+    },
+    config: { delivery: "flux", stage: "land" },
+    state: "no-leader",
+    served: false,
+    says: /only 1 of 3 nodes is unsealed/,
+    commands: [unseal(1), unseal(2)],
+  },
+  ...[
+    { storage: "file", state: "old-values", says: /Revert the change of HelmRelease/, commands: [STATUS] },
+    { storage: "raft", state: "not-running", says: /which the migration has fenced/, commands: [DELETE] },
+  ].map(({ storage, ...expected }): Case => ({
+    title: `a server that waits at the fence, while the values select storage ${storage}`,
+    plant() {
+      const fixture = silent(rendered(landed(), { storage }), new Error("connection refused"));
+      fixture.kube.drop(`${NS}/pods/openbao-1`).drop(`${NS}/pods/openbao-2`);
+      fixture.kube.answer("text", /\/log$/, () => `[WARN] storage migration check error: ${FENCE_TEXT}\n`);
+      return fixture;
+    },
+    config: { delivery: "flux", stage: "land" },
+    served: false,
+    ...expected,
+  })),
+  {
+    title: "a landed cluster with one election after another",
+    plant: () => {
+      const fixture = landed();
+      for (const server of Object.values(fixture.servers))
+        Object.assign(server, { health: 429, isLeader: false });
+      fixture.kube.answer("text", /\/log$/, () => "failed to contact quorum of nodes, stepping down\n");
+      return fixture;
+    },
+    config: { delivery: "flux", stage: "land" },
+    state: "no-leader",
+    served: false,
+    says: /the leader keeps changing.*\n.*more CPU/,
+    commands: [],
+  },
+  {
+    title: "a landed cluster whose first node was started with the old values, which were reverted since",
+    plant: () => sealed(rendered(landed(), { storage: "raft" }), "openbao-0", { storage_type: "file" }),
+    config: { delivery: "flux", stage: "land" },
+    state: "old-values",
+    served: false,
+    says: /Do not unseal or initialise openbao-0/,
+    commands: [DELETE],
+  },
+];
+
+/** The fakes answer at once, so a short time limit only shortens the retries. */
+const accessOf = (fixture: GateFixture) => ({ ...fixture.access, groupTimeoutMs: 500 });
+
+async function reportOf(fixture: GateFixture, values: Record<string, unknown>) {
+  const config = configOf({ stage: "network", ...HELM, ...values });
+  const state = await readClusterState(config, accessOf(fixture));
+  return { ...evaluate({ ok: true, config }, config, state).report, place: PLACE, state, settings: config };
+}
+
+describe("the diagnosis", () => {
+  for (const { title, plant, config = {}, state, served, says, commands } of CASES)
+    it(`is the only finding for ${title}, and status agrees`, async () => {
+      const fixture = plant();
+      const report = await reportOf(fixture, config);
+      const { diagnosis } = report;
+      assert.deepEqual([diagnosis.state, diagnosis.served], [state, served]);
+      const lines = findingLines(report);
+      assert.deepEqual([blocks(report), problemCount(report)], [true, 1]);
+      assert.match(lines.filter((line) => line.startsWith("- ")).join("\n"), /^- server: .*$/);
+      assert.match([diagnosis.warning, ...lines].join("\n"), says);
+      assert.deepEqual(
+        commandsOf(diagnosis.remedy).map((command) => commandLine(command, PLACE)),
+        commands,
+      );
+      const status = await readStatus(report.settings, accessOf(fixture), "prod");
+      assert.deepEqual(status.diagnosis, diagnosis);
+      const tooLong = (line: string) => line.length > 76 && !/^ +(?:kubectl|pulumi|helm|npm) /.test(line);
+      assert.deepEqual(formatReport(report).split("\n").filter(tooLong), []);
+    });
+
+  it("reads no log and no event of a healthy server", async () => {
+    const fixture = source();
+    const { diagnosis } = await readStatus(configOf(HELM), fixture.access, "prod");
+    assert.deepEqual([diagnosis.state, diagnosis.remedy], ["available", []]);
+    assert.deepEqual(
+      fixture.kube.reads.filter((path) => /\/(?:log|events)\b/.test(path)),
+      [],
+    );
+  });
+
+  it("names no Helm command to a user of Flux or of another tool", async () => {
+    for (const delivery of ["flux", "external"]) {
+      const { diagnosis } = await reportOf(rendered(standaloneFixture(), { storage: "raft" }), { delivery });
+      assert.deepEqual(commandsOf(diagnosis.remedy), [{ tool: "own", verb: "status", args: [] }]);
+      assert.equal(JSON.stringify(diagnosis.remedy).includes("HelmRelease"), delivery === "flux");
+    }
+  });
+
+  it("does not blame a pending change where another config file overrides the chart's storage block", async () => {
+    const fixture = source();
+    fixture.servers["openbao-0"]!.seal["storage_type"] = "postgresql";
+    assert.equal((await reportOf(fixture, {})).diagnosis.state, "breaks-on-restart");
+    const containers = [{ name: "openbao", args: ["bao server -config=/openbao/userconfig/storage.hcl"] }];
+    fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
+    assert.equal((await reportOf(fixture, {})).diagnosis.state, "available");
+  });
+
+  it("says that the active Service has no endpoint, although the server answers", async () => {
+    const fixture = raftFixture().patch(
+      "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/openbao-active-x",
+      { endpoints: [] },
+    );
+    const { diagnosis } = await readStatus(configOf(), fixture.access, "prod");
+    assert.match(diagnosis.evidence.join(), /^Service openbao-active has no endpoint/);
+  });
+
+  it("names a follower that hangs after too early a restart, and lets stage replicas add it again", async () => {
+    const fixture = raftFixture();
+    fixture.servers["openbao-2"]!.failure = new NoAnswer("no answer");
+    for (const server of Object.values(fixture.servers)) server.peers = server.peers!.slice(0, 2);
+    fixture.patch(`${NS}/pods/openbao-2`, {
+      status: { containerStatuses: [{ name: "openbao", state: { running: {} } }] },
+    });
+    const rejected = "no TLS config found for ALPN: ALPN=[raft_storage_v1]\n";
+    fixture.kube.answer("text", `${NS}/pods/openbao-2/log`, () => rejected.repeat(5));
+    const report = await reportOf(fixture, { delivery: "flux", stage: "replicas" });
+    assert.equal(blocks(report), false);
+    assert.match(
+      diagnosePod(report.state, report.settings, "openbao-2")?.cause ?? "",
+      /^openbao-2 hangs, because/,
+    );
+  });
+
+  it("leaves a server that this program has stopped to the next run", async () => {
+    const fixture = withJournal(crashing(source(), "the guard ends each start\n"), UNTIL_STOP);
+    const { diagnosis, unhealthy } = await reportOf(fixture, { stage: "cutover" });
+    assert.deepEqual([diagnosis.state, diagnosis.remedy, unhealthy], ["stopped", [], undefined]);
+  });
+
+  it("does not warn of the values for Raft that the cutover has asked the user to apply", async () => {
+    const fixture = rendered(standaloneFixture(), { storage: "raft" });
+    withJournal(fixture, [...UNTIL_BACKUP, ["pause", "done"], ["ask-raft-values", "act"]]);
+    assert.equal((await reportOf(fixture, { delivery: "external" })).diagnosis.state, "available");
+  });
+
+  it("yields to another run, which may be restarting the server", async () => {
+    const fixture = sealed(source());
+    const spec = { holderIdentity: "ci@runner/7-1", renewTime: NOW.toISOString(), leaseDurationSeconds: 30 };
+    fixture.kube.put(LEASE, { spec });
+    const text = findingLines(await reportOf(fixture, {})).join("\n");
+    assert.match(text, /^- no-other-run: /m);
+    assert.doesNotMatch(text, /operator unseal/);
+  });
+
+  it("takes the unseal method of a silent server from its config", async () => {
+    const fixture = silent(source({ more: STATIC_SEAL }));
+    const { state, settings } = await reportOf(fixture, {});
+    assert.equal(unsealMethodIn(state, settings), "itself");
+  });
+
+  it("lets init choose a name that the certificate has", async () => {
+    const fixture = silent(source(), wrongName("DNS:*.openbao-internal.openbao.svc"));
+    const volumes = [{ name: "tls", secret: { secretName: "tls" } }];
+    const text =
+      'listener "tcp" {\n  tls_cert_file = "/tls/tls.crt"\n}\nstorage "file" {\n  path = "/d"\n}\n';
+    fixture
+      .patch(STATEFUL_SET, { spec: { template: { spec: { volumes } } } })
+      .patch(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": text } })
+      .kube.put(`${NS}/secrets/tls`, { data: { "ca.crt": "" } });
+    const found = await discover(
+      fixture.kube,
+      "eu",
+      { namespace: "openbao", release: "openbao" },
+      (config, read) => {
+        if (config.tls?.serverName !== undefined) delete fixture.servers["openbao-0"]!.failure;
+        return read(fixture.access);
+      },
+    );
+    assert.deepEqual(
+      [found.tls?.serverName, found.diagnosis.state],
+      ["openbao-0.openbao-internal.openbao.svc", "available"],
+    );
+  });
+});
+
+describe("a check that could not read its facts", () => {
+  it("prints neither its hazard nor its remedy, and is counted under the cause", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("get", "/api/v1/nodes", 403);
+    const report = await reportOf(fixture, { stage: "replicas", delivery: "flux" });
+    const text = findingLines(report).join("\n");
+    const unread = report.rows.filter(({ outcome }) => outcome === "UNKNOWN");
+    assert.ok(unread.length > 0);
+    assert.match(
+      text,
+      /^- not read: .*403.*\n +\d+ checks? could not run: .*nodes-for-replicas.*\n +To fix it: Ask for that permission/m,
+    );
+    for (const { check } of unread) assert.ok(!text.includes(check.hazard.loss), check.id);
+  });
+});

@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import { mkdirSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import {
+  ASIDE,
+  CARRY,
+  DISCARD_WRITES,
+  entry,
+  FAILING_BAO,
+  FakeVolume,
+  FENCE_FILE,
+  GUARD,
+  KEEP,
+  KEEP_WRITES,
+  STORING_BAO,
+  BACKUP,
+  type Entries,
+} from "../../support/fakeVolume";
+
+const ONE = "logical/m1/_one";
+
+/** What a power failure can do to entries that were never synced. */
+const DAMAGE: Readonly<Record<string, (volume: FakeVolume) => void>> = {
+  empty: (volume) => volume.put(ONE, ""),
+  "cut short": (volume) => volume.put(ONE, '{"Val'),
+  outdated: (volume) => volume.put(ONE, entry("older")),
+  missing: (volume) => volume.removeEntry(ONE),
+  "back after its deletion": (volume) => volume.put("sys/token/id/_revoked", entry("token")),
+};
+
+describe("a file storage that differs from the manifest of the carry (F18)", () => {
+  let volume: FakeVolume;
+  let carried: Entries;
+  beforeEach(() => {
+    volume = new FakeVolume();
+    carried = volume.fileEntries();
+    volume.complete(GUARD, CARRY);
+  });
+
+  describe("while the fence is intact", () => {
+    for (const [kind, damage] of Object.entries(DAMAGE))
+      it(`keeps the verified Raft store, and is repaired from it: an entry that is ${kind}`, () => {
+        damage(volume);
+        const { code, result, output } = volume.job(CARRY);
+        assert.deepEqual([code, result["entries"], result["restoredEntries"]], [0, 5, 1], output);
+        assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [carried, carried]);
+        assert.doesNotMatch(output, /logical|revoked/);
+        for (const rollback of [DISCARD_WRITES, KEEP_WRITES]) {
+          volume.complete(CARRY);
+          damage(volume);
+          assert.equal(volume.complete(rollback)["restoredEntries"], 1);
+          assert.deepEqual(volume.fileEntries(), carried);
+        }
+      });
+
+    it("loses no file by the repair", () => {
+      const differing = { [ONE]: entry("other"), "logical/m1/_new": entry("new") };
+      volume.write(differing);
+      volume.complete(CARRY);
+      assert.deepEqual(volume.fileEntries(`${KEEP}/damaged`), differing);
+    });
+
+    it("does not stop the migration if it cannot be repaired, but stops each rollback", () => {
+      volume.put(ONE, "");
+      const forward = volume.job(CARRY, FAILING_BAO);
+      assert.deepEqual([forward.code, forward.result["damagedEntries"]], [0, 1], forward.output);
+      for (const rollback of [DISCARD_WRITES, KEEP_WRITES])
+        assert.equal(volume.job(rollback, FAILING_BAO).code, 37);
+      assert.deepEqual([volume.raftEntries(), volume.has(FENCE_FILE)], [carried, true]);
+    });
+
+    it("is not taken for writes to both stores once Raft has served", () => {
+      volume.serveFromRaft({});
+      volume.put(ONE, "");
+      assert.equal(volume.job(CARRY).code, 26);
+    });
+
+    it("is never repaired with a newer write: only the rollback that keeps the writes goes on", () => {
+      volume.serveFromRaft({ [ONE]: entry("newer") });
+      volume.put(ONE, "");
+      assert.equal(volume.job(DISCARD_WRITES).code, 37);
+      volume.putRollbackTables();
+      volume.complete(KEEP_WRITES);
+      assert.deepEqual(volume.fileEntries(), { ...carried, [ONE]: entry("newer") });
+    });
+
+    it("is repaired from the backup copy where Raft has a newer write", () => {
+      volume.complete(DISCARD_WRITES, BACKUP, CARRY);
+      volume.serveFromRaft({ [ONE]: entry("newer") });
+      volume.put(ONE, "");
+      volume.complete(DISCARD_WRITES);
+      assert.deepEqual(volume.fileEntries(), carried);
+    });
+
+    it("is left alone where the manifest itself is damaged", () => {
+      volume.put(`${KEEP}/carried.manifest`, "");
+      volume.complete(CARRY);
+      assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [carried, carried]);
+    });
+
+    it("is left alone where step set-aside has set the fence after the old server's last write", () => {
+      volume.removeEntry(FENCE_FILE);
+      volume.put(ONE, entry("newer"));
+      volume.complete({ script: "setOldRaftAside.sh", env: { MIGRATION: "this" } }, DISCARD_WRITES);
+      assert.equal(volume.read(ONE), entry("newer"));
+    });
+  });
+
+  describe("without the fence, which earlier releases did not set in the carry", () => {
+    beforeEach(() => volume.removeEntry(FENCE_FILE));
+
+    it("gets its empty entries back from Raft, and keeps the old server's new writes", () => {
+      volume.write({ [ONE]: "", "logical/m1/_late": entry("late") });
+      volume.complete(CARRY);
+      assert.deepEqual(volume.raftEntries(), { ...carried, "logical/m1/_late": entry("late") });
+    });
+
+    it("is repaired by a rollback that was killed after it had moved vault.db", () => {
+      volume.put(ONE, "");
+      mkdirSync(join(volume.data, ASIDE), { recursive: true });
+      renameSync(join(volume.data, "vault.db"), join(volume.data, ASIDE, "vault.db"));
+      volume.complete(KEEP_WRITES);
+      assert.deepEqual(volume.fileEntries(), carried);
+    });
+
+    for (const [why, code, content, bao] of [
+      ["migrate fails", 30, entry("late"), FAILING_BAO],
+      ["a new entry is empty", 21, "", STORING_BAO],
+    ] as const)
+      it(`keeps the verified Raft store if the next carry does not succeed: ${why}`, () => {
+        volume.put("logical/m1/_late", content);
+        assert.equal(volume.job(CARRY, bao).code, code);
+        assert.deepEqual([volume.raftEntries(), volume.has("raft/raft.db")], [carried, true]);
+      });
+  });
+});
+
+describe("a damaged entry with a backslash in its name, which GNU's sha256sum escapes (F18)", () => {
+  const NAME = "logical/m1/_CORP\\nina\\c";
+
+  for (const [toolset, tools] of [
+    ["GNU's tools", {}],
+    ["the default tools", undefined],
+  ] as const)
+    for (const isFenced of [true, false])
+      it(`is repaired with ${toolset}, ${isFenced ? "with" : "without"} the fence`, () => {
+        const volume = new FakeVolume();
+        volume.put(NAME, entry("user"));
+        const carried = volume.fileEntries();
+        assert.equal(volume.job(CARRY, STORING_BAO, tools).code, 0);
+        if (!isFenced) volume.removeEntry(FENCE_FILE);
+        volume.put(NAME, "");
+        const { code, result, output } = volume.job(KEEP_WRITES, STORING_BAO, tools);
+        assert.deepEqual([code, result["restoredEntries"]], [0, 1], output);
+        assert.deepEqual(volume.fileEntries(), carried);
+      });
+});
+
+describe("entries that a power failure emptied before any carry had read them (F20)", () => {
+  it("are counted by a rollback, which lets the old server start again", () => {
+    const volume = new FakeVolume();
+    volume.put(ONE, "");
+    assert.equal(volume.complete(GUARD, KEEP_WRITES)["emptyEntries"], 1);
+    assert.equal(volume.has("vault.db"), false);
+  });
+
+  it("do not replace their last good version in the backup copy", () => {
+    const volume = new FakeVolume();
+    const before = volume.fileEntries();
+    volume.complete(BACKUP);
+    volume.put(ONE, "");
+    assert.equal(volume.complete(BACKUP)["zeroByte"], 1);
+    assert.deepEqual(volume.fileEntries(`${KEEP}/backup`), before);
+  });
+});

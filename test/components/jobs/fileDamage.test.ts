@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { logDamage } from "../../../components/jobs/fileDamage";
+
+function logged(facts: Parameters<typeof logDamage>[1]): string {
+  const lines: string[] = [];
+  logDamage({ log: (line) => void lines.push(line) }, facts);
+  return lines.join("\n");
+}
+
+describe("what a step logs about a damaged file storage (F18)", () => {
+  it("is nothing if there was no damage", () => assert.equal(logged({ moved: 2 }), ""));
+
+  it("says what was restored, and that Raft has what was not", () =>
+    assert.match(
+      logged({ restoredEntries: 2, damagedEntries: 1 }),
+      /differed in 2 entries.*\n.*1 damaged entry.*Raft store is verified/,
+    ));
+
+  it("does not claim that Raft has entries which no copy has", () => {
+    const text = logged({ emptyEntries: 3, damagedEntries: 1 });
+    assert.match(text, /3 empty entries/);
+    assert.doesNotMatch(text, /Raft/);
+  });
+});

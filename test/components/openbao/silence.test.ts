@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import * as http from "node:http";
+import * as https from "node:https";
+import { connect } from "node:net";
+import { PassThrough } from "node:stream";
+import { secured, streamAgent, type PodTls } from "../../../components/cluster/podSocket";
+import { openBaoOver } from "../../../components/openbao/openBaoClient";
+import { sealStatus } from "../../../components/openbao/openBaoStatus";
+import { silenceOf } from "../../../components/openbao/silence";
+import { listen } from "../../support/cleanUp";
+import { TestCertificates } from "../../support/fixtures/testCertificates";
+
+/** Why a real listener on loopback gives no seal status. */
+async function silenceAt(server: http.Server, trust?: PodTls) {
+  const port = await listen(server);
+  const agent = streamAgent("the test's server", async () => {
+    const raw = connect(port, "127.0.0.1");
+    return trust === undefined ? raw : secured(raw, trust);
+  });
+  const bao = openBaoOver(agent, "openbao-0");
+  return sealStatus(bao)
+    .then(() => assert.fail("it answered"), silenceOf)
+    .finally(() => bao.close());
+}
+
+describe("why a server gave no answer", () => {
+  let ours: TestCertificates;
+  before(() => void (ours = new TestCertificates()));
+  const trust = () => ({ ca: ours.ca, servername: "openbao" });
+
+  it("has the DNS names of a certificate that lacks the expected one", async () => {
+    const pair = ours.signed("other", "DNS:Safe.example.org,DNS:*.safe,IP:127.0.0.1");
+    assert.deepEqual(await silenceAt(https.createServer(pair), trust()), {
+      kind: "certificate-name",
+      dnsNames: ["safe.example.org", "*.safe"],
+    });
+  });
+
+  it("offers no name of a certificate that another CA has signed", async () => {
+    const pair = new TestCertificates().signed("foreign", "DNS:other");
+    assert.deepEqual(await silenceAt(https.createServer(pair), trust()), { kind: "certificate-untrusted" });
+  });
+
+  it("tells an expired certificate", async () => {
+    const pair = ours.signed("expired", "DNS:openbao", -1);
+    assert.deepEqual(await silenceAt(https.createServer(pair), trust()), { kind: "certificate-expired" });
+  });
+
+  it("leaves no connection open to a server that froze before the TLS handshake", async () => {
+    const frozen = new PassThrough().pause();
+    frozen._write = (_chunk, _encoding, done) => done();
+    const bao = openBaoOver(
+      streamAgent("a frozen server", (closed) => secured(frozen, trust(), closed)),
+      "openbao-0",
+    );
+    const silence = await bao.request("GET", "/v1/sys/health", { timeoutMs: 50 }).catch(silenceOf);
+    assert.deepEqual([silence, frozen.destroyed], [{ kind: "timeout" }, false]);
+    bao.close();
+    assert.equal(frozen.destroyed, true);
+  });
+
+  it("tells a listener without TLS", async () => {
+    assert.deepEqual(await silenceAt(http.createServer(), trust()), { kind: "listener-has-no-tls" });
+  });
+
+  it("takes status 400 for Go's answer to plain HTTP on a TLS port", async () => {
+    const server = http.createServer((_request, response) => response.writeHead(400).end());
+    assert.deepEqual(await silenceAt(server), { kind: "listener-has-tls" });
+  });
+});

@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { OUTAGE_BEGINS, OUTAGE_ENDS } from "../../../components/run/outageNotice";
+import type { Step } from "../../../components/run/step";
+import { runWithNext } from "../../../components/steps/runStep";
+import { StepFixture } from "../../support/fixtures/stepContext";
+
+/** Runs a step that only logs, in a process of its own. @returns the first line of each message */
+async function run(fixture: StepFixture, id: string, state: "todo" | "done" = "todo"): Promise<string[]> {
+  const step: Step = {
+    id,
+    observe: () => Promise.resolve({ state, observed: {} }),
+    act: (ctx) => Promise.resolve(ctx.log("acting")),
+    verify: () => Promise.resolve({}),
+  };
+  fixture.said.length = 0;
+  await runWithNext(
+    step,
+    id,
+    () => fixture.with({ step: id }),
+    () => undefined,
+  );
+  return fixture.said.map((message) => message.split("\n")[0]!);
+}
+
+describe("the notice that OpenBao is down", () => {
+  for (const [stop, between, unseal] of [
+    ["stop", "roll", "unseal-0"],
+    ["rollback-stop", "rollback-values", "rollback-unseal"],
+  ] as const) {
+    it(`is logged before each step acts after ${stop}, with what to type, and is withdrawn by ${unseal}`, async () => {
+      const fixture = await new StepFixture(stop).done(stop);
+      assert.deepEqual(await run(fixture, between), [OUTAGE_BEGINS, "acting"]);
+      assert.match(fixture.said[0]!, /stays down.*\n {2}npm run status -- prod$/);
+      assert.deepEqual(await run(fixture, unseal), [OUTAGE_BEGINS, "acting", OUTAGE_ENDS]);
+      assert.deepEqual(await run(fixture, unseal, "done"), []);
+      assert.deepEqual(await run(fixture, between), ["acting"]);
+    });
+  }
+
+  it("is not logged by a rollback that has stopped no server", async () => {
+    assert.deepEqual(await run(new StepFixture("rollback-values"), "rollback-values"), ["acting"]);
+  });
+
+  it("is withdrawn if key holders have unsealed the server between two runs", async () => {
+    assert.deepEqual(await run(await new StepFixture("stop").done("stop"), "unseal-0", "done"), [
+      OUTAGE_ENDS,
+    ]);
+  });
+});

@@ -1,0 +1,72 @@
+import assert from "node:assert/strict";
+import { partsOf, remedyOf } from "../../../components/config/remedy";
+import { Refused, type Step } from "../../../components/run/step";
+import { until } from "../../../components/run/until";
+import { multiplierOf, repeatedElections } from "../../../components/server/elections";
+import { EXIT, exitCodeOf, runWithNext } from "../../../components/steps/runStep";
+import { PODS, StepFixture } from "../../support/fixtures/stepContext";
+import { rejection } from "../../support/refuses";
+
+const LOSS = [
+  "[WARN]  storage.raft: failed to contact quorum of nodes, stepping down",
+  "[WARN]  core: leadership lost, stopping active operation\n",
+].join("\n");
+const REQUESTED = "[WARN]  core: stepping down from active operation to standby\n";
+const sentences = (parts: readonly unknown[]) => parts.filter((part) => typeof part === "string").join(" ");
+
+describe("a leader that keeps changing (F48)", () => {
+  it("is not found in two losses, or in step-downs that were requested", () => {
+    const logs = [LOSS, LOSS + REQUESTED.repeat(5)];
+    assert.equal(repeatedElections({ logs, cpuLimit: "250m", multiplier: 1 }), undefined);
+  });
+
+  it("gets a remedy only for what can still be changed", () => {
+    const logs = [LOSS.repeat(2), LOSS];
+    const tight = repeatedElections({ logs, cpuLimit: "250m", multiplier: 1 })!;
+    assert.match(tight.cause, /3 times.*CPU limit of 250m.*performance_multiplier 1 .* 0\.5 s/);
+    assert.match(sentences(partsOf(tight.remedy)), /limits\.cpu.*performance_multiplier 5/);
+    const loose = repeatedElections({ logs, cpuLimit: undefined, multiplier: 5 })!;
+    assert.doesNotMatch(sentences(partsOf(loose.remedy)), /limits\.cpu|performance_multiplier/);
+  });
+
+  it("has OpenBao's own multiplier where the config sets none", () => {
+    const configs = [
+      'storage "raft" {\npath = "/d"\n}',
+      { storage: { raft: { performance_multiplier: 2 } } },
+    ];
+    assert.deepEqual(configs.map(multiplierOf), [5, 2]);
+  });
+
+  function failIn(fail: () => Promise<never>): Promise<Error> {
+    const fixture = new StepFixture("failover-drill").statefulSet(3);
+    fixture.serverConfig('storage "raft" {\npath = "/d"\nperformance_multiplier = "1"\n}');
+    fixture.pod("openbao-0");
+    const containers = [{ name: "openbao", resources: { limits: { cpu: "250m" } } }];
+    fixture.kube.patch(`${PODS}/openbao-0`, { spec: { containers } });
+    fixture.kube.answer("text", /\/log$/, () => LOSS.repeat(8));
+    const step: Step = { id: "failover-drill", observe: fail, act: fail, verify: fail };
+    return rejection(
+      runWithNext(
+        step,
+        step.id,
+        () => fixture.context,
+        () => undefined,
+      ),
+    );
+  }
+
+  it("is named first by a step that timed out, which keeps its exit code", async () => {
+    const error = await failIn(() =>
+      until<never>("votes", 0, () => Promise.resolve({ seen: "no server leads" })),
+    );
+    assert.match(error.message, /^the leader keeps changing.*8 times.*250m.*multiplier 1.*no server leads$/);
+    assert.match(sentences(remedyOf(error)), /server\.resources\.limits\.cpu/);
+    assert.equal(exitCodeOf(error), EXIT.timedOut);
+  });
+
+  it("is added to a refusal for a missing leader, and not to one for a difference in the content", async () => {
+    const refusal = (hazard: string) => failIn(() => Promise.reject(new Refused("why", hazard)));
+    assert.match((await refusal("F70")).message, /^the leader keeps changing.*why \[F70\]$/);
+    assert.equal((await refusal("F23")).message, "why [F23]");
+  });
+});

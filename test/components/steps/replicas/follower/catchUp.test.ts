@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { kubectl } from "../../../../../components/config/commands";
+import { commandsOf, remedyOf } from "../../../../../components/config/remedy";
+import { FollowerFixture } from "../../../../support/fixtures/followerFixture";
+import { rejection } from "../../../../support/refuses";
+
+const LEADER_INDEX = 60;
+
+function withLongLog(): FollowerFixture {
+  const raft = new FollowerFixture();
+  raft.leader.applied = LEADER_INDEX;
+  return raft;
+}
+
+/** The state that a run leaves which restarted openbao-1 too early and was then interrupted. */
+function withStuckFollower(): FollowerFixture {
+  const raft = withLongLog();
+  raft.leader.held!.add("openbao-1");
+  raft.fixture.kube.patch("/apis/apps/v1/namespaces/openbao/statefulsets/openbao", { spec: { replicas: 2 } });
+  raft.control();
+  raft.restart("openbao-1");
+  return raft;
+}
+
+describe("a follower that is unsealed before it has the leader's data (F42)", () => {
+  it("is not restarted until it has applied the leader's index", async () => {
+    const raft = withLongLog();
+    await raft.run("follower-1", Infinity, { podTimeoutSeconds: 8 });
+    assert.equal(raft.fixture.servers["openbao-1"]?.applied, LEADER_INDEX);
+    assert.match(raft.said.join("\n"), /is restarted once/);
+    assert.doesNotMatch(raft.said.join("\n"), /joins again/);
+  });
+
+  it("is added again with an empty store if an earlier run has restarted it", async () => {
+    const raft = withStuckFollower();
+    await raft.run("follower-1", Infinity, { podTimeoutSeconds: 8 });
+    assert.deepEqual(raft.members, ["openbao-0", "openbao-1 (no vote)"]);
+    assert.equal(raft.fixture.servers["openbao-1"]?.applied, LEADER_INDEX);
+    assert.match(raft.said.join("\n"), /restarted before it had received all data.*joins again/);
+  });
+
+  it("gets its true cause and a remedy that works where the user's tool sets the number of pods", async () => {
+    const raft = withStuckFollower();
+    await raft.fixture.done("resume");
+    const error = await rejection(raft.run("follower-1"));
+    assert.match(error.message, /openbao-1 was restarted before it had received all data/);
+    assert.doesNotMatch(error.message, /wrong key/);
+    assert.deepEqual(commandsOf(remedyOf(error)), [
+      kubectl(["delete", "pvc", "data-openbao-1", "--wait=false"]),
+      kubectl(["delete", "pod", "openbao-1"]),
+    ]);
+    raft.emptyVolume("openbao-1");
+    raft.restart("openbao-1");
+    await raft.run("follower-1", Infinity, { podTimeoutSeconds: 8 });
+  });
+});

@@ -1,0 +1,335 @@
+// Each script that changes a data volume runs on a disk image. After each of its renames, removals and syncs, the disk is
+// taken as a power failure would leave it. The next run and each rollback mode then run on each of these disks.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import {
+  ASIDE,
+  BACKUP,
+  CARRY,
+  DISCARD_WRITES,
+  entry,
+  FAILING_BAO,
+  FakeVolume,
+  FENCE_FILE,
+  GUARD,
+  KEEP,
+  KEEP_WRITES,
+  STORING_BAO,
+  type Entries,
+  type Job,
+} from "../support/fakeVolume";
+import { distinct, putState } from "../support/killedJob";
+import { describeOnLoopDisk, LoopDisk } from "../support/loopDisk";
+import { tempFolder } from "../support/tempFolder";
+
+/** What the old server acknowledged just before its stop: a new entry in a new folder, and an overwritten one. */
+const LAST_WRITES: Entries = { "logical/m1/new/_last": entry("last"), "logical/m1/_one": entry("changed") };
+const RAFT_WRITES: Entries = { "logical/m1/_on-raft": entry("raft") };
+const NAMESPACE_TABLE = "namespaces/n1/core/mounts/_m2";
+
+/** The trials' servers are not started. In their place, this splits or joins the mount tables. */
+const withTables = (table: string): Entries => ({
+  "serve.sh": `tell() { :; }; serve() { [ "$1" != 1 ] || echo '${table}:${entry("table")}' >> $WORK/raft/vault.db; }`,
+});
+const TRIAL: Job = { script: "trial.sh", files: withTables(NAMESPACE_TABLE) };
+const TRIAL_BACK: Job = {
+  script: "trialBack.sh",
+  env: { COPY_OF: "store" },
+  files: withTables("core/_mounts"),
+};
+const CARRY_WITH_TABLES: Job = { script: "carry.sh", env: { TABLES: "repaired" } };
+const SET_ASIDE: Job = { script: "setOldRaftAside.sh", env: { MIGRATION: "this" } };
+
+describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)", function () {
+  this.timeout(300_000);
+  let volume: FakeVolume;
+  let disk: LoopDisk;
+  /** The entries before LAST_WRITES, and with them. */
+  let first: Entries;
+  let all: Entries;
+
+  beforeEach(() => {
+    volume = new FakeVolume();
+    first = volume.fileEntries();
+    all = { ...first, ...LAST_WRITES };
+    disk = new LoopDisk(volume.data);
+  });
+  afterEach(() => disk.unmount());
+
+  /** @param unsynced writes of the old server that are only in the page cache @returns the distinct disks, in order */
+  function failuresDuring(job: Job, unsynced: Entries = {}): string[] {
+    disk.sync();
+    volume.write(unsynced);
+    const { code, output } = volume.job(job, STORING_BAO, { fakes: disk.recordingTools() });
+    assert.equal(code, 0, output);
+    const states = disk.cutPower();
+    assert.ok(states.length > 1, "no power failure was recorded");
+    return [...distinct(states.slice(0, -1)), states.at(-1)!];
+  }
+
+  /** Runs each check on its own copy of each disk. */
+  function onEach(states: readonly string[], checks: Readonly<Record<string, () => void>>): void {
+    for (const [at, state] of states.entries())
+      for (const [name, check] of Object.entries(checks)) {
+        putState(volume, state);
+        try {
+          check();
+        } catch (error) {
+          const where = `power failure ${at + 1} of ${states.length}, then ${name}`;
+          throw new Error(`${where}: ${(error as Error).message}`, { cause: error });
+        }
+      }
+  }
+
+  function assertRollback(job: Job, wanted: Entries): void {
+    volume.complete(job);
+    assert.deepEqual(volume.fileEntries(), wanted);
+    assert.deepEqual([volume.has("vault.db"), volume.has(FENCE_FILE)], [false, false]);
+  }
+
+  /** The rollback to one node runs no script on this volume: it relies on the Raft store, which other checks read. */
+  const rollbacks = (onFiles: Entries, withEveryWrite = onFiles) => ({
+    "a rollback that discards the writes": () => assertRollback(DISCARD_WRITES, onFiles),
+    "a rollback that keeps the writes": () => assertRollback(KEEP_WRITES, withEveryWrite),
+  });
+
+  function assertCarried(wanted: Entries, job = CARRY): void {
+    volume.complete(job);
+    assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [wanted, wanted]);
+    assert.ok(volume.has("raft/raft.db") && volume.read(FENCE_FILE) !== "");
+  }
+
+  function assertOneIs(copies: readonly Entries[], ...wanted: readonly Entries[]): void {
+    const isThere = copies.some((copy) => wanted.some((one) => isDeepStrictEqual(copy, one)));
+    assert.ok(isThere, `no complete copy is left: ${JSON.stringify(copies)}`);
+  }
+
+  const raftStores = (): Entries[] => ["", `${KEEP}/incoming`, ASIDE].map((one) => volume.raftEntries(one));
+
+  /** Splits the disks where the marker first appears. */
+  function splitAt(states: readonly string[], marker: string): [before: string[], after: string[]] {
+    const at = states.findIndex((state) => (putState(volume, state), volume.has(`${KEEP}/${marker}`)));
+    assert.ok(at >= 0, `no disk has the marker ${marker}`);
+    return [states.slice(0, at), states.slice(at)];
+  }
+
+  const afterTheCarry = () => ({
+    "the next carry": () => assertCarried(all),
+    "a carry that fails": () => {
+      volume.job(CARRY, FAILING_BAO);
+      assertOneIs([volume.fileEntries(), ...raftStores()], all);
+    },
+    ...rollbacks(all),
+    "a start on Raft, and a rollback that keeps the writes": () => {
+      if (Object.keys(volume.raftEntries()).length === 0) return;
+      volume.serveFromRaft(RAFT_WRITES);
+      volume.putRollbackTables();
+      assertRollback(KEEP_WRITES, { ...all, ...RAFT_WRITES });
+    },
+  });
+
+  function carriedAndServed(): void {
+    volume.complete(GUARD, CARRY);
+    volume.serveFromRaft(RAFT_WRITES);
+  }
+
+  it("carry.sh has the server's last writes on the disk before it puts a Raft store there", () => {
+    volume.complete(BACKUP, GUARD);
+    const [before, after] = splitAt(failuresDuring(CARRY, LAST_WRITES), "incoming/vault.db");
+    onEach(after, { nothing: () => assert.deepEqual(volume.fileEntries(), all), ...afterTheCarry() });
+    // Until the sync, the writes are in no other place than the page cache. Their loss must not pass unnoticed.
+    onEach(before, {
+      "the next carry": () =>
+        isDeepStrictEqual(volume.fileEntries(), all)
+          ? assertCarried(all)
+          : assert.equal(volume.job(CARRY).result["problem"], "damaged-entries"),
+    });
+  });
+
+  it("carry.sh syncs the entries before the stop, if it waits beside the server", () => {
+    volume.complete(BACKUP, GUARD);
+    disk.sync();
+    volume.write(LAST_WRITES);
+    const hastyClock = "echo >> $WORK/looks; echo $(($(wc -l < $WORK/looks) * 30))";
+    const waiting: Job = { ...CARRY, files: { server: "runs" } };
+    assert.equal(volume.job(waiting, STORING_BAO, { fakes: { date: hastyClock } }).code, 40);
+    onEach(disk.cutPower(), { "the next carry": () => assertCarried(all) });
+  });
+
+  it("carry.sh of release 9d4c711, which did not sync the entries, leaves disks on which today's scripts lose nothing", () => {
+    const released = tempFolder("released");
+    const input = execFileSync("git", ["archive", "9d4c711", "components/jobs"], { cwd: PROJECT_ROOT });
+    execFileSync("tar", ["-x", "-C", released], { input });
+    const scripts = join(released, "components/jobs");
+    volume.complete({ ...BACKUP, scripts }, { ...GUARD, scripts });
+    const [, verified] = splitAt(failuresDuring({ ...CARRY, scripts }, LAST_WRITES), "promoting");
+    onEach(verified, afterTheCarry());
+  });
+
+  it("carry.sh keeps an outdated Raft store until the new one is verified", () => {
+    volume.complete(GUARD, CARRY);
+    volume.removeEntry(FENCE_FILE);
+    volume.write(LAST_WRITES);
+    onEach(failuresDuring(CARRY), {
+      nothing: () => assertOneIs(raftStores(), first, all),
+      "a start on Raft": () => assert.ok(volume.has("vault.db"), "a server would create an empty store"),
+      "the next carry": () => assertCarried(all),
+      ...rollbacks(all),
+    });
+  });
+
+  it("carry.sh can be interrupted while it repairs the file storage", () => {
+    volume.complete(GUARD, CARRY);
+    volume.write({ "logical/m1/_one": entry("outdated"), "sys/policy/_default": "" });
+    onEach(failuresDuring(CARRY), { "the next carry": () => assertCarried(first), ...rollbacks(first) });
+  });
+
+  it("fileCopy.sh keeps the earlier copy until the new one is complete", () => {
+    volume.complete(BACKUP);
+    volume.write(LAST_WRITES);
+    const copies = (): Entries[] =>
+      ["backup", "backup.partial"].map((one) => volume.fileEntries(`${KEEP}/${one}`));
+    onEach(failuresDuring(BACKUP), {
+      "the next backup": () => {
+        assertOneIs(copies(), first, all);
+        if (volume.has(`${KEEP}/backup.manifest`))
+          assert.match(volume.read(`${KEEP}/backup.manifest`), /_keyring/);
+        volume.complete(BACKUP);
+        assert.deepEqual(copies(), [all, {}]);
+      },
+      "the carry": () => assertCarried(all),
+      ...rollbacks(all),
+    });
+  });
+
+  it("trial.sh leaves mount tables that are complete, or that the carry does not use", () => {
+    volume.put("namespaces/n1/core/_mounts", entry("joined"));
+    onEach(failuresDuring(TRIAL), {
+      "the carry": () => {
+        if (volume.job(CARRY_WITH_TABLES).code === 27) volume.complete(TRIAL);
+        assertCarried(first, CARRY_WITH_TABLES);
+        assert.ok(volume.read("vault.db").includes(`${NAMESPACE_TABLE}:${entry("table")}`));
+      },
+      ...rollbacks(first),
+    });
+  });
+
+  for (const [guard, file] of [
+    ["raft", "vault.db"],
+    ["file", FENCE_FILE],
+  ] as const)
+    it(`guard.sh never leaves an empty ${file}, which a server would ignore`, () => {
+      const states = failuresDuring({ ...GUARD, env: { GUARD: guard } });
+      onEach(states, {
+        "the carry": () => {
+          assert.ok(!volume.has(file) || volume.read(file) !== "");
+          assertCarried(first);
+        },
+        ...rollbacks(first),
+      });
+      onEach(states.slice(-1), { nothing: () => assert.ok(volume.has(file)) });
+    });
+
+  it("trialBack.sh leaves mount tables that are complete, or that the rollback does not use", () => {
+    carriedAndServed();
+    onEach(failuresDuring(TRIAL_BACK), {
+      "a rollback that discards the writes": () => assertRollback(DISCARD_WRITES, first),
+      "a rollback that keeps the writes": () => {
+        if (volume.job(KEEP_WRITES).code === 26) volume.complete(TRIAL_BACK);
+        assertRollback(KEEP_WRITES, { ...first, ...RAFT_WRITES });
+        assert.equal(volume.read("core/_mounts"), entry("table"));
+      },
+    });
+  });
+
+  it("rollbackAside.sh keeps every write, and each mode completes the exchange once it has begun", () => {
+    carriedAndServed();
+    volume.putRollbackTables();
+    const everyWrite = { ...first, ...RAFT_WRITES };
+    const [before, after] = splitAt(failuresDuring(KEEP_WRITES), "returning");
+    const nothing = (): void => {
+      assertOneIs(raftStores(), everyWrite);
+      const mayStart = volume.has("core/_keyring") && !volume.has(FENCE_FILE);
+      if (mayStart) assert.deepEqual(volume.fileEntries(), everyWrite);
+    };
+    onEach(before, { nothing, ...rollbacks(first, everyWrite) });
+    onEach(after, { nothing, ...rollbacks(everyWrite) });
+    onEach(after.slice(-1), { "the next migration": () => assertCarried(everyWrite) });
+  });
+
+  it("rollbackAside.sh keeps the Raft store when it discards the writes", () => {
+    carriedAndServed();
+    const states = failuresDuring(DISCARD_WRITES);
+    onEach(states, {
+      "the next run": () => {
+        assertRollback(DISCARD_WRITES, first);
+        assert.deepEqual(volume.raftEntries(ASIDE), { ...first, ...RAFT_WRITES });
+      },
+    });
+    onEach(states.slice(-1), { "the next migration": () => assertCarried(first) });
+  });
+
+  it("rollbackAside.sh keeps a follower's Raft store", () => {
+    volume.serveFromRaft(RAFT_WRITES);
+    volume.put("raft/raft.db", "log");
+    const follower: Job = { ...DISCARD_WRITES, files: { role: "follower" } };
+    onEach(failuresDuring(follower), {
+      "the next run": () => {
+        volume.complete(follower);
+        assert.deepEqual([volume.raftEntries(ASIDE), volume.has("raft")], [RAFT_WRITES, false]);
+      },
+    });
+  });
+
+  it("setOldRaftAside.sh keeps the old Raft store and the file storage", () => {
+    volume.serveFromRaft(RAFT_WRITES);
+    volume.put("raft/raft.db", "log");
+    onEach(failuresDuring(SET_ASIDE), {
+      "the next run": () => {
+        volume.complete(SET_ASIDE);
+        assert.deepEqual(
+          [volume.raftEntries(`${KEEP}/old-raft`), volume.has("vault.db")],
+          [RAFT_WRITES, false],
+        );
+        assert.equal(volume.read(`${KEEP}/fresh`), "this 2\n");
+      },
+      "a rollback": () => assertRollback(DISCARD_WRITES, first),
+    });
+  });
+
+  it("wipeFresh.sh keeps a store that may be somebody's", () => {
+    volume.complete(SET_ASIDE);
+    volume.serveFromRaft(RAFT_WRITES);
+    volume.put("raft/raft.db", "log");
+    const wipe: Job = { script: "wipeFresh.sh", env: { MIGRATION: "this", ASIDE: "t1" } };
+    onEach(failuresDuring(wipe), {
+      "the next run": () => {
+        volume.complete(wipe);
+        assert.deepEqual(
+          [volume.raftEntries(`${KEEP}/unknown-stores/t1`), volume.has("raft")],
+          [RAFT_WRITES, false],
+        );
+      },
+      "a rollback": () => assertRollback(DISCARD_WRITES, first),
+    });
+  });
+
+  it("cleanup.sh keeps the Raft store and the fence", () => {
+    volume.complete(BACKUP);
+    carriedAndServed();
+    const cleanup: Job = { script: "cleanup.sh" };
+    onEach(failuresDuring(cleanup), {
+      "the next run": () => {
+        assert.equal(volume.complete(cleanup)["kept"], 0);
+        assert.deepEqual([volume.fileEntries(), volume.has(`${KEEP}/backup`)], [{}, false]);
+        assert.deepEqual(
+          [volume.raftEntries(), volume.has(FENCE_FILE)],
+          [{ ...first, ...RAFT_WRITES }, true],
+        );
+      },
+    });
+  });
+});

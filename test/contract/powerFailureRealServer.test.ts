@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { readdirSync, rmSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { migrateConfigs } from "../../components/jobs/migrateConfigs";
+import { unseal } from "../../components/openbao/openBaoStatus";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
+import { baoSession } from "../../rehearsal/source/baoSession";
+import { ensureTools } from "../../rehearsal/tools/tools";
+import { BACKUP, CARRY, FakeVolume, GUARD, KEEP_WRITES, type Job } from "../support/fakeVolume";
+import { putState } from "../support/killedJob";
+import { describeOnLoopDisk, LoopDisk } from "../support/loopDisk";
+import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+
+const RAFT = PLAIN.replace('node_id = "NODE"', 'node_id = "NODE"\n  performance_multiplier = 1');
+const SECRETS = ["last1", "last2", "last3"];
+
+describeOnLoopDisk("a power failure just after the carry, with the real OpenBao (F18)", () => {
+  let volume: FakeVolume;
+  let server: RealBao;
+  let disk: LoopDisk | undefined;
+  let keys: Keys;
+  let afterFailure: string;
+
+  function run(job: Job): Record<string, unknown> {
+    const { code, result, output } = volume.job(job, `exec ${baoBinary()} "$@"`);
+    assert.equal(code, 0, output);
+    return result;
+  }
+
+  /** The configs of migrate name the Job's work folder, which the tests move. */
+  function carry(): Record<string, unknown> {
+    const configs = Object.entries(migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES));
+    const work = join(volume.dir, "work");
+    const files = Object.fromEntries(
+      configs.map(([name, text]) => [name, text.replaceAll("/scratch", work)]),
+    );
+    return run({ ...CARRY, files });
+  }
+
+  async function assertSecrets(config: string): Promise<void> {
+    await server.start(config);
+    await unseal(server.bao, keys.key);
+    await server.active();
+    for (const name of SECRETS)
+      assert.deepEqual(await baoSession(server.bao, keys.token).call("GET", `shop/${name}`), { word: name });
+  }
+
+  before(async () => {
+    await ensureTools(() => undefined, ["bao"]);
+    volume = new FakeVolume();
+    rmSync(volume.data, { recursive: true });
+    server = new RealBao(volume.dir);
+    disk = new LoopDisk(volume.data, 256);
+    await server.start(FILE_STORAGE);
+    keys = await initialised(server);
+    const root = baoSession(server.bao, keys.token);
+    await root.call("POST", "sys/mounts/shop", { type: "kv" });
+    volume.complete(BACKUP, GUARD);
+    for (const name of SECRETS) await root.call("POST", `shop/${name}`, { word: name });
+    await server.stop();
+    carry();
+    afterFailure = disk.cutPower().at(-1)!;
+  });
+  beforeEach(() => putState(volume, afterFailure));
+  afterEach(() => server.stop());
+  after(async () => {
+    await server.stop();
+    disk?.unmount();
+  });
+
+  it("leaves the acknowledged secrets on Raft after the next run", async () => {
+    assert.equal(carry()["restoredEntries"], undefined);
+    await assertSecrets(RAFT);
+  });
+
+  it("leaves them in the file storage after a rollback that keeps every write", async () => {
+    assert.equal(run(KEEP_WRITES)["restoredEntries"], undefined);
+    await assertSecrets(FILE_STORAGE);
+  });
+
+  it("restores them from Raft where an earlier release had not synced them", async () => {
+    const files = readdirSync(join(volume.data, "logical"), { recursive: true, encoding: "utf8" });
+    for (const file of files.filter((one) => one.includes("/_last")))
+      truncateSync(join(volume.data, "logical", file));
+    assert.equal(run(KEEP_WRITES)["restoredEntries"], SECRETS.length);
+    await assertSecrets(FILE_STORAGE);
+  });
+});
