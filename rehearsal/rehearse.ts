@@ -31,6 +31,10 @@ import { KIND_CONTEXT, KindCluster } from "./scenarios/kind";
 import { binariesFor, machineLacks, usesKind } from "./scenarios/machine";
 import { likenessOf, type Likeness } from "./like/likeness";
 import { runCommand } from "./tools/runCommand";
+import { refuseProductionCluster } from "./scenarios/productionGuard";
+import { saveClusterLogs } from "./report/clusterLogs";
+import { causesOf, failureScreen } from "./report/failureScreen";
+import { verdict } from "./report/runReport";
 
 const started = Date.now();
 
@@ -52,16 +56,14 @@ async function rehearse(
   const flux = options.flux ? realControllers() : [];
   const builds = [parts.openbao, ...(parts.madeBy === undefined ? [] : [parts.madeBy])];
   const binaries = binariesFor(options, builds);
-  refuseLacks(machineLacks(options, binaries, kind !== undefined));
+  refuseLacks(machineLacks(binaries, kind !== undefined));
+  // Before any cluster is started or changed, and before its credentials are written into the run's folder.
+  if (like !== undefined) await refuseProductionCluster(like, options.context, kind);
   if (like !== undefined && options.chart === undefined)
     parts = sourceParts({ ...options, chart: await like.chart(runDir) }, runDir, like.values);
   like?.refuseOtherVersions(parts);
   const own = options.context !== undefined;
-  if (own && kind === undefined) {
-    // Before the credentials of that context are written into the run's folder.
-    await like?.refuseSameCluster(kubeClient(loadKubeConfig(options.context)));
-    await useOwnCluster(options.context, runDir);
-  }
+  if (own && kind === undefined) await useOwnCluster(options.context, runDir);
   await ensureTools(log, binaries);
   // The report's "whole run" leaves the build out.
   const startedAt = new Date().toISOString();
@@ -73,12 +75,13 @@ async function rehearse(
   } else if (!own) {
     await up(log, builds, options.replicas === 1 && like === undefined ? 1 : undefined);
     process.env["KUBECONFIG"] = kubeconfigPath();
+    // The cluster may not have answered before it was repaired.
+    if (like !== undefined) await refuseProductionCluster(like, undefined, undefined);
     // Those of a killed run would put back what is removed below, under Helm as under Flux.
     await stopFluxControllers();
   }
   const config = loadKubeConfig();
   const kube = kubeClient(config);
-  if (!own) await like?.refuseSameCluster(kube);
   await installCrds(config);
   // The steps find it as a user's would: on PATH.
   const { hasHelmRelease } = deliveryInfo(options);
@@ -106,7 +109,11 @@ async function rehearse(
       await controller?.stop();
     }
     const helmController = controller !== undefined && !isReplaced;
-    return await moveSource({ options, parts, like, kube, runDir, startedAt, helmController, log }, flux);
+    const cluster = kind?.description() ?? (own ? `context ${options.context}` : "built on this machine");
+    return await moveSource(
+      { options, parts, like, kube, cluster, runDir, startedAt, helmController, log },
+      flux,
+    );
   } finally {
     await controller?.stop();
     if (options.down && !own) await down(log);
@@ -138,9 +145,23 @@ async function moveSource(prepared: Prepared, controllers: readonly ControllerNa
   try {
     const run = await setUp(prepared, { checkout, variant, flux, applier });
     const scenario = REHEARSED_PATHS[options.carry].makesNewKeys ? rehearseReseed : rehearseMigrate;
-    const code = await finishRun(await scenario(run), runDir, log);
-    if (code === 0) like?.handOver((await run.stack.outputs())["evidence"]);
-    return code;
+    const report = await scenario(run);
+    if (verdict(report) === "passed") {
+      await finishRun(report, runDir, log);
+      like?.handOver((await run.stack.outputs())["evidence"]);
+      return 0;
+    }
+    const clusterLogs = await saveClusterLogs(kube, runDir);
+    await finishRun({ ...report, clusterLogs }, runDir, log);
+    console.log(
+      failureScreen({ stage: report.failure?.stage, causes: causesOf(report) }, clusterLogs, runDir),
+    );
+    return 1;
+  } catch (error) {
+    // Outside the stages, such as while the source is installed. There is no report then.
+    const causes = [error instanceof Error ? error.message : String(error)];
+    console.error(failureScreen({ causes }, await saveClusterLogs(kube, runDir), runDir));
+    return 1;
   } finally {
     removeKeyHolderHomes();
     await applier.stop();
@@ -160,13 +181,20 @@ runCommand(async (typed) => {
   const like = await likenessOf(typed, log);
   // Of an option that is given twice, the later one counts.
   const words = [...(like?.derived.words ?? []), ...typed];
-  const onKind = usesKind(words);
+  const onKind = usesKind(parseOptions(words), log);
   const options = parseOptions(onKind ? [...words, "--context", KIND_CONTEXT] : words);
   const runDir = cacheDir("runs", new Date().toISOString().replace(/[:.]/g, "-"));
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
   log(`run folder: ${runDir}`);
-  const kind = onKind ? new KindCluster(runDir, log) : undefined;
+  const kind = onKind ? new KindCluster(runDir, log, options.keep) : undefined;
   const left = onKind ? "" : whatIsLeft(options.context);
   endOnSignal({ log, left, stopStandIns: () => stopStandIns(options).finally(() => kind?.remove()) });
-  return await rehearse(options, runDir, kind, like).finally(() => kind?.remove());
+  try {
+    const code = await rehearse(options, runDir, kind, like);
+    if (code !== 0 && !options.down)
+      await (kind === undefined ? console.log(`\n${left}`) : kind.offerToKeep());
+    return code;
+  } finally {
+    await kind?.remove();
+  }
 });

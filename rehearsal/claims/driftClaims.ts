@@ -29,6 +29,7 @@ import { helmReleasePath } from "../source/sourceServer";
 import { detectDrift, manifestTexts } from "../standins/helmController/detectDrift";
 import { decodeRelease, type StoredRelease } from "../standins/helmController/releaseStorage";
 import { APPLICATIONS } from "../objects/gitOps";
+import { isolatedGitEnv } from "../tools/isolatedGit";
 
 const PODS = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
 
@@ -180,8 +181,9 @@ function seenOf(differences: readonly ValueDifference[]): string {
 
 /** The file on the branch, with the variables put in by the rehearsal's own substitution. */
 async function landedValues({ folder, ref, delivery }: LandedFiles): Promise<Values> {
+  const how = { env: isolatedGitEnv(), timeout: 30_000 };
   const show = async (file: string): Promise<string> =>
-    (await promisify(execFile)("git", ["-C", folder, "show", `${ref}:${file}`], { timeout: 30_000 })).stdout;
+    (await promisify(execFile)("git", ["-C", folder, "show", `${ref}:${file}`], how)).stdout;
   if (!deliveryInfo({ delivery }).hasHelmRelease) return parse(await show(VALUES_FILE)) as Values;
   const { data } = parse(await show(VARIABLES_FILE)) as { data: Record<string, string> };
   const { spec } = parse(substitute(await show(HELM_RELEASE_FILE), data)) as { spec: { values: Values } };

@@ -126,6 +126,7 @@ export function hardenRollbackClaims(view: HardenRollbackView): Claim[] {
     },
     {
       claim: "on the way back, clients waited no longer than for a step-down",
+      isAim: true,
       holds: outage <= STEP_DOWN_SECONDS,
       seen: `longest time without a write ${outage.toFixed(1)} s, expected at most ${STEP_DOWN_SECONDS} s`,
     },

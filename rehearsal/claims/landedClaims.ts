@@ -9,6 +9,7 @@ import { RAFT_POLICY_FILE, REPLICA_FLOOR_FILE } from "../source/platformFiles";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import type { SourceNames } from "../objects/names";
 import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts";
+import { isolatedGitEnv } from "../tools/isolatedGit";
 
 /** The branch of the change set. */
 export const LANDED_BRANCH = "openbao-raft";
@@ -72,7 +73,9 @@ function exemptedBy(floor: string): string[] {
 /** The file on the branch; no text where it is not there. */
 async function show(checkout: string, file: string): Promise<string> {
   const args = ["-C", checkout, "show", `${LANDED_BRANCH}:${file}`];
-  const done = await promisify(execFile)("git", args, { timeout: 30_000 }).catch(() => ({ stdout: "" }));
+  const done = await promisify(execFile)("git", args, { env: isolatedGitEnv(), timeout: 30_000 }).catch(
+    () => ({ stdout: "" }),
+  );
   return done.stdout;
 }
 

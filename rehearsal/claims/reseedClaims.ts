@@ -13,6 +13,7 @@ import { KEY_FILE } from "../source/sopsCheckout";
 import { REBUILT } from "../source/reseedJob";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { clusterIdOf, withServers, activeOf } from "../cluster/servers";
+import { withIsolatedGit } from "../tools/isolatedGit";
 
 /** The claims on the new store of a reseed. */
 export async function claimsOfReseed(
@@ -62,7 +63,7 @@ export async function claimsOfReseed(
 export async function keysInGit(kube: KubeClient, checkout: string): Promise<Claim> {
   const live = await readKeySecret(kube, SOURCE_NAMESPACE, KEY_SECRET);
   const place = { checkout, branch: LANDED_BRANCH, file: KEY_FILE, namespace: SOURCE_NAMESPACE };
-  const { state } = await readSopsKeyFile({ ...place, secret: KEY_SECRET }, live);
+  const { state } = await withIsolatedGit(() => readSopsKeyFile({ ...place, secret: KEY_SECRET }, live));
   return { claim: "Git holds the new keys, encrypted by SOPS", holds: state === "same", seen: state };
 }
 

@@ -10,7 +10,7 @@ export function stagesClaim(passed: readonly { readonly name: string }[], failed
     seen:
       failed === undefined
         ? names
-        : `stage ${failed.stage} failed: ${failed.message.split("\n")[0]}; passed before it: ${names}`,
+        : `stage ${failed.stage} failed: ${failed.message.replaceAll("\n", "; ")}; passed before it: ${names}`,
   };
 }
 

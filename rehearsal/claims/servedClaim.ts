@@ -16,6 +16,7 @@ export function servedClaim(load: LoadLog, journal: readonly JournalEntry[]): Cl
   const moves = movesOf(journal).map((move) => beforeStop(load, move));
   return {
     claim: "clients behind the Ingress were served until the server stopped",
+    isAim: true,
     holds: moves.length > 0 && moves.every(({ holds }) => holds),
     seen: moves.map(({ seen }) => seen).join("; ") || "the journal tells of no stop",
   };

@@ -26,16 +26,23 @@ export function unnoticedClaim(load: LoadLog, stages: readonly Started[]): Claim
   const counts = stages.map(({ name }, at) => `${name} ${failed[at]}`).join(", ");
   return {
     claim: "no request failed outside the cutover",
+    isAim: true,
     holds: requests > 0 && stages.every(({ name }, at) => name === "cutover" || failed[at] === 0),
     seen: `failed of ${requests}: ${counts}`,
   };
 }
 
+/** True if the options make OpenBao unavailable outside the cutover, too. */
+export function hasPlannedOutages({ kill, rollback, replicas, lost }: RehearsalOptions): boolean {
+  return kill || lost || rollback !== undefined || replicas === 1;
+}
+
 /** False where the rehearsal causes outages of its own, or where the program does not decide what clients meet. */
 export function staysUnnoticed(options: RehearsalOptions): boolean {
-  const isDisturbed = options.kill || options.rollback !== undefined || options.replicas === 1;
   // Another tool starts the followers; and a redirect leads to a pod's address, which a certificate may not name.
   const isOthers = deliveryInfo(options).asksPeople || options.tls;
   const isUsers = options.like !== undefined || options.values !== undefined;
-  return REHEARSED_PATHS[options.carry].fromFileStorage && !isDisturbed && !isOthers && !isUsers;
+  return (
+    REHEARSED_PATHS[options.carry].fromFileStorage && !hasPlannedOutages(options) && !isOthers && !isUsers
+  );
 }

@@ -54,6 +54,8 @@ export interface RehearsalOptions {
   readonly backend?: string;
   /** Remove the throw-away cluster at the end. */
   readonly down: boolean;
+  /** Keep the kind cluster at the end. */
+  readonly keep: boolean;
   /** The data path; the config says restore-file by `carry: restore` and `snapshot.from: file`. */
   readonly carry: PathName;
   /** What the source runs on; "raft" is one node. */
@@ -135,6 +137,7 @@ const FLAGS = {
   "random-ids": { type: "boolean", default: false },
   sops: { type: "boolean", default: false },
   down: { type: "boolean", default: false },
+  keep: { type: "boolean", default: false },
 } as const;
 
 /** @throws Error that names each wrong option. */
@@ -236,6 +239,8 @@ function clashes({
   replicas,
   harden,
   names,
+  keep,
+  down,
 }: RehearsalOptions): string[] {
   const problems: string[] = [];
   const path = REHEARSED_PATHS[carry];
@@ -307,6 +312,8 @@ function clashes({
       `--${elsewhere ? "elsewhere" : "around"} with ${context === undefined ? `--delivery ${delivery}` : "--context"}: it is for Flux on the throw-away cluster; leave one of the two out`,
     );
   }
+  if (keep && down)
+    problems.push("--keep with --down: the cluster either stays or is removed; leave one of the two out");
   if (sops && !path.makesNewKeys)
     problems.push(`--sops with --carry ${carry}: only a reseed makes new keys; leave one of the two out`);
   return problems;

@@ -43,4 +43,5 @@ export const USAGE = `npm run rehearse -- [options]
   --elsewhere     the HelmRelease is in namespace flux-system, with another name, targetNamespace and releaseName
   --around        the HelmRelease installs a chart of one's own, which has OpenBao's as a dependency
   --sops          with --carry reseed: keep the new keys in Git, encrypted by SOPS (builds sops once: 10 minutes)
+  --keep          keep the kind cluster at the end (default: remove it; after a failure, ask first)
   --down          remove the built cluster at the end (default: leave it up)`;

@@ -22,6 +22,7 @@ import { backendEnv, stackIsThere, stackNames } from "../options/backend";
 import { errorLines } from "./errorLines";
 import { runsAreEnding, trackRun, killRun } from "./pulumiRuns";
 import { pulumiEnv, toolPath } from "../tools/tools";
+import { isolatedGitEnv } from "../tools/isolatedGit";
 
 const CHECKOUT = resolve(__dirname, "../..");
 /** What the Pulumi program consists of; linked, so that the run's own config never dirties the checkout. */
@@ -84,7 +85,7 @@ export class PulumiStack {
     mkdirSync(this.workspace, { recursive: true, mode: 0o700 });
     this.useProgram(CHECKOUT);
     this.env = {
-      ...process.env,
+      ...isolatedGitEnv(),
       ...env,
       ...pulumiEnv(),
       KUBECONFIG: kubeconfig,

@@ -13,6 +13,7 @@ import type { KeyHolders } from "../keyHolders/keyHolders";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
 import { PLATFORM_NAMES, type SourceNames, dataClaim } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { failureCauses } from "./failureCause";
 
 /** A stage, the rollback, or the cleanup after the last stage. */
 export type RunStage = Stage | "rollback" | "cleanup";
@@ -30,7 +31,7 @@ export interface StageRun {
   readonly gate: readonly string[];
 }
 
-/** A stage that did not pass, with those that did before it. */
+/** A stage that did not pass, with those that did before it. Its message has one line for each cause. */
 export class StageFailed extends Error {
   override readonly name = "StageFailed";
   constructor(
@@ -50,15 +51,14 @@ export interface AroundWayBack {
   after(): Promise<void>;
 }
 
+/** A step may wait for minutes before it fails, and a silent screen looks like a hang. */
+const HEARTBEAT_MS = 60_000;
 const KILL_WAIT_SECONDS = 240;
 /** How often a stage is previewed again while the cluster still changes after a killed run. */
 const MOVES = 5;
 /** How often it is tried again if the gate got no answer. */
 const SILENCES = 3;
-const NO_ANSWER = /could not be checked: .*no answer within|: check [-\w]+: UNKNOWN$/;
-
-/** Characters of a failed run's output that are shown; its log has the rest. */
-const SAID = 6000;
+const NO_ANSWER = /- (?:server|not read): .*no answer (?:within|before)/;
 
 /** The step of each stage in which the run is killed; the data path names those of `backup` and `cutover`. */
 const KILLED_IN = {
@@ -108,10 +108,13 @@ export async function moveThroughStages(
   const killsEach = how.kill && how.wayBack === undefined;
   const runs: StageRun[] = [];
   for (const name of order) {
+    const heartbeat = setInterval(() => log(`${name}: still running`), HEARTBEAT_MS);
     try {
       runs.push(await runStage(name));
     } catch (cause) {
       throw new StageFailed(name, runs, cause);
+    } finally {
+      clearInterval(heartbeat);
     }
   }
   return runs;
@@ -178,7 +181,11 @@ export async function stageWhenStill(
   const { code, output } = runs.at(-1)!;
   if (output.includes(`- ${CHANGED}`) && moves > 0)
     return await stageWhenStill(stack, moves - 1, log, silences);
-  const findings = /Fix these first:\n([^]*?)\n *\n/.exec(output)?.[1]?.match(/^ *- .*/gm) ?? [];
+  const findings =
+    /Fix these first:\n([^]*?)\n *\n/
+      .exec(output)?.[1]
+      ?.replace(/\n +(?![- ])/g, " ")
+      .split("\n") ?? [];
   const isSilence = code !== 0 && findings.length > 0 && findings.every((line) => NO_ANSWER.test(line));
   if (!isSilence || silences === 0) return runs;
   log(`the gate got no answer in time (${findings[0]!.trim().slice(2)}); trying again`);
@@ -269,10 +276,8 @@ function refuseUnproved(stage: Stage, { evidence }: Readonly<Record<string, unkn
 
 function passed(stage: RunStage, what: string, run: PulumiRun): PulumiRun {
   if (run.code === 0) return run;
-  // The gate's report begins with what to fix; of other output the end counts.
-  const report = run.output.indexOf("Stopped before stage");
-  const said = report < 0 ? run.output.slice(-SAID) : run.output.slice(report, report + SAID);
-  throw new Error(`pulumi ${what} of stage ${stage} ended with ${run.code}:\n${said}`);
+  const unknown = `pulumi ${what} of stage ${stage} ended with exit code ${run.code}, and its output names no cause.`;
+  throw new Error(failureCauses(run.output).join("\n") || unknown);
 }
 
 /**
@@ -306,7 +311,7 @@ async function waitInVain(stack: PulumiStack, log: (line: string) => void): Prom
   if (
     code === 0 ||
     !/exit status 11\b/.test(output) ||
-    !/^waited \d+ s for people to unseal .*pulumi up/.test(why)
+    !/^waited \d+ s for the key holders to unseal /.test(why)
   )
     throw new Error(`with too few key shares, pulumi up ended with ${code}: ${why}`);
   log(`cutover: one key share was missing, and the run ended with: ${why}`);

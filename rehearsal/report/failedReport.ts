@@ -10,24 +10,37 @@ import { measuresOf } from "./measures";
 import { standInsOf, type UsedParts } from "./standIns";
 import type { RunReport } from "./runReport";
 import type { Claim } from "../claims/claim";
-import { failedByStage } from "../claims/unnoticedClaim";
+import { failedByStage, hasPlannedOutages } from "../claims/unnoticedClaim";
 import { stagesClaim } from "../claims/runClaims";
+import { omittedClaims } from "./omittedClaims";
 
 /** What is known of a run at its beginning. */
 export type RunFacts = Pick<
   RunReport,
-  "title" | "startedAt" | "keys" | "seed" | "machine" | "standIns" | "versions" | "like"
+  | "title"
+  | "startedAt"
+  | "keys"
+  | "seed"
+  | "machine"
+  | "standIns"
+  | "versions"
+  | "like"
+  | "cluster"
+  | "notChecked"
+  | "hasPlannedOutages"
 >;
 
 /** The report of a run whose stage failed: what was seen until then, and nothing that nobody looked at. */
 export function failedReport(run: {
   readonly facts: RunFacts;
   readonly failed: StageFailed;
-  readonly load: LoadLog;
+  /** Absent where no client wrote. */
+  readonly load?: LoadLog;
   readonly journal: RunReport["journal"];
 }): RunReport {
   const { failed, ...seen } = run;
-  return bareReport({ ...seen, passed: failed.before, claims: [stagesClaim(failed.before, failed)] });
+  const report = bareReport({ ...seen, passed: failed.before, claims: [stagesClaim(failed.before, failed)] });
+  return { ...report, failure: { stage: failed.stage, causes: failed.message.split("\n") } };
 }
 
 /** The report of a run of which only stages, claims, journal and client load are known. */
@@ -91,6 +104,8 @@ export function runFacts(
     startedAt,
     keys: options.keys,
     seed: options.seed,
+    notChecked: omittedClaims(options),
+    hasPlannedOutages: hasPlannedOutages(options),
     versions: {
       openbao: openbao.version,
       ...(madeBy !== undefined && { "the OpenBao that made the store": madeBy.version }),

@@ -4,6 +4,8 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { verdict, type RunReport } from "./runReport";
 import { htmlReport } from "./htmlReport";
 import { markdownReport } from "./reportTables";
+import { resultOf } from "../claims/claim";
+import { failedOutsideCutover } from "./failedRequests";
 
 /** Writes the report and logs its verdict. @returns the exit code */
 export async function finishRun(
@@ -13,10 +15,15 @@ export async function finishRun(
 ): Promise<number> {
   writeFileSync(join(runDir, "report.json"), JSON.stringify(report), { mode: 0o600 });
   const paths = await writeReport(report, runDir);
-  for (const claim of report.claims)
-    log(`${claim.holds ? "holds" : "FAILS"}: ${claim.claim} (${claim.seen})`);
-  for (const { what, seen, aim } of report.measures ?? []) log(`measured: ${what} ${seen} (aim: ${aim})`);
+  // After a failed stage nothing else was checked, and the last screen has the cause.
+  if (report.failure === undefined) {
+    for (const claim of report.claims) log(`${resultOf(claim)}: ${claim.claim} (${claim.seen})`);
+    for (const { what, seen, aim } of report.measures ?? []) log(`measured: ${what} ${seen} (aim: ${aim})`);
+    for (const line of report.notChecked ?? []) log(`not checked: ${line}`);
+  }
   log(`rehearsal ${verdict(report)}; report: ${paths.markdown} and ${paths.html}`);
+  const failed = failedOutsideCutover(report);
+  if (failed !== undefined) log(`failed requests outside the cutover: ${failed.text}`);
   return verdict(report) === "passed" ? 0 : 1;
 }
 

@@ -1,5 +1,8 @@
 import { markdownOf, type ReportDocument, type ReportTable } from "../../components/cli/report/document";
 import { verdict, type RunReport } from "./runReport";
+import { decisiveClaims, resultOf } from "../claims/claim";
+import { failedOutsideCutover } from "./failedRequests";
+import { causesOf } from "./failureScreen";
 
 /** The report as GitHub-flavoured Markdown. */
 export function markdownReport(report: RunReport): string {
@@ -7,9 +10,14 @@ export function markdownReport(report: RunReport): string {
 }
 
 export function documentOf(report: RunReport): ReportDocument {
-  const { title, claims, outage, peers } = report;
+  const { title, outage, peers } = report;
+  const claims = decisiveClaims(report.claims);
+  const failed = failedOutsideCutover(report);
   const tiles = [
     [`${claims.filter((claim) => claim.holds).length} of ${claims.length}`, "claims hold"],
+    ...(failed === undefined
+      ? []
+      : [[count(failed.count), "failed requests outside the cutover (aim: 0)"] as const]),
     [seconds(outage.longestMs / 1000), "longest outage"],
     [count(outage.lost), "acknowledged writes lost"],
     ...(outage.givenUp === undefined
@@ -24,13 +32,28 @@ export function documentOf(report: RunReport): ReportDocument {
 
 /** The report as tables, in reading order. */
 export function reportTables(report: RunReport): ReportTable[] {
-  const { outage, manifest } = report;
+  const { outage, manifest, clusterLogs } = report;
+  const failed = failedOutsideCutover(report);
   return [
     {
+      title: "Summary",
+      head: ["What", "Result"],
+      rows: [
+        ...(report.failure === undefined ? [] : [["Failed stage", report.failure.stage]]),
+        ...causesOf(report).map((cause) => ["Cause", cause]),
+        ...(clusterLogs?.notes ?? []).map((note) => ["Note", note]),
+        ...(clusterLogs === undefined ? [] : [["Pod logs and events", clusterLogs.folder]]),
+        ["Failed requests outside the cutover", failed?.text ?? "not measured"],
+        ...(report.cluster === undefined ? [] : [["Cluster", report.cluster]]),
+        ...(report.notChecked ?? []).map((line) => ["Not checked", line]),
+      ],
+    },
+    {
       title: "Claims",
-      about: "The run has passed when every claim holds.",
+      about:
+        "Loss, a leak or a wrong end state fails a rehearsal. A missed aim is about availability, and does not.",
       head: ["Claim", "Result", "Seen"],
-      rows: report.claims.map((claim) => [claim.claim, claim.holds ? "holds" : "FAILS", claim.seen]),
+      rows: report.claims.map((claim) => [claim.claim, resultOf(claim), claim.seen]),
     },
     ...(report.like === undefined
       ? []

@@ -1,4 +1,4 @@
-import type { Claim } from "../claims/claim";
+import { decisiveClaims, type Claim } from "../claims/claim";
 import type { Availability } from "../load/loadLog";
 
 /** Everything that a report shows, as plain data. Numbers that were not measured are NaN (null once in JSON). */
@@ -9,12 +9,16 @@ export interface RunReport {
   readonly endedAt: string;
   readonly keys: number;
   readonly seed: string;
-  /** The verdict is "passed" when each of them holds. */
+  /** The verdict is "passed" when each of them holds, except those that are aims. */
   readonly claims: readonly Claim[];
   /** Measured numbers with their goals; they do not decide whether the run has passed. */
   readonly measures?: readonly { readonly what: string; readonly aim: string; readonly seen: string }[];
   readonly versions: Readonly<Record<string, string>>;
   readonly machine: string;
+  /** Where it ran: on kind, on a context of the user's, or on the built cluster. */
+  readonly cluster?: string;
+  /** What was not checked there. */
+  readonly notChecked?: readonly string[];
   readonly stages: readonly ReportStage[];
   /** Lines of the gate, in order. */
   readonly gate: readonly string[];
@@ -35,7 +39,20 @@ export interface RunReport {
   /** Present for `--like`: the stack, and what of its server the source did not have. */
   readonly like?: { readonly stack: string; readonly notRehearsed: readonly string[] };
   readonly standIns: readonly string[];
+  /** True if the options make OpenBao unavailable outside the cutover, too. */
+  readonly hasPlannedOutages?: boolean;
   readonly journal: readonly ReportEvent[];
+  /** Present if a stage failed. */
+  readonly failure?: { readonly stage: string; readonly causes: readonly string[] };
+  /** Present if the rehearsal failed. */
+  readonly clusterLogs?: ClusterLogs;
+}
+
+/** The pod logs and events that were saved after a failure. */
+export interface ClusterLogs {
+  readonly folder: string;
+  /** Slow image pulls, and logs that could not be saved. */
+  readonly notes: readonly string[];
 }
 
 export interface ReportPeer {
@@ -77,12 +94,13 @@ export interface ReportEvent {
 }
 
 /**
- * "passed" only when there are claims, all of them hold, and no acknowledged write is lost or wrong; where no client
+ * "passed" only when there are claims, all of them but the aims hold, and no acknowledged write is lost or wrong; where no client
  * wrote, there is none to lose.
  */
 export function verdict(report: RunReport): "passed" | "failed" {
   const { acknowledged, lost, wrong } = report.outage;
-  const held = report.claims.length > 0 && report.claims.every((claim) => claim.holds);
+  const claims = decisiveClaims(report.claims);
+  const held = claims.length > 0 && claims.every((claim) => claim.holds);
   const kept =
     (lost === 0 && wrong === 0) || (acknowledged === 0 && Number.isNaN(lost) && Number.isNaN(wrong));
   return held && kept ? "passed" : "failed";

@@ -41,7 +41,6 @@ export async function rehearseHarden(given: Rehearsal): Promise<Hardened> {
     return await harden({ ...given, options: { ...given.options, harden: wanted } });
   } catch (error) {
     if (!(error instanceof StageFailed)) throw error;
-    given.log(error.message);
     return { ...none, failed: error };
   }
 }

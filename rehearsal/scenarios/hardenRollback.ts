@@ -1,7 +1,6 @@
 // The rollback of stage harden, by the manual steps of docs/seals.md.
 import { existsSync } from "node:fs";
 import type { V1ConfigMap, V1StatefulSet } from "@kubernetes/client-node";
-import { git } from "../../components/checkout/git";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { statefulSetsPath } from "../../components/cluster/paths";
@@ -28,6 +27,7 @@ import { rootTokenOf } from "../source/tokens";
 import { verifySource } from "../source/verifySource";
 import { type HardenRollbackView, hardenRollbackClaims } from "../claims/hardenClaims";
 import type { Rehearsal } from "./setUp";
+import { gitAs } from "../source/platformCheckout";
 
 /** So long the stage may take until its first standby is open again. */
 const BEGIN_SECONDS = 600;
@@ -159,6 +159,7 @@ function isSame(one: Rendered, other: Rendered): boolean {
 
 /** Nobody merges it in a rehearsal; where somebody has, Git would not merge it a second time. */
 async function forgetBranch(checkout: string): Promise<void> {
+  const git = gitAs("Platform");
   await git(checkout, "switch", "--quiet", LANDED_BRANCH);
   await git(checkout, "branch", "--quiet", "-D", `${LANDED_BRANCH}-harden`);
 }

@@ -48,7 +48,7 @@ export function endThrowAwayOnSignal(
   endOnSignal({ log, left: whatIsLeft(undefined), stopStandIns });
 }
 
-/** What a rehearsal that was interrupted leaves, in words. */
+/** What a rehearsal that failed or was interrupted leaves, in words. */
 export function whatIsLeft(context: string | undefined): string {
   return context === undefined
     ? "The throw-away cluster is left up; the next run uses it, and `npm run cluster -- down` removes it."

@@ -1,18 +1,24 @@
-// The kind cluster that a rehearsal makes for itself, and removes at its end.
+// The kind cluster that a rehearsal makes for itself, and removes at its end unless the user keeps it.
 import { spawnSync } from "node:child_process";
+import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { shellWord } from "../../components/config/commands";
 import { cacheDir } from "../tools/cache";
 import { runLogged } from "../tools/childProcess";
 import { installCommand } from "../tools/installCommands";
 import { executablesOnPath } from "../tools/locate";
 import { takeLock } from "../tools/lock";
 import type { Lack } from "../tools/tools";
+import { dockerLack, kindFailure } from "./kindErrors";
 
 /** Not the name in kind.yaml: a cluster that the user has made of that file is never removed. */
 const CLUSTER = "openbao-raft-migration";
 export const KIND_CONTEXT = `kind-${CLUSTER}`;
 
 const PROGRAMS = ["docker", "kind"] as const;
+const ANSWER_MS = 600_000;
+const QUERY = { encoding: "utf8", timeout: 30_000 } as const;
 
 export function hasKind(): boolean {
   return PROGRAMS.every((program) => executablesOnPath(program).length > 0);
@@ -25,29 +31,56 @@ export function kindLacks(): Lack[] {
     what: `${program}, or --context NAME of a cluster that you can throw away`,
     command: installCommand(program),
   }));
-  if (
-    absent.includes("docker") ||
-    spawnSync("docker", ["info"], { stdio: "ignore", timeout: 30_000 }).status === 0
-  )
-    return lacks;
-  const command = process.platform === "darwin" ? "open -a Docker" : "sudo systemctl start docker";
-  return [{ what: 'a Docker that runs and that you may use: "docker info" failed', command }, ...lacks];
+  if (absent.includes("docker")) return lacks;
+  const { status, stdout, stderr } = spawnSync("docker", ["info"], QUERY);
+  // Depending on its release, Docker prints the error on standard output, below "Server:".
+  const errors = `${stdout?.match(/^ERROR: .*/m)?.[0] ?? ""}\n${stderr ?? ""}`;
+  return status === 0 ? lacks : [dockerLack(errors), ...lacks];
+}
+
+/** @returns undefined without a terminal, and if nobody answers in time: the cluster must not use the machine for ever */
+async function askInTime(question: string): Promise<string | undefined> {
+  if (!process.stdin.isTTY) return undefined;
+  // Not in raw mode, so that Ctrl-C stays a signal.
+  const reader = createInterface({ input: process.stdin, output: process.stdout, terminal: false });
+  try {
+    return await new Promise((resolve) => {
+      setTimeout(() => reader.close(), ANSWER_MS).unref();
+      reader.once("close", () => resolve(undefined)).question(question, resolve);
+    });
+  } finally {
+    reader.close();
+  }
 }
 
 /** A cluster with a kubeconfig of its own, so that the user's file and its current context stay as they are. */
 export class KindCluster {
   readonly kubeconfig: string;
   private unlock: (() => void) | undefined;
+  private isCreated = false;
   private removal: Promise<void> | undefined;
 
   constructor(
     private readonly runDir: string,
     private readonly log: (line: string) => void,
+    /** True if the cluster is to stay at the end. */
+    private keep = false,
   ) {
     this.kubeconfig = join(runDir, "kubeconfig");
   }
 
-  /** @throws Error with kind's last lines */
+  /** For the report, such as "kind v0.33.0". */
+  description(): string {
+    return /^kind v[-+.\w]+/.exec(spawnSync("kind", ["version"], QUERY).stdout ?? "")?.[0] ?? "kind";
+  }
+
+  /** The kubeconfig of the cluster that `create` would delete first; undefined if there is none. */
+  existingKubeconfig(): string | undefined {
+    const { status, stdout } = spawnSync("kind", ["get", "kubeconfig", "--name", CLUSTER], QUERY);
+    return status === 0 ? stdout : undefined;
+  }
+
+  /** @throws Error with the cause that kind reports */
   async create(): Promise<void> {
     this.unlock = await takeLock(cacheDir("kind.lock"), {
       onWait: ({ pid }) =>
@@ -57,6 +90,15 @@ export class KindCluster {
     await this.kind("delete");
     this.log(`kind makes the cluster ${CLUSTER}; the first time it pulls an image of about 1 GB ...`);
     await this.kind("create", "--config", join(__dirname, "..", "kind.yaml"), "--wait", "5m");
+    this.isCreated = true;
+  }
+
+  /** Asks after a failure whether the cluster is to stay. Without a terminal or an answer, it is removed. */
+  async offerToKeep(ask = askInTime): Promise<void> {
+    if (this.keep) return;
+    const answer = await ask("\nKeep the kind cluster, so that you can look at it? [y/N] ");
+    this.keep = /^y(?:es)?$/i.test(answer?.trim() ?? "");
+    if (answer === undefined) this.log("to keep the kind cluster next time, add --keep");
   }
 
   /** Does nothing unless `create` has begun. A failure is only logged: the report may be written already. */
@@ -64,25 +106,41 @@ export class KindCluster {
     const { unlock } = this;
     if (unlock === undefined) return;
     // A signal and the end of the run may both ask for it.
-    this.removal ??= this.kind("delete")
-      .then(
-        () => this.log("the kind cluster is removed"),
-        () =>
-          this.log(
-            `kind could not remove its cluster. Remove it with: kind delete cluster --name ${CLUSTER}`,
-          ),
-      )
-      .finally(unlock);
+    this.removal ??= this.removeUnlessKept().finally(unlock);
     await this.removal;
   }
 
-  private kind(verb: "create" | "delete", ...more: string[]): Promise<void> {
-    return runLogged({
+  private async removeUnlessKept(): Promise<void> {
+    const remove = `kind delete cluster --name ${CLUSTER}`;
+    if (this.keep && this.isCreated)
+      return this.log(
+        `the kind cluster is kept until the next rehearsal. To look at it:\n` +
+          `  kubectl --kubeconfig ${shellWord(this.kubeconfig)} get pods -A\nTo remove it:\n  ${remove}`,
+      );
+    await this.kind("delete").then(
+      () => this.log("the kind cluster is removed"),
+      () => this.log(`kind could not remove its cluster. Remove it with: ${remove}`),
+    );
+  }
+
+  private async kind(verb: "create" | "delete", ...more: string[]): Promise<void> {
+    const logFile = join(this.runDir, "kind.log");
+    const start = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
+    await runLogged({
       command: "kind",
       args: [verb, "cluster", "--name", CLUSTER, "--kubeconfig", this.kubeconfig, ...more],
       env: process.env,
-      logFile: join(this.runDir, "kind.log"),
+      logFile,
       onHeartbeat: (seconds) => this.log(`  ... kind is still at work, ${seconds} s`),
+    }).catch((cause: unknown) => {
+      const lines = kindFailure(readFileSync(logFile).subarray(start).toString("utf8"));
+      if (lines.length === 0) throw cause;
+      const message = [
+        `kind could not ${verb} the cluster ${CLUSTER}:`,
+        ...lines,
+        `kind's whole output: ${logFile}`,
+      ];
+      throw new Error(message.join("\n"), { cause });
     });
   }
 }

@@ -3,11 +3,11 @@ import { existsSync } from "node:fs";
 import { clusterBinaries } from "../cluster/cluster";
 import { kubeconfigPath } from "../cluster/layout";
 import type { OpenBaoBuild } from "../cluster/openBaoBuild";
-import { parseOptions, type RehearsalOptions } from "../options/options";
+import type { RehearsalOptions } from "../options/options";
 import { installCommand } from "../tools/installCommands";
 import { executablesOnPath } from "../tools/locate";
 import { clientBinaries, fluxBinaries, lackingTools, type Lack } from "../tools/tools";
-import { hasKind, KIND_CONTEXT, kindLacks } from "./kind";
+import { hasKind, kindLacks } from "./kind";
 
 /** What decides between kind and the cluster that the rehearsal builds. */
 export interface Machine {
@@ -23,34 +23,72 @@ function thisMachine(): Machine {
   return { hasKind: hasKind(), canBuild, hasBuilt: canBuild && existsSync(kubeconfigPath()) };
 }
 
-/** True if the rehearsal makes a kind cluster: the words name no other, and none of them needs the built one. */
-export function usesKind(words: readonly string[], machine = thisMachine()): boolean {
-  const { context, openbao, madeBy } = parseOptions(words);
-  if (context !== undefined || machine.hasBuilt || (machine.canBuild && !machine.hasKind)) return false;
-  if ([openbao, madeBy].some((given) => given !== undefined && !/^v?\d+\.\d+/.test(given))) return false;
-  try {
-    parseOptions([...words, "--context", KIND_CONTEXT]);
-    return true;
-  } catch {
+/**
+ * True if the rehearsal makes a kind cluster: the options name no other cluster, and none of them needs the built one.
+ * @throws Error if an option needs the built cluster, and this machine cannot build it
+ */
+export function usesKind(
+  options: RehearsalOptions,
+  log: (line: string) => void,
+  machine = thisMachine(),
+): boolean {
+  if (options.context !== undefined || machine.hasBuilt || (machine.canBuild && !machine.hasKind))
     return false;
-  }
+  const reasons = reasonsAgainstKind(options);
+  if (reasons.length === 0) return true;
+  if (!machine.canBuild)
+    throw new Error(
+      [
+        ...reasons,
+        "That needs the cluster that the rehearsal builds itself, as root on Debian (docs/rehearsal.md#where-it-runs).",
+        `To rehearse with kind, leave ${reasons.length === 1 ? "the option" : "these options"} out. Nothing was started.`,
+      ].join("\n"),
+    );
+  for (const reason of reasons) log(`${reason} The rehearsal builds a cluster of its own instead.`);
+  return false;
+}
+
+/** One sentence for each given option that works only on the built cluster. */
+function reasonsAgainstKind({
+  cleanup,
+  lost,
+  flux,
+  elsewhere,
+  around,
+  openbao,
+  madeBy,
+}: RehearsalOptions): string[] {
+  const isBinary = (given: string | undefined) => given !== undefined && !/^v?\d+\.\d+/.test(given);
+  const binary = "names a binary, and kind runs the official image; give a version such as 2.6.2";
+  const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
+    [cleanup, "--cleanup", "reads the server's data volume from this machine"],
+    [lost, "--lost", "empties the server's data volume from this machine"],
+    [flux, "--flux", "runs Flux's controllers and a Git server on this machine"],
+    [elsewhere, "--elsewhere", "is set up only for Flux on the built cluster"],
+    [around, "--around", "is set up only for Flux on the built cluster"],
+    [isBinary(openbao), "--openbao", binary],
+    [isBinary(madeBy), "--made-by", binary],
+  ];
+  return table
+    .filter(([isGiven]) => isGiven)
+    .map(([, option, why]) => `${option} does not work with kind: it ${why}.`);
 }
 
 /** The binaries that a rehearsal needs. */
-export function binariesFor({ context, flux }: RehearsalOptions, builds: readonly OpenBaoBuild[]): string[] {
+export function binariesFor(
+  { context, flux, harden }: RehearsalOptions,
+  builds: readonly OpenBaoBuild[],
+): string[] {
   return [
     ...(context === undefined ? clusterBinaries(builds) : []),
     ...clientBinaries,
     ...(flux ? fluxBinaries : []),
+    ...(harden?.kind === "people" ? ["gpg"] : []),
   ];
 }
 
 /** All that this machine lacks, and that the rehearsal cannot get by itself. */
-export function machineLacks(
-  _options: RehearsalOptions,
-  binaries: readonly string[],
-  onKind: boolean,
-): Lack[] {
+export function machineLacks(binaries: readonly string[], onKind: boolean): Lack[] {
   return [
     ...(onKind ? kindLacks() : []),
     ...lackingTools(binaries),

@@ -74,7 +74,6 @@ async function moveUnderLoad(run: Rehearsal): Promise<{
   } catch (error) {
     if (!(error instanceof StageFailed)) throw error;
     failed = error;
-    log(error.message);
   } finally {
     await run.argoCd?.stop();
     load = await running.stop();

@@ -6,7 +6,7 @@ import { abandonedStorageClaims } from "../claims/fileStorageClaim";
 import { leakClaim } from "../claims/leaks/leakClaim";
 import { changedNothing, moveThroughStages, StageFailed, type StageRun } from "../pulumi/runStages";
 import type { Claim } from "../claims/claim";
-import { bareReport, eventsOf } from "../report/failedReport";
+import { bareReport, eventsOf, failedReport } from "../report/failedReport";
 import type { RunReport } from "../report/runReport";
 import { KEY_SECRET } from "../objects/names";
 import { installReseedJob } from "../source/reseedJob";
@@ -50,8 +50,6 @@ export async function reseedReport(
   } catch (error) {
     if (!(error instanceof StageFailed)) throw error;
     failed = error;
-    passed = error.before;
-    log(error.message);
   }
   if (failed === undefined)
     claims = await claimsOf(changedNothing(await stack.up())).catch((error: unknown) => [
@@ -63,10 +61,11 @@ export async function reseedReport(
     ]);
   // Without an answer of the cluster the report still says how far the run came.
   const journal = await readJournal(kube, SOURCE_NAMESPACE).catch(() => []);
+  if (failed !== undefined) return failedReport({ facts, failed, journal: eventsOf(journal) });
   return bareReport({
     facts,
     passed,
-    claims: [stagesClaim(passed, failed), ...claims],
+    claims: [stagesClaim(passed), ...claims],
     journal: eventsOf(journal),
   });
 }

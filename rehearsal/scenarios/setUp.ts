@@ -28,6 +28,8 @@ export interface Prepared {
   /** Present for `--like`. */
   readonly like?: Likeness | undefined;
   readonly kube: KubeClient;
+  /** Describes the cluster for the report. */
+  readonly cluster: string;
   readonly runDir: string;
   readonly startedAt: string;
   /** Whether the stand-in for Flux's helm-controller runs. */
@@ -106,6 +108,7 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
   });
   const facts = {
     ...runFacts(options, parts, startedAt, { helmController, realArgoCd }),
+    cluster: prepared.cluster,
     ...(like && { like: { stack: like.stack, notRehearsed: like.derived.notRehearsed } }),
   };
   const actors = { keyHolders, pgpHolders, review, argoCd, realArgoCd };

@@ -40,7 +40,7 @@ export class WayBack implements AroundWayBack {
   async prepare(): Promise<void> {
     await this.asRoot(1, async (root) => {
       await root.call("POST", `sys/mounts/${OLD}`, { type: "kv" });
-      await root.call("PUT", DELETED, VALUE);
+      if (this.way === "keep-writes") await root.call("PUT", DELETED, VALUE);
     });
   }
 
@@ -56,6 +56,9 @@ export class WayBack implements AroundWayBack {
       await root.call("PUT", `sys/policies/acl/${NEW}`, {
         policy: `path "${NEW}/*" { capabilities = ["read"] }`,
       });
+      // A rollback to one node keeps the inventory of the cutover, and stage verify reports a secret that is deleted from
+      // it as lost. So this rollback mode is rehearsed with a secret that is newer than that inventory.
+      if (this.way === "one-node") await root.call("PUT", DELETED, VALUE);
       await root.call("DELETE", DELETED);
     });
     if (this.way === "keep-writes") this.claims.push(await this.refusesUnfitName(servers));

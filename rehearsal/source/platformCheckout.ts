@@ -12,6 +12,7 @@ import {
   type SourceVariant,
 } from "./platformFiles";
 import { amount } from "../../components/cluster/text";
+import { isolatedGitEnv } from "../tools/isolatedGit";
 
 const GIT_SECONDS = 30;
 const git = gitAs("Platform");
@@ -53,9 +54,7 @@ export function gitAs(name: string): (folder: string | undefined, ...args: strin
   const email = `${name.toLowerCase()}@rehearsal.example`;
   return async (folder, ...args) => {
     const env = {
-      PATH: process.env["PATH"],
-      GIT_CONFIG_GLOBAL: "/dev/null",
-      GIT_CONFIG_SYSTEM: "/dev/null",
+      ...isolatedGitEnv({ PATH: process.env["PATH"] }),
       GIT_AUTHOR_NAME: name,
       GIT_AUTHOR_EMAIL: email,
       GIT_COMMITTER_NAME: name,

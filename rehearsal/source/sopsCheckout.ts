@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { generateKeyPairSync } from "node:crypto";
-import { git } from "../../components/checkout/git";
 import { ensureTools, toolPath } from "../tools/tools";
+import { gitAs } from "./platformCheckout";
 
 /** Where the rehearsed platform keeps the key Secret's encrypted copy. */
 export const KEY_FILE = "k8s/bases/infrastructure/controllers/openbao/unseal.sops.yaml";
@@ -27,9 +27,9 @@ export async function useSops(
   process.env["SOPS_AGE_KEY_FILE"] = file;
   const rule = ["path_regex: \\.sops\\.yaml$", "encrypted_regex: ^(data|stringData)$", `age: ${recipient}`];
   writeFileSync(join(checkout, ".sops.yaml"), `creation_rules:\n  - ${rule.join("\n    ")}\n`);
+  const git = gitAs("Platform");
   await git(checkout, "add", "--", ".sops.yaml");
-  const who = ["-c", "user.name=rehearsal", "-c", "user.email=rehearsal@localhost"];
-  await git(checkout, ...who, "commit", "--quiet", "--message=Encrypt Secrets by SOPS");
+  await git(checkout, "commit", "--quiet", "--message=Encrypt Secrets by SOPS");
   return KEY_FILE;
 }
 

@@ -9,7 +9,7 @@ const COMMANDS: Readonly<Record<string, { readonly darwin: string; readonly linu
   docker: { darwin: "brew install --cask docker-desktop", linux: "sudo apt-get install docker.io" },
   kind: {
     darwin: "brew install kind",
-    linux: `curl --create-dirs -fLo ~/.local/bin/kind https://kind.sigs.k8s.io/dl/v0.31.0/kind-linux-${process.arch === "arm64" ? "arm64" : "amd64"} && chmod +x ~/.local/bin/kind`,
+    linux: `curl --create-dirs -fLo ~/.local/bin/kind https://kind.sigs.k8s.io/dl/v0.33.0/kind-linux-${process.arch === "arm64" ? "arm64" : "amd64"} && chmod +x ~/.local/bin/kind`,
   },
 };
 

@@ -23,6 +23,7 @@ import {
   removeProduction,
   type ProductionServer,
 } from "../support/productionServer";
+import { assertEveryClaimHolds } from "../support/rehearsedRun";
 import { tempFolder } from "../support/tempFolder";
 
 /** A folder with the official chart; without it production runs the stand-in. */
@@ -157,6 +158,7 @@ function opensProduction(title: string, { install, onLaptop, derived }: Case): v
       assert.equal(code, 0);
       assert.match(output, derived);
       const report = JSON.parse(readFileSync(join(runDir, "report.json"), "utf8")) as RunReport;
+      assertEveryClaimHolds(report);
       assert.ok(report.keys > 10 && report.keys < 100, `${report.keys} keys`);
       assert.match(readFileSync(join(runDir, "report.md"), "utf8"), /Not rehearsed[^]*DATABASE\\?_PASSWORD/);
     });

@@ -16,7 +16,13 @@ import {
   type RunningHelmController,
 } from "../../rehearsal/standins/helmController/start";
 import { toolPath } from "../../rehearsal/tools/tools";
-import { leaksNothing, rehearse, reportOf, type RehearsedRun } from "../support/rehearsedRun";
+import {
+  assertEveryClaimHolds,
+  leaksNothing,
+  rehearse,
+  reportOf,
+  type RehearsedRun,
+} from "../support/rehearsedRun";
 import { missingContent, restartDeeds, restartServers } from "../support/restartServers";
 
 /** Of the three OpenBao namespaces, one lies in another. */
@@ -40,6 +46,8 @@ describe("the rehearsal, killed once in each stage and started again (hazards F1
   });
 
   it("ends with exit code 0", () => assert.equal(rehearsed.code, 0));
+
+  it("misses no aim", () => assertEveryClaimHolds(report));
 
   it("took the dev stack through every stage in order, each by npm run stage", () => {
     assert.deepEqual(
@@ -98,8 +106,12 @@ describe("stack prod after that rehearsal (hazards F64, F66)", () => {
     kubeClient(loadKubeConfig()).mergePatch(`/api/v1/namespaces/${SOURCE_NAMESPACE}`, {
       metadata: { labels: { [REHEARSAL_LABEL]: value } },
     });
-  const run = (more: Readonly<Record<string, unknown>>) =>
-    prod.select("network", { ...DEV, ...more }).then(() => prod.preview());
+  /** The preview, with its wrapped findings joined again. */
+  const run = async (more: Readonly<Record<string, unknown>>) => {
+    await prod.select("network", { ...DEV, ...more });
+    const { code, output } = await prod.preview();
+    return { code, output: output.replace(/\s+/g, " ") };
+  };
 
   before(async () => {
     process.env["KUBECONFIG"] = kubeconfigPath();

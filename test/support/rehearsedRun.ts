@@ -52,6 +52,14 @@ export function reportOf({ runDir }: RehearsedRun): RunReport {
   return JSON.parse(readFileSync(join(runDir, "report.json"), "utf8")) as RunReport;
 }
 
+/** A missed aim, such as a failed request outside the cutover, leaves the exit code at 0. These tests demand the aims, too. */
+export function assertEveryClaimHolds({ claims }: RunReport): void {
+  assert.deepEqual(
+    claims.filter(({ holds }) => !holds),
+    [],
+  );
+}
+
 /** Tests that no key, token or value of the source is where people without rights on Secrets can read. */
 export function leaksNothing(run: () => RehearsedRun): void {
   it("left no key, token or value in state, logs at the highest verbosity, any process's arguments or environment, temp files, Git, Job logs, objects or the audit log", () =>
@@ -68,11 +76,8 @@ export function provesWay(title: string, options: string, claims: readonly strin
 
     it("ends with exit code 0, and every claim of its report holds", () => {
       assert.equal(run.code, 0, run.why);
+      assertEveryClaimHolds(reportOf(run));
       const made = reportOf(run).claims;
-      assert.deepEqual(
-        made.filter(({ holds }) => !holds),
-        [],
-      );
       for (const claim of claims)
         assert.ok(
           made.some((one) => one.claim === claim),

@@ -18,7 +18,7 @@ export async function leakClaim(
   const outside = [...shares, ...recovery, ...(token === undefined ? [] : [token])];
   const places = await leakedPlaces({ kube, runDir, throwAway, outside });
   return {
-    claim: "no key, token or value leaked (run folder, audit log, objects)",
+    claim: `no key, token or value leaked (run folder, ${throwAway ? "audit log, " : ""}objects)`,
     holds: places.length === 0,
     seen: places.length === 0 ? "none found" : `found in ${places.join(", ")}`,
   };

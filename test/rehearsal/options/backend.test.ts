@@ -82,6 +82,13 @@ echo '${list}'
   }
   const calls = () => readFileSync(join(dir, "calls"), "utf8").trim().split("\n");
 
+  it("is run without the user's Git configuration", () => {
+    process.env["GIT_TEMPLATE_DIR"] = dir;
+    const { env } = stackOver([]);
+    delete process.env["GIT_TEMPLATE_DIR"];
+    assert.deepEqual([env["GIT_TEMPLATE_DIR"], env["GIT_CONFIG_GLOBAL"]], [undefined, "/dev/null"]);
+  });
+
   it("is made there, and opened by the user's own passphrase", async () => {
     const stack = stackOver(["prod"], "file:///srv/state");
     await stack.refuseExisting();

@@ -33,7 +33,7 @@ describe("a rehearsal from Git to Git that is killed in each stage", () => {
 
 describe("a stage that the gate has stopped", () => {
   const SILENT =
-    "- token-rights: could not be checked: the token's capabilities: no answer within 2500 ms\n    Expected: a token";
+    "- not read: the token's capabilities: no answer\n  within 30000 ms\n    1 check could not run: token-rights";
   async function tries(findings: string, warnings = "") {
     let count = 0;
     const output = `Fix these first:\n${findings}\n\nWarnings, which stop nothing:\n${warnings}\n\n`;
@@ -45,7 +45,7 @@ describe("a stage that the gate has stopped", () => {
 
   it("is tried three more times if the gate only got no answer, and never after a finding", async () => {
     assert.equal(await tries(SILENT), 4);
-    assert.equal(await tries(`- changed since the preview: check token-rights: UNKNOWN\n${SILENT}`), 4);
+    assert.equal(await tries("- server: openbao-0 gave no answer within 30 s"), 4);
     assert.equal(await tries(`${SILENT}\n- storage-class: none`), 1);
     assert.equal(await tries("- storage-class: none", SILENT), 1);
   });

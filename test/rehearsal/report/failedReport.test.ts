@@ -17,7 +17,11 @@ import { FakeKube } from "../../support/fakes/fakeKube";
 import { tempFolder } from "../../support/tempFolder";
 
 const GOOD: PulumiRun = { code: 0, seconds: 1, output: "    + 3 created\n" };
-const BAD: PulumiRun = { code: 255, seconds: 1, output: "the voters are two [I7]\n" };
+const BAD: PulumiRun = {
+  code: 255,
+  seconds: 1,
+  output: `{"step":"voters","result":"failed","why":"the voters are two [I7]"}\n${"more\n".repeat(2000)}npm run stage -- dev cutover`,
+};
 
 /** What a run that is to be killed has, and has ended by itself before. */
 const KILLED = {
@@ -68,7 +72,7 @@ describe("a rehearsal of which a stage fails", () => {
       failed.before.map((stage) => stage.name),
       ["network", "backup"],
     );
-    assert.match(failed.message, /pulumi up of stage cutover ended with 255:\nthe voters are two/);
+    assert.equal(failed.message, "Step voters failed: the voters are two [I7]");
   });
 
   it("takes a stage that exports no evidence for failed: production would refuse it", async () => {
@@ -83,7 +87,7 @@ describe("a rehearsal of which a stage fails", () => {
   it("is begun anew where the cluster still changes after a kill, and only there", async () => {
     const moved = {
       ...BAD,
-      output: "Updating (dev):\n- changed since the preview: pod openbao-0: uid b",
+      output: "Updating (dev):\nFix these first:\n- changed since the preview: pod openbao-0: uid b",
     };
     for (const kill of [true, false]) {
       let runs = 0;
@@ -112,7 +116,7 @@ describe("a rehearsal of which a stage fails", () => {
       await moveThroughStages(stack, new FakeKube(), how, (line) => void said.push(line));
       return said.join("\n");
     };
-    const why = "waited 120 s for people to unseal openbao-0 (run `pulumi up` again)";
+    const why = "waited 120 s for the key holders to unseal openbao-0";
     const output = `error: exit status 11: running "unseal":\n{"why":"${why}"}\n`;
     assert.ok(
       (await move({ ...BAD, output })).includes(
@@ -131,7 +135,8 @@ describe("a rehearsal of which a stage fails", () => {
     const dir = tempFolder("failed");
     const paths = await writeReport(report, dir);
     const text = readFileSync(paths.markdown, "utf8");
-    assert.match(text, /every stage passed \| FAILS \| stage network failed: pulumi up of stage network/);
+    assert.match(text, /every stage passed \| FAILS \| stage network failed: Step voters failed/);
+    assert.match(text, /Failed stage \| network \|\n\| Cause \| Step voters failed: the voters are two/);
     assert.match(text, /network-probe/);
     assert.doesNotMatch(text, /NaN|1970/);
     const page = readFileSync(paths.html, "utf8");

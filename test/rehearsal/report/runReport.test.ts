@@ -5,6 +5,12 @@ import { markdownReport } from "../../../rehearsal/report/reportTables";
 import { verdict, type RunReport } from "../../../rehearsal/report/runReport";
 import { lookSeconds } from "../../../rehearsal/pulumi/runStages";
 import { measuresOf } from "../../../rehearsal/report/measures";
+import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog";
+import { finishRun } from "../../../rehearsal/report/finishRun";
+import { tempFolder } from "../../support/tempFolder";
+import { parseOptions } from "../../../rehearsal/options/options";
+import { omittedClaims } from "../../../rehearsal/report/omittedClaims";
 
 const REPORT: RunReport = {
   title: "Rehearsal <b>",
@@ -59,6 +65,46 @@ describe("the rehearsal's report", () => {
     assert.match(markdownReport(report), /writes to the store that was given up \| 4,020/);
     assert.match(htmlReport(report), /<dd>4,020<\/dd><dt>acknowledged writes given up</);
     assert.doesNotMatch(markdownReport(REPORT) + htmlReport(REPORT), /given up/);
+  });
+
+  it("passes with failed requests outside the cutover, and shows them beside the verdict", async () => {
+    const stages = Object.entries({ backup: 0, cutover: 40, verify: 2, harden: NaN }).map(
+      ([name, failedRequests]) => ({
+        ...{ name, failedRequests, startedAt: REPORT.startedAt, endedAt: REPORT.endedAt },
+        ...{ previewSeconds: 1, upSeconds: 1, summary: "" },
+      }),
+    );
+    const failedRead = JSON.stringify({ o: "R", n: 1, t: 1, s: 1, e: 2, ok: false, c: 500 });
+    const missed = unnoticedClaim(parseLoadLog([failedRead]), [
+      { name: "verify", startedAt: REPORT.startedAt },
+    ]);
+    const report = { ...REPORT, stages, claims: [...REPORT.claims, missed] };
+    const lines: string[] = [];
+    assert.equal(await finishRun(report, tempFolder("report"), (line) => lines.push(line)), 0);
+    assert.match(
+      lines.join("\n"),
+      /aim missed: no request failed[^]*rehearsal passed[^]*: 2 \(aim: 0\): 2 in stage verify/,
+    );
+    assert.doesNotMatch(lines.join("\n") + markdownReport(report), /FAILS|on purpose/);
+    assert.match(markdownReport(report), /PASSED\*\*\n\n## Summary[^#]*cutover \| 2 \(aim: 0\)/);
+    assert.match(htmlReport(report), /<dd>1 of 1<.*<dd>2<\/dd><dt>failed requests outside the cutover/);
+    assert.match(markdownReport({ ...report, hasPlannedOutages: true }), /stops servers on purpose/);
+    assert.equal(verdict({ ...report, outage: { ...REPORT.outage, lost: 1 } }), "failed");
+    assert.equal(verdict({ ...report, claims: [{ ...missed, holds: true }] }), "failed");
+  });
+
+  it("says that it ran on kind, and what was not checked there", () => {
+    const omitted = (...words: string[]) => omittedClaims(parseOptions(words));
+    const text = markdownReport({
+      ...REPORT,
+      cluster: "kind v0.33.0",
+      notChecked: omitted("--context", "kind"),
+    });
+    assert.match(text, /Cluster \| kind v0\.33\.0/);
+    for (const what of ["Roles", "audit log", "alerts", "External Secrets", "old file storage"])
+      assert.match(text, new RegExp(`Not checked \\| .*${what}`));
+    assert.doesNotMatch(omitted("--context", "kind", "--carry", "none").join(), /file storage/);
+    assert.deepEqual([omitted().length, omitted("--tls").length], [0, 1]);
   });
 
   it("says failed when it makes no claim at all", () =>

@@ -43,19 +43,49 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
   it("fails with kind's own words, and names the command where the removal fails", async () => {
     const lines: string[] = [];
     const cluster = new KindCluster(dir, (line) => lines.push(line));
-    program("kind", '[ "$1" = delete ] || { echo too many open files; exit 1; }');
-    await assert.rejects(cluster.create(), /too many open files/);
+    program("kind", '[ "$1" = delete ] || { echo "ERROR: no nodes"; exit 1; }; echo "ERROR: old"');
+    await assert.rejects(
+      cluster.create(),
+      /could not create the cluster .*\n {2}ERROR: no nodes\nkind's whole output/,
+    );
     program("kind", "exit 1");
     await cluster.remove();
     assert.match(lines.at(-1)!, /kind delete cluster --name openbao-raft-migration$/);
   });
 
+  for (const [keep, answer, isKept] of [
+    [false, "y", true],
+    [false, "", false],
+    [false, undefined, false],
+    [true, "n", true],
+  ] as const)
+    it(`is ${isKept ? "kept" : "removed"} after a failure, ${keep ? "with --keep" : `if the answer is ${JSON.stringify(answer)}`}`, async () => {
+      const lines: string[] = [];
+      const cluster = new KindCluster(dir, (line) => lines.push(line), keep);
+      await cluster.create();
+      await cluster.offerToKeep(() => Promise.resolve(answer));
+      await cluster.remove();
+      assert.equal(calls().length, isKept ? 2 : 3);
+      assert.equal(lines.join().includes(`kubectl --kubeconfig ${dir}/kubeconfig get pods`), isKept);
+      assert.equal(lines.join().includes("add --keep"), answer === undefined);
+    });
+
+  it("is described with kind's version", () => {
+    program("kind", "echo kind v0.33.0 go1.26.0 linux/amd64");
+    assert.equal(new KindCluster(dir, () => undefined).description(), "kind v0.33.0");
+  });
+
+  it("finds Docker's error on standard output, too", () => {
+    program("docker", 'echo Server:; echo "ERROR: permission denied while trying to connect"; exit 1');
+    assert.match(kindLacks()[0]!.what, /permission/);
+  });
+
   it("lists a Docker that does not run beside a kind that is missing, each with a command", () => {
     assert.deepEqual(kindLacks(), []);
-    program("docker", "exit 1");
+    program("docker", "echo Cannot connect to the Docker daemon >&2; exit 1");
     rmSync(join(dir, "kind"));
     const lacks = kindLacks();
-    assert.match(lacks.map(({ what }) => what).join("\n"), /"docker info" failed\nkind,/);
+    assert.match(lacks.map(({ what }) => what).join("\n"), /"docker info" failed: Cannot connect.*\nkind,/);
     assert.ok(lacks.every(({ command }) => command !== undefined));
   });
 });

@@ -1,0 +1,18 @@
+import type { RehearsalOptions } from "../options/options";
+
+/** What this rehearsal does not check although a rehearsal on the built cluster does. */
+export function omittedClaims({
+  context,
+  storage,
+  tls,
+}: Pick<RehearsalOptions, "context" | "storage" | "tls">): string[] {
+  const externalSecrets = "that External Secrets still syncs after the move";
+  if (context === undefined) return tls ? [externalSecrets] : [];
+  return [
+    "that the documented Roles are enough (the stages ran with the permissions of the kubeconfig)",
+    "that no key or token is in the API server's audit log",
+    "that the alerts are installed",
+    externalSecrets,
+    ...(storage === "file" ? ["that the old file storage is unchanged and fenced"] : []),
+  ];
+}

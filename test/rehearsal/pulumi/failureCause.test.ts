@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { reportLine } from "../../../components/cluster/text";
+import { own } from "../../../components/config/commands";
+import { findingLines } from "../../../components/gate/findingLines";
+import { failureCauses } from "../../../rehearsal/pulumi/failureCause";
+
+const ADVICE = "\n\nNext:\n  npm run stage -- dev replicas\n  npm run rollback -- dev\n";
+
+describe("the cause of a failed stage", () => {
+  it("is the reason of the step, once, however much output follows", () => {
+    const line = { step: "follower-1", result: "failed", why: 'waited 120 s for "openbao-1"\nto join' };
+    const done = '{"step":"passed","result":"done","observed":{"why":"no evidence"}}';
+    const output = `${reportLine(line)}\nerror: exit status 11\n${reportLine(line)}\n${done}\n${"PASS\n".repeat(5000)}`;
+    assert.deepEqual(failureCauses(output + ADVICE), [
+      'Step follower-1 failed: waited 120 s for "openbao-1" to join',
+    ]);
+  });
+
+  it("is each finding that stops the stage, without its remedy", () => {
+    const report = [
+      "Fix these first:",
+      "- node-count: found 1 node that can take",
+      "  a server",
+      "    Expected: 3 nodes",
+      "    If you ignore it: no quorum",
+      "    To fix it: npm run stage -- dev network",
+      "      - a: b",
+      "- storage-class: none",
+      "    To fix it: pulumi config set --stack dev",
+      "",
+      "Warnings, which stop nothing:",
+      "- other: x",
+    ];
+    assert.deepEqual(failureCauses(report.map((line) => `    ${line}`).join("\n") + ADVICE), [
+      "The gate found: node-count: found 1 node that can take a server. Expected: 3 nodes",
+      "The gate found: storage-class: none",
+    ]);
+  });
+
+  it("is the diagnosis of the server with its evidence, as the gate prints it", () => {
+    const unhealthy = {
+      state: "crashing",
+      served: false,
+      cause: "openbao-0 crashes at each start",
+      evidence: ["Its log ends with: no space left on device."],
+      remedy: ["Go back:", own("rollback")],
+    } as const;
+    const lines = findingLines({ rows: [], config: [], waivers: [], unhealthy }, { columns: 40 });
+    assert.deepEqual(failureCauses(lines.join("\n")), [
+      "The gate found: server: openbao-0 crashes at each start. Its log ends with: no space left on device.",
+    ]);
+  });
+
+  it("is otherwise Pulumi's own error, and never the advice", () => {
+    const output = "  error: no resource plugin 'command' found\n  error: update failed\n  1 errored";
+    assert.deepEqual(failureCauses(output + ADVICE), ["error: no resource plugin 'command' found"]);
+    assert.deepEqual(failureCauses(ADVICE), []);
+  });
+});
