@@ -102,6 +102,25 @@ migrate_forth() { # in the background
   copying=$!
 }
 
+# Like `why` for the copy to Raft. If migrate has hidden the cause, this looks for it in the file storage.
+why_not_copied() {
+  if ! cause_is_hidden "$WORK/forth.log"; then
+    why "$WORK/forth.log"
+  elif has_oversized_entry; then
+    echo 'too large'
+  elif ! manifest "$DATA" "$WORK/source.manifest"; then
+    echo 'unreadable entry'
+  else
+    echo other
+  fi
+}
+
+# A file has its value in base64, and Raft adds up to 33 KiB for the key. run/entrySize.ts plans the limit by the same rule.
+has_oversized_entry() {
+  limit=$(awk -F '"' '/max_entry_size/ { print $2 }' /job/forth.hcl)
+  awk -v limit="$limit" '$1 * 3 / 4 + 33 * 1024 > limit + 0 { found = 1 } END { exit !found }' "$WORK/stamps"
+}
+
 [ ! -f /job/server ] || . /job/carryAhead.sh
 
 # --- what is there already ---
@@ -181,7 +200,7 @@ ok=yes
 wait "$copying" || ok=no
 kill "$ticker" 2> /dev/null || true
 copied=$(grep -c 'copied key' "$WORK/forth.log" || true)
-[ "$ok" = yes ] || finish 30 "{\"problem\":\"migrate-failed\",\"copied\":$copied,\"total\":$total,\"why\":\"$(why "$WORK/forth.log")\"}"
+[ "$ok" = yes ] || finish 30 "{\"problem\":\"migrate-failed\",\"copied\":$copied,\"total\":$total,\"why\":\"$(why_not_copied)\"}"
 copySeconds=$(($(date +%s) - started))
 echo "@copied $copied"
 

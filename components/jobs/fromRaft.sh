@@ -4,11 +4,19 @@ FILES=$WORK/files
 # The mount tables as file storage needs them, which the trial has made, and the list of Raft's own that they stand in for.
 TABLES=$KEEP/file-tables
 
+failed_at_a_name() {
+  if cause_is_hidden "$WORK/files.log"; then
+    # Reading an entry from an open Raft database cannot fail. If the work folder still accepts a file, only a name is left.
+    (echo probe > "$WORK/probe") 2> /dev/null
+  else
+    grep -v 'copied key' "$WORK/files.log" | grep -Eq 'name too long|parent references|(not|is) a directory|file exists'
+  fi
+}
+
 # migrate says "Success!" also where it has lost or renamed an entry, so each name that it has logged is looked for.
 from_raft() { # folder with a vault.db that may be changed; sets $copied
   raft_to_files "$1" || {
-    ! grep -v 'copied key' "$WORK/files.log" | grep -Eq 'name too long|parent references|(not|is) a directory|file exists' ||
-      finish 21 '{"problem":"unfit-name"}'
+    ! failed_at_a_name || finish 21 '{"problem":"unfit-name"}'
     finish 23 "{\"problem\":\"migrate-failed\",\"why\":\"$(why "$WORK/files.log")\"}"
   }
   (cd "$FILES" && find . -type f -name '_*') > "$WORK/files.list" 2> /dev/null || finish 23 '{"problem":"migrate-failed"}'

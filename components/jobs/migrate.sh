@@ -104,6 +104,12 @@ raft_to_files() { # folder with a vault.db that may be changed
   migrate "$WORK/files.hcl" "$WORK/files.log"
 }
 
+# If an entry fails while migrate is still listing others, as in any large store, migrate drops the error of that entry and
+# reports only "context canceled". The caller then has to find the cause by itself.
+cause_is_hidden() { # log
+  grep -v 'copied key' "$1" | grep -q 'context canceled' && [ "$(why "$1")" = other ]
+}
+
 why() { # log: in fixed words, since migrate's own hold the path of an entry
   # The log lies in the folder that is full.
   if [ "$(free "$WORK")" -lt 1024 ]; then

@@ -99,6 +99,13 @@ wait $!`;
     assert.deepEqual([code, result["entries"], result["copied"]], [0, 7, 7], output.slice(-2000));
   });
 
+  it("names an entry that is too large among many, where migrate drops its error (F21)", () => {
+    script.put("logical/m1/_large", `{"Value":"${Buffer.alloc(1_500_000, "x").toString("base64")}"}\n`);
+    for (let n = 0; n < 3000; n++) script.put(`logical/m2/_${n}`, '{"Value":"eA=="}\n');
+    const { code, result, output } = carried();
+    assert.deepEqual([code, result["why"]], [30, "too large"], output.slice(-2000));
+  });
+
   it("stops at a link that leads nowhere, which step file-copy finds beforehand", () => {
     symlinkSync("/nowhere", join(script.data, "audit/current"));
     assert.equal(carried().code, 30);

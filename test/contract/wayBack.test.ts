@@ -130,10 +130,16 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     assert.ok(script.has("vault.db") && script.has("logical/m1/_one"));
   });
 
-  for (const names of [["n".repeat(250)], ["x", "_x/y"]]) {
-    it(`finds beforehand, and again in the Job, that file storage cannot hold ${names.join(" beside ").slice(0, 30)}`, async () => {
+  // With more entries after the name than migrate copies at a time, it reports "context canceled" instead of the cause.
+  for (const [names, following] of [
+    [["n".repeat(250)], 0],
+    [["x", "_x/y"], 0],
+    [["x", "_x/y"], 600],
+  ] as const) {
+    it(`finds beforehand, and again in the Job, that file storage cannot hold ${names.join(" beside ").slice(0, 30)} (${following} entries follow)`, async () => {
       await raft.stop();
       await open(raft, QUICK);
+      for (let n = 0; n < following; n++) await session(raft).call("POST", `newer/z${n}`, { word: "plum" });
       for (const name of names) await session(raft).call("POST", `newer/${name}`, { word: "plum" });
       const unfit = unfitKeys((await storedEntries(raft.bao, keys.token, 30_000)).keys);
       await raft.stop();

@@ -188,6 +188,9 @@ case "$*" in
 esac
 echo "Success! All of the keys have been migrated."`;
 
+/** What `bao operator migrate` reports if an entry fails while it is still listing others. */
+export const CANCELED = "echo 'Error migrating: context canceled' >&2";
+
 /** Before a command in a fake tool: runs the real one. */
 export const REAL = "PATH=/usr/bin:/bin";
 

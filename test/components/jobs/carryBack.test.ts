@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readdirSync } from "node:fs";
-import { COPYING_BAO, df, JobScript } from "../../support/jobScript";
+import { CANCELED, COPYING_BAO, df, JobScript } from "../../support/jobScript";
 import { filesOf, keepStates, putState } from "../../support/killedJob";
 
 const KEEP = ".openbao-raft-migration";
@@ -127,6 +127,9 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
       {},
     ],
     ["migrate has failed", 23, "echo broken >&2", {}],
+    ["migrate has failed at a name, and hides its error", 21, CANCELED, {}],
+    ["migrate hides that the work folder is full", 23, CANCELED, { df: df(100) }],
+    ["migrate hides that the work folder takes no file", 23, `mkdir $WORK/probe; ${CANCELED}`, {}],
     ["a mount was made since the trial", 26, fromRaft([...KEYS, ...OPENED, "core/mounts/m2"]), {}],
     ["the volume is full", 24, RAFT, { df: df(2000) }],
     [

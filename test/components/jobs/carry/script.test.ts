@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
 import { FENCE } from "../../../../components/jobs/stepJobs";
-import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../../../components/run/entrySize";
+import { CANCELED, COPYING_BAO, JobScript } from "../../../support/jobScript";
 
 /** Waits until the file storage is hashed. */
 const HASHED = "for _ in $(seq 100); do [ -f $WORK/source.manifest ] && break; sleep 0.05; done";
@@ -180,6 +182,18 @@ describe("carry.sh", () => {
       assert.equal(run.code, 30);
       assert.equal(run.result["why"], why);
       assert.doesNotMatch(JSON.stringify(run.result) + run.output, /canary|scratch/);
+    });
+
+  for (const [why, fileBytes, fakes] of [
+    ["too large", 1_400_000, {}],
+    ["unreadable entry", 100, { sha256sum: 'echo "sha256sum: $1: Input/output error" >&2; exit 1' }],
+    ["other", 1_300_000, {}],
+  ] as const)
+    it(`finds the cause by itself where migrate reports only that it was canceled: ${why}`, () => {
+      script.put("logical/m1/_canary-name", "x".repeat(fileBytes));
+      const run = script.run(CANCELED, migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES), { fakes });
+      assert.deepEqual([run.code, run.result["why"]], [30, why], run.output);
+      assert.doesNotMatch(run.output, /canary/);
     });
 
   it("keeps no copy of a file storage that somebody wrote to after it was hashed (hazard F22)", () => {
