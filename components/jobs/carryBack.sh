@@ -9,7 +9,7 @@
 #   outgoing.folders  Its top-level folders.
 #   returning         The new file storage is verified and on the disk. It lists the number of entries, and the folders to exchange.
 # It reads carried, carried.sum and carried.raft (carry.sh), guard (guards.sh), and file-tables/ (trialBack.sh).
-require_tools 29 du
+require_tools 29 du sed
 . /job/fromRaft.sh
 
 carry_back() {
@@ -43,7 +43,7 @@ carry_back() {
   cmp -s "$WORK/files.manifest" "$WORK/outgoing.manifest" && [ "$kept" -eq "$(find "$FILES" -type f -name '_*' | wc -l)" ] ||
     { rm -rf "$KEEP/outgoing" && finish 23 '{"problem":"copy-to-volume-differs"}'; }
   # The number of entries, then the folders of both file storages. Others on the volume, as for plugins, stay where they are.
-  { echo "$kept" && cut -c67- "$WORK/outgoing.manifest" "$WORK/source.manifest" | cut -d/ -f1 | sort -u; } > "$KEEP/returning.partial"
+  { echo "$kept" && manifest_paths "$WORK/outgoing.manifest" "$WORK/source.manifest" | cut -d/ -f1 | sort -u; } > "$KEEP/returning.partial"
   entries "$KEEP/outgoing" > "$KEEP/outgoing.folders"
   flush "$KEEP/returning.partial" "$KEEP/outgoing.folders" "$KEEP"
   mv "$KEEP/returning.partial" "$KEEP/returning"

@@ -24,15 +24,15 @@ no_empty_folders() { # folder; rmdir refuses one that holds something (not every
 
 # Only what was proved to be on Raft, by its bytes and its path: anything else that lies there is not ours to remove.
 cd "$DATA"
-sha256sum -c "$KEEP/carried.manifest" 2> /dev/null | sed -n 's/: OK$//p' \
+sha256sum -c "$KEEP/carried.manifest" 2> /dev/null | unescape | sed -n 's/: OK$//p' \
   | grep -v -e '^/' -e '^\.' -e '/\.\./' -e '^raft/' -e '^vault\.db$' > "$WORK/remove" || true
 removed=$(wc -l < "$WORK/remove")
 tr '\n' '\0' < "$WORK/remove" | xargs -0 -r rm -f -- 2> /dev/null || read_only
-kept=$(sed 's/^[0-9a-f]*  //' "$KEEP/carried.manifest" | while IFS= read -r path; do [ ! -f "$path" ] || echo kept; done | wc -l)
+kept=$(manifest_paths "$KEEP/carried.manifest" | while IFS= read -r path; do [ ! -f "$path" ] || echo kept; done | wc -l)
 
 # Left out of every manifest, since they are of a server that ran and not of the content.
 rm -rf -- core/_lock core/leader 2> /dev/null || read_only
-sed 's/^[0-9a-f]*  //' "$KEEP/carried.manifest" | cut -d/ -f1 | sort -u | while IFS= read -r name; do
+manifest_paths "$KEEP/carried.manifest" | cut -d/ -f1 | sort -u | while IFS= read -r name; do
   case $name in '' | . | .. | raft | lost+found) ;; *) [ ! -d "$name" ] || no_empty_folders "$name" ;; esac
 done
 # Each marker goes before the data that it vouches for.

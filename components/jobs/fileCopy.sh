@@ -94,7 +94,7 @@ while [ "$round" -lt 3 ] && [ "$moving" -gt 0 ]; do
   manifest "$PARTIAL" "$WORK/copy"
   awk 'FILENAME == ARGV[1] { copied[$0]; next } !($0 in copied)' "$WORK/copy" "$WORK/source" > "$WORK/differ"
   moving=$(wc -l < "$WORK/differ")
-  sed 's/^[0-9a-f]*  //' "$WORK/differ" | while IFS= read -r path; do
+  manifest_paths "$WORK/differ" | while IFS= read -r path; do
     mkdir -p "$PARTIAL/$(dirname "$path")" 2> /dev/null || exit 1
     cp -a "$DATA/$path" "$PARTIAL/$path" 2> /dev/null || true
   done || finish 24 "$no_folder"

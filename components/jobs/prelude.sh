@@ -73,6 +73,15 @@ entries() { # folder of the file storage: its top-level folders, without ours an
   done
 }
 
+# GNU sha256sum escapes backslashes and carriage returns in a path, and begins that line with a backslash. Busybox does neither.
+unescape() { # files with the output of sha256sum, or standard input
+  sed '/^\\/ { s/^\\//; s/\\\\/\n/g; s/\\r/\r/g; s/\n/\\/g; }' "$@"
+}
+
+manifest_paths() { # manifests
+  unescape "$@" | cut -c67-
+}
+
 # Syncs only these. The volume may share its disk with other pods that have gigabytes to write, while the server is down.
 flush() { # files and folders
   sync_error=$(sync "$@" 2>&1) && return 0

@@ -53,6 +53,14 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
     });
   });
 
+  it("returns a folder whose only entry has a backslash in its name, which GNU sha256sum escapes", () => {
+    const script = served();
+    const odd = String.raw`mkdir -p $WORK/files/auth/a1; echo raft > $WORK/files/auth/a1/'_domain\user'
+printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
+    script.succeeds(`${odd}\n${RAFT}`, {}, {});
+    assert.equal(script.read("auth/a1/_domain\\user"), "raft\n");
+  });
+
   it("deletes nothing of Raft or of the old file storage, which stays fenced", () => {
     const script = served();
     script.succeeds(RAFT);

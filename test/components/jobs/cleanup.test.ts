@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript } from "../../support/jobScript";
+import { COPYING_BAO, JobScript, REAL } from "../../support/jobScript";
 
 const NO_BAO = "exit 1";
 
@@ -40,6 +40,22 @@ describe("cleanup.sh", () => {
     assert.deepEqual([result["removed"], result["kept"]], [4, 1]);
     assert.equal(script.read("logical/m1/_one"), "changed since");
   });
+
+  // From version 9.2 on, GNU sha256sum also escapes the paths that it reports with --check.
+  const ESCAPING = String.raw`${REAL} sha256sum "$@" | ${REAL} sed '/^[^\\].*\\/ { s/\\/&&/g; s/^/\\/; }'`;
+  for (const [tool, fakes] of [
+    ["this machine's sha256sum", {}],
+    ["a sha256sum that escapes its report", { sha256sum: ESCAPING }],
+  ] as const)
+    it(`removes and counts entries with a backslash in their name, with ${tool}`, () => {
+      const [same, changed] = ["logical/m1/_domain\\root", "logical/m1/_domain\\user"];
+      for (const path of [same, changed]) script.put(path, '{"Value":"eA=="}');
+      carry.succeeds(COPYING_BAO, {}, {});
+      script.put(changed, "changed since");
+      const { result } = script.succeeds(NO_BAO, {}, { fakes });
+      assert.deepEqual([result["removed"], result["kept"]], [6, 1]);
+      assert.deepEqual([script.has(same), script.has(changed)], [false, true]);
+    });
 
   it("finishes what a killed run began", () => {
     carry.run(COPYING_BAO);

@@ -42,6 +42,17 @@ describe("a data volume that is full (hazard F33)", () => {
   });
 });
 
+describe("an entry with a backslash in its name, which GNU sha256sum escapes", () => {
+  it("is in the backup copy also where the entries of its folder are copied one by one", () => {
+    const script = new JobScript("fileCopy.sh");
+    script.put("logical/m1/_domain\\user", '{"Value":"eA=="}');
+    script.put("logical/m1/notes.txt", "not an entry");
+    const { result } = script.succeeds("exit 1", {}, {});
+    assert.deepEqual([result["entries"], result["moving"]], [6, 0]);
+    assert.ok(script.has(".openbao-raft-migration/backup/logical/m1/_domain\\user"));
+  });
+});
+
 describe("an entry that cannot be read (hazards I18, F20)", () => {
   let script: JobScript;
   beforeEach(() => {
