@@ -395,7 +395,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "wrong advice",
     says: "a pod is replaced although its next start does not open the store",
-    guard: "components/gate/diagnosis/podDiagnosis.ts",
+    guard: "components/gate/diagnosis/replacePod.ts",
     find: "return nextStartOf(facts).opensStore === true && claims.includes(`data-${name}`);",
     by: "return claims.includes(`data-${name}`);",
     test: ADVICE,

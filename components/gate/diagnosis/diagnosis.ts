@@ -10,7 +10,8 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import type { Diagnosis, Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { noLeader } from "./noLeader";
-import { diagnosePod, mayReplace, replace } from "./podDiagnosis";
+import { diagnosePod } from "./podDiagnosis";
+import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
 import { secondStore } from "./secondStore";
 

@@ -6,13 +6,16 @@ import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { rollbackState } from "../../run/rollbackState";
-import type { PodTrouble } from "../../server/podTrouble";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { unsealMethodIn } from "../seal";
+import { crashingServer } from "./crashingServer";
+import { emptyServer } from "./emptyServer";
+import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { serversToUnseal, showLog, unsealByHand } from "./remedies";
+import { isOutdated, mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
 
@@ -99,70 +102,6 @@ function notRunning(facts: StatusFacts, { name, phase, terminating, waitingFor }
   };
 }
 
-function crashingServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
-  const trouble = troubleOf(facts, pod.name);
-  const finding = (cause: string, remedy: readonly RemedyPart[]): Finding => ({
-    state: "crashing",
-    cause: `${pod.name} ${cause}`,
-    evidence: evidenceOf(trouble),
-    remedy,
-  });
-  const next = nextStartOf(facts);
-  if (next.opensStore === false)
-    return {
-      ...finding(`crashes, because ${next.why}`, revertChange(facts, config)),
-      warning:
-        "The data is intact. Another restart does not help. Do not initialise the server, and do not delete its claim.",
-    };
-  if (isOutdated(facts, pod) && mayReplace(facts, pod))
-    return finding("crashes, and it still runs an older template than its StatefulSet has", replace(pod));
-  if (trouble?.log?.sealIsOutOfReach === true)
-    return finding("crashes, because it cannot get the key of its auto-unseal", [
-      "The data is not affected, and no unseal key helps. Restore the server's access to that key. Kubernetes then starts it by itself.",
-    ]);
-  if (trouble?.exit?.outOfMemory === true)
-    return finding("is killed, because it needs more memory than its limit", [
-      "Raise server.resources.limits.memory in the Helm values, apply them, and check the status again.",
-    ]);
-  return finding(trouble?.exit === undefined ? "crashes" : `crashes with exit code ${trouble.exit.code}`, [
-    "Do not initialise the server, and do not delete its claim. The log of its last start shows the cause:",
-    showLog(pod.name, pod.waitingFor === undefined ? "current" : "previous"),
-    "If a change of the Helm values caused this, revert that change, and check the status again.",
-  ]);
-}
-
-function emptyServer(facts: StatusFacts, config: MigrationConfig, pod: PodView, seal: SealStatus): Finding {
-  const storage = clean(seal.storageType);
-  const next = nextStartOf(facts);
-  const finding = (remedy: readonly RemedyPart[], evidence: readonly string[]): Finding => ({
-    state: "empty",
-    cause:
-      next.opensStore === false && next.isUpdate
-        ? `${pod.name} has started empty, because ${next.why}`
-        : `${pod.name} has started empty, on storage "${storage}" that is not initialised`,
-    warning: "The data is intact. DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.",
-    evidence,
-    remedy,
-  });
-  if (storage === "raft" && valueOr(facts.pods, []).length > 1 && next.opensStore !== false)
-    return finding(
-      [
-        "A Raft node without data joins the other nodes by itself. Its log says why it has not:",
-        showLog(pod.name, "current"),
-      ],
-      evidenceOf(troubleOf(facts, pod.name)),
-    );
-  const whyEmpty =
-    "A server starts empty when the type, path or volume of its storage has changed. It deletes nothing, so the data is still where it was.";
-  const rendered = valueOr(facts.renderedStorage, undefined);
-  const isReverted = isOutdated(facts, pod) || rendered !== seal.storageType;
-  if (isReverted && mayReplace(facts, pod)) return finding(replace(pod), [whyEmpty]);
-  const afterRevert = mayReplace(facts, pod)
-    ? ["If you have reverted the change already, replace the pod:", kubectl(["delete", "pod", pod.name])]
-    : [];
-  return finding([...revertChange(facts, config), ...afterRevert], [whyEmpty]);
-}
-
 function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView, seal: SealStatus): Finding {
   const next = nextStartOf(facts);
   const finding = (
@@ -203,36 +142,4 @@ function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView,
   const hasLeader = Object.values(facts.servers).some((one) => one.known && one.value.health === 200);
   const due = hasLeader ? servers.filter((one) => one.pod === pod.name) : servers;
   return finding("is sealed", unsealByHand(due, config, method === "people"));
-}
-
-export function isOutdated({ statefulSet }: StatusFacts, { revision }: PodView): boolean {
-  const wanted = valueOr(statefulSet, undefined)?.updateRevision ?? "";
-  return wanted !== "" && revision !== wanted;
-}
-
-/** True if the next pod is known to open the store, and the store cannot end with this pod. */
-export function mayReplace(facts: StatusFacts, { name, claims }: PodView): boolean {
-  return nextStartOf(facts).opensStore === true && claims.includes(`data-${name}`);
-}
-
-export function replace({ name }: PodView): RemedyPart[] {
-  return [
-    "The StatefulSet and the server config fit the data now. Replace the pod, and check the status again to see whether it has to be unsealed:",
-    kubectl(["delete", "pod", name]),
-  ];
-}
-
-function troubleOf({ troubles }: StatusFacts, pod: string): PodTrouble | undefined {
-  return valueOr(troubles, undefined)?.[pod];
-}
-
-function evidenceOf(trouble: PodTrouble | undefined): string[] {
-  if (trouble === undefined) return [];
-  return [
-    ...trouble.warnings.map((warning) => `Event of ${warning}`),
-    ...trouble.failedContainers.map(
-      ({ name, exitCode }) => `Container ${name} exited with code ${exitCode}.`,
-    ),
-    ...(trouble.log?.lines ?? []).map((line) => `Log: ${line}`),
-  ];
 }

@@ -8,7 +8,7 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Diagnosis } from "./finding";
 import { isSecondStore } from "./nextStart";
-import { mayReplace, replace } from "./podDiagnosis";
+import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
 
 /** Undefined unless the first server runs on an initialised PebbleDB store, and the data was in file storage before. */
