@@ -106,7 +106,7 @@ describe("gate", () => {
     const gate = await runGate(ok(configOf()), { ...access, kube, groupTimeoutMs: 50 });
     assert.ok(Date.now() - started < 1000);
     assert.equal(blocks(gate.report), true);
-    assert.match(formatReport(gate.report), /no answer within 50 ms/);
+    assert.match(formatReport(gate.report), /no\s+answer\s+within\s+50\s+ms/);
   });
 
   it("ends as a whole within its bound, whatever waits for what, and says so (F11)", async () => {
