@@ -211,8 +211,8 @@ export interface PodView {
   /** True if the server has exited and has not become ready since. */
   readonly isCrashing: boolean;
   readonly image: string;
-  /** The names of the PersistentVolumeClaims that the pod mounts. */
-  readonly claims: readonly string[];
+  /** The names of the pod's volumes that are not deleted with it. */
+  readonly lastingVolumes: readonly string[];
   readonly setsNodeId: boolean;
   /** That of its ServiceAccount, as the server sees it. */
   readonly token: ReturnType<typeof serverToken>;
@@ -244,9 +244,9 @@ export function podView(object: unknown, release: string): PodView | undefined {
     ...(waitingFor !== undefined && { waitingFor }),
     isCrashing: isCrashing(status),
     image: textAt(server, "image") ?? "",
-    claims: listAt(object, "spec", "volumes").flatMap(
-      (volume) => textAt(volume, "persistentVolumeClaim", "claimName") ?? [],
-    ),
+    lastingVolumes: listAt(object, "spec", "volumes")
+      .filter((volume) => (at(volume, "emptyDir") ?? at(volume, "ephemeral")) === undefined)
+      .map((volume) => textAt(volume, "name") ?? ""),
     setsNodeId: setsNodeId(server),
     token: serverToken(at(object, "spec")),
     labels,

@@ -2,6 +2,8 @@ import { isEntryOf } from "../cluster/journal";
 import { STAGES, type Stage } from "../config/configSchema";
 import { isMigrated } from "../run/isMigrated";
 import { planSteps } from "../run/plan";
+import { rollbackState } from "../run/rollbackState";
+import { repeatsForMoreNodes } from "./growth";
 import { valueOr } from "./read/observed";
 import { openRaftPorts } from "./raftPorts";
 import type { NodeStatus } from "./read/readOpenBao";
@@ -20,6 +22,7 @@ export function server0(snapshot: Pick<ClusterState, "servers">): NodeStatus | u
  * journal says whether it has moved.
  */
 export function hasMoved(snapshot: ClusterState): boolean {
+  if (!snapshot.pods.known) return recordedStage(snapshot) !== undefined;
   const journal = valueOr(snapshot.journal, []);
   const done = (step: string) => journal.some(isEntryOf(step, "done"));
   return Object.values(snapshot.servers).some(
@@ -69,6 +72,8 @@ export function sealIsChanging(snapshot: Pick<ClusterState, "journal">): boolean
 
 /** The furthest stage that is done, judged by the world; the journal counts only where the world shows nothing. */
 export function observedStage(snapshot: ClusterState): Stage | "none" {
+  const recorded = cannotSeeFollowers(snapshot) ? recordedStage(snapshot) : undefined;
+  if (recorded !== undefined) return recorded;
   if (hasMoved(snapshot)) {
     if (!hasQuorumOfAll(snapshot)) return "cutover";
     if (!journalHas(snapshot, "verify")) return "replicas";
@@ -79,6 +84,22 @@ export function observedStage(snapshot: ClusterState): Stage | "none" {
   }
   if (!openRaftPorts(snapshot).open) return "none";
   return journalHas(snapshot, "backup") ? "backup" : "network";
+}
+
+/** Each of these failed reads stops the run by itself, and must not bring back the findings of stages that have passed. */
+function cannotSeeFollowers(state: ClusterState): boolean {
+  const lacksToken = !state.keySecret.known && hasMoved(state) && !hasQuorumOfAll(state);
+  return !state.statefulSet.known || !state.pods.known || lacksToken;
+}
+
+/** The last stage, from stage replicas on, that has passed according to the journal and does not have to run again. */
+function recordedStage(state: ClusterState): Stage | undefined {
+  const journal = valueOr(state.journal, []);
+  if (rollbackState(journal).underWay || repeatsForMoreNodes("replicas", journal, state.replicas))
+    return undefined;
+  return STAGES.slice(STAGES.indexOf("replicas")).findLast((stage) =>
+    journal.some(isEntryOf(`passed-${stage}`, "done", "found")),
+  );
 }
 
 /** True when `stage` is done, by `observed`. */

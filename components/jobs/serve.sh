@@ -58,6 +58,8 @@ serve() { # number of the start: until the caller has sealed what it had opened
     if ! kill -0 "$server" 2> /dev/null; then
       wait "$server" || [ "$?" -ne 137 ] || finish 28 "{\"problem\":\"server-ended\",\"start\":$1,\"why\":\"killed\"}"
       grep -Eqi '^Error (parsing|configuring) seal' "$log" || fail 28 server-ended "$1"
+      # No retry brings a seal that the image does not have.
+      ! grep -q 'unknown wrapper: ' "$log" || fail 28 server-ended "$1"
       # As the kubelet does: a sidecar on the way to the seal may not be up yet.
       locked=$((locked + 3))
       [ "$locked" -lt "$SEAL_SECONDS" ] || fail 27 seal-out-of-reach "$1"

@@ -5,6 +5,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
 import { clean } from "../cluster/text";
+import { docsPath } from "../config/commands";
 import { FENCE_TEXT } from "../jobs/stepJobs";
 import { holdsCredential } from "../openbao/config/targetValues";
 import { logShowsStuckFollower } from "./stuckFollowerLog";
@@ -15,6 +16,9 @@ const SHOWN_LINES = 3;
 const SHOWN_WARNINGS = 3;
 /** A server whose auto-unseal is out of reach when it starts logs this and exits (seen with 2.4, 2.5 and 2.6). */
 const SEAL_AWAY = /^Error (?:parsing|configuring) seal\b/i;
+/** The image has no seal of the configured type, as OpenBao 2.7 has none for the clouds and PKCS#11 (seen with 2.7.3). */
+export const SEAL_MISSING = /\bunknown wrapper: /;
+export const INSTALL_SEAL = `OpenBao 2.7 has the seals for the clouds and for PKCS#11 only as plugins: see ${docsPath("day-after.md#upgrade-openbao")}.`;
 /** The line that says why the server exited. Other lines may follow it. */
 const CAUSE = new RegExp(`^(?:panic|fatal error): |${SEAL_AWAY.source}`, "i");
 /** A node that joins asks the other followers too, and they may not exist yet. */
@@ -36,6 +40,7 @@ export interface PodTrouble {
   readonly log?: {
     readonly lines: readonly string[];
     readonly sealIsOutOfReach: boolean;
+    readonly lacksSeal: boolean;
     readonly showsStuckFollower: boolean;
     /** True if the server waits at the fence of the old file storage. It does not exit there, and opens no port. */
     readonly showsFence: boolean;
@@ -102,6 +107,7 @@ function logEnd(log: string): NonNullable<PodTrouble["log"]> {
   return {
     lines: last.map((line) => shownLine(line)),
     sealIsOutOfReach: lines.some((line) => SEAL_AWAY.test(line)),
+    lacksSeal: last.some((line) => SEAL_MISSING.test(line)),
     showsStuckFollower: logShowsStuckFollower(log),
     showsFence: last.some((line) => line.includes(FENCE_TEXT)),
     lacksFileStorage: last.some((line) => /unknown storage type file\b/i.test(line)),

@@ -19,6 +19,7 @@ import { Refused, type StepContext } from "../run/step";
 import { until } from "../run/until";
 import { copyPod, podOfJob } from "./copyServer";
 import { AGAIN_ON_DISK } from "./outOfMemory";
+import { INSTALL_SEAL, SEAL_MISSING } from "./podTrouble";
 import { serverConfig } from "./renderedConfig";
 import { setConfig } from "../config/commands";
 
@@ -224,6 +225,13 @@ async function running(
 
 function refuseFailed({ input }: StepContext, result: JobResult, copy: Copy): void {
   const { start, said } = result.facts;
+  if (SEAL_MISSING.test(String(said))) {
+    throw new Refused(
+      `the image of the ${copy.name} does not have the seal of the server config. The server's message: ${String(said)}. ${UNTOUCHED}`,
+      "I11",
+      INSTALL_SEAL,
+    );
+  }
   if (
     result.exitCode === SEAL_OUT_OF_REACH ||
     (copy.unsealMethod === "itself" && /\bseal\b/i.test(String(said)))

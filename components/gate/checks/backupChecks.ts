@@ -215,14 +215,13 @@ export const backupChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     observe: "Velero's Backups, in every namespace",
-    judge: ({ velero }) =>
-      velero.known
-        ? pass(velero.value === undefined ? "no Velero here" : "read", "readable")
-        : {
-            verdict: "fail",
-            found: velero.why,
-            expected: "Velero's Backups can be listed, or it is not installed",
-          },
+    judge: ({ velero }) => {
+      const expected = "Velero's Backups can be listed, or it is not installed";
+      if (!velero.known && velero.failure === "forbidden") return fail(velero.why, expected);
+      return seen(velero, expected, (backups) =>
+        pass(backups === undefined ? "no Velero here" : "read", expected),
+      );
+    },
     remedy: [
       "Ask for permission to list Velero's Backups, or have somebody check the newest one. This is the request that failed:",
       kubectl(["get", "backups.velero.io"], "all-namespaces"),

@@ -6,7 +6,8 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { server0 } from "../progress";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage";
+import { tagOf } from "../imageTag";
+import { hasFileStorage } from "../../openbao/lacksFileStorage";
 import { unsealCommand } from "../diagnosis/remedies";
 
 /** The sentence that follows a change to the Helm values. */
@@ -35,6 +36,9 @@ export function unsealServer(config: MigrationConfig, ordinal = 0): Command {
   return unsealCommand(`${config.release}-${ordinal}`, config);
 }
 
+/** Precedes advice that keeps a Raft store which this program did not make. */
+export const CHECK_RAFT_CONTENT = `First read one of your secrets from this server. If it has none, it was started empty and initialised again: see ${docsPath("troubleshooting.md#the-empty-server-was-initialised")}.`;
+
 export const DO_NOT_RESTART =
   "Do not restart the server yet: its next start is not known to open the store that it serves now. Resolve the other findings first, and then run the preview again for the remaining steps.";
 
@@ -62,6 +66,7 @@ export function startsOn(state: ClusterState, storage: "file" | "raft"): boolean
   if (release === undefined || set === undefined || !state.renderedStorage.known) return false;
   const ofValues = release.mode === "raft" ? "raft" : valueOr(state.serverConfig, undefined)?.storage;
   if (ofValues !== storage || (state.renderedStorage.value ?? storage) !== storage) return false;
-  const tags = [set.image.replace(/@.*/, "").split(":").at(-1), release.imageTag.text];
-  return storage === "raft" || !tags.some(lacksFileStorage);
+  if (storage === "raft") return true;
+  const { text: tagInValues = "" } = release.imageTag;
+  return hasFileStorage(tagOf(set.image)) && (tagInValues === "" || hasFileStorage(tagInValues));
 }

@@ -5,6 +5,7 @@ import { ALREADY_MOVED } from "../../run/rollbackState";
 import { fail, problems, notApplicable, pass, seen, seenObject, unclear, type Check } from "./check";
 import { diagnose, remedyWithWarning } from "../diagnosis/diagnosis";
 import { diagnosePod } from "../diagnosis/podDiagnosis";
+import { CHECK_RAFT_CONTENT } from "./remedyParts";
 import { revertChange } from "../diagnosis/revertChange";
 import { whyHealthIsNotNeeded } from "../diagnosis/stopsRun";
 import { valueOr } from "../read/observed";
@@ -83,6 +84,7 @@ export const sourceChecks: readonly Check[] = [
           ]);
         return replicas === 1 && peers === 1
           ? fail(found, expected, [
+              CHECK_RAFT_CONTENT,
               "The server is on Raft already. To keep its store, save a snapshot, and only add nodes:",
               setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
             ])

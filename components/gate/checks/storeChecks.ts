@@ -6,7 +6,7 @@ import type { ClusterState } from "../read/clusterState";
 import { hasMoved, moveHasBegun } from "../progress";
 import { fail, problems, notApplicable, pass, seen, type Check } from "./check";
 import { haSteps, storeSteps } from "./storeRemedies";
-import { applyValues, DO_NOT_RESTART, keepsStorage } from "./remedyParts";
+import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "./remedyParts";
 
 const BEGUN = "the move has begun";
 
@@ -99,6 +99,7 @@ export const storeChecks: readonly Check[] = [
       if (lacks === undefined || !isStandalone(snapshot, config))
         return pass("the mode fits the storage block", expected);
       return fail('server.standalone.config has storage "raft"', expected, [
+        CHECK_RAFT_CONTENT,
         "The data is on Raft already. Switch the release to HA mode with this one node, which takes one restart of the server.",
         ...haSteps(lacks, config, snapshot),
       ]);

@@ -2,12 +2,13 @@
 import type { PodView } from "../../cluster/readWorkload";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
+import { INSTALL_SEAL, type PodTrouble } from "../../server/podTrouble";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { showLog } from "./remedies";
-import { isOutdated, mayReplace, replace } from "./replacePod";
+import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
 
 export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
@@ -19,6 +20,13 @@ export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod:
     remedy,
   });
   const next = nextStartOf(facts);
+  const seen = causeSeen(trouble);
+  // A pod that has crashed for a reason of its own need not have met the pending change yet.
+  if (seen !== undefined)
+    return finding(seen.cause, [
+      seen.remedy,
+      ...(next.opensStore === false ? revertChange(facts, config) : replaceOnceChanged(facts, pod)),
+    ]);
   if (next.opensStore === false)
     return {
       ...finding(`crashes, because ${next.why}`, revertChange(facts, config)),
@@ -27,17 +35,31 @@ export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod:
     };
   if (isOutdated(facts, pod) && mayReplace(facts, pod))
     return finding("crashes, and it still runs an older template than its StatefulSet has", replace(pod));
-  if (trouble?.log?.sealIsOutOfReach === true)
-    return finding("crashes, because it cannot get the key of its auto-unseal", [
-      "The data is not affected, and no unseal key helps. Restore the server's access to that key. Kubernetes then starts it by itself.",
-    ]);
-  if (trouble?.exit?.outOfMemory === true)
-    return finding("is killed, because it needs more memory than its limit", [
-      "Raise server.resources.limits.memory in the Helm values, apply them, and check the status again.",
-    ]);
   return finding(trouble?.exit === undefined ? "crashes" : `crashes with exit code ${trouble.exit.code}`, [
     "Do not initialise the server, and do not delete its claim. The log of its last start shows the cause:",
     showLog(pod.name, pod.waitingFor === undefined ? "current" : "previous"),
     "If a change of the Helm values caused this, revert that change, and check the status again.",
   ]);
+}
+
+/** The causes that the container's exit or its log shows beyond doubt. */
+function causeSeen(trouble: PodTrouble | undefined): { cause: string; remedy: string } | undefined {
+  if (trouble?.exit?.outOfMemory === true)
+    return {
+      cause: "is killed, because it needs more memory than its limit",
+      remedy:
+        "Raise server.resources.limits.memory in the Helm values, apply them, and check the status again.",
+    };
+  if (trouble?.log?.lacksSeal === true)
+    return {
+      cause: "crashes, because its image does not have the seal of the server config",
+      remedy: `The data is not affected, because the server has not opened it. ${INSTALL_SEAL} Set server.image.tag back to the version that ran last, or add the plugin. Apply the values, and check the status again.`,
+    };
+  if (trouble?.log?.sealIsOutOfReach === true)
+    return {
+      cause: "crashes, because it cannot get the key of its auto-unseal",
+      remedy:
+        "The data is not affected, and no unseal key helps. Restore the server's access to that key. Kubernetes then starts it by itself.",
+    };
+  return undefined;
 }

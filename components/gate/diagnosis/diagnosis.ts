@@ -88,10 +88,8 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
     return { state: "stopped", served: false, cause, evidence, remedy: [], ...(since && { since }) };
   }
   const isAnyUnsealed = findings.length < names.length;
-  return {
-    ...(main === undefined || isAnyUnsealed ? noLeader(facts, config, findings) : main),
-    served: false,
-  };
+  const finding = main === undefined || isAnyUnsealed ? noLeader(facts, config, findings) : main;
+  return { ...finding, served: finding.state === "unknown" ? null : false };
 }
 
 /** True if each silent server has not opened its port yet, as is usual for a pod that a step has just created. */
@@ -134,9 +132,14 @@ function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosis | und
             : `${name} serves a NEW store there, without your secrets`;
   const isReverted = rendered === "raft" && pod !== undefined && mayReplace(facts, pod);
   const isSilent = diagnosePod(facts, config, name)?.state === "unknown";
+  const raftLeads = Object.values(facts.servers).some(
+    (one) => one.known && one.value.health === 200 && one.value.seal.storageType === "raft",
+  );
+  // The chart's Service also sends clients to a first server that is unsealed on the other store.
+  const servesOtherStore = running !== "raft" && first?.seal.sealed === false;
   return {
     state: "old-values",
-    served: isSilent ? null : running === "raft" && first?.health === 200,
+    served: raftLeads && !servesOtherStore ? true : isSilent ? null : false,
     cause: `somebody has applied values for storage "${clean(rendered === "raft" ? running : rendered)}" after the migration, and ${effect}`,
     warning: `The data on Raft is intact. ${running === "raft" ? "Do not restart a pod" : `Do not unseal or initialise ${name} as it runs now`}.`,
     evidence:

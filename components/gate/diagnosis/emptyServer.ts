@@ -1,7 +1,7 @@
 // A server that runs, and has found no initialised store.
 import type { PodView } from "../../cluster/readWorkload";
 import { clean } from "../../cluster/text";
-import { kubectl } from "../../config/commands";
+import { docsPath, kubectl } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import type { SealStatus } from "../../openbao/openBaoStatus";
@@ -11,8 +11,10 @@ import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { showLog } from "./remedies";
-import { isOutdated, mayReplace, replace } from "./replacePod";
+import { mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
+
+const DO_NOT_INITIALISE = "DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.";
 
 export function emptyServer(
   facts: StatusFacts,
@@ -28,7 +30,7 @@ export function emptyServer(
       next.opensStore === false && next.isUpdate
         ? `${pod.name} has started empty, because ${next.why}`
         : `${pod.name} has started empty, on storage "${storage}" that is not initialised`,
-    warning: "The data is intact. DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.",
+    warning: `The data is intact. ${DO_NOT_INITIALISE}`,
     evidence,
     remedy,
   });
@@ -40,13 +42,27 @@ export function emptyServer(
       ],
       evidenceOf(troubleOf(facts, pod.name)),
     );
-  const whyEmpty =
-    "A server starts empty when the type, path or volume of its storage has changed. It deletes nothing, so the data is still where it was.";
-  const rendered = valueOr(facts.renderedStorage, undefined);
-  const isReverted = isOutdated(facts, pod) || rendered !== seal.storageType;
-  if (isReverted && mayReplace(facts, pod)) return finding(replace(pod), [whyEmpty]);
-  const afterRevert = mayReplace(facts, pod)
-    ? ["If you have reverted the change already, replace the pod:", kubectl(["delete", "pod", pod.name])]
-    : [];
-  return finding([...revertChange(facts, config), ...afterRevert], [whyEmpty]);
+  const isOnOtherStorage = valueOr(facts.renderedStorage, seal.storageType) !== seal.storageType;
+  if (next.opensStore !== false && !isOnOtherStorage)
+    return { ...finding(findStore(facts, pod), [whyStoreIsMissing(facts)]), warning: DO_NOT_INITIALISE };
+  return finding(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config), [
+    "A server starts empty when the type of its storage has changed. It deletes nothing, so the data is still where it was.",
+  ]);
+}
+
+/** The storage has the expected type, so nothing shows that the data still exists. */
+function whyStoreIsMissing(facts: StatusFacts): string {
+  return valueOr(facts.nextPod, undefined)?.storeVolume === undefined
+    ? "No lasting volume is known to contain the path of the storage. If the store was in the pod's own file system or in an emptyDir, it was deleted with the last pod."
+    : "Either the path or the volume of the storage has changed, or the volume is a new one. This program cannot tell whether the old one still exists.";
+}
+
+function findStore(facts: StatusFacts, pod: PodView): RemedyPart[] {
+  return [
+    "If a change of the Helm values has moved the path or the volume, the data is still in the old place. Revert that change, and check the status again.",
+    ...replaceOnceChanged(facts, pod),
+    "Otherwise look for a claim that is younger than your data, and for its former volume, which is Released. Do not delete either:",
+    kubectl(["get", "pvc,pv"]),
+    `If the volume is lost, restore a snapshot (${docsPath("day-after.md#restore-a-snapshot")}) or the backup file (${docsPath("backups.md#get-a-server-back-from-it")}).`,
+  ];
 }

@@ -5,7 +5,7 @@ import type { RemedyPart } from "../../config/remedy";
  * - `empty`: it runs, but has found no initialised store.
  * - `stopped`: this program has stopped or sealed it, and has not finished.
  * - `breaks-on-restart`: it serves, but its next pod would not open the store.
- * - `second-store`: it runs on an initialised PebbleDB store, beside the file storage that has the data.
+ * - `second-store`: it runs on an initialised PebbleDB or Raft store, beside the file storage that has the data.
  * - `old-values`: after stage land, the Helm values select another storage than Raft again.
  */
 export type ServerState =

@@ -5,7 +5,8 @@ import { rollbackState } from "../../run/rollbackState";
 import { tagOf } from "../imageTag";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage";
+import { wasOnFilesAtBackup } from "../read/readSymptoms";
+import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 
 export type NextStart =
@@ -29,7 +30,7 @@ export function nextStartOf(facts: StatusFacts): NextStart {
   const mayBeOverridden = storage === "file" && valueOr(facts.nextPod, undefined)?.hasFurtherConfig === true;
   const isUpdate = (store ?? storage) === "file" && hasLostFileStorage(facts, version);
   if (isUpdate) {
-    const update = `an update has brought OpenBao ${version === undefined || !lacksFileStorage(version) ? "2.7 or later" : clean(version)}, which has no file storage any more`;
+    const update = `an update has brought OpenBao ${lacksFileStorage(version) ? clean(version ?? "") : "2.7 or later"}, which has no file storage any more`;
     const other =
       storage === undefined || storage === "file"
         ? ""
@@ -44,33 +45,39 @@ export function nextStartOf(facts: StatusFacts): NextStart {
   const isKnown =
     storage !== undefined &&
     storage === (store ?? assumedStore(facts)) &&
-    valueOr(facts.nextPod, undefined)?.storeIsOnDataClaim === true &&
-    (storage !== "file" || version !== undefined);
+    valueOr(facts.nextPod, undefined)?.storeVolume !== undefined &&
+    (storage !== "file" || hasFileStorage(version));
   return { opensStore: isKnown ? true : undefined };
 }
 
-/** A tag such as "latest" names no version. The log of a pod with the template's image then shows it. */
+/** A tag such as "latest" or "2" does not tell. The log or the answer of a pod with the template's image then does. */
 function hasLostFileStorage(facts: StatusFacts, version: string | undefined): boolean {
   if (lacksFileStorage(version)) return !runsOnFiles(facts);
-  const { statefulSet, pods, troubles } = facts;
+  if (hasFileStorage(version)) return false;
+  const { statefulSet, pods, servers, troubles } = facts;
   const image = valueOr(statefulSet, undefined)?.image;
-  return valueOr(pods, []).some(
-    (pod) =>
-      version === undefined &&
-      pod.image === image &&
-      valueOr(troubles, undefined)?.[pod.name]?.log?.lacksFileStorage === true,
-  );
+  return valueOr(pods, []).some((pod) => {
+    const answer = servers[pod.name];
+    const runsNewVersion = answer?.known === true && lacksFileStorage(answer.value.seal.version);
+    const hasLoggedIt = valueOr(troubles, undefined)?.[pod.name]?.log?.lacksFileStorage === true;
+    return pod.image === image && (runsNewVersion || hasLoggedIt);
+  });
 }
 
 /**
- * True if a server has an initialised PebbleDB store where file storage is expected. A release that has never had a version
- * with file storage was installed on PebbleDB, and has no other store.
+ * True if a server has initialised another store where file storage is expected. For Raft that takes the journal's
+ * evidence, because many users have moved to Raft by hand before they come here.
  */
 export function isSecondStore(facts: StatusFacts, { initialized, storageType }: SealStatus): boolean {
+  if (!initialized || assumedStore(facts) !== "file") return false;
+  if (storageType === "raft") return wasOnFilesAtBackup(valueOr(facts.journal, []));
+  return storageType === "pebbledb" && !neverHadFileStorage(facts);
+}
+
+/** A release that has never had a version with file storage was installed on PebbleDB, and has no other store. */
+function neverHadFileStorage(facts: StatusFacts): boolean {
   const revisions = valueOr(facts.revisions, []);
-  const hasAlwaysBeen =
-    revisions[0]?.number === 1 && revisions.every(({ image }) => lacksFileStorage(tagOf(image)));
-  return initialized && storageType === "pebbledb" && assumedStore(facts) === "file" && !hasAlwaysBeen;
+  return revisions[0]?.number === 1 && revisions.every(({ image }) => lacksFileStorage(tagOf(image)));
 }
 
 /** The type of the storage that has the data, if a server or the journal shows it. */
@@ -82,8 +89,10 @@ function storeOf(facts: StatusFacts): string | undefined {
   if (initialised !== undefined) return initialised.storageType;
   if (journal.some(isEntryOf("rollback-swap"))) return undefined;
   if (journal.some(isEntryOf(facts.path.movedBy ?? "carry", "done"))) return "raft";
-  // An empty server shows that the data is not where it looks, so the stack's config is the best evidence left.
-  return answers.length > 0 ? assumedStore(facts) : undefined;
+  // An empty server shows that the data is not where it looks, so the stack's config is the best evidence left. While no
+  // server answers, that config alone does not count: `init` assumes file storage for every server.
+  const wasUpdated = valueOr(facts.renderedStorage, undefined) === "pebbledb" && !neverHadFileStorage(facts);
+  return answers.length > 0 || wasUpdated || wasOnFilesAtBackup(journal) ? assumedStore(facts) : undefined;
 }
 
 /** The storage that the stack's config expects, as long as no step can have changed it. */

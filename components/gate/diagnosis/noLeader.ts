@@ -7,6 +7,9 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import type { Finding } from "./finding";
 import { showLog } from "./remedies";
 
+/** The HTTP status of sys/health on a standby. */
+const STANDBY = 429;
+
 /** @param others the findings about the nodes that are not unsealed */
 export function noLeader(facts: StatusFacts, config: MigrationConfig, others: readonly Finding[]): Finding {
   const unsealed = Object.entries(facts.servers).flatMap(([pod, answer]) =>
@@ -29,6 +32,16 @@ export function noLeader(facts: StatusFacts, config: MigrationConfig, others: re
   const elections = valueOr(facts.elections, undefined);
   if (elections !== undefined)
     return { state: "no-leader", cause: elections.cause, evidence, remedy: partsOf(elections.remedy) };
+  for (const pod of unsealed) {
+    const health = valueOr(facts.servers[pod]!, undefined)?.health;
+    if (health !== STANDBY)
+      return {
+        state: "unknown",
+        cause: `${pod} is unsealed, but answers sys/health with HTTP ${health}`,
+        evidence,
+        remedy: ["This is no reason to restart it. Its log may say why:", showLog(pod, "current")],
+      };
+  }
   return {
     state: "no-leader",
     cause: `no server leads, although ${amount(unsealed.length, "node")} ${unsealed.length === 1 ? "is" : "are"} unsealed`,

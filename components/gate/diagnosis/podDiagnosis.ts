@@ -15,12 +15,21 @@ import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { serversToUnseal, showLog, unsealByHand } from "./remedies";
-import { isOutdated, mayReplace, replace } from "./replacePod";
+import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
 
 /** Undefined if the server in the pod is initialised and unsealed. */
 export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
+  const finding = findingOf(facts, config, name);
+  const next = nextStartOf(facts);
+  if (finding === undefined || finding.warning !== undefined || next.opensStore !== false) return finding;
+  // Whatever is wrong now, a restart is the first thing that a user would try.
+  const warning = `A new pod would not open the store, because ${next.why}. The data is intact. Do not start or restart the server yet, and do not initialise it.`;
+  return { ...finding, warning };
+}
+
+function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
   const pod = valueOr(facts.pods, []).find((one) => one.name === name);
   const answer = facts.servers[name];
   if (pod === undefined) return missingPod(facts, config, name);
@@ -29,14 +38,14 @@ export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: s
     if (!seal.initialized) return emptyServer(facts, config, pod, seal);
     return seal.sealed ? sealedServer(facts, config, pod, seal) : undefined;
   }
-  if (pod.phase !== "Running" || pod.terminating) return notRunning(facts, pod);
+  if (pod.phase !== "Running" || pod.terminating) return notRunning(facts, config, pod);
   const { why = "no answer in time", silence = { kind: "timeout" } as const } = answer ?? {};
   // A server that shows a certificate, or accepts a connection and says nothing, is running now.
   const isClosed = silence.kind === "no-connection";
   const trouble = troubleOf(facts, name);
   if (isClosed && trouble?.log?.showsFence === true) return fencedServer(facts, config, pod);
   if (isClosed && pod.isCrashing) return crashingServer(facts, config, pod);
-  if (isClosed && pod.waitingFor !== undefined) return notRunning(facts, pod);
+  if (isClosed && pod.waitingFor !== undefined) return notRunning(facts, config, pod);
   if (silence.kind === "timeout" && trouble?.log?.showsStuckFollower === true) return stuckFollower(name);
   return silentServer(facts, config, { pod: name, silence, why, seen: evidenceOf(trouble) });
 }
@@ -61,49 +70,63 @@ function stuckFollower(name: string): Finding {
   };
 }
 
-function missingPod(facts: StatusFacts, { release, replicas }: MigrationConfig, name: string): Finding {
-  const evidence = evidenceOf(troubleOf(facts, name));
-  if (valueOr(facts.statefulSet, undefined)?.replicas !== 0) {
-    const remedy = [
+function missingPod(facts: StatusFacts, config: MigrationConfig, name: string): Finding {
+  const { release } = config;
+  const finding = (cause: string, remedy: readonly RemedyPart[]): Finding => ({
+    state: "not-running",
+    cause,
+    evidence: evidenceOf(troubleOf(facts, name)),
+    remedy: nextStartOf(facts).opensStore === false ? revertChange(facts, config) : remedy,
+  });
+  if (valueOr(facts.statefulSet, undefined)?.replicas !== 0)
+    return finding(`pod ${name} does not exist`, [
       "The data is not affected. The StatefulSet's events say why Kubernetes does not create the pod:",
       kubectl(["describe", "statefulset", release]),
-    ];
-    return { state: "not-running", cause: `pod ${name} does not exist`, evidence, remedy };
-  }
-  const next = nextStartOf(facts);
-  const hasLanded = rollbackState(valueOr(facts.journal, [])).landedAt !== undefined;
-  const count = valueOr(facts.renderedStorage, undefined) === "file" ? 1 : hasLanded ? replicas : undefined;
-  const start =
-    next.opensStore === true && count !== undefined
-      ? [
-          "If nobody needs it stopped, start it:",
-          kubectl(["scale", "statefulset", release, `--replicas=${count}`]),
-        ]
-      : ["If nobody needs it stopped, scale it back to the number of replicas that it had."];
+    ]);
+  if (facts.journal.known)
+    return finding(
+      `StatefulSet ${release} is scaled to 0, and the journal shows no step that did this`,
+      scaleUp(facts, config),
+    );
   return {
     state: "not-running",
-    cause: `StatefulSet ${release} is scaled to 0, and the journal shows no step that did this`,
-    evidence,
-    remedy: next.opensStore === false ? [`Do not start it yet: ${next.why}.`] : start,
-  };
-}
-
-function notRunning(facts: StatusFacts, { name, phase, terminating, waitingFor }: PodView): Finding {
-  const reason = waitingFor === undefined ? "" : ` (${clean(waitingFor)})`;
-  const how = terminating ? "is terminating" : phase === "Running" ? "has not started" : `is ${clean(phase)}`;
-  return {
-    state: "not-running",
-    cause: `pod ${name} ${how}${reason}`,
-    evidence: evidenceOf(troubleOf(facts, name)),
+    cause: `StatefulSet ${release} is scaled to 0, and the journal could not be read`,
+    evidence: [facts.journal.why],
     remedy: [
-      "The data is not affected. If the pod does not come up by itself, its events say what it waits for:",
-      kubectl(["describe", "pod", name]),
+      "This program may have stopped the server for the cutover, so leave it stopped until the journal can be read.",
     ],
   };
 }
 
+function scaleUp(facts: StatusFacts, { release, replicas }: MigrationConfig): RemedyPart[] {
+  const hasLanded = rollbackState(valueOr(facts.journal, [])).landedAt !== undefined;
+  const count = valueOr(facts.renderedStorage, undefined) === "file" ? 1 : hasLanded ? replicas : undefined;
+  return nextStartOf(facts).opensStore === true && count !== undefined
+    ? [
+        "If nobody needs it stopped, start it:",
+        kubectl(["scale", "statefulset", release, `--replicas=${count}`]),
+      ]
+    : ["If nobody needs it stopped, scale it back to the number of replicas that it had."];
+}
+
+function notRunning(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
+  const { name, phase, terminating, waitingFor } = pod;
+  const reason = waitingFor === undefined ? "" : ` (${clean(waitingFor)})`;
+  const how = terminating ? "is terminating" : phase === "Running" ? "has not started" : `is ${clean(phase)}`;
+  const lookAtEvents = [
+    "The data is not affected. If the pod does not come up by itself, its events say what it waits for:",
+    kubectl(["describe", "pod", name]),
+    ...(terminating ? [] : replaceOnceChanged(facts, pod)),
+  ];
+  return {
+    state: "not-running",
+    cause: `pod ${name} ${how}${reason}`,
+    evidence: evidenceOf(troubleOf(facts, name)),
+    remedy: nextStartOf(facts).opensStore === false ? revertChange(facts, config) : lookAtEvents,
+  };
+}
+
 function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView, seal: SealStatus): Finding {
-  const next = nextStartOf(facts);
   const finding = (
     cause: string,
     remedy: readonly RemedyPart[],
@@ -112,7 +135,7 @@ function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView,
     state: "sealed",
     cause: `${pod.name} ${cause}`,
     evidence,
-    remedy: [...(next.opensStore === false ? [`Do not restart it: ${next.why}.`] : []), ...remedy],
+    remedy,
   });
   // Without BAO_RAFT_NODE_ID the server takes a random id, under which it is no member of its own cluster.
   const lacksNodeId =

@@ -12,8 +12,18 @@ export function isOutdated({ statefulSet }: StatusFacts, { revision }: PodView):
 }
 
 /** True if the next pod is known to open the store, and the store cannot end with this pod. */
-export function mayReplace(facts: StatusFacts, { name, claims }: PodView): boolean {
-  return nextStartOf(facts).opensStore === true && claims.includes(`data-${name}`);
+export function mayReplace(facts: StatusFacts, { lastingVolumes }: PodView): boolean {
+  const storeIsKept = lastingVolumes.includes(valueOr(facts.nextPod, undefined)?.storeVolume ?? "");
+  return nextStartOf(facts).opensStore === true && storeIsKept;
+}
+
+/** For a remedy that may need a change of the Helm values, which under OnDelete reaches no existing pod. */
+export function replaceOnceChanged(facts: StatusFacts, pod: PodView): RemedyPart[] {
+  if (!isOutdated(facts, pod) || !mayReplace(facts, pod)) return [];
+  return [
+    "The StatefulSet has changes that this pod does not have yet. If they fix this, replace the pod, which applies all of them:",
+    kubectl(["delete", "pod", pod.name]),
+  ];
 }
 
 export function replace({ name }: PodView): RemedyPart[] {

@@ -3,7 +3,7 @@ import { clean } from "../../cluster/text";
 import { helm, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
-import { lacksFileStorage } from "../../openbao/lacksFileStorage";
+import { hasFileStorage } from "../../openbao/lacksFileStorage";
 import { helmReleaseOf } from "../../release/helmRelease";
 import { tagOf } from "../imageTag";
 import { valueOr } from "../read/observed";
@@ -17,17 +17,55 @@ import { nextStartOf } from "./nextStart";
  */
 export function revertChange(facts: StatusFacts | undefined, config: MigrationConfig): RemedyPart[] {
   const next = facts && nextStartOf(facts);
-  const target = facts && next?.opensStore === false ? lastWorking(facts, next.store) : undefined;
-  const isUpdate = facts !== undefined && next?.opensStore === false && next.isUpdate;
+  const isUpdate = next?.opensStore === false && next.isUpdate;
   return [
-    ...(config.delivery === "helm"
-      ? rollBack(config, target)
-      : [isUpdate ? pinVersions(facts, config, target) : revertInGit(config)]),
+    ...(facts !== undefined && next?.opensStore === false
+      ? revertTo(facts, config, next)
+      : revertLast(config)),
     ...(isUpdate
       ? ["Keep automatic updates, such as Renovate's, away from OpenBao until it is migrated."]
       : []),
     "Then check again. The status says whether the pod has to be replaced and unsealed:",
     own("status"),
+  ];
+}
+
+function revertTo(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  { store, isUpdate }: { readonly store: string; readonly isUpdate: boolean },
+): RemedyPart[] {
+  const target = lastWorking(facts, store);
+  if (config.delivery !== "helm") return isUpdate ? [pinVersions(facts, config, target)] : revertLast(config);
+  if (target?.storage !== undefined)
+    return [
+      `Go back to Helm revision ${target.number}, which has storage "${clean(target.storage)}" and the image ${clean(target.image)}. This undoes every later change of the release:`,
+      helm(["rollback", helmReleaseOf(config).name, String(target.number)]),
+    ];
+  const hasReadHistory = valueOr(facts.revisions, []).some(({ storage }) => storage !== undefined);
+  if (!hasReadHistory) return revertLast(config);
+  return [
+    "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.",
+    isUpdate
+      ? pinVersions(facts, config, undefined)
+      : `Give the server config in your values storage "${clean(store)}" again, and upgrade the release with them.`,
+  ];
+}
+
+/** For a change of which the former state is not known. */
+function revertLast(config: MigrationConfig): RemedyPart[] {
+  const { namespace, name } = helmReleaseOf(config);
+  if (config.delivery === "helm")
+    return [
+      "Find the last revision that worked:",
+      helm(["history", name]),
+      "This goes back by one revision. For an older one, add its number:",
+      helm(["rollback", name]),
+    ];
+  return [
+    config.delivery === "flux"
+      ? `Revert the change of HelmRelease ${namespace}/${name} in Git, and wait until Flux has applied the revert.`
+      : "Revert the change where your tool keeps the chart and its values, and let the tool apply it.",
   ];
 }
 
@@ -41,29 +79,9 @@ function lastWorking({ revisions, pods, servers }: StatusFacts, store: string): 
     return answer?.known === true && answer.value.seal.initialized && answer.value.seal.storageType === store;
   });
   const fitting = valueOr(revisions, []).filter(
-    ({ image, storage = store }) => storage === store && (store !== "file" || hasFileStorage(image)),
+    ({ image, storage = store }) => storage === store && (store !== "file" || hasFileStorage(tagOf(image))),
   );
   return fitting.findLast(({ image }) => image === serving?.image) ?? fitting.at(-1);
-}
-
-function hasFileStorage(image: string): boolean {
-  const version = tagOf(image);
-  return version !== undefined && !lacksFileStorage(version);
-}
-
-function rollBack(config: MigrationConfig, target: ServerRevision | undefined): RemedyPart[] {
-  const { name } = helmReleaseOf(config);
-  if (target?.storage === undefined)
-    return [
-      "Find the last revision that worked:",
-      helm(["history", name]),
-      "This goes back by one revision. For an older one, add its number:",
-      helm(["rollback", name]),
-    ];
-  return [
-    `Go back to Helm revision ${target.number}, which has storage "${clean(target.storage)}" and the image ${clean(target.image)}. This undoes every later change of the release:`,
-    helm(["rollback", name, String(target.number)]),
-  ];
 }
 
 function pinVersions(
@@ -73,24 +91,22 @@ function pinVersions(
 ): string {
   const { namespace, name } = helmReleaseOf(config);
   // Without the permission to list revisions, a pod from before the update still shows what it was started with.
-  const oldPod = valueOr(facts.pods, []).find(({ image }) => hasFileStorage(image));
+  const oldPod = valueOr(facts.pods, []).find(({ image }) => hasFileStorage(tagOf(image)));
   const last = target ?? (oldPod && { image: oldPod.image, chart: oldPod.labels["helm.sh/chart"] });
-  const chartVersion = /-(v?\d+\..*)$/.exec(last?.chart ?? "")?.[1];
+  // The label has "_" for the "+" before build metadata, which Flux may have added.
+  const chartVersion = /-(v?\d+\.[^_]*)/.exec(last?.chart ?? "")?.[1];
   const tag = /:([^:/@]+(?:@.*)?)$/.exec(last?.image ?? "")?.[1];
+  const dependency = config.helmRelease?.dependency;
+  const key = `${dependency === undefined ? "" : `${dependency}.`}server.image.tag`;
   const pins =
     chartVersion === undefined || tag === undefined
-      ? "OpenBao's chart and the value server.image.tag to the versions that ran last (2.6 at most)"
-      : `OpenBao's chart to version ${clean(chartVersion)}, and the value server.image.tag to "${clean(tag)}"`;
+      ? `OpenBao's chart and the value ${key} to the exact versions that ran last (OpenBao 2.6 at most)`
+      : `OpenBao's chart to version ${clean(chartVersion)}, and the value ${key} to "${clean(tag)}"`;
   const isOnFiles = valueOr(facts.renderedStorage, undefined) === "file";
   const storage = isOnFiles ? "" : ' If your values have a server config, it needs storage "file" again.';
-  return config.delivery === "flux"
-    ? `In Git, for HelmRelease ${namespace}/${name}, pin ${pins}.${storage} Wait until Flux has applied that commit.`
-    : `Where your tool keeps the chart and its values, pin ${pins}.${storage} Let the tool apply that change.`;
-}
-
-function revertInGit(config: MigrationConfig): string {
-  const { namespace, name } = helmReleaseOf(config);
-  return config.delivery === "flux"
-    ? `Revert the change of HelmRelease ${namespace}/${name} in Git, and wait until Flux has applied the revert.`
-    : "Revert the change where your tool keeps the chart and its values, and let the tool apply it.";
+  return {
+    flux: `In Git, for HelmRelease ${namespace}/${name}, pin ${pins}.${storage} Wait until Flux has applied that commit.`,
+    helm: `Upgrade the release as you usually do, but pin ${pins}.${storage}`,
+    external: `Where your tool keeps the chart and its values, pin ${pins}.${storage} Let the tool apply that change.`,
+  }[config.delivery];
 }

@@ -1,7 +1,7 @@
-// After an update to 2.7, a server on PebbleDB starts empty beside the old files, and somebody or something may initialise it.
+// With a config for PebbleDB or Raft, a server starts empty beside the old files, and somebody or something may initialise it.
 import type { PodView } from "../../cluster/readWorkload";
 import { clean } from "../../cluster/text";
-import { docsPath } from "../../config/commands";
+import { docsPath, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { newestProof } from "../../openbao/keys/unsealMethod";
 import { valueOr } from "../read/observed";
@@ -11,24 +11,34 @@ import { isSecondStore } from "./nextStart";
 import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
 
-/** Undefined unless the first server runs on an initialised PebbleDB store, and the data was in file storage before. */
+/** Undefined unless the first server runs on an initialised store of another type, and the data was in file storage before. */
 export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagnosis | undefined {
   const pod = valueOr(facts.pods, []).find(({ ordinal }) => ordinal === 0);
   const answer = pod && facts.servers[pod.name];
   if (pod === undefined || answer?.known !== true || !isSecondStore(facts, answer.value.seal))
     return undefined;
-  const { version, sealed } = answer.value.seal;
+  const { version, sealed, storageType } = answer.value.seal;
+  const isUpdate = storageType === "pebbledb";
+  const [change, type] = isUpdate ? ["update", "PebbleDB"] : ["change", "Raft"];
+  const happened = isUpdate
+    ? `was updated to OpenBao ${clean(version)}, which has no file storage`
+    : "was switched to Raft before this program had copied the data";
   return {
     state: "second-store",
-    // A store that the user has copied to PebbleDB on purpose looks the same from outside.
+    // A store that the user has copied on purpose looks the same from outside.
     served: sealed ? false : null,
-    cause: `${pod.name} was updated to OpenBao ${clean(version)}, which has no file storage, and runs on a PebbleDB store that somebody has initialised`,
-    warning:
-      "The update copies no secret. Unless you have copied the store to PebbleDB yourself, this store is a new one, and your secrets are still intact in the old files on the same volume. Do not delete the volume claim or any key, and do not initialise again.",
+    cause: `${pod.name} ${happened}, and runs on a ${type} store that somebody has initialised`,
+    warning: `The ${change} copies no secret. Unless you have copied the store to ${type} yourself, this store is a new one, and your secrets are still intact in the old files on the same volume. Do not delete the volume claim or any key, and do not initialise again.`,
     evidence: whichKey(facts),
     remedy: [
-      `What clients have written since the update is only in the new store, so export it before you go back. That store stays on the volume, and only the new keys open it: keep them. ${docsPath("troubleshooting.md#the-empty-server-was-initialised")} has the details.`,
+      `What clients have written since the ${change} is only in the new store, so export it before you go back. That store stays on the volume, and only the new keys open it: keep them. ${docsPath("troubleshooting.md#the-empty-server-was-initialised")} has the details.`,
       ...goBack(facts, config, pod),
+      ...(isUpdate
+        ? []
+        : [
+            "Only if you have copied the data yourself, and have read your secrets from this server, keep it instead:",
+            setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
+          ]),
     ],
   };
 }

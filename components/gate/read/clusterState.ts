@@ -208,7 +208,7 @@ export async function readClusterState(
     ...claims,
     ...readFollowers(reader, cluster.set, claims.storageClasses),
     ...servers,
-    ...readSymptoms(reader, { ...cluster, servers: servers.servers }),
+    ...readSymptoms(reader, { ...cluster, servers: servers.servers, journal: cluster.parts.journal }),
     admission,
     raftWrites: readRaftWrites(reader, cluster),
     rehearsal,

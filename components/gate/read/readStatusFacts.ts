@@ -63,10 +63,16 @@ export async function readStatusFacts(
       .sort((a, b) => a.ordinal - b.ordinal),
   );
   const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), access.openBao));
-  const { nextPod, troubles, elections, revisions } = readSymptoms(reader, { set, configMap, pods, servers });
   const journal = reader.read("the journal", async (kube) =>
     currentEntries(await readJournal(kube, namespace)),
   );
+  const { nextPod, troubles, elections, revisions } = readSymptoms(reader, {
+    set,
+    configMap,
+    pods,
+    servers,
+    journal,
+  });
   const lease = find("the Lease", leasePath(namespace));
   const activeEndpoints = readActiveEndpoints(reader);
   const facts = {

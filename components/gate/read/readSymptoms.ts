@@ -1,4 +1,5 @@
 // What the diagnosis can learn about the servers without their help.
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetView, type PodView } from "../../cluster/readWorkload";
 import { clean } from "../../cluster/text";
@@ -19,8 +20,8 @@ import type { ServerAnswers } from "./readServers";
 
 /** What the ConfigMap and the StatefulSet's template give the next pod. A field is absent if they do not tell. */
 export interface NextPodView {
-  /** True if the path of the storage block lies on the claim that the chart makes for the data. */
-  readonly storeIsOnDataClaim?: boolean;
+  /** The volume that contains the path of the storage block. Absent if that path is deleted with the pod. */
+  readonly storeVolume?: string;
   /** True if the server reads further config files, which may override the storage block of the ConfigMap. */
   readonly hasFurtherConfig?: boolean;
   readonly hasTls?: boolean;
@@ -34,16 +35,17 @@ interface Sources {
   readonly configMap: Promise<Observed<KubeObject | undefined>>;
   readonly pods: Promise<Observed<readonly PodView[]>>;
   readonly servers: Promise<ServerAnswers>;
+  readonly journal: Promise<Observed<readonly JournalEntry[]>>;
 }
 
-export function readSymptoms(reader: Reader, { set, configMap, pods, servers }: Sources) {
+export function readSymptoms(reader: Reader, { set, configMap, pods, servers, journal }: Sources) {
   return {
     nextPod: viewed(configMap, "the server's ConfigMap", async (map) =>
       map === undefined ? {} : nextPodView(renderedConfig(map), valueOr(await set, undefined)),
     ),
     elections: servers.then((answers) => readElections(reader, answers)),
-    revisions: Promise.all([set, configMap, servers]).then(([template, map, answers]) =>
-      servesAsRendered(valueOr(template, undefined), valueOr(map, undefined), answers)
+    revisions: Promise.all([set, configMap, servers, journal]).then(([template, map, answers, entries]) =>
+      servesAsRendered(valueOr(template, undefined), valueOr(map, undefined), answers, valueOr(entries, []))
         ? known([])
         : reader.read("the earlier revisions", (kube) => readRevisions(kube, reader.config)),
     ),
@@ -58,14 +60,21 @@ function servesAsRendered(
   set: KubeObject | undefined,
   configMap: KubeObject | undefined,
   answers: ServerAnswers,
+  journal: readonly JournalEntry[],
 ): boolean {
   const storage = configMap && renderedStorage(configMap);
   const version = tagOf((set && statefulSetView(set).image) ?? "");
   if (storage === undefined) return true;
   if (storage === "pebbledb" || (storage === "file" && lacksFileStorage(version))) return false;
+  if (storage !== "file" && wasOnFilesAtBackup(journal)) return false;
   return Object.values(answers).some(
     (answer) => answer.known && answer.value.seal.initialized && answer.value.seal.storageType === storage,
   );
+}
+
+/** True if stage backup has found the data in file storage, and the cutover has not begun. */
+export function wasOnFilesAtBackup(journal: readonly JournalEntry[]): boolean {
+  return journal.some(isEntryOf("file-copy", "done")) && !journal.some(isEntryOf(["pause", "stop"]));
 }
 
 /** Why the leader keeps changing. Undefined if the logs do not show that it does. */
@@ -108,7 +117,7 @@ function nextPodView(text: string, set: KubeObject | undefined): NextPodView {
   const tls = ifUnderstood(() => listenerTls(text));
   const seal = ifUnderstood(() => autoUnsealOf(text));
   return {
-    ...(place && { storeIsOnDataClaim: place.on === "data" && !place.isOwn && place.folder === "" }),
+    ...(place?.mount && place.on !== "pod" && { storeVolume: place.mount.name }),
     ...(set && { hasFurtherConfig: hasFurtherConfig(set) }),
     ...(tls && { hasTls: tls.enabled }),
     ...(tls?.certFile !== undefined && { certFile: clean(tls.certFile) }),

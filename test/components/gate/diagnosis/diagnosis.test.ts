@@ -22,7 +22,14 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
-import { landed, sealed, UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../support/fixtures/movedStates";
+import {
+  landed,
+  landedWith,
+  sealed,
+  UNTIL_BACKUP,
+  UNTIL_STOP,
+  withJournal,
+} from "../../../support/fixtures/movedStates";
 import { crashing, empty, outdated, rendered, silent } from "../../../support/fixtures/sickServers";
 
 const PLACE = { stack: "prod", namespace: "openbao", installed: false };
@@ -79,6 +86,32 @@ const CASES: readonly Case[] = [
     commands: [],
   },
   {
+    title: "an unsealed server whose health endpoint fails",
+    plant() {
+      const fixture = source();
+      fixture.servers["openbao-0"]!.health = 500;
+      return fixture;
+    },
+    state: "unknown",
+    served: null,
+    says: /answers sys\/health with HTTP 500/,
+    commands: [LOG],
+  },
+  {
+    title: "old values that are pending after stage land, while another node than the first leads",
+    plant() {
+      const fixture = rendered(landed(), { storage: "file" });
+      Object.assign(fixture.servers["openbao-0"]!, { health: 429, isLeader: false });
+      Object.assign(fixture.servers["openbao-1"]!, { health: 200, isLeader: true });
+      return fixture;
+    },
+    config: { delivery: "flux", stage: "land" },
+    state: "old-values",
+    served: true,
+    says: /will not open the store after its next restart/,
+    commands: [STATUS],
+  },
+  {
     title: "a sealed server",
     plant: () => sealed(source()),
     state: "sealed",
@@ -91,7 +124,7 @@ const CASES: readonly Case[] = [
     plant: () => sealed(source({ storage: "raft" })),
     state: "sealed",
     served: false,
-    says: /Do not restart it: the server config now selects storage "raft"/,
+    says: /the server config now selects storage "raft".*Do not start or restart the server/,
     commands: [unseal(0)],
   },
   {
@@ -406,5 +439,25 @@ describe("a check that could not read its facts", () => {
       /^- not read: .*403.*\n +\d+ checks? could not run: .*nodes-for-replicas.*\n +To fix it: Ask for that permission/m,
     );
     for (const { check } of unread) assert.ok(!text.includes(check.hazard.loss), check.id);
+  });
+
+  for (const path of [STATEFUL_SET, `${NS}/pods`, `${NS}/secrets/openbao-unseal`])
+    it(`does not bring back the findings of a stage that has passed, when ${path} fails`, async () => {
+      const fixture = withJournal(rendered(raftFixture(), { storage: "raft" }), landedWith(3));
+      fixture.kube.fail("get", path, 403);
+      const report = await reportOf(fixture, { stage: "land", delivery: "flux" });
+      assert.equal(blocks(report), true);
+      assert.doesNotMatch(
+        findingLines(report).join("\n"),
+        /server-addresses: |backup-off-volume: |delete pod/,
+      );
+    });
+
+  it("does not ask for the permission to list Velero's Backups after another error", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("get", "/apis/velero.io/v1/backups", 500);
+    const text = findingLines(await reportOf(fixture, { delivery: "flux" })).join("\n");
+    assert.match(text, /not read.*HTTP 500.*\n.*could not run: .*velero-readable/);
+    assert.doesNotMatch(text, /permission/);
   });
 });

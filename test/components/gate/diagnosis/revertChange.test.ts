@@ -1,12 +1,5 @@
 import assert from "node:assert/strict";
-import { stringify } from "yaml";
 import { readStatus } from "../../../../components/cli/statusCommand";
-import { commandLine } from "../../../../components/config/commands";
-import { commandsOf } from "../../../../components/config/remedy";
-import { evaluate } from "../../../../components/gate/evaluate";
-import { problemCount } from "../../../../components/gate/findingLines";
-import { readClusterState } from "../../../../components/gate/read/clusterState";
-import { statusLines } from "../../../../components/gate/statusText";
 import {
   configOf,
   helmFixture,
@@ -15,88 +8,33 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
-import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
+import { revisionPath } from "../../../support/fixtures/helmRelease";
 import { landed } from "../../../support/fixtures/movedStates";
-import { crashing, empty, outdated, rendered } from "../../../support/fixtures/sickServers";
 import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
+import { crashing, outdated } from "../../../support/fixtures/sickServers";
+import {
+  DELETE,
+  emptyOnPebbleDb,
+  NEW_ON_FILES,
+  NEW_ON_PEBBLE,
+  OLD,
+  onPebbleDb,
+  restartedWith,
+  REVISIONS,
+  rollBackTo,
+  shown,
+  STATUS,
+  updated,
+  type Version,
+} from "../../../support/fixtures/updatedServers";
 
-const PLACE = { stack: "prod", namespace: "openbao", installed: false };
-const STATUS = "npm run status -- prod";
-const DELETE = "kubectl -n openbao delete pod openbao-0";
-const REVISIONS = "/apis/apps/v1/namespaces/openbao/controllerrevisions";
-const rollBackTo = (revision: number) => [`helm -n openbao rollback openbao ${revision}`, STATUS];
-
-type Version = readonly [tag: string, storage: string, status?: string];
-
-const setWith = (tag: string) => ({
-  spec: {
-    template: {
-      metadata: { labels: { "helm.sh/chart": tag.startsWith("2.7") ? "openbao-0.30.0" : "openbao-0.29.2" } },
-      spec: { containers: [{ name: "openbao", image: `quay.io/openbao/openbao:${tag}` }] },
-    },
-  },
-});
-
-/** Gives the release these revisions, from number 1 on, and renders the last one. */
-function updated(fixture: GateFixture, ...versions: Version[]): GateFixture {
-  fixture.kube.drop(revisionPath(3));
-  versions.forEach(([tag, storage, status], at) => {
-    const revision = at + 1;
-    const config = { "extraconfig-from-values.hcl": `storage "${storage}" {\n  path = "/openbao/data"\n}` };
-    const manifest = [
-      { kind: "ConfigMap", metadata: { name: "openbao-config" }, data: config },
-      { kind: "StatefulSet", metadata: { name: "openbao" }, ...setWith(tag) },
-    ]
-      .map((one) => `---\n${stringify(one)}`)
-      .join("");
-    status ??= revision === versions.length ? "deployed" : "superseded";
-    fixture.kube.put(revisionPath(revision), releaseSecret({ revision, status, manifest }));
-    const metadata = {
-      name: `openbao-${revision}`,
-      ownerReferences: [{ kind: "StatefulSet", name: "openbao" }],
-    };
-    fixture.kube.put(`${REVISIONS}/openbao-${revision}`, { metadata, revision, data: setWith(tag) });
-  });
-  const [tag, storage] = versions.at(-1)!;
-  return rendered(fixture, { tag, storage });
-}
-
-function restartedWith(fixture: GateFixture, tag: string): GateFixture {
-  const { containers } = setWith(tag).spec.template.spec;
-  return fixture.patch(`${NS}/pods/openbao-0`, { spec: { containers } });
-}
-
-function onPebbleDb(fixture: GateFixture): GateFixture {
-  Object.assign(fixture.servers["openbao-0"]!.seal, OPENBAO_2_7.initialisedPebbleDb);
-  return restartedWith(fixture, "2.7.3");
-}
-
-const OLD: Version = ["2.4.0", "file"];
 const STATES = {
   pending: (fixture: GateFixture) => outdated(updated(fixture, OLD, ["2.7.3", "file"])),
   crashing: (fixture: GateFixture) =>
     crashing(restartedWith(updated(fixture, OLD, ["2.7.3", "file"]), "2.7.3"), OPENBAO_2_7.fileStorageLog),
-  empty(fixture: GateFixture) {
-    empty(restartedWith(updated(fixture, OLD, ["2.7.3", "pebbledb"]), "2.7.3"), "pebbledb");
-    Object.assign(fixture.servers["openbao-0"]!.seal, OPENBAO_2_7.emptyPebbleDb);
-    return fixture;
-  },
+  empty: (fixture: GateFixture) => emptyOnPebbleDb(updated(fixture, OLD, NEW_ON_PEBBLE)),
   initialised: (fixture: GateFixture) => onPebbleDb(updated(fixture, OLD, ["2.7.3", "pebbledb"])),
 };
-
-async function shown(fixture: GateFixture, values: object = { delivery: "helm" }) {
-  const config = configOf({ stage: "network", ...values });
-  const access = { ...fixture.access, groupTimeoutMs: 500 };
-  const status = await readStatus(config, access, "prod");
-  const { report } = evaluate({ ok: true, config }, config, await readClusterState(config, access));
-  assert.deepEqual(report.diagnosis, status.diagnosis);
-  return {
-    state: status.diagnosis.state,
-    text: statusLines(status).join(" "),
-    commands: commandsOf(status.diagnosis.remedy).map((command) => commandLine(command, PLACE)),
-    problems: problemCount(report),
-  };
-}
 
 describe("the diagnosis after an update to OpenBao 2.7", () => {
   for (const [name, plant] of Object.entries(STATES)) {
@@ -170,6 +108,25 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
     const { state, text, commands } = await shown(fixture, { delivery: "helm", stage: "land" });
     assert.deepEqual([state, commands], ["old-values", rollBackTo(3)]);
     assert.match(text, /serves a NEW store.*data on Raft is intact.*Only the keys from before/);
+  });
+
+  it("says what to pin if Helm's history has no revision with file storage", async () => {
+    const pruned = outdated(updated(helmFixture(), OLD, ["2.7.0", "file"], NEW_ON_FILES));
+    pruned.kube.drop(revisionPath(1));
+    const floating = restartedWith(updated(helmFixture(), ["latest", "file"]), "latest");
+    for (const fixture of [pruned, crashing(floating, OPENBAO_2_7.fileStorageLog)]) {
+      const { text, commands } = await shown(fixture);
+      assert.match(text, /a Helm rollback does not help.*pin .*server.image.tag/);
+      assert.deepEqual(commands, [STATUS]);
+    }
+  });
+
+  it("names the value below a wrapper chart, and the chart's version without Flux's build metadata", async () => {
+    const fixture = STATES.pending(standaloneFixture());
+    const metadata = { labels: { "helm.sh/chart": "openbao-0.29.2_a1b2c3d4e5f6" } };
+    fixture.patch(`${REVISIONS}/openbao-1`, { data: { spec: { template: { metadata } } } });
+    const { text } = await shown(fixture, { delivery: "flux", helmRelease: { dependency: "bao" } });
+    assert.match(text, /version 0.29.2, and the value bao.server.image.tag to "2.4.0"/);
   });
 
   it("reads no revision of a healthy server", async () => {

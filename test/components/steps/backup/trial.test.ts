@@ -18,6 +18,7 @@ import { JOBS, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepC
 import { jobsEnd } from "../../../support/jobsEnd";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { tempFolder } from "../../../support/tempFolder";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { prints } from "../../../support/printed";
 
 const NS = "/api/v1/namespaces/openbao";
@@ -136,6 +137,15 @@ describe("a trial under a memory limit (F59)", () => {
     ends.log = () => KILLED;
     await assert.rejects(run(), prints(/more memory than its limit.*jobResources\.limits\.memory/s));
     assert.equal(jobs.length, 2);
+  });
+});
+
+describe("a copy whose image lacks the server's seal (I11)", () => {
+  it("is told to add the seal's plugin, and not to check the key", async () => {
+    const { ends, run } = await listed();
+    const said = OPENBAO_2_7.removedSealLog.trim().replaceAll('"', "");
+    ends.log = () => `@result 28 ${JSON.stringify({ problem: "server-ended", start: 1, said })}`;
+    await assert.rejects(run(), prints(/does not have the seal.*unknown wrapper: pkcs11.*only as plugins/s));
   });
 });
 

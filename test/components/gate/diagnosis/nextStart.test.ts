@@ -1,0 +1,134 @@
+import assert from "node:assert/strict";
+import {
+  helmFixture,
+  JOURNAL,
+  NS,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../support/fixtures/movedStates";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
+import { crashing, outdated, silent } from "../../../support/fixtures/sickServers";
+import {
+  DELETE,
+  emptyOnPebbleDb,
+  NEW_ON_FILES,
+  NEW_ON_PEBBLE,
+  OLD,
+  restartedWith,
+  rollBackTo,
+  shown,
+  STATUS,
+  updated,
+  type Version,
+} from "../../../support/fixtures/updatedServers";
+
+const POD = `${NS}/pods/openbao-0`;
+
+function scaledToZero(fixture: GateFixture): GateFixture {
+  fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } }).kube.drop(POD);
+  return fixture;
+}
+
+describe("an update to OpenBao 2.7 while no server answers", () => {
+  const STATES = {
+    "scaled to 0": scaledToZero,
+    "a pod that is Pending": (fixture: GateFixture) =>
+      restartedWith(fixture, "2.7.3").patch(POD, { status: { phase: "Pending" } }),
+    "an old pod whose container has restarted": (fixture: GateFixture) =>
+      outdated(crashing(fixture, "unknown storage type pebbledb\n")),
+  };
+  for (const [name, plant] of Object.entries(STATES))
+    for (const update of [NEW_ON_FILES, NEW_ON_PEBBLE])
+      it(`is named, with the revision to go back to: ${name}, storage ${update[1]}`, async () => {
+        const { text, commands } = await shown(plant(updated(helmFixture(), OLD, update)));
+        assert.match(text, /OpenBao 2.7.3, which has no file storage.*data is intact.*do not initialise/i);
+        assert.deepEqual(commands, rollBackTo(1));
+      });
+
+  it("is a warning beside a server that gives no answer", async () => {
+    const { state, text } = await shown(silent(outdated(updated(helmFixture(), OLD, NEW_ON_FILES))));
+    assert.equal(state, "unknown");
+    assert.match(text, /OpenBao 2.7.3.*Do not start or restart the server/);
+  });
+
+  it("is not assumed of a stopped server that has always been on Raft or on PebbleDB", async () => {
+    for (const version of [["2.6.2", "raft"], NEW_ON_PEBBLE] as const)
+      assert.doesNotMatch(
+        (await shown(scaledToZero(updated(helmFixture(), version)))).text,
+        /would not open/,
+      );
+  });
+});
+
+describe("an image tag that names no exact version", () => {
+  it("is known to be 2.7 by the server's log", async () => {
+    const fixture = restartedWith(updated(helmFixture(), OLD, ["2", "file"]), "2");
+    const { text, commands } = await shown(crashing(fixture, OPENBAO_2_7.fileStorageLog));
+    assert.match(text, /OpenBao 2.7 or later/);
+    assert.deepEqual(commands, rollBackTo(1));
+  });
+
+  it("is no revision to go back to, and no reason to replace the pod", async () => {
+    const versions: Version[] = [
+      ["2", "file"],
+      ["2", "pebbledb"],
+    ];
+    for (const history of [versions, [...versions, versions[0]!]]) {
+      const { text, commands } = await shown(
+        outdated(emptyOnPebbleDb(updated(helmFixture(), ...history), "2")),
+      );
+      assert.match(text, /OpenBao 2.7 or later.*pin /);
+      assert.deepEqual(commands, [STATUS]);
+    }
+  });
+
+  for (const tag of ["latest", "2"])
+    it(`keeps every check from restarting a working server: ${tag}`, async () => {
+      const { findings } = await shown(outdated(updated(helmFixture(), OLD, [tag, "file"])));
+      assert.match(findings, /Do not restart the server yet/);
+      assert.doesNotMatch(findings, /delete pod/);
+    });
+
+  for (const tag of ["7c4a3f0", "812"])
+    it(`is not taken for a new major version: ${tag}`, async () => {
+      const fixture = restartedWith(updated(helmFixture(), [tag, "file"]), tag);
+      assert.doesNotMatch((await shown(crashing(fixture, "boom\n"))).text, /no file storage/);
+    });
+});
+
+describe("a Raft store that was initialised beside the file storage", () => {
+  function onRaft(...versions: Version[]): GateFixture {
+    const fixture = updated(helmFixture(), ...versions);
+    fixture.servers["openbao-0"]!.seal["storage_type"] = "raft";
+    return fixture;
+  }
+  const RAFT: Version = ["2.4.0", "raft"];
+
+  it("is not taken for the data if stage backup has found that in file storage", async () => {
+    const { state, served, commands, problems } = await shown(withJournal(onRaft(OLD, RAFT), UNTIL_BACKUP));
+    assert.deepEqual([state, served, problems], ["second-store", null, 1]);
+    assert.deepEqual(commands.slice(0, 2), rollBackTo(1));
+  });
+
+  it("loses its pod once the values are reverted", async () => {
+    const { commands } = await shown(outdated(withJournal(onRaft(OLD, RAFT, OLD), UNTIL_BACKUP)));
+    assert.equal(commands[0], DELETE);
+  });
+
+  it("is kept only after the user has read a secret from it, where no journal tells", async () => {
+    const { state, findings } = await shown(onRaft(OLD, RAFT));
+    assert.equal(state, "available");
+    assert.match(findings, /First read one of your secrets[^]*carry=none/);
+  });
+});
+
+describe("a StatefulSet without pods whose journal cannot be read", () => {
+  it("is left stopped, because the cutover may have stopped it", async () => {
+    const fixture = scaledToZero(withJournal(updated(helmFixture(), OLD), UNTIL_STOP));
+    fixture.kube.fail("get", JOURNAL, 403);
+    const { text, commands } = await shown(fixture);
+    assert.match(text, /the journal could not be read.*leave it stopped/);
+    assert.deepEqual(commands, []);
+  });
+});
