@@ -1,9 +1,10 @@
 // Chooses the command that the user should run next, based on the journal and the diagnosis of the server.
-import { isEntryOf } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import type { EveryStep } from "../cluster/stepFacts";
+import { clean } from "../cluster/text";
 import { docsPath, own, rollback, setConfig, type Command } from "../config/commands";
 import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
 import { requestedRollbackMode, type RollbackMode } from "../config/wayBack";
-import { deliveryInfo } from "../release/deliveryInfo";
 import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from "../run/rollbackState";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { serversToUnseal, sharesNeeded, unsealCommand } from "./diagnosis/remedies";
@@ -36,9 +37,8 @@ export function pendingManualAction(
   seen: StatusForAdvice,
 ): Advice | undefined {
   const journal = valueOr(facts.journal, []);
-  const last = journal.at(-1);
-  if (deliveryInfo(config).userAppliesValues && last?.beat === "act" && /\bask-/.test(last.step))
-    return { text: "The run waits for you to apply the Helm values that it has printed.", commands: [] };
+  const request = openRequest(journal);
+  if (request !== undefined) return { text: describeRequest(request, seen.run !== undefined), commands: [] };
   if (["old-values", "second-store"].includes(seen.diagnosis.state)) return undefined;
   // Once the migration is permanent (stage land), raising the replica count in the Helm values starts a new
   // follower's pod before any run has begun.
@@ -59,6 +59,23 @@ export function pendingManualAction(
       commands: sealed.map(({ pod }) => unsealCommand(pod, config)),
     }
   );
+}
+
+/** A step's request that the user change their Helm values. */
+type ValuesRequest = Pick<JournalEntry, "step"> & Required<Pick<EveryStep, "asked">>;
+
+/** Returns the request with which these journal entries end, or undefined if they end otherwise. */
+export function openRequest(entries: readonly JournalEntry[]): ValuesRequest | undefined {
+  const last = entries.at(-1);
+  const { asked }: EveryStep = last?.observed ?? {};
+  return last?.beat === "act" && asked !== undefined ? { step: last.step, asked } : undefined;
+}
+
+function describeRequest({ step, asked }: ValuesRequest, isRunning: boolean): string {
+  if (isRunning) return "The run waits for you to apply the Helm values that it has printed.";
+  return asked === "undo"
+    ? "The rollback needs your old Helm values. Apply them only while the rollback is running, because they may take away the quorum."
+    : `Step ${clean(step)} has asked for Helm values. The next run continues if they are applied, and otherwise shows them again.`;
 }
 
 export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: StatusForAdvice): Advice {

@@ -7,7 +7,7 @@ import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../c
 import { remedyText } from "../config/remedy";
 import { planSteps } from "../run/plan";
 import { rollbackState } from "../run/rollbackState";
-import { nextAdvice, rollbackAdvice, pendingManualAction, type Advice } from "./advice";
+import { nextAdvice, openRequest, rollbackAdvice, pendingManualAction, type Advice } from "./advice";
 import { diagnose, type Diagnosis } from "./diagnosis/diagnosis";
 import { missingActiveLabel } from "./diagnosis/earlyValues";
 import { repeatsForMoreNodes } from "./growth";
@@ -37,8 +37,11 @@ export interface ServerStatus {
 
 export interface StageStatus {
   readonly stage: Stage;
-  /** "refused": a step ended the last run on purpose and gave its reason. "interrupted": that run failed or was killed. */
-  readonly state: "passed" | "running" | "refused" | "interrupted" | "to do";
+  /**
+   * "waiting": the last run ended while it waited for the user's Helm values. "refused": a step ended that run
+   * on purpose and gave its reason. "interrupted": that run failed or was killed.
+   */
+  readonly state: "passed" | "running" | "waiting" | "refused" | "interrupted" | "to do";
 }
 
 /** The data that the `status` command shows. `statusJson` converts it to the output of `status --json`. */
@@ -170,6 +173,7 @@ export function stagesOf(
     if ((isPassed(stage) || hasLaterBegun) && !repeats(stage)) return { stage, state: "passed" };
     if (!hasBegun(stage)) return { stage, state: "to do" };
     if (isForwardRun) return { stage, state: "running" };
+    if (openRequest(entriesOf(stage)) !== undefined) return { stage, state: "waiting" };
     return { stage, state: endsWithRefusal(entriesOf(stage)) ? "refused" : "interrupted" };
   });
 }

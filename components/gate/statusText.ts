@@ -52,7 +52,7 @@ export function statusLines(status: Status, paint = PLAIN): string[] {
     const word =
       state === "passed"
         ? paint("good", "ok")
-        : state === "running"
+        : state === "running" || state === "waiting"
           ? state
           : paint("bad", state.toUpperCase());
     return `${stage} ${word}`;

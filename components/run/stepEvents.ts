@@ -36,8 +36,8 @@ const messageKind = z.discriminatedUnion("type", [
     /** True if the server has discarded the shares that it had received, so that all of them are needed again. */
     wasReset: z.boolean(),
   }),
-  /** Why the step has refused to act or has failed. This is its last message. */
-  z.object({ type: z.literal("failure") }),
+  /** Why the step has refused to act, has failed, or is still waiting for the user. This is its last message. */
+  z.object({ type: z.literal("failure"), isWaiting: z.boolean().optional() }),
   /** A further line of the message before it: a sentence of its remedy, a command, or text to copy. */
   z.object({ type: z.literal("detail") }),
 ]);

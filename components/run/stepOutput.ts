@@ -8,7 +8,7 @@ import { escapeEventLines, formatEvents, type MessageKind } from "./stepEvents";
 export const STEP_STACK = "OPENBAO_MIGRATION_STACK";
 
 /** How a step that did not succeed has ended. */
-export type Failure = "refused" | "failed";
+export type Failure = "refused" | "failed" | "waiting";
 
 const HOW_TO_CONTINUE = "To see whether OpenBao is available, and what to run next:";
 
@@ -41,7 +41,12 @@ export class StepOutput {
    */
   failure(step: string, failure: Failure, text: string, place: Place): void {
     const ending = remedyLines([HOW_TO_CONTINUE, own("status")], place);
-    this.emit(step, { type: "failure" }, text, [`${step}: ${failure}: ${text}`, ...ending].join("\n"));
+    this.emit(
+      step,
+      { type: "failure", ...(failure === "waiting" && { isWaiting: true }) },
+      text,
+      [`${step}: ${failure}: ${text}`, ...ending].join("\n"),
+    );
   }
 
   private emit(step: string, kind: MessageKind, text: string, readable: string): void {

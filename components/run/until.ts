@@ -39,6 +39,24 @@ export function adviseOnTimeout(remedy: Remedy): (error: unknown) => never {
   };
 }
 
+/**
+ * Ends a step whose wait for the user has reached its time limit. Nothing has gone wrong, and the next run
+ * continues the wait. The step still exits like any other that timed out, so that Pulumi stops.
+ */
+export class StillWaiting extends KubeError {
+  constructor(message: string) {
+    super(message, 0, "Timeout");
+  }
+}
+
+/** A `catch` handler like `adviseOnTimeout`, for a wait for the user. It turns a timeout into `StillWaiting`. */
+export function keepWaiting(remedy: Remedy): (error: unknown) => never {
+  return (error) => {
+    const isTimeout = error instanceof KubeError && error.reason === "Timeout";
+    throw isTimeout ? withRemedy(new StillWaiting(error.message), remedy) : error;
+  };
+}
+
 function describeTransientError(error: unknown): { readonly seen: string } {
   // Status 307 is temporary, too: a standby that has not connected to its new leader yet redirects the client
   // to it.

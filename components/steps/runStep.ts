@@ -13,6 +13,7 @@ import { openBaoInPod } from "../openbao/openBaoStatus";
 import { programDigest } from "../run/evidence/programDigest";
 import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
 import { readStepInput, type StepInput } from "../run/stepInput";
+import { StillWaiting } from "../run/until";
 import { assertNotAborted } from "../run/waitGuard";
 import { type Step, Refused, type StepContext } from "../run/step";
 import { explainElections } from "../server/explainElections";
@@ -62,7 +63,8 @@ export function main(step: Step): void {
       (error: unknown) => {
         const code = exitCodeOf(error);
         const why = error instanceof Error ? error.message : String(error);
-        const result = code === EXIT.refused ? "refused" : "failed";
+        const result =
+          error instanceof StillWaiting ? "waiting" : code === EXIT.refused ? "refused" : "failed";
         output.failure(currentStep.id, result, messageText(why, remedyOf(error), place), place);
         // The process must not exit before standard error is flushed.
         process.stderr.write("", () => report({ step: currentStep.id, result, why }, code));
@@ -130,6 +132,8 @@ async function runJournalled(step: Step, ctx: StepContext): Promise<StepResult> 
       withdrawOutageNotice(ctx);
     return result;
   } catch (thrown) {
+    // The journal's last entry already says that the step has asked the user.
+    if (thrown instanceof StillWaiting) throw thrown;
     const error = await explainElections(ctx, thrown);
     const beat = error instanceof Refused ? "refused" : "failed";
     await journal

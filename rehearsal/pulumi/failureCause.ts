@@ -7,7 +7,7 @@ import { errorLines } from "./errorLines";
 const MAX_TEXT = 1500;
 const MAX_ERRORS = 3;
 
-const FAILED_STEP = /\{"step":"([-\w]+)","result":"(failed|refused)","why":("(?:[^"\\]|\\.)*")/g;
+const FAILED_STEP = /\{"step":"([-\w]+)","result":"(failed|refused|waiting)","why":("(?:[^"\\]|\\.)*")/g;
 const FINDINGS = /Fix these first:\n([^]*?)(?:\n *\n|$)/;
 /**
  * Matches the consequence and the remedy, which follow the cause within one finding of the preflight checks.
@@ -30,7 +30,7 @@ export function failureCauses(output: string): string[] {
 function stepReasons(output: string): string[] {
   return [...output.matchAll(FAILED_STEP)].map(
     ([, step, result, why = '""']) =>
-      `Step ${step} ${result === "failed" ? "failed" : "refused to act"}: ${String(JSON.parse(why))}`,
+      `Step ${step} ${result === "refused" ? "refused to act" : "failed"}: ${String(JSON.parse(why))}`,
   );
 }
 

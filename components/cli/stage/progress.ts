@@ -42,6 +42,8 @@ interface RunningStep {
 export class Progress {
   /** The reasons why the run failed, without duplicates. */
   readonly errors = new Set<string>();
+  /** True if the run has ended because a step is still waiting for the user. */
+  isWaiting = false;
   private step: RunningStep | undefined;
   /** The last event that was neither progress nor a detail. */
   private lastMessage: StepEvent | undefined;
@@ -66,7 +68,8 @@ export class Progress {
     const begun = findStepId(at(event, "resourcePreEvent", "metadata"));
     if (begun !== undefined) this.begin(begun);
     if (findStepId(at(event, "resOutputsEvent", "metadata")) !== undefined) this.end("ok");
-    if (findStepId(at(event, "resOpFailedEvent", "metadata")) !== undefined) this.end("FAILED");
+    if (findStepId(at(event, "resOpFailedEvent", "metadata")) !== undefined)
+      this.end(this.isWaiting ? "waiting" : "FAILED");
     const diagnostic = at(event, "diagnosticEvent");
     const message = at(diagnostic, "message");
     if (typeof message !== "string") return;
@@ -85,12 +88,13 @@ export class Progress {
   }
 
   /** Prints the final line of the running step, with its result. */
-  end(result: "ok" | "FAILED" | "stopped"): void {
+  end(result: "ok" | "FAILED" | "stopped" | "waiting"): void {
     const { step } = this;
     if (step === undefined) return;
     this.step = undefined;
     this.output.showRunningStep(undefined);
-    const mark = result === "ok" ? this.paint("good", "ok") : this.paint("bad", "!!");
+    const mark =
+      result === "ok" ? this.paint("good", "ok") : result === "waiting" ? ".." : this.paint("bad", "!!");
     // Without the remark, a step that Pulumi runs again, such as step stop, would look as if it had repeated
     // its work.
     const remark = result === "ok" ? step.remark : result;
@@ -127,6 +131,7 @@ export class Progress {
         this.isDown = event.isDown;
         return false;
       case "failure":
+        this.isWaiting = event.isWaiting === true;
         // Pulumi's error repeats the step's output, and the failure is taken from there.
         return false;
       case "nothing-to-do":

@@ -82,7 +82,8 @@ export function createStageIo(
         return show("The run was interrupted. Run the same command again to continue where it stopped.");
       const errors = progress.errors.size > 0 ? [...progress.errors] : [log.lastError()];
       const errorLines = errors.flatMap((text) => screenLines(text));
-      show(["", ...errorLines, ...helpLines(errors), `Pulumi's log: ${log.file}`].join("\n"));
+      const help = progress.isWaiting ? [] : [...helpLines(errors), `Pulumi's log: ${log.file}`];
+      show(["", ...errorLines, ...help].join("\n"));
     },
     showStatus: (afterUpdate) =>
       showFailureOnly(async () =>

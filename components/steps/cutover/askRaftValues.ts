@@ -17,7 +17,7 @@ import {
   type Observation,
   FORGET_STEPS,
 } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
+import { until, keepWaiting } from "../../run/until";
 import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
 import { setGuard } from "../../server/volumeGuard";
@@ -101,7 +101,9 @@ async function untilApplied(ctx: StepContext): Promise<void> {
     const problem = await describeMissingValues(ctx);
     return problem === undefined ? { value: true } : { seen: problem };
   }).catch(
-    adviseOnTimeout("The server keeps running, so there is no hurry. Apply the values that are shown above."),
+    keepWaiting(
+      "The server keeps running, so there is no hurry. Apply the values that are shown above, and then run the stage again. Do not restart the server in between: it would stay down until that run.",
+    ),
   );
 }
 

@@ -11,7 +11,7 @@ import { exactPatch } from "../../release/values/originalValues";
 import { isMarked } from "../../release/pause/pauseRecord";
 import { showValues } from "../../release/external/valuesToApply";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
+import { until, adviseOnTimeout, keepWaiting } from "../../run/until";
 import { renderedText } from "../../server/renderedConfig";
 import { readServerState } from "../../server/serverState";
 import { sealInGit } from "./sealInGit";
@@ -72,7 +72,7 @@ export const sealValues: Step<"seal-values"> = {
       const lack = await findMissingSetting(ctx, wanted);
       return lack === undefined ? { value: true } : { seen: lack };
     }).catch(
-      adviseOnTimeout(
+      (delivery.userAppliesValues ? keepWaiting : adviseOnTimeout)(
         "The servers keep running, so there is no hurry. Make sure that the values with the new seal are applied.",
       ),
     );

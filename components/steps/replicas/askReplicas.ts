@@ -7,7 +7,7 @@ import { releaseStatefulSetFields } from "../../release/pause/pauseSecret";
 import { showValues } from "../../release/external/valuesToApply";
 import { assertProven } from "../../server/unseal/unseal";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
+import { until, keepWaiting } from "../../run/until";
 import { readServerState } from "../../server/serverState";
 import { refuseLeftovers } from "./follower";
 import { withholdVote } from "./votes";
@@ -58,7 +58,9 @@ export const askReplicas: Step<"ask-replicas"> = {
       const now = await replicasNow(ctx);
       return now === replicas ? { value: true } : { seen: `the StatefulSet has ${amount(now, "replica")}` };
     }).catch(
-      adviseOnTimeout("OpenBao keeps running, so there is no hurry. Apply the value that is shown above."),
+      keepWaiting(
+        "OpenBao keeps running, so there is no hurry. Apply the value that is shown above, and then run the stage again.",
+      ),
     );
   },
 

@@ -10,7 +10,7 @@ import { showValues } from "../../release/external/valuesToApply";
 import { wantedReplicas } from "../../release/release";
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
+import { until, keepWaiting } from "../../run/until";
 import { isOnLostNode, serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
 import { readServerState, scale } from "../../server/serverState";
 import { removeRaftPeers } from "../replicas/takeOut";
@@ -105,7 +105,11 @@ async function askForOneReplica(ctx: StepContext): Promise<void> {
   await until(what, ctx.input.podTimeoutSeconds, async () => {
     const now = await replicasNow(ctx);
     return now === 1 ? { value: true } : { seen: `the StatefulSet has ${now} replicas` };
-  }).catch(adviseOnTimeout("OpenBao keeps running. Apply the value that is shown above."));
+  }).catch(
+    keepWaiting(
+      "OpenBao keeps running. Apply the value that is shown above, and then run the rollback again.",
+    ),
+  );
 }
 
 /**

@@ -80,6 +80,18 @@ describe("the progress of a stage", () => {
     );
   });
 
+  it("shows a step that waits for the user's values as waiting, not as failed", () => {
+    const text = written((output) => output.failure("ask-replicas", "waiting", "not applied yet", PLACE));
+    assert.match(text, /^ask-replicas: waiting: not applied yet/);
+    const { lines, errors } = followed(
+      begins("ask-replicas"),
+      logs(text),
+      logs(`exit status 11: running "ask-replicas":\n${text}`, "error"),
+      { resOpFailedEvent: metadata("ask-replicas") },
+    );
+    assert.deepEqual([lines, errors], [[".. ask-replicas 0.0 s waiting"], ["not applied yet"]]);
+  });
+
   it("has one line for each step that runs, also for those in the process of step stop", () => {
     const { lines } = followed(
       ...[

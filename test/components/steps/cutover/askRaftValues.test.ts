@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
 import { resume } from "../../../../components/steps/land/resume";
-import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { exitCodeOf, runWithNext } from "../../../../components/steps/runStep";
+import { hasValuesRecord } from "../../../../components/release/values/originalValues";
+import { readRelease } from "../../../../components/release/releaseReader";
+import { POD, STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import {
   ExternalFixture,
   APPLICATION,
@@ -94,5 +97,28 @@ describe("delivery by another tool", () => {
       prints(/ApplicationSet argocd\/platform switches.*\[F53\]\n.*ignoreApplicationDifferences/),
     );
     assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
+  });
+
+  it("records the end of its wait as no failure, and keeps the exit code of a timeout", async () => {
+    const fixture = await new ExternalFixture("ask-raft-values").paused();
+    const run = runWithNext(askRaftValues, askRaftValues.id, () => fixture.context, assert.ifError);
+    assert.equal(await run.catch(exitCodeOf), 11);
+    const last = (await fixture.context.journal.entries()).at(-1);
+    assert.deepEqual([last?.beat, last?.observed], ["act", { asked: "set" }]);
+  });
+
+  it("adopts values that arrived during the run: with the label, the guard, and a way back", async () => {
+    const fixture = await new ExternalFixture("ask-raft-values").applied().paused();
+    assert.equal((await fixture.runAs(askRaftValues)).result, "done");
+    assert.equal(guardOf(fixture), "raft");
+    assert.match(JSON.stringify(fixture.kube.peek(POD)), /"openbao-active":"true"/);
+    assert.ok(hasValuesRecord(await readRelease(fixture.kube, fixture.context.input)));
+  });
+
+  it("refuses values on which the server has already started empty (F56)", async () => {
+    const fixture = (await new ExternalFixture("ask-raft-values").paused()).applied();
+    fixture.onRaft({ initialized: false, sealed: true });
+    await assert.rejects(fixture.runAs(askRaftValues), prints(/\[F56\]\nDo not initialise.*Revert/));
+    assert.equal(jobsMade(fixture, "openbao-raft-guard"), 0);
   });
 });
