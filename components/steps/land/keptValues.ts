@@ -1,14 +1,13 @@
-import { resolve } from "node:path";
 import { stringify } from "yaml";
-import { replacePrivateFile } from "../../cluster/privateFile";
 import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
 import { appliedValues } from "../../release/helm/appliedByHelm";
 import { deliveryOf } from "../../release/deliveryOf";
 import { valuesAsRecord } from "../../release/values/originalValues";
 import { ownValues } from "../../release/flux/ownChart";
 import { readRelease } from "../../release/releaseReader";
-import { Refused, type Facts, type StepContext } from "../../run/step";
+import type { Facts, StepContext } from "../../run/step";
 import { snippetOf } from "../../config/remedy";
+import { writeValuesFile } from "../../release/values/valuesFile";
 import { merged } from "../../release/values/mergeValues";
 
 const HIDDEN =
@@ -27,7 +26,7 @@ export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-gi
   const { valuesFile } = ctx.input;
   const toYaml = (some: object) => stringify(ownValues(ctx.input, some), { lineWidth: 0 });
   if (valuesFile !== undefined) {
-    write(valuesFile, toYaml(values));
+    writeValuesFile(valuesFile, toYaml(values));
     ctx.log(`${keepValues}: they are in the file "${valuesFile}"`);
     return { values: "written" };
   }
@@ -49,16 +48,4 @@ function managedValues(values: Readonly<Record<string, unknown>>): Record<string
       ),
     {},
   );
-}
-
-function write(file: string, text: string): void {
-  try {
-    replacePrivateFile(resolve(file), text);
-  } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code ?? "unknown";
-    throw new Refused(
-      `the values could not be written to "${file}" (${code}). Set "openbao-migration:valuesFile" to another path, or remove it`,
-      "F65",
-    );
-  }
 }
