@@ -168,16 +168,13 @@ const NO_GIT: ConfigFinding = {
  * file.
  */
 export const DELIVERY_RULES = [
-  rule(["git", "valuesFile", "delivery"], ({ git, valuesFile, delivery }) => {
-    const isExternal = delivery === "external";
-    if (valuesFile === undefined || (git === undefined && !isExternal)) return [];
+  rule(["git", "valuesFile"], ({ git, valuesFile }) => {
+    if (valuesFile === undefined || git === undefined) return [];
     return [
       {
         key: "valuesFile",
-        found: isExternal ? "a value, but delivery is external" : "a value, but git names a checkout",
-        expected: isExternal
-          ? "no value, because your deployment tool already has the Helm values before stage land"
-          : "no value, because stage land writes the Helm values to the Git checkout",
+        found: "a value, but git names a checkout",
+        expected: "no value, because stage land writes the Helm values to the Git checkout",
         fix: remove("valuesFile"),
       },
     ];

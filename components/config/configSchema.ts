@@ -211,7 +211,7 @@ export const configSchema = z.strictObject({
   valuesFile: localPath
     .optional()
     .describe(
-      "file to which stage land writes the final Helm values, with mode 0600; only if git is not set",
+      "file to which stage land writes the final Helm values, with mode 0600; with delivery external, the values that a step asks for; only if git is not set",
     ),
   talos: talosSchema
     .optional()

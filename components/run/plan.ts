@@ -75,12 +75,17 @@ function onlyIf(label: string, isMet: (config: MigrationConfig) => boolean): Opt
 
 // Conditions that several steps share.
 const IF_EXTERNAL = onlyIf("delivery external", (config) => usesDelivery("external", config));
+const ASKS: Options = { ...IF_EXTERNAL, input: valuesFileInput };
 const IF_KEYS_IN_GIT = onlyIf("git.keySecret", ({ git }) => git?.keySecret !== undefined);
 const IF_HARDEN = onlyIf("harden", ({ harden }) => harden !== undefined);
 const IF_NEW_UNSEAL = onlyIf(
   "harden.seal or shares",
   ({ harden }) => (harden?.seal ?? harden?.shares) !== undefined,
 );
+
+function valuesFileInput({ valuesFile }: MigrationConfig): Partial<WrittenInput> {
+  return valuesFile === undefined ? {} : { valuesFile };
+}
 
 function stopInput({ performanceMultiplier, waivers }: MigrationConfig): Partial<WrittenInput> {
   const isWaived = waivers.some(({ check }) => check === NEXT_POD_CHECK);
@@ -123,7 +128,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["key-proof-cutover",    "keyProof",          "0",   "keys", FILES,    "F24 F26 F33", REPEATED],
     ["trial-cutover",        "trial",             "0",   "keys", FILES,    "F23 I11 I18", REPEATED],
     ["reseed-check",         "reseedCheck",       "0",   "",     RESEED,   "I48", REPEATED],
-    ["ask-raft-values",      "askRaftValues",     "0",   "",     FILES,    "F40 F53 F56 H5", IF_EXTERNAL],
+    ["ask-raft-values",      "askRaftValues",     "0",   "",     FILES,    "F40 F53 F56 H5", ASKS],
     // Step stop has two lines, because only on file storage does it check that the key was tested, and apply
     // the Helm values.
     ["stop",                 "stop",              "0",   "keys", FILES,    "F22 F23 F24 F40 F54 H5", { input: stopInput }],
@@ -147,7 +152,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["inventory-reseeded",   "reseededInventory", "0",   "keys", RESEED,   "F23"],
   ],
   replicas: [
-    ["ask-replicas",         "askReplicas",       "0",   "keys", EVERY,    "F26 F53 H5 I33 I35", IF_EXTERNAL],
+    ["ask-replicas",         "askReplicas",       "0",   "keys", EVERY,    "F26 F53 H5 I33 I35", ASKS],
     ["follower-N",           "follower",          "N",   "keys", EVERY,    "I5 I27 I28 I31 I33 F42 F51 F52"],
     ["apply-replicas",       "applyReplicas",     "all", "keys", EVERY,    "I35 I36 I37", { after: [RESOURCES.replicas] }],
   ],
@@ -195,7 +200,8 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["rollback-trial",       "rollbackTrial",     "all", "keys", FILES,    "F23 F33 F67", { ways: ["keep-writes"] }],
     ["rollback-one-voter",   "rollbackOneVoter",  "all", "keys", EVERY,    "F27 F67 F70", { ways: WRITE_KEEPING_MODES }],
     // In rollback mode one-node, this step records the end of the rollback in the journal.
-    ["rollback-one-node",    "rollbackOneNode",   "all", "keys", EVERY,    "I33 I35 F54", { ways: ["one-node"] }],
+    ["rollback-one-node",    "rollbackOneNode",   "all", "keys", EVERY,    "I33 I35 F54",
+      { ways: ["one-node"], input: (config) => (usesDelivery("external", config) ? valuesFileInput(config) : {}) }],
     ["rollback-ask-values",  "rollbackAskValues", "0",   "",     FILES,    "F40 F53 F67", { ...TO_FILES, ...IF_EXTERNAL }],
     // Migration method migrate does not need this step, because step key-proof has already tested its key.
     ["rollback-key",         "rollbackKey",       "",    "keys", EMPTY,    "F24 F26 I18", TO_FILES],

@@ -89,7 +89,7 @@ function installs(chart: KubeObject, set: KubeObject): boolean {
 }
 
 /** Runs the query, and returns an empty list if the user lacks the permission for it. */
-async function emptyIfForbidden<T>(query: () => Promise<readonly T[]>): Promise<readonly T[]> {
+export async function emptyIfForbidden<T>(query: () => Promise<readonly T[]>): Promise<readonly T[]> {
   try {
     return await query();
   } catch (error) {

@@ -6,14 +6,22 @@ import { statefulSetsPath } from "../../cluster/paths";
 import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
 import type { StepContext } from "../../run/step";
 import { releaseStatefulSetFields } from "../pause/pauseSecret";
-import { detectDeploymentTool } from "./seenTool";
-import { snippetOf, type Remedy } from "../../config/remedy";
+import { applicationsOf, hasAutoSync } from "./argoApplications";
+import { detectDeploymentTool, emptyIfForbidden } from "./seenTool";
+import { detectWrapper, type Wrapper } from "./wrapperChart";
+import { appliedByHelm } from "../helm/appliedByHelm";
+import { dependencyWith } from "../helm/manifestParts";
+import { helmReleaseOf } from "../release";
+import { readRelease } from "../releaseReader";
+import { merged } from "../values/mergeValues";
+import { writeValuesFile } from "../values/valuesFile";
+import { snippetOf, type RemedyPart } from "../../config/remedy";
 import { kubectl } from "../../config/commands";
 import { LAYER_KEY, layerOf, layerPath, LAYERS } from "../values/layers";
 
 /** For each tool that `detectDeploymentTool` can name, the place where the user has to enter the Helm values. */
 const PLACES: readonly (readonly [tool: RegExp, place: string])[] = [
-  [/^Argo CD/, "in the values of that Application, in Git (without automatic sync, sync it yourself)"],
+  [/^Argo CD/, "in the values of that Application, then commit and merge the change"],
   [/^HelmChart/, "in spec.valuesContent of that HelmChart"],
   [/^Terraform/, "in the values of your helm_release, then apply it"],
 ];
@@ -33,6 +41,7 @@ export async function raftValuesToApply(
 /**
  * Shows the user which Helm values to change in their own deployment tool.
  * @param change "set" to add the values; "undo" to restore the values from before the migration
+ * @throws Refused if `valuesFile` cannot be written (F65)
  */
 export async function showValues(
   ctx: StepContext,
@@ -49,18 +58,72 @@ export async function showValues(
   await releaseStatefulSetFields(ctx);
   const verb =
     change === "set" ? "Set these" : "Remove these settings, to restore the state before the migration,";
-  ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:`, shownValues(values));
+  const [application] = await emptyIfForbidden(() => applicationsOf(ctx.kube, ctx.input));
+  const wrapper = await findWrapper(ctx, set, application);
+  ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:`, [
+    ...shownValues(values, wrapper),
+    ...(change === "set" ? await writtenValues(ctx, values, wrapper) : []),
+    ...conditions(wrapper, application),
+  ]);
   // Record in the journal when the step began to wait for the user.
   const observed: EveryStep = { asked: change };
   await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
 }
 
-function shownValues(values: object): Remedy {
+/** Finds the wrapper chart, if there is one. The config and Helm's release record are exact, so they come first. */
+async function findWrapper(
+  { kube, input }: StepContext,
+  set: KubeObject,
+  application: KubeObject | undefined,
+): Promise<Wrapper | undefined> {
+  const configured = helmReleaseOf(input).dependency;
+  if (configured !== undefined) return { dependency: configured, isCertain: true };
+  // Argo CD may have taken over a release whose record is outdated.
+  const applied = application ? undefined : await appliedByHelm(kube, input, await readRelease(kube, input));
+  if (applied === undefined) return detectWrapper(set, application);
+  const dependency = dependencyWith(applied.recorded.manifest, input.release);
+  return dependency === undefined ? undefined : { dependency, isCertain: true };
+}
+
+function toYaml(values: object, wrapper: Wrapper | undefined): string {
+  return stringify(wrapper === undefined ? values : { [wrapper.dependency]: values }, { lineWidth: 0 });
+}
+
+function shownValues(values: object, wrapper: Wrapper | undefined): RemedyPart[] {
   const config = haRaftConfig(values);
-  if (config === undefined || !containsCredential(config)) return [snippetOf(stringify(values))];
+  if (config === undefined || !containsCredential(config)) return [snippetOf(toYaml(values, wrapper))];
   const key = LAYER_KEY.replace(".", "\\.");
   return [
     "The values contain a credential, so they are not shown here. This command prints them:",
     kubectl(["get", "configmap", LAYERS.raft, "-o", `jsonpath={.data.${key}}`]),
+    ...(wrapper === undefined ? [] : [`In your values, they belong below the key "${wrapper.dependency}".`]),
+  ];
+}
+
+/**
+ * Writes the values to `valuesFile`, if the step has one. The file always contains the values for Raft, too,
+ * because a tool that read only a later change from it would return the server to file storage.
+ */
+async function writtenValues(
+  { kube, input }: StepContext,
+  values: object,
+  wrapper: Wrapper | undefined,
+): Promise<RemedyPart[]> {
+  if (input.valuesFile === undefined) return [];
+  const all = merged(layerOf(await kube.find(layerPath(input.namespace, "raft"))), { ...values });
+  writeValuesFile(input.valuesFile, toYaml(all, wrapper));
+  return [`All values that the migration needs so far are in the file "${input.valuesFile}".`];
+}
+
+function conditions(wrapper: Wrapper | undefined, application: KubeObject | undefined): string[] {
+  return [
+    ...(wrapper?.isCertain === false
+      ? [
+          `If your chart is a copy of OpenBao's, and does not have it as a dependency, leave out the key "${wrapper.dependency}".`,
+        ]
+      : []),
+    ...(application !== undefined && !hasAutoSync(application)
+      ? ["The automatic sync of that Application is off, so sync it yourself after the merge."]
+      : []),
   ];
 }

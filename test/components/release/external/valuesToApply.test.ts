@@ -1,0 +1,85 @@
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { showValues } from "../../../../components/release/external/valuesToApply";
+import { raftLayer } from "../../../../components/release/values/raftLayer";
+import { APPLICATION, application, ExternalFixture, RAFT } from "../../../support/fixtures/externalFixture";
+import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { tempFolder } from "../../../support/tempFolder";
+
+const THREE = { server: { ha: { replicas: 3 } } };
+
+async function renderedFrom(
+  source: object,
+  syncPolicy: object = { automated: {} },
+): Promise<ExternalFixture> {
+  const fixture = await new ExternalFixture("ask-replicas").paused();
+  const labels = { "helm.sh/chart": "bao-0.29.2" };
+  fixture.kube.patch(STATEFUL_SET, { spec: { template: { metadata: { labels } } } });
+  fixture.kube.put(APPLICATION, application(syncPolicy));
+  fixture.kube.patch(APPLICATION, { spec: { source }, status: { sourceType: "Helm" } });
+  return fixture;
+}
+
+async function said(fixture: ExternalFixture, values: object = THREE, input = {}): Promise<string> {
+  await showValues(fixture.with(input), "Available.", "set", values);
+  return fixture.said.join("\n");
+}
+
+describe("the Helm values that the user is asked to apply", () => {
+  it("start at server if OpenBao's chart is installed directly", async () => {
+    assert.match(await said(await renderedFrom({ chart: "bao" })), /:\n {2}server:\n {4}ha:/);
+  });
+
+  it("are below the dependency's name with a wrapper chart", async () => {
+    const text = await said(await renderedFrom({ chart: "platform" }));
+    assert.match(text, /\n {2}bao:\n {4}server:\n {6}ha:/);
+    assert.doesNotMatch(text, /leave out/);
+  });
+
+  it("come with a condition if the chart in Git may be a copy of OpenBao's", async () => {
+    const text = await said(await renderedFrom({ path: "charts/openbao" }));
+    assert.match(text, /\n {2}bao:\n {4}server:[^]*leave out the key "bao"/);
+  });
+
+  it("are below the name in Helm's release record, if the tool keeps one", async () => {
+    const fixture = await new ExternalFixture("ask-replicas").paused();
+    const manifest =
+      "# Source: platform/charts/vault/templates/a.yaml\nkind: StatefulSet\nmetadata:\n  name: openbao\n";
+    fixture.kube.put(revisionPath(1), releaseSecret({ revision: 1, values: {}, manifest }));
+    assert.match(await said(fixture), /\n {2}vault:\n {4}server:/);
+  });
+
+  it("name the key above them if a credential keeps them off the screen", async () => {
+    const values = raftLayer(`${RAFT}\nseal "transit" { token = "s.hidden" }`, "external");
+    const text = await said(await renderedFrom({ chart: "platform" }), values);
+    assert.match(text, /below the key "bao"/);
+    assert.doesNotMatch(text, /s\.hidden/);
+  });
+
+  it("go to valuesFile together with the values for Raft, so that the file is never a part of them", async () => {
+    const valuesFile = join(tempFolder(), "values.yaml");
+    assert.match(
+      await said(await renderedFrom({ chart: "platform" }), THREE, { valuesFile }),
+      /values\.yaml/,
+    );
+    const { server } = raftLayer(RAFT, "external");
+    assert.deepEqual(parse(readFileSync(valuesFile, "utf8")), {
+      bao: { server: { ...server, ha: { ...server.ha, replicas: 3 } } },
+    });
+    assert.equal(statSync(valuesFile).mode & 0o777, 0o600);
+  });
+
+  it("do not go to valuesFile if they are to be removed", async () => {
+    const valuesFile = join(tempFolder(), "values.yaml");
+    await showValues((await renderedFrom({ chart: "bao" })).with({ valuesFile }), "", "undo", THREE);
+    assert.equal(existsSync(valuesFile), false);
+  });
+
+  it("need a commit with Argo CD, and a sync by hand only if the automatic sync is off", async () => {
+    assert.doesNotMatch(await said(await renderedFrom({ chart: "bao" })), /sync it yourself/);
+    assert.match(await said(await renderedFrom({ chart: "bao" }, {})), /commit.*sync it yourself/);
+  });
+});
