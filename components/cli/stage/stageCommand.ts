@@ -6,6 +6,7 @@ import { DATA_PATHS } from "../../config/dataPath";
 import { VERBOSE } from "../../gate/report";
 import { withLiveAccess } from "../../gate/read/liveAccess";
 import { statusLines } from "../../gate/statusText";
+import { deliveryInfo } from "../../release/deliveryInfo";
 import { isInOutage, isRolledBack } from "../../run/rollbackState";
 import { writeReport } from "../report/reportCommand";
 import { stackConfig, stackValues } from "../stackFile";
@@ -103,7 +104,12 @@ export function createStageIo(
       isInOutage(await liveJournal(folder, stack)) &&
       (await liveStatus(folder, stack, true)).clients.served !== true,
     assertUndoable() {
-      const { carry } = stackConfig(folder, stack);
+      const config = stackConfig(folder, stack);
+      const { carry, delivery } = config;
+      if (deliveryInfo(config).userAppliesValues)
+        throw new Error(
+          `Nothing was done: --undo-on-failure does not work with delivery ${delivery}, because the rollback would wait for your old Helm values while the server is down. Run the command without the flag. If Argo CD renders the chart from a Helm source, "delivery: argocd" can roll back without a commit.`,
+        );
       if (DATA_PATHS[carry].fromFileStorage) return;
       throw new Error(
         `Nothing was done: --undo-on-failure only works if the config key carry is migrate, but it is ${carry}. Run the command without the flag.`,

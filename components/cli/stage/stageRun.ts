@@ -47,7 +47,8 @@ export interface StageIo {
   isDownInCutover(): Promise<boolean>;
   /**
    * Checks that --undo-on-failure can be used.
-   * @throws Error if the stack's migration method has no rollback to file storage that keeps every write
+   * @throws Error if the stack's migration method has no rollback to file storage that keeps every write, or if
+   * that rollback would wait for the user
    */
   assertUndoable(): void;
   /** Asks the user a question. Returns undefined if nobody answers. */

@@ -9,9 +9,9 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
 import type { Step, StepContext, Facts, Observation } from "../../run/step";
-import { until, adviseOnTimeout } from "../../run/until";
+import { until, keepWaiting } from "../../run/until";
 import { setGuard } from "../../server/volumeGuard";
-import { readServerState } from "../../server/serverState";
+import { currentLeader, readServerState } from "../../server/serverState";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -35,10 +35,11 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
   },
 
   async act(ctx) {
-    const { moved, pod0 } = await readServerState(ctx);
+    const { moved, pod0, statefulSet } = await readServerState(ctx);
     const node = pod0?.spec?.nodeName;
     if (moved) await setGuard(ctx, "file", node);
-    await resumeSync(ctx);
+    // Self-heal would start a stopped server with the values for Raft, so the user then syncs by hand.
+    if (statefulSet.spec?.replicas !== 0) await resumeSync(ctx);
     await untilValuesReverted(ctx);
     const { release, status0 } = await readServerState(ctx);
     await deliveryOf(ctx.input).restoreValues(ctx, release);
@@ -56,18 +57,23 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
 };
 
 async function untilValuesReverted(ctx: StepContext): Promise<void> {
-  const { flipped, statefulSet } = await readServerState(ctx);
+  const { flipped, statefulSet, status0 } = await readServerState(ctx);
   if (!flipped) return;
   const values = await raftValuesToApply(ctx.kube, ctx.input.namespace);
+  const replicas = statefulSet.spec?.replicas ?? 0;
+  const isAvailable = replicas > 1 ? (await currentLeader(ctx)) !== undefined : status0?.sealed === false;
+  const state = isAvailable
+    ? "Nothing was stopped yet."
+    : "OpenBao is NOT available until your old values are applied and the rollback has finished.";
   const quorum =
-    (statefulSet.spec?.replicas ?? 0) > 1
+    isAvailable && replicas > 1
       ? " Once you remove the values below, only one node is left, and it has no quorum: from then on OpenBao is NOT available until this run has ended."
       : "";
-  await showValues(ctx, `Nothing was stopped yet.${quorum}`, "undo", values);
+  await showValues(ctx, `${state}${quorum}`, "undo", values);
   const what = "your deployment tool to apply the Helm values from before the migration";
   await until(what, ctx.input.podTimeoutSeconds, async () =>
     (await readServerState(ctx)).flipped
       ? { seen: "the server's ConfigMap still selects Raft" }
       : { value: true },
-  ).catch(adviseOnTimeout("Nothing was stopped. Change the values as shown above, and apply them."));
+  ).catch(keepWaiting(`${state} Run the rollback again, and apply the change while it waits.`));
 }

@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
-import { ExternalFixture, appliesWhenAsked } from "../../../support/fixtures/externalFixture";
+import { pauseSync } from "../../../../components/release/external/argoSync";
+import { hasAutoSync } from "../../../../components/release/external/argoApplications";
+import { printed } from "../../../support/printed";
+import {
+  APPLICATION,
+  application,
+  ExternalFixture,
+  appliesWhenAsked,
+} from "../../../support/fixtures/externalFixture";
 import { guardOf } from "../../../support/jobsEnd";
 
 describe("delivery by another tool", () => {
@@ -32,5 +40,19 @@ describe("delivery by another tool", () => {
     setTimeout(() => fixture.rendered("file"), 50);
     assert.equal((await fixture.runAs(rollbackAskValues)).result, "done");
     assert.equal(guardOf(fixture), "none");
+  });
+
+  it("says that a stopped server is down, and leaves self-heal off, which would start it on Raft", async () => {
+    const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
+    fixture.kube.put(APPLICATION, application({ automated: { selfHeal: true } }));
+    await pauseSync(fixture.context);
+    await fixture.stopped().done("ask-raft-values");
+    const ending = await fixture.runAs(rollbackAskValues).then(String, printed);
+    assert.equal(hasAutoSync(fixture.kube.peek(APPLICATION)), false);
+    for (const text of [fixture.said.at(-1)!, ending]) {
+      assert.match(text, /OpenBao is NOT available/);
+      assert.doesNotMatch(text, /Nothing was stopped/);
+    }
+    assert.match(fixture.said.at(-1)!, /sync it yourself/);
   });
 });
