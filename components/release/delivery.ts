@@ -1,3 +1,4 @@
+import type { KubeObject } from "../cluster/kubeObject";
 import type { PauseRecord } from "./pause/pauseRecord";
 import type { StepContext, Obstacle } from "../run/step";
 import type { DeliveryFacts } from "./deliveryFacts";
@@ -45,6 +46,14 @@ export interface Delivery extends DeliveryFacts {
    * @throws Refused if the values cannot be applied (F54)
    */
   apply(ctx: StepContext, missing: () => Promise<string | undefined>): Promise<void>;
+  /**
+   * Keeps the tool from reverting this program's change of a Service. Only a delivery whose tool keeps running
+   * during the pause implements this.
+   * @param service the API path of the Service
+   */
+  pauseSelfHeal?(ctx: StepContext, service: string): Promise<void>;
+  /** Undoes `pauseSelfHeal`, also that of a run that was killed. @param object the Service as it is now */
+  resumeSelfHeal?(ctx: StepContext, service: string, object: KubeObject): Promise<void>;
   /**
    * Changes Helm values after stage land, when the release is not paused. Does nothing if the change arrives
    * from Git or from the user. The caller waits until `missing` reports that the live objects are complete.

@@ -3,6 +3,7 @@ import { resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
 import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
 import { STANDALONE_VALUES } from "./liveRelease";
+import { pauseSelfHeal, resumeSelfHeal } from "./selfHeal";
 import { PAUSED_ANNOTATION } from "../release";
 import { releaseStatefulSetFields, writePauseSecret, pauseSecretPath } from "../pause/pauseSecret";
 import { valuesRecord } from "../values/originalValues";
@@ -44,6 +45,8 @@ export const externalDelivery: Delivery = {
 
   waitIdle: (ctx) => readRelease(ctx.kube, ctx.input),
   waitSettled: untilSynced,
+  pauseSelfHeal,
+  resumeSelfHeal,
 
   // The desired values are stored in the external tool, so there is nothing to patch.
   patchValues: () => Promise.resolve(),

@@ -7,6 +7,9 @@ import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin"
 import { managedBy } from "../../support/fakes/fakeFields";
 import { PODS, SERVER_LABELS, StepFixture } from "../../support/fixtures/stepContext";
 import { fixtures } from "../../support/fixtures/stepFixtures";
+import { at } from "../../../components/cluster/fields";
+import { until } from "../../../components/run/until";
+import { APPLICATION, application, ExternalFixture } from "../../support/fixtures/externalFixture";
 import { logTo } from "../../support/printed";
 
 const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
@@ -101,5 +104,51 @@ describe("the Service of the servers while one is added or restarted", () => {
     const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new Error("lost")) };
     await assert.rejects(endLeaderOnly({ ...ctx, lease: fence }), /lost/);
     assert.deepEqual(fixture.kube.writesTo(SERVICE), []);
+  });
+});
+
+describe("the narrowed Service under a tool that reverts changes", () => {
+  const AUTOMATED = { prune: true, selfHeal: true };
+  const automatedOf = ({ kube }: StepFixture) =>
+    at(kube.peek(APPLICATION), "spec", "syncPolicy", "automated");
+  function underArgoCd(automated: object = AUTOMATED): StepFixture {
+    const fixture = new ExternalFixture("failover-drill");
+    fixture.kube.put(APPLICATION, application({ automated }));
+    return fixture;
+  }
+
+  it("has Argo CD's self-heal switched off for that time only", async () => {
+    const { fixture, ctx } = served(ALL, "true", underArgoCd());
+    const during = await withLeaderOnly(ctx, () => Promise.resolve(automatedOf(fixture)));
+    assert.deepEqual([during, automatedOf(fixture)], [{ prune: true, selfHeal: false }, AUTOMATED]);
+    assert.doesNotMatch(JSON.stringify(fixture.kube.peek(SERVICE)), /openbao-raft-migration/);
+  });
+
+  it("gets self-heal back from the run after a killed one", async () => {
+    const { fixture, ctx, during } = await killed(underArgoCd());
+    await withLeaderOnly(ctx, during);
+    assert.deepEqual(automatedOf(fixture), AUTOMATED);
+  });
+
+  it("switches on neither a self-heal that was off, nor an automatic sync that is off by now", async () => {
+    const plain = served(ALL, "true", underArgoCd({}));
+    await withLeaderOnly(plain.ctx, plain.during);
+    assert.deepEqual(plain.fixture.kube.writesTo(APPLICATION), []);
+    const { fixture, ctx } = await killed(underArgoCd());
+    fixture.kube.put(APPLICATION, application({}));
+    await endLeaderOnly(ctx);
+    assert.equal(automatedOf(fixture), undefined);
+  });
+
+  it("is narrowed again if its selector is restored anyway, and the log says so", async () => {
+    const { fixture, ctx, now } = served();
+    await withLeaderOnly(ctx, async () => {
+      fixture.kube.patch(SERVICE, { spec: { selector: { "openbao-active": null } } });
+      await until("the selector", 5, () =>
+        Promise.resolve(now()?.["openbao-active"] === "true" ? { value: true } : { seen: "all servers" }),
+      );
+    });
+    assert.deepEqual(now(), ALL);
+    assert.match(fixture.said.join(), /has restored the selector of Service openbao/);
   });
 });
