@@ -10,6 +10,7 @@ import { reaches, type MigrationConfig, type Stage } from "../config/configSchem
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { containsCredential, OWNED_VALUES } from "../openbao/config/targetValues";
 import { effectiveValues, wantsRaft } from "../release/release";
+import { deliveryInfo } from "../release/deliveryInfo";
 import { readRelease } from "../release/releaseReader";
 import { raftLayer } from "../release/values/raftLayer";
 import { raftTarget, sourceConfig } from "../release/values/raftTarget";
@@ -17,6 +18,7 @@ import { largestFile } from "../run/entrySize";
 import { expectedOutageSeconds } from "../run/expectedOutage";
 import { formatAge, rollbackState } from "../run/rollbackState";
 import type { ClusterState } from "./read/clusterState";
+import type { ArgoView } from "./read/readArgo";
 import { valueOr } from "./read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "./growth";
 import { isDataMigrated, server0 } from "./progress";
@@ -42,7 +44,10 @@ function dueStages(state: ClusterState, config: MigrationConfig): Stage[] {
 
 /** Describes what the run will do, and words the confirmation question. Has no side effects. */
 export function briefingOf(state: ClusterState, config: MigrationConfig): Briefing {
-  if (config.rollback) return rollbackBriefing(state, config);
+  if (config.rollback) {
+    const { lines, question } = rollbackBriefing(state, config);
+    return { lines: [...lines, ...rollbackValuesRow(state, config)], question };
+  }
   const due = dueStages(state, config);
   const journal = valueOr(state.journal, []);
   const stops = due.includes("cutover") && !state.path.keepsStore && lastDone(journal, "stop") === undefined;
@@ -65,6 +70,7 @@ export function briefingOf(state: ClusterState, config: MigrationConfig): Briefi
   }
   const lines = [
     ...sentences.flatMap((sentence) => prose(sentence)),
+    ...valuesRows(due, state, config),
     ...briefingRow("Outage", describeOutage(due, state, config)),
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),
@@ -119,10 +125,47 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
   return { lines, question: "Roll back to file storage on" };
 }
 
-/**
- * Formats one row of the table that the user reads before confirming a stage, such as "Outage". Returns no
- * lines if `text` is undefined.
- */
+/** Says what the user has to do during the run if their own tool applies the chart, and what happens to Argo CD. */
+function valuesRows(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string[] {
+  if (!deliveryInfo(config).userAppliesValues) return [];
+  const switchesToRaft = due.includes("cutover") && state.path.fromFileStorage;
+  const lacksRaft = switchesToRaft && valueOr(state.release, undefined)?.mode !== "raft";
+  const lacksNodes =
+    due.includes("replicas") && valueOr(state.statefulSet, undefined)?.replicas !== config.replicas;
+  const stages = [...(lacksRaft ? ["in stage cutover"] : []), ...(lacksNodes ? ["in stage replicas"] : [])];
+  const syncing = serverApplications(state).flatMap(({ name, automated }) => (automated ? name : []));
+  return [
+    ...briefingRow(
+      "Your part",
+      stages.length === 0
+        ? undefined
+        : `${applyVerb(state)} Helm values ${stages.join(" and ")}, but only when the run asks for them`,
+    ),
+    ...briefingRow(
+      "Argo CD",
+      switchesToRaft && syncing.length > 0
+        ? `the automatic sync of ${syncing.join(", ")} is switched off before the stop, and on again in stage replicas`
+        : undefined,
+    ),
+  ];
+}
+
+function rollbackValuesRow(state: ClusterState, config: MigrationConfig): string[] {
+  const isOnRaft = valueOr(state.release, undefined)?.mode === "raft";
+  if (!deliveryInfo(config).userAppliesValues || !isOnRaft) return [];
+  const values = config.rollback === "one-node" ? "server.ha.replicas: 1" : "your old Helm values";
+  return briefingRow("Your part", `${applyVerb(state)} ${values}, but only when the run asks for it`);
+}
+
+function serverApplications({ argo }: ClusterState): readonly ArgoView[] {
+  return (valueOr(argo, undefined) ?? []).filter(({ appliesServer }) => appliesServer);
+}
+
+function applyVerb(state: ClusterState): string {
+  return serverApplications(state).length > 0 ? "commit and merge" : "apply";
+}
+
+/** Formats one row of the briefing's table, such as "Outage". Returns no lines if `text` is undefined. */
 export function briefingRow(name: string, text: string | undefined): string[] {
   if (text === undefined) return [];
   const indent = " ".repeat(14);
@@ -141,11 +184,8 @@ function estimatedOutage({ journal, path }: ClusterState): string {
   return `about ${expectedOutageSeconds(entries)} s on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} entries`;
 }
 
-function describeAction(
-  stage: Stage,
-  state: ClusterState,
-  { release, replicas, git, backup }: MigrationConfig,
-): string {
+function describeAction(stage: Stage, state: ClusterState, config: MigrationConfig): string {
+  const { release, replicas, git, backup } = config;
   const { fromFileStorage, keepsStore, makesNewKeys, fromSnapshotFile } = state.path;
   const data = fromFileStorage
     ? "copies all its data to Raft"
@@ -156,6 +196,11 @@ function describeAction(
   if (stage === "verify" && repeatsForMoreNodes(stage, journal, replicas))
     return "tests a failover, and restarts each node once";
   const added = replicas - (recordedNodeCount(journal) ?? 1);
+  const keeps = deliveryInfo(config).userAppliesValues
+    ? "verifies the objects that your tool has applied"
+    : git === undefined
+      ? "gives you the Helm values to keep"
+      : "commits the change to your Git checkout";
   const deeds: Readonly<Record<Stage, string>> = {
     network:
       "opens ports 8200 and 8201 between the servers if a network policy blocks them, and tests the connections with probe pods",
@@ -167,7 +212,7 @@ function describeAction(
       : `stops ${release}-0, ${data}, and compares the content`,
     replicas: added < 1 ? "adds no node" : `adds ${added} nodes, one at a time`,
     verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and restarts each node once${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and verifies that snapshot`}`,
-    land: `${git === undefined ? "gives you the Helm values to keep" : "commits the change to your Git checkout"}, and resumes everything that the cutover paused`,
+    land: `${keeps}, and resumes everything that the cutover paused`,
     harden: "changes the seal or the root token, as set in the config key harden",
   };
   return deeds[stage];
@@ -246,7 +291,10 @@ export async function readChanges(
       isCount && due.includes("replicas") ? config.replicas : first,
     ];
     if (to === undefined || to === from) return [];
-    return `  ${path.join(".")}: ${clean(JSON.stringify(from) ?? "not set")} -> ${JSON.stringify(to)}`;
+    // A user who applied the final count in stage cutover would start empty nodes.
+    const isStaged = deliveryInfo(config).userAppliesValues && first !== undefined && first !== to;
+    const before = isStaged ? `${JSON.stringify(first)} in stage cutover, then ` : "";
+    return `  ${path.join(".")}: ${clean(JSON.stringify(from) ?? "not set")} -> ${before}${JSON.stringify(to)}`;
   });
   const lines = values.length === 0 ? [] : ["Changes to the Helm values:", ...values];
   if (isFlipped) return lines;

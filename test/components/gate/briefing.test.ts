@@ -6,6 +6,7 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
+import { APPLICATION, application, externalSource } from "../../support/fixtures/externalFixture";
 import {
   landedWith,
   UNTIL_BACKUP,
@@ -126,6 +127,39 @@ describe("what stage says before its question", () => {
     assert.doesNotMatch(
       [...configDiff({}, after), ...configDiff("{}", JSON.stringify(after))].join("\n"),
       /CANARY/,
+    );
+  });
+});
+
+describe("what stage says before its question if the user applies the values", () => {
+  const LAND = { stage: "land", delivery: "external" };
+  const source = () => withJournal(externalSource(), UNTIL_BACKUP);
+
+  it("names the commits and the automatic sync under Argo CD", async () => {
+    const fixture = source();
+    fixture.kube.put(APPLICATION, application({ automated: { selfHeal: true } }));
+    const text = await briefed(fixture, LAND);
+    assert.match(text, /Your part .*commit.*in stage cutover and in stage replicas.* only when the run asks/);
+    assert.match(text, /Argo CD the automatic sync of argocd\/openbao is switched off/);
+  });
+
+  it("promises no values from stage land, and names no Argo CD where there is none", async () => {
+    assert.doesNotMatch(await briefed(source(), LAND), /values to keep|Argo CD/);
+  });
+
+  it("says that a rollback needs the old values, too", async () => {
+    assert.match(
+      await briefed(source(), { ...LAND, rollback: "keep-writes" }),
+      /Your part .*old Helm values/,
+    );
+  });
+
+  it("shows one replica before all of them", async () => {
+    const [fixture, config] = [source(), configOf(LAND)];
+    const lines = await readChanges(fixture.kube, await fixture.snapshot(config), config);
+    assert.ok(
+      lines.includes("  server.ha.replicas: not set -> 1 in stage cutover, then 3"),
+      lines.join("\n"),
     );
   });
 });
