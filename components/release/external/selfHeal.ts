@@ -3,7 +3,12 @@
 import { booleanAt, labelsAt } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { StepContext } from "../../run/step";
-import { applicationPath, applicationsOf, describeApplication, hasAutoSync } from "./argoApplications";
+import {
+  applicationPath,
+  applicationsOf,
+  describeApplication,
+  hasAutoSync,
+} from "../argocd/argoApplications";
 import { emptyIfForbidden } from "./seenTool";
 
 /**
@@ -14,9 +19,7 @@ const SELF_HEAL_ANNOTATION = "openbao-raft-migration/self-heal-off";
 
 /** @param service the API path of the Service */
 export async function pauseSelfHeal(ctx: StepContext, service: string): Promise<void> {
-  const healing = (await emptyIfForbidden(() => applicationsOf(ctx.kube, ctx.input))).filter(
-    (one) => hasAutoSync(one) && booleanAt(one, "spec", "syncPolicy", "automated", "selfHeal") === true,
-  );
+  const healing = (await emptyIfForbidden(() => applicationsOf(ctx.kube, ctx.input))).filter(heals);
   if (healing.length === 0) return;
   const paths = new Set([...recordOn(await ctx.kube.get(service)), ...healing.map(applicationPath)]);
   await ctx.lease.assertHeld();
@@ -35,9 +38,16 @@ export async function resumeSelfHeal(ctx: StepContext, service: string, object: 
   for (const path of paths) {
     const application = await ctx.kube.find<KubeObject>(path);
     // The patch would also enable an automatic sync that somebody has switched off since.
-    if (application !== undefined && hasAutoSync(application)) await setSelfHeal(ctx, application, true);
+    if (application !== undefined && hasAutoSync(application) && !heals(application))
+      await setSelfHeal(ctx, application, true);
   }
   await writeRecord(ctx, service, null);
+}
+
+function heals(application: KubeObject): boolean {
+  return (
+    hasAutoSync(application) && booleanAt(application, "spec", "syncPolicy", "automated", "selfHeal") === true
+  );
 }
 
 function recordOn(service: KubeObject): string[] {

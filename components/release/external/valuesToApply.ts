@@ -6,7 +6,7 @@ import { statefulSetsPath } from "../../cluster/paths";
 import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
 import type { StepContext } from "../../run/step";
 import { releaseStatefulSetFields } from "../pause/pauseSecret";
-import { applicationsOf, hasAutoSync } from "./argoApplications";
+import { applicationsOf, hasAutoSync } from "../argocd/argoApplications";
 import { detectDeploymentTool, emptyIfForbidden } from "./seenTool";
 import { detectWrapper, type Wrapper } from "./wrapperChart";
 import { appliedByHelm } from "../helm/appliedByHelm";

@@ -6,7 +6,12 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
-import { APPLICATION, application, externalSource } from "../../support/fixtures/externalFixture";
+import {
+  APPLICATION,
+  application,
+  externalSource,
+  withRaftValues,
+} from "../../support/fixtures/externalFixture";
 import {
   landedWith,
   UNTIL_BACKUP,
@@ -149,7 +154,7 @@ describe("what stage says before its question if the user applies the values", (
 
   it("says that a rollback needs the old values, too", async () => {
     assert.match(
-      await briefed(source(), { ...LAND, rollback: "keep-writes" }),
+      await briefed(withRaftValues(source()), { ...LAND, rollback: "keep-writes" }),
       /Your part .*old Helm values/,
     );
   });

@@ -5,7 +5,7 @@ import { createStageIo } from "../../../../components/cli/stage/stageCommand";
 import { tempFolder } from "../../../support/tempFolder";
 
 function assertUndoable(delivery: string): void {
-  const [before, folder] = [process.cwd(), tempFolder()];
+  const [before, folder] = [process.cwd(), tempFolder("stack")];
   const config = `config:\n  openbao-migration:stage: cutover\n  openbao-migration:delivery: ${delivery}\n`;
   writeFileSync(join(folder, "Pulumi.prod.yaml"), config);
   process.chdir(folder);

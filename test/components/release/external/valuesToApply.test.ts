@@ -60,7 +60,7 @@ describe("the Helm values that the user is asked to apply", () => {
   });
 
   it("go to valuesFile together with the values for Raft, so that the file is never a part of them", async () => {
-    const valuesFile = join(tempFolder(), "values.yaml");
+    const valuesFile = join(tempFolder("values"), "values.yaml");
     assert.match(
       await said(await renderedFrom({ chart: "platform" }), THREE, { valuesFile }),
       /values\.yaml/,
@@ -73,13 +73,13 @@ describe("the Helm values that the user is asked to apply", () => {
   });
 
   it("do not go to valuesFile if they are to be removed", async () => {
-    const valuesFile = join(tempFolder(), "values.yaml");
+    const valuesFile = join(tempFolder("values"), "values.yaml");
     await showValues((await renderedFrom({ chart: "bao" })).with({ valuesFile }), "", "undo", THREE);
     assert.equal(existsSync(valuesFile), false);
   });
 
   it("need a commit with Argo CD, and a sync by hand only if the automatic sync is off", async () => {
     assert.doesNotMatch(await said(await renderedFrom({ chart: "bao" })), /sync it yourself/);
-    assert.match(await said(await renderedFrom({ chart: "bao" }, {})), /commit.*sync it yourself/);
+    assert.match(await said(await renderedFrom({ chart: "bao" }, {})), /commit[^]*sync it yourself/);
   });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
-import { pauseSync } from "../../../../components/release/external/argoSync";
-import { hasAutoSync } from "../../../../components/release/external/argoApplications";
+import { pauseSync } from "../../../../components/release/argocd/argoSync";
+import { hasAutoSync } from "../../../../components/release/argocd/argoApplications";
 import { printed } from "../../../support/printed";
 import {
   APPLICATION,
