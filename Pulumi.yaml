@@ -28,7 +28,7 @@ config:
     description: "object: backup files on this machine, taken before and after the migration. Members: file, snapshotFile"
     default: {}
   delivery:
-    description: "string: the tool that deploys the Helm chart: flux, helm, or external (Argo CD, k3s, Terraform, others)"
+    description: "string: the tool that deploys the Helm chart: flux, helm, argocd, or external (k3s, Terraform, others)"
     default: flux
   context:
     description: "string: the kubeconfig context of the cluster; the current context if not set"
@@ -64,7 +64,7 @@ config:
     description: "string: file on this machine that contains the OpenBao token; it is used instead of the token in keySecret"
     default: ""
   git:
-    description: "object: the Git checkout to which stage land commits the final Helm values. Members: checkout, branch, helmRelease or values, variables, replicasVariable, talosPatch, networkPolicy, replicaFloor, keySecret, push"
+    description: "object: the Git checkout to which stage land commits the final Helm values. Members: checkout, branch, helmRelease or values or application, variables, replicasVariable, talosPatch, networkPolicy, replicaFloor, keySecret, push"
     default: {}
   valuesFile:
     description: "string: file to which stage land writes the final Helm values; only if git is not set"

@@ -13,7 +13,7 @@
 # - Anyone with these permissions can read the unseal key and the root token, and can make Flux (if you use it) apply
 #   anything. Treat them like an administrator's: use short-lived credentials, and remove the Roles after the migration.
 # - Each entry of externalSecrets needs "get" and "patch" on externalsecrets in its namespace. See the end of this file.
-# - This file is for delivery: external. For the other deliveries, use role.yaml or role-helm.yaml.
+# - This file is for delivery: external. For the other deliveries, use role.yaml or role-helm.yaml or role-argocd.yaml.
 # - If you do not use Argo CD, remove the Role in the namespace argocd and its binding.
 ---
 apiVersion: rbac.authorization.k8s.io/v1

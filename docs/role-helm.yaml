@@ -13,7 +13,7 @@
 # - Anyone with these permissions can read the unseal key and the root token, and can make Flux (if you use it) apply
 #   anything. Treat them like an administrator's: use short-lived credentials, and remove the Roles after the migration.
 # - Each entry of externalSecrets needs "get" and "patch" on externalsecrets in its namespace. See the end of this file.
-# - This file is for delivery: helm. For the other deliveries, use role.yaml or role-external.yaml.
+# - This file is for delivery: helm. For the other deliveries, use role.yaml or role-argocd.yaml or role-external.yaml.
 # - Helm needs "get" and "patch" on every object of the release. The preview lists the permissions that this file lacks,
 #   for example for the agent injector's Deployment, ClusterRole and MutatingWebhookConfiguration.
 ---

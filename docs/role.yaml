@@ -13,7 +13,7 @@
 # - Anyone with these permissions can read the unseal key and the root token, and can make Flux (if you use it) apply
 #   anything. Treat them like an administrator's: use short-lived credentials, and remove the Roles after the migration.
 # - Each entry of externalSecrets needs "get" and "patch" on externalsecrets in its namespace. See the end of this file.
-# - This file is for delivery: flux. For the other deliveries, use role-helm.yaml or role-external.yaml.
+# - This file is for delivery: flux. For the other deliveries, use role-helm.yaml or role-argocd.yaml or role-external.yaml.
 # - The Role openbao-raft-migration-release is only needed if the HelmRelease is in a different namespace than OpenBao.
 #   Otherwise remove that Role and its binding. It allows reading that namespace's Secrets, where Helm records the release.
 ---

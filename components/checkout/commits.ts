@@ -8,6 +8,7 @@ import { allVariables, variablesOf } from "./renderedValues";
 import { replicaFloorEdit } from "./replicaFloorEdit";
 import { talosEdit } from "./talosEdit";
 import { variablesEdit } from "./variablesEdit";
+import { applicationEdit, valuesFileEdit } from "./overrideEdit";
 
 /** One commit that this program plans to make in the user's checkout. */
 export interface PlannedCommit {
@@ -98,8 +99,12 @@ function replicaCountCommit({ replicas, replicasVariable: variable }: LandPlan, 
 
 function raftValuesCommit(plan: LandPlan): PlannedCommit {
   const { helmRelease: file, release, namespace, replicas, variables, secretVariables, substitutes } = plan;
+  const subject = `feat(openbao): run on Raft with ${replicas} nodes`;
+  const { override } = plan;
+  const edit = plan.plainValues === true ? valuesFileEdit : applicationEdit;
+  if (override !== undefined) return commitOfFile(file, subject, (text) => edit(text, file, override));
   return {
-    subject: `feat(openbao): run on Raft with ${replicas} nodes`,
+    subject,
     files: variables === undefined ? [file] : [file, variables],
     change: (texts) => {
       const edited = helmReleaseEdit(requireText(texts, file), {

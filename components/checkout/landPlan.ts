@@ -8,6 +8,7 @@ import { entryLimit } from "../run/entrySize";
 import type { ReleaseName } from "../release/release";
 import type { PolicyFile } from "./networkPolicyEdit";
 import type { ClusterVariables } from "../release/landing";
+import type { ValuesOverride } from "../release/landing";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
 
@@ -31,15 +32,16 @@ export type PlannedConfig = Pick<MigrationConfig, "release" | "namespace" | "rep
   readonly liveValues?: unknown;
   /** The part of the live values that comes from the objects in `spec.valuesFrom`. @default none */
   readonly referred?: unknown;
+  readonly override?: LandPlan["override"];
 };
 
 /** Returns the fields of a `LandPlan` that identify the file with the release's Helm values. */
 export function landFiles(
-  git: Pick<GitConfig, "helmRelease" | "values">,
+  git: Pick<GitConfig, "helmRelease" | "values" | "application">,
   { helmRelease: ref }: Pick<ReleaseName, "helmRelease">,
 ): Pick<LandPlan, "helmRelease" | "plainValues" | "ref"> {
   return git.values === undefined
-    ? { helmRelease: git.helmRelease ?? "", ...(ref !== undefined && { ref }) }
+    ? { helmRelease: git.helmRelease ?? git.application ?? "", ...(ref !== undefined && { ref }) }
     : { helmRelease: git.values, plainValues: true };
 }
 
@@ -59,6 +61,7 @@ export function landPlan(
     largestFile = 0,
     liveValues,
     referred,
+    override,
     helmRelease,
   }: PlannedConfig,
   policies: readonly RaftPolicyObject[],
@@ -74,6 +77,7 @@ export function landPlan(
     ...landFiles(git, { helmRelease }),
     runningConfig: haRaftConfig(liveValues),
     ...(referred !== undefined && { referred }),
+    ...(override !== undefined && { override }),
     ...(variables !== undefined && { variables }),
     ...(talosPatch !== undefined &&
       talos !== undefined && { talos: { file: talosPatch, nodeSubnets: talos.nodeSubnets } }),
@@ -90,7 +94,7 @@ export interface LandPlan extends ClusterVariables {
   readonly checkout: string;
   /** The branch that receives the commits. If it does not exist, it is created from the current commit. */
   readonly branch: string;
-  /** File of the HelmRelease, inside the checkout. */
+  /** The file with the Helm values, inside the checkout: a HelmRelease, an Argo CD Application or a values file. */
   readonly helmRelease: string;
   /** True if `helmRelease` names a plain Helm values file and not a HelmRelease manifest. @default false */
   readonly plainValues?: boolean;
@@ -127,6 +131,8 @@ export interface LandPlan extends ClusterVariables {
    * config. @default such a file is refused
    */
   readonly runningConfig?: string | object | undefined;
+  /** The exact Helm values to write. @default they are derived from the values in the file */
+  readonly override?: ValuesOverride | undefined;
   /**
    * The seal that replaces the stored unseal key after the migration. If it is set, the plan consists of this
    * one commit only. @default none

@@ -32,7 +32,7 @@ export interface LandResult {
   readonly changed: readonly string[];
   /** The branch's newest commit. */
   readonly head: string;
-  /** The HelmRelease's values as Flux would render them from the branch. */
+  /** The HelmRelease's values as Flux would render them from the branch. With an override, only its values. */
   readonly values: Record<string, unknown>;
 }
 
@@ -86,7 +86,7 @@ export async function land(plan: LandPlan): Promise<LandResult> {
     files: plannedCommits(plan).reduce<string[]>((all, commit) => addedFiles(checkout, all, commit), []),
     changed: [...changed],
     head: await git(checkout, "rev-parse", "HEAD"),
-    values: await renderedValues(checkout, plan),
+    values: plan.override?.values ?? (await renderedValues(checkout, plan)),
   };
 }
 

@@ -56,7 +56,7 @@ export function releaseIndex(file: YamlFile, wanted: DescribedRelease, known: Kn
 }
 
 /** Returns 0, and refuses a values file with several YAML documents, because Helm reads only the first. */
-function onlyDocument(file: YamlFile): number {
+export function onlyDocument(file: YamlFile): number {
   const more = file.documents[1];
   if (more === undefined) return 0;
   throw refusal(

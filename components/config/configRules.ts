@@ -162,6 +162,13 @@ const NO_GIT: ConfigFinding = {
   fix: remove("git"),
 };
 
+const TWO_VALUES_FILES: ConfigFinding = {
+  key: "git.application",
+  found: "a value, but git.values is set, too",
+  expected: "only one of the two, because stage land writes the Helm values to one file",
+  fix: remove("git.application"),
+};
+
 /**
  * The validation rules that depend on the config key `delivery`, which names the tool that deploys the chart.
  * For example, that tool decides whether the final Helm values are committed to a HelmRelease or to a values
@@ -181,13 +188,12 @@ export const DELIVERY_RULES = [
   }),
   rule(["carry", "delivery"], ({ carry, delivery }) => {
     const { startsEmpty } = DATA_PATHS[carry];
-    if (delivery !== "external" || !startsEmpty) return [];
+    if ((delivery !== "external" && delivery !== "argocd") || !startsEmpty) return [];
     return [
       {
         key: "carry",
         found: JSON.stringify(carry),
-        expected:
-          "migrate or none, because the other migration methods do not work if the config key delivery is external",
+        expected: `migrate or none, because delivery is ${delivery}`,
         fix: change("carry", "migrate"),
       },
     ];
@@ -196,6 +202,8 @@ export const DELIVERY_RULES = [
     if (git === undefined) return [];
     if (delivery === "external") return [NO_GIT];
     const { key: wanted, what, unused: others } = GIT_VALUES[delivery];
+    const isInline = delivery === "argocd" && git.application !== undefined;
+    if (isInline && git.values !== undefined) return [TWO_VALUES_FILES];
     const missing = {
       key: `git.${wanted}`,
       found: "nothing",
@@ -203,7 +211,7 @@ export const DELIVERY_RULES = [
       fix: askToSet(`git.${wanted}`, "the path of that file inside the checkout"),
     };
     return [
-      ...(git[wanted] === undefined ? [missing] : []),
+      ...(git[wanted] === undefined && !isInline ? [missing] : []),
       ...others
         .filter((key) => git[key] !== undefined)
         .map((key) => ({

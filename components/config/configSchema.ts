@@ -87,7 +87,14 @@ const git = z.strictObject({
     .describe("file in the checkout that contains OpenBao's HelmRelease; required with delivery flux"),
   values: relativePath
     .optional()
-    .describe("file in the checkout that contains OpenBao's Helm values; required with delivery helm"),
+    .describe(
+      "file in the checkout that contains OpenBao's Helm values; required with delivery helm, and with delivery argocd unless git.application is set",
+    ),
+  application: relativePath
+    .optional()
+    .describe(
+      "file in the checkout that contains the Argo CD Application, if OpenBao's Helm values are inline in it; only with delivery argocd",
+    ),
   variables: relativePath
     .optional()
     .describe("file in the checkout that contains the ConfigMap with Flux's substitution variables"),
@@ -181,7 +188,7 @@ export const configSchema = z.strictObject({
     .enum(DELIVERIES)
     .default("flux")
     .describe(
-      "the tool that deploys OpenBao's Helm chart: Flux, Helm itself, or another tool such as Argo CD (docs/delivery.md)",
+      "the tool that deploys OpenBao's Helm chart: Flux, Helm itself, Argo CD, or another tool (docs/delivery.md)",
     ),
   context: z
     .string()

@@ -1,8 +1,8 @@
 /**
- * The tools that can deploy the chart: Flux with a HelmRelease, Helm run by a person or pipeline, or another
- * tool such as Argo CD.
+ * The tools that can deploy the chart: Flux with a HelmRelease, Helm run by a person or pipeline, Argo CD with
+ * a Helm source, or another tool.
  */
-export const DELIVERIES = ["flux", "helm", "external"] as const;
+export const DELIVERIES = ["flux", "helm", "argocd", "external"] as const;
 export type Delivery = (typeof DELIVERIES)[number];
 /** The delivery of a config, or of a step's input, that names none. */
 export const DEFAULT_DELIVERY: Delivery = "flux";
@@ -12,10 +12,19 @@ export const DEFAULT_DELIVERY: Delivery = "flux";
  * and the keys under `git` that this tool does not use.
  */
 export const GIT_VALUES = {
-  flux: { key: "helmRelease", what: "the file that contains the HelmRelease", unused: ["values"] },
+  flux: {
+    key: "helmRelease",
+    what: "the file that contains the HelmRelease",
+    unused: ["values", "application"],
+  },
   helm: {
     key: "values",
     what: "the file that contains the Helm values, because delivery is helm",
+    unused: ["helmRelease", "variables", "application"],
+  },
+  argocd: {
+    key: "values",
+    what: "the file that contains the Helm values, or git.application if they are inline in the Application",
     unused: ["helmRelease", "variables"],
   },
 } as const satisfies Readonly<Record<Exclude<Delivery, "external">, object>>;

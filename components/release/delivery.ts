@@ -3,15 +3,17 @@ import type { PauseRecord } from "./pause/pauseRecord";
 import type { StepContext, Obstacle } from "../run/step";
 import type { DeliveryFacts } from "./deliveryFacts";
 import type { Release } from "./release";
-import type { Landing } from "./landing";
+import type { Landing, OverrideLanding } from "./landing";
 
 /**
  * The operations that steps perform on the release. There is one implementation for each way to deploy the
  * chart: Flux, Helm, or an external tool.
  */
 export interface Delivery extends DeliveryFacts {
-  /** Absent if the user keeps the values in their own tool, so that this program has nothing to commit. */
+  /** Absent if this program cannot read the user's values, and so cannot compare them with Git. */
   readonly landing?: Landing;
+  /** Takes the place of `landing` if this program applies its values on top of values that it cannot read. */
+  readonly override?: OverrideLanding;
   /** Given a release that is already annotated as paused, returns true if `pause` has nothing left to do. */
   isPauseComplete(release: Release): boolean;
   /**
@@ -41,6 +43,8 @@ export interface Delivery extends DeliveryFacts {
   patchValues(ctx: StepContext, values: Record<string, unknown>): Promise<void>;
   /** Resets the desired Helm values to those from before the cutover, without applying them. */
   restoreValues(ctx: StepContext, release: Release): Promise<void>;
+  /** After a rollback, removes the objects that only the values for Raft render, if `apply` leaves them. */
+  removeRaftObjects?(ctx: StepContext): Promise<void>;
   /**
    * Applies the desired Helm values, and waits until `missing` reports that the live objects are complete.
    * @throws Refused if the values cannot be applied (F54)

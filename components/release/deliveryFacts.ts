@@ -115,6 +115,10 @@ export interface DetectedDelivery {
   readonly helm?: string;
   /** A description of any other tool that deploys the chart, such as Argo CD. */
   readonly tool?: string;
+  /** A description of the Argo CD Application that renders the chart with Helm, if there is one. */
+  readonly application?: string;
+  /** The reason why there is no such Application. Undefined if the Applications could not be listed. */
+  readonly noApplication?: string;
 }
 
 export interface Fit {
@@ -125,8 +129,14 @@ export interface Fit {
   readonly remedy?: Remedy;
 }
 
-/** Returns the result for a config that should use delivery external, because `tool` deploys the chart. */
-export function appliedBy(tool: string): Fit {
+/** Returns the result for a config that should use delivery argocd or external, because `tool` deploys the chart. */
+export function appliedBy({ tool, application }: DetectedDelivery): Fit {
+  if (application !== undefined)
+    return {
+      fits: false,
+      found: `${application} applies the chart`,
+      remedy: ["Set the delivery to argocd:", setConfig({ delivery: "argocd" })],
+    };
   return {
     fits: false,
     found: `${tool} applies the chart`,

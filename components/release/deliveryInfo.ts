@@ -3,10 +3,12 @@ import { externalFacts } from "./external/externalFacts";
 import { fluxFacts } from "./flux/fluxFacts";
 import { helmFacts } from "./helm/helmFacts";
 import type { ReleaseName } from "./release";
+import { argocdFacts } from "./argocd/argocdFacts";
 
 const FACTS: Readonly<Record<NonNullable<ReleaseName["delivery"]>, DeliveryFacts>> = {
   flux: fluxFacts,
   helm: helmFacts,
+  argocd: argocdFacts,
   external: externalFacts,
 };
 

@@ -3,10 +3,12 @@ import { externalDelivery } from "./external/externalDelivery";
 import { fluxDelivery } from "./flux/fluxDelivery";
 import { helmDelivery } from "./helm/helmDelivery";
 import type { ReleaseName } from "./release";
+import { argocdDelivery } from "./argocd/argocdDelivery";
 
 const DELIVERIES: Readonly<Record<NonNullable<ReleaseName["delivery"]>, Delivery>> = {
   flux: fluxDelivery,
   helm: helmDelivery,
+  argocd: argocdDelivery,
   external: externalDelivery,
 };
 

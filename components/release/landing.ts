@@ -1,7 +1,8 @@
 import type { Remedy } from "../config/remedy";
-import type { StepContext } from "../run/step";
-import type { Release } from "./release";
+import type { Obstacle, StepContext } from "../run/step";
+import type { Release, ReleaseName } from "./release";
 import type { ValueDifference } from "./values/valueDifferences";
+import type { KubeClient } from "../cluster/kubeClient";
 
 /**
  * How the Helm values get from Git into the release. Stage land, stage harden and the end of a rollback use
@@ -52,6 +53,27 @@ export interface Landing {
     release: Release,
     applied: AppliedRelease,
   ): { readonly drift: readonly Drift[]; readonly digest?: string | undefined };
+}
+
+/** How this program's values get into Git if the delivery itself compares the live objects with Git. */
+export interface OverrideLanding {
+  read(kube: KubeClient, name: ReleaseName): Promise<ValuesOverride>;
+  /** Returns the reason why the release must stay paused in stage land, or undefined if it may be resumed. */
+  whyGitIsOutdated(ctx: StepContext): Promise<string | undefined>;
+  /** Returns the reason why the release must stay paused after a rollback, or undefined if it may be resumed. */
+  whyGitIsNotStandalone(ctx: StepContext): Promise<Obstacle | undefined>;
+}
+
+/** The Helm values that this program applies on top of the user's. Stage land commits exactly these. */
+export interface ValuesOverride {
+  /** Empty before the cutover. */
+  readonly values: Record<string, unknown>;
+  /** The paths below which the chart may expect them, the likeliest first. An empty path is the top level. */
+  readonly valuePaths: readonly (readonly string[])[];
+  /** The name of the Argo CD Application. */
+  readonly application: string;
+  /** The path of the chart's source in the Application's manifest. */
+  readonly sourcePath: readonly (string | number)[];
 }
 
 /**

@@ -9,6 +9,8 @@ import { FLUX_OWNER } from "./locateRelease";
 import { helmReleaseOf, type ReleaseName } from "./release";
 import { detectDeploymentTool } from "./external/seenTool";
 import { usesDelivery } from "../config/deliveryConfig";
+import { describeApplication } from "./argocd/argoApplications";
+import { findServerApplication } from "./argocd/serverApplication";
 
 /**
  * Detects how the chart is deployed. It looks for a Flux HelmRelease first, and otherwise for Helm's release
@@ -29,7 +31,20 @@ export async function readDelivery(kube: KubeClient, name: ReleaseName): Promise
   return {
     ...(newest !== undefined && { helm: `revision ${newest.revision}, ${newest.status}` }),
     ...(tool !== undefined && { tool }),
+    ...((tool !== undefined || usesDelivery("argocd", name)) && (await detectApplication(kube, name))),
   };
+}
+
+async function detectApplication(kube: KubeClient, name: ReleaseName): Promise<DetectedDelivery> {
+  try {
+    const found = await findServerApplication(kube, name);
+    return "unsupported" in found
+      ? { noApplication: found.unsupported }
+      : { application: describeApplication(found.application) };
+  } catch (error) {
+    if (error instanceof KubeError && error.status === 403) return {};
+    throw error;
+  }
 }
 
 /**

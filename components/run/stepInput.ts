@@ -91,6 +91,7 @@ const schema = z.strictObject({
       branch: z.string(),
       helmRelease: z.string().optional(),
       values: z.string().optional(),
+      application: z.string().optional(),
       variables: z.string().optional(),
       replicasVariable: z.string(),
       talosPatch: z.string().optional(),

@@ -424,6 +424,18 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The server's config cannot be converted to a config for Raft.",
     "Correct the part of `server.standalone.config` that the message names, and apply the Helm values.",
   ],
+  F125: [
+    "A Helm parameter of the Argo CD Application sets a value that the migration changes. Parameters override all values.",
+    "Move that setting from `helm.parameters` to the Application's values.",
+  ],
+  F126: [
+    "Argo CD does not report the server's objects as Synced, so a sync by this program would also apply other changes.",
+    "Review the Application's diff, and sync it before stage cutover.",
+  ],
+  F127: [
+    "A sync window of the Argo CD AppProject can block the syncs with which this program applies the Helm values.",
+    "Set `manualSync: true` on that window until stage land has ended.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

@@ -42,6 +42,10 @@ const HELM_NOTE = `# - Helm needs "get" and "patch" on every object of the relea
 #   for example for the agent injector's Deployment, ClusterRole and MutatingWebhookConfiguration.
 `;
 
+const ARGOCD_NOTE = `# - If the Application is not in the namespace argocd, create that namespace's Role and binding in the Application's
+#   namespace, too. Anyone who may patch an Application can make Argo CD apply whatever its AppProject allows.
+`;
+
 const ARGO_NOTE = `# - If you do not use Argo CD, remove the Role in the namespace argocd and its binding.
 `;
 
@@ -49,6 +53,7 @@ const ARGO_NOTE = `# - If you do not use Argo CD, remove the Role in the namespa
 const VARIANTS: Readonly<Record<Delivery, { readonly note: string; readonly use?: Partial<RoleUse> }>> = {
   flux: { note: FLUX_NOTE, use: { fluxNamespace: "flux-system", releaseNamespace: "HELMRELEASE-NAMESPACE" } },
   helm: { note: HELM_NOTE },
+  argocd: { note: ARGOCD_NOTE, use: { argoNamespace: "argocd" } },
   external: { note: ARGO_NOTE, use: { argoNamespace: "argocd" } },
 };
 

@@ -6,7 +6,7 @@ import { ALERT_RIGHTS, CILIUM_RIGHTS, sampleRights } from "../../components/gate
 import { HOME_RIGHTS, OWNER_RIGHTS, sourceRights } from "../../components/gate/rights/ownerRights";
 import { CLUSTER, type KubePermission } from "../../components/cluster/right";
 import { DIAGNOSIS_RIGHTS, RESEED_RIGHTS, RIGHTS } from "../../components/gate/rights/rights";
-import { ARGO_RIGHTS } from "../../components/release/argocd/argoRights";
+import { ARGO_RIGHTS, ARGOCD_RIGHTS } from "../../components/release/argocd/argoRights";
 
 const ROLE_NAME = "openbao-raft-migration";
 const API = "rbac.authorization.k8s.io";
@@ -68,7 +68,14 @@ export function rolesFor(use: RoleUse): RbacObject[] {
     ...roleWithBinding("Role", DRY_RUN_RIGHTS, use, use.namespace, `${ROLE_NAME}-dry-runs`),
     ...roleWithBinding("ClusterRole", clusterWide, use),
     ...(use.fluxNamespace === undefined ? [] : roleWithBinding("Role", owner, use, use.fluxNamespace)),
-    ...(use.argoNamespace === undefined ? [] : roleWithBinding("Role", ARGO_RIGHTS, use, use.argoNamespace)),
+    ...(use.argoNamespace === undefined
+      ? []
+      : roleWithBinding(
+          "Role",
+          use.delivery === "argocd" ? ARGOCD_RIGHTS : ARGO_RIGHTS,
+          use,
+          use.argoNamespace,
+        )),
     ...(use.releaseNamespace === undefined
       ? []
       : roleWithBinding("Role", HOME_RIGHTS, use, use.releaseNamespace, `${ROLE_NAME}-release`)),

@@ -28,6 +28,7 @@ import type { SealStatus } from "../../openbao/openBaoStatus";
 import { renderedConfig } from "../../release/external/liveRelease";
 import { helmOwnerOf } from "../../release/helm/helmName";
 import { readDelivery } from "../../release/seenDelivery";
+import type { DetectedDelivery } from "../../release/deliveryFacts";
 
 const READ_MS = 10_000;
 
@@ -39,6 +40,8 @@ export interface Discovered extends FoundServer {
   readonly helmRelease?: string;
   /** The tool that deploys the chart. Undefined if it could not be detected. */
   readonly delivery?: Delivery;
+  /** A description of the Argo CD Application that renders the chart with Helm. */
+  readonly application?: string;
   readonly storage?: string;
   /** Present if the listener uses TLS. It is empty if no Secret with the listener's CA was found. */
   readonly tls?: Partial<TlsConfig>;
@@ -81,13 +84,7 @@ export async function discover(
   const configuredStorage = await read(() => sourceStorage(serverConfig).type);
   const hasTls = await read(() => listenerTls(serverConfig).enabled);
   const ca = hasTls === true ? guessCa(statefulSet, secrets) : undefined;
-  const delivery = deliveryFacts?.flux
-    ? "flux"
-    : deliveryFacts?.tool
-      ? "external"
-      : deliveryFacts?.helm
-        ? "helm"
-        : undefined;
+  const delivery = deliveryFacts && detectedDelivery(deliveryFacts);
   const [keySecret] = likelyKeySecrets(secrets);
   const hasKeys = (keySecret?.unsealKeys.length ?? 0) > 0;
   const config = configSchema.parse({
@@ -104,6 +101,7 @@ export async function discover(
     context,
     ...(helmRelease && { helmRelease }),
     ...(delivery && { delivery }),
+    ...(deliveryFacts?.application && { application: deliveryFacts.application }),
     ...(storage && { storage }),
     ...(hasTls === true && { tls: tls ?? {} }),
     ...(seal && { seal }),
@@ -111,6 +109,13 @@ export async function discover(
     ...(keySecret && { keySecret }),
     diagnosis,
   };
+}
+
+function detectedDelivery({ flux, application, tool, helm }: DetectedDelivery): Delivery | undefined {
+  if (flux !== undefined) return "flux";
+  if (application !== undefined) return "argocd";
+  if (tool !== undefined) return "external";
+  return helm === undefined ? undefined : "helm";
 }
 
 type Examined = Pick<Discovered, "tls" | "seal" | "autoUnseal" | "diagnosis">;

@@ -215,7 +215,7 @@ function describeServer(found: Discovered, given: Answers): string[] {
     Installed:
       delivery === undefined
         ? "could not be detected; assuming a tool other than Flux or Helm"
-        : `by ${deliveryOf({ delivery }).title}${helmRelease ? `, release ${helmRelease}` : ""}`,
+        : `by ${found.application ?? deliveryOf({ delivery }).title}${helmRelease ? `, release ${helmRelease}` : ""}`,
     Server: server.filter(Boolean).join(", "),
     Unsealed: {
       itself: `by auto-unseal (${seal?.type ?? autoUnseal})`,

@@ -66,7 +66,7 @@ export function stackText(found: Discovered, answers: Answers): string {
     ...entry("OpenBao's namespace.", "namespace", namespace),
     ...entry("OpenBao's StatefulSet.", "release", release),
     ...entry(
-      "The tool that deploys the Helm chart: flux, helm, or external (any other tool).",
+      "The tool that deploys the Helm chart: flux, helm, argocd, or external (any other tool).",
       "delivery",
       delivery ?? "external",
     ),

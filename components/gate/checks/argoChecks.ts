@@ -3,6 +3,7 @@ import { failIfAny, notApplicable, judgeObserved, type Check } from "./check";
 import { isDone, observedStage } from "../progress";
 import { docsPath, kubectl } from "../../config/commands";
 import { valueOr } from "../read/observed";
+import { partsOf } from "../../config/remedy";
 
 /**
  * Checks for Argo CD Applications that could undo the cutover, whether Argo CD applies the chart itself or
@@ -22,6 +23,8 @@ export const argoChecks: readonly Check[] = [
     judge: (state, config) => {
       if (deliveryOf(config).userAppliesValues)
         return notApplicable("check argo-sync covers the Application that applies the server");
+      if (deliveryOf(config).override !== undefined)
+        return notApplicable("this program pauses the Application that applies the server");
       const expected = "no Application with automated sync until stage land has ended";
       if (isDone(observedStage(state), "land")) return notApplicable("the change is in Git");
       return judgeObserved(state.argo, expected, (applications) => {
@@ -86,7 +89,7 @@ export const argoChecks: readonly Check[] = [
     remedy: (_config, _now, state) => [
       `Make the ApplicationSet or Application that creates it ignore the sync policy (${docsPath("delivery.md#argo-cd-and-other-tools-that-apply-the-chart")}).`,
       ...((state && valueOr(state.argo, undefined)) ?? []).flatMap(({ putBackBy }) =>
-        putBackBy === undefined ? [] : `For ${putBackBy.name}, ${putBackBy.remedy}.`,
+        putBackBy === undefined ? [] : partsOf(putBackBy.remedy),
       ),
     ],
     source: "argo-cd.readthedocs.io, ApplicationSet, ignore certain changes; sync options",

@@ -97,6 +97,7 @@ export const baseChecks: readonly Check[] = [
           kubectl(["get", "helmreleases"], "all-namespaces"),
         ],
         helm: ["Find the release, and put its name into config key release:", helm(["list"])],
+        argocd: FIND_SERVER,
         external: FIND_SERVER,
       })[delivery],
   },

@@ -32,6 +32,7 @@ import { storeChecks } from "./storeChecks";
 import { targetChecks } from "./targetChecks";
 import { tokenChecks } from "./tokenChecks";
 import { versionChecks } from "./versionChecks";
+import { applicationChecks } from "./applicationChecks";
 
 /** All checks. docs/checks.md is generated from this list. */
 export const checks: readonly Check[] = [
@@ -59,6 +60,7 @@ export const checks: readonly Check[] = [
   ...budgetChecks,
   ...fieldChecks,
   ...argoChecks,
+  ...applicationChecks,
   ...evictionChecks,
   ...raftChecks,
   ...alertChecks,

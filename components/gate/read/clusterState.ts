@@ -43,6 +43,7 @@ import type { NodeView, PodView, StatefulSetView } from "../../cluster/readWorkl
 import { deepFreeze, notKnown, observe, type Observed } from "./observed";
 import type { FoundServer, LikelyKeySecret } from "./findServers";
 import type { Reader } from "./reader";
+import type { ApplicationView } from "./readApplication";
 
 /**
  * The state of the cluster, read once without changing anything. The object is immutable and contains no
@@ -187,6 +188,8 @@ export interface ClusterState {
   readonly autoscalers: Observed<readonly AutoscalerView[]>;
   /** Argo CD Applications with objects in the namespace; undefined without Argo CD. */
   readonly argo: Observed<readonly ArgoView[] | undefined>;
+  /** Undefined unless this program syncs the server's Argo CD Application itself (delivery argocd). */
+  readonly application: Observed<ApplicationView | undefined>;
   /** True if the cluster has the PrometheusRule resource type. */
   readonly prometheusRules: Observed<boolean>;
   readonly podWebhooks: Observed<readonly WebhookView[]>;

@@ -5,6 +5,7 @@ import { clean } from "../../cluster/text";
 import { deliveryOf } from "../../release/deliveryOf";
 import type { MigrationConfig } from "../../config/configSchema";
 import { APPLICATIONS, applies, syncOwner, hasAutoSync } from "../../release/argocd/argoApplications";
+import type { Remedy } from "../../config/remedy";
 
 /** An Argo CD Application that has objects in OpenBao's namespace. */
 export interface ArgoView {
@@ -26,7 +27,7 @@ export interface ArgoView {
    * For an Application that deploys the server: the owner that would restore its sync policy during the
    * cutover, and how to prevent that.
    */
-  readonly putBackBy?: { readonly name: string; readonly remedy: string };
+  readonly putBackBy?: { readonly name: string; readonly remedy: Remedy };
 }
 
 /**

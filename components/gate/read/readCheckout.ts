@@ -14,6 +14,9 @@ import { temporaryPathFor } from "../../cluster/privateFile";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { clean } from "../../cluster/text";
 import type { Remedy } from "../../config/remedy";
+import type { ValuesOverride } from "../../release/landing";
+import { merged } from "../../release/values/mergeValues";
+import { raftLayer } from "../../release/values/raftLayer";
 
 const run = promisify(execFile);
 
@@ -25,6 +28,7 @@ export interface LiveServer {
   readonly referred?: unknown;
   /** The server's config as the chart has rendered it. */
   readonly config: string | undefined;
+  readonly override?: ValuesOverride | undefined;
 }
 
 /** The state of the Git checkout to which the migration's changes are committed (in stage land). */
@@ -84,7 +88,7 @@ export async function readCheckout(
   const all = lines.map((line) => line.slice(3));
   const plan = landPlan(
     { ...git, checkout: real },
-    { ...about, liveValues: live.values, referred: live.referred },
+    { ...about, liveValues: live.values, referred: live.referred, override: live.override },
     policies,
   );
   // If the uncommitted changes cannot be analysed, all of them count as the user's, and none as left behind
@@ -108,10 +112,14 @@ async function whyLandWouldRefuse(plan: LandPlan, live: LiveServer): Promise<str
   // Before the cutover there is no Raft config yet, so the current config is used. The Raft config that is
   // later committed to Git is derived from it and contains everything that it contains.
   const { runningConfig = live.config ?? "" } = plan;
+  const override = plan.override && {
+    ...plan.override,
+    values: merged(raftLayer(runningConfig), plan.override.values),
+  };
   try {
     // `secretVariables` is true because the cluster may define Flux variables that are not visible in the
     // checkout.
-    await filesToChange(plan.checkout, { ...plan, runningConfig, secretVariables: true }, "HEAD");
+    await filesToChange(plan.checkout, { ...plan, runningConfig, override, secretVariables: true }, "HEAD");
     await refuseHidden(plan.checkout, plan);
     return undefined;
   } catch (error) {
@@ -130,9 +138,15 @@ async function pathsOf(git: NonNullable<MigrationConfig["git"]>, root: string): 
   const { networkPolicy: policy } = git;
   const made = policy !== undefined && (await fileState(root, policy)) === "missing";
   const needed = made ? kustomizationOf(policy) : policy;
-  return [git.helmRelease, git.values, git.variables, git.talosPatch, needed, git.replicaFloor].filter(
-    (path) => path !== undefined,
-  );
+  return [
+    git.helmRelease,
+    git.values,
+    git.application,
+    git.variables,
+    git.talosPatch,
+    needed,
+    git.replicaFloor,
+  ].filter((path) => path !== undefined);
 }
 
 /**

@@ -31,6 +31,8 @@ import { manifestParts } from "../../release/helm/manifestParts";
 import { remedyOf } from "../../config/remedy";
 import { kustomizationPath } from "../../release/flux/fluxOwner";
 import { type HelmRelease, helmReleaseIn, fluxRelease } from "../../release/flux/helmRelease";
+import { readApplication } from "./readApplication";
+import { deliveryOf } from "../../release/deliveryOf";
 
 const MAX_OWNERS = 6;
 /**
@@ -96,6 +98,9 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     ),
     autoscalers: reader.read("the autoscalers", (kube) => readAutoscalers(kube, reader.config)),
     argo: reader.read("the Argo CD Applications", (kube) => readArgo(kube, reader.config)),
+    application: reader.read("the server's Argo CD Application", (kube) =>
+      readApplication(kube, reader.config),
+    ),
     prometheusRules: reader.read("the PrometheusRules", (kube) => servesRules(kube, reader.config.namespace)),
     clients: reader.read("the SecretStores, routes and CronJobs", async (kube) =>
       (await Promise.all([readStores(kube), readRoutes(kube, reader.config)])).flat(),
@@ -142,10 +147,15 @@ async function readParts(reader: Reader, release: Raw["releaseObject"]) {
   );
 }
 
-async function readGit(reader: Reader, live: LiveServer): Promise<Observed<CheckoutView | undefined>> {
+async function readGit(reader: Reader, server: LiveServer): Promise<Observed<CheckoutView | undefined>> {
   const { git } = reader.config;
   if (git === undefined) return known(undefined);
   const about = reader.config;
+  const { override } = deliveryOf(about);
+  const values =
+    override && (await reader.read("the server's Argo CD Application", (kube) => override.read(kube, about)));
+  if (values?.known === false) return values;
+  const live = { ...server, override: values?.value };
   if (git.networkPolicy === undefined)
     return observe("the Git checkout", reader.timeoutMs, () =>
       readCheckout(git, about, [], live, reader.timeoutMs),

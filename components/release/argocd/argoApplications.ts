@@ -3,10 +3,12 @@ import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import type { ReleaseName } from "../release";
+import { snippetOf, type Remedy } from "../../config/remedy";
+import { stringify } from "yaml";
 
-const ARGO = "/apis/argoproj.io/v1alpha1";
+export const ARGO = "/apis/argoproj.io/v1alpha1";
 export const APPLICATIONS = `${ARGO}/applications`;
-const TRACKING = "argocd.argoproj.io/tracking-id";
+export const TRACKING = "argocd.argoproj.io/tracking-id";
 const SYNC_POLICY = /^[./]spec[./]syncPolicy(?:[./]automated)?$/;
 
 /**
@@ -18,7 +20,8 @@ export interface SyncOwner {
   readonly name: string;
   /** True if this owner is already configured not to revert a change to the sync policy. */
   readonly ignoresSyncPolicy: boolean;
-  readonly remedy: string;
+  /** How to make it ignore the sync policy. */
+  readonly remedy: Remedy;
 }
 
 /** Returns the Argo CD Applications in this cluster that manage the server's StatefulSet. */
@@ -30,7 +33,7 @@ async function allApplications(kube: KubeClient): Promise<KubeObject[]> {
   return itemsOf(APPLICATIONS, await kube.find(APPLICATIONS));
 }
 
-type Server = Pick<ReleaseName, "namespace" | "release">;
+export type Server = Pick<ReleaseName, "namespace" | "release">;
 
 export function applies(application: unknown, { namespace, release }: Server): boolean {
   return managesObject(application, "StatefulSet", { namespace, name: release });
@@ -83,47 +86,68 @@ export function hasAutoSync(application: unknown): boolean {
  * none.
  */
 export async function syncOwner(kube: KubeClient, application: KubeObject): Promise<SyncOwner | undefined> {
-  const namespace = textAt(application, "metadata", "namespace") ?? "";
   const ownerReference = listAt(application, "metadata", "ownerReferences").find(
     (one) => textAt(one, "kind") === "ApplicationSet",
   );
-  if (ownerReference !== undefined) return ownerSet(kube, namespace, textAt(ownerReference, "name") ?? "");
+  if (ownerReference !== undefined) return ownerSet(kube, textAt(ownerReference, "name") ?? "", application);
   // Find the parent through its resource list. A tracking label or annotation is not reliable, because Argo
   // CD's config decides which of the two is written.
   const parent = (await allApplications(kube)).find((one) =>
     managesObject(one, "Application", application.metadata),
   );
-  return parent === undefined ? undefined : ownerApplication(parent);
+  return parent === undefined ? undefined : ownerApplication(parent, application);
 }
 
-async function ownerSet(kube: KubeClient, namespace: string, name: string): Promise<SyncOwner> {
-  const set = await kube.find<KubeObject>(`${ARGO}/namespaces/${namespace}/applicationsets/${name}`);
-  const ignored = listAt(set, "spec", "ignoreApplicationDifferences").flatMap((one) => [
-    ...textsAt(one, "jsonPointers"),
-    ...textsAt(one, "jqPathExpressions"),
-  ]);
+async function ownerSet(kube: KubeClient, setName: string, application: KubeObject): Promise<SyncOwner> {
+  const namespace = textAt(application, "metadata", "namespace") ?? "";
+  const set = await kube.find<KubeObject>(`${ARGO}/namespaces/${namespace}/applicationsets/${setName}`);
+  const rules = listAt(set, "spec", "ignoreApplicationDifferences");
   const updates = !["create-only", "create-delete"].includes(
     textAt(set, "spec", "syncPolicy", "applicationsSync") ?? "",
   );
+  const name = clean(`ApplicationSet ${namespace}/${setName}`);
+  const rule = { name: nameOf(application), jsonPointers: ["/spec/syncPolicy"] };
   return {
-    name: clean(`ApplicationSet ${namespace}/${name}`),
-    ignoresSyncPolicy: ignored.some((path) => SYNC_POLICY.test(path)) || !updates,
-    remedy:
-      'add this to its spec, in the manifest that defines it: ignoreApplicationDifferences: [{jsonPointers: ["/spec/syncPolicy"]}]',
+    name,
+    ignoresSyncPolicy: rules.some((one) => coversSyncPolicy(one, application)) || !updates,
+    remedy: addToManifest(name, { ignoreApplicationDifferences: [rule] }),
   };
 }
 
-function ownerApplication(parent: KubeObject): SyncOwner {
-  const options = textsAt(parent, "spec", "syncPolicy", "syncOptions");
-  const ignored = listAt(parent, "spec", "ignoreDifferences")
-    .filter((one) => textAt(one, "kind") === "Application")
-    .flatMap((one) => [...textsAt(one, "jsonPointers"), ...textsAt(one, "jqPathExpressions")]);
+function ownerApplication(parent: KubeObject, application: KubeObject): SyncOwner {
+  const respect = "RespectIgnoreDifferences=true";
   const ignores =
-    options.includes("RespectIgnoreDifferences=true") && ignored.some((path) => SYNC_POLICY.test(path));
-  return {
-    name: describeApplication(parent),
-    ignoresSyncPolicy: !hasAutoSync(parent) || ignores,
-    remedy:
-      'add this to its spec, in the manifest that defines it: ignoreDifferences: [{group: argoproj.io, kind: Application, jsonPointers: ["/spec/syncPolicy/automated"]}], and RespectIgnoreDifferences=true to syncPolicy.syncOptions',
+    textsAt(parent, "spec", "syncPolicy", "syncOptions").includes(respect) &&
+    listAt(parent, "spec", "ignoreDifferences").some(
+      (one) =>
+        ["argoproj.io", "*"].includes(textAt(one, "group") ?? "") &&
+        ["Application", "*"].includes(textAt(one, "kind") ?? "") &&
+        coversSyncPolicy(one, application),
+    );
+  const name = describeApplication(parent);
+  const rule = {
+    ...{ group: "argoproj.io", kind: "Application", name: nameOf(application) },
+    jsonPointers: ["/spec/syncPolicy/automated"],
   };
+  return {
+    name,
+    ignoresSyncPolicy: !hasAutoSync(parent) || ignores,
+    remedy: addToManifest(name, { ignoreDifferences: [rule], syncPolicy: { syncOptions: [respect] } }),
+  };
+}
+
+/** Returns true if an owner's rule for ignored differences covers the sync policy of this Application. */
+function coversSyncPolicy(rule: unknown, application: KubeObject): boolean {
+  const isNamed = ["name", "namespace"].every((key) =>
+    [undefined, "", textAt(application, "metadata", key)].includes(textAt(rule, key)),
+  );
+  const paths = [...textsAt(rule, "jsonPointers"), ...textsAt(rule, "jqPathExpressions")];
+  return isNamed && paths.some((path) => SYNC_POLICY.test(path));
+}
+
+function addToManifest(owner: string, spec: object): Remedy {
+  return [
+    `Add this to the manifest that defines ${owner}, and keep the entries that it already has:`,
+    snippetOf(stringify({ spec })),
+  ];
 }

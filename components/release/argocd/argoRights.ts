@@ -12,9 +12,21 @@ export const ARGO_RIGHTS = [
   ...kubePermissions("cutover", "get", "applicationsets", "argoproj.io"),
 ];
 
-export async function argoRights(kube: KubeClient, name: ReleaseName): Promise<KubePermission[]> {
+/** The permissions that delivery argocd needs in the Application's namespace. The first preview reads its owner. */
+export const ARGOCD_RIGHTS = [
+  ...kubePermissions("cutover", "get patch", "applications", "argoproj.io"),
+  ...["applicationsets", "appprojects"].flatMap((kind) =>
+    kubePermissions("network", "get", kind, "argoproj.io"),
+  ),
+];
+
+export async function argoRights(
+  kube: KubeClient,
+  name: ReleaseName,
+  rights: readonly KubePermission[] = ARGO_RIGHTS,
+): Promise<KubePermission[]> {
   // If the user may not list Applications, the Argo CD check reports that.
   const applications = await applicationsOf(kube, name).catch(() => []);
   const places = [...new Set(applications.flatMap(({ metadata }) => metadata?.namespace ?? []))];
-  return places.flatMap((namespace) => ARGO_RIGHTS.map((right) => ({ ...right, namespace })));
+  return places.flatMap((namespace) => rights.map((right) => ({ ...right, namespace })));
 }

@@ -11,6 +11,7 @@ import {
   hasAutoSync,
 } from "./argoApplications";
 import { pauseSecretPath } from "../pause/pauseSecret";
+import { waitForRunningSync } from "./applicationRequests";
 
 /**
  * An annotation on the pause Secret. It records each Application's original `spec.syncPolicy.automated`,
@@ -28,10 +29,16 @@ type SyncRecord = Readonly<Record<string, unknown>>;
 /**
  * Disables automatic sync on each Application that manages the server, and verifies that it stays disabled.
  * Otherwise Argo CD's self-heal would start the server while it is deliberately stopped.
+ * @param end when the pause ends, for the log
+ * @param only the Applications to pause. @default all that list the StatefulSet
  * @throws Refused that names the owner that re-enables automatic sync (F53)
  */
-export async function pauseSync(ctx: StepContext): Promise<void> {
-  const applications = await applicationsOf(ctx.kube, ctx.input);
+export async function pauseSync(
+  ctx: StepContext,
+  end = "the server runs on Raft",
+  only?: readonly KubeObject[],
+): Promise<void> {
+  const applications = only ?? (await applicationsOf(ctx.kube, ctx.input));
   const known = await readSyncRecord(ctx);
   const autoSyncing = applications.filter(hasAutoSync);
   const found = autoSyncing.map(
@@ -43,12 +50,11 @@ export async function pauseSync(ctx: StepContext): Promise<void> {
     // earlier, killed run takes precedence.
     await writeSyncRecord(ctx, { ...Object.fromEntries(found), ...known });
     for (const one of autoSyncing) {
-      ctx.log(
-        `switching the automatic sync of ${describeApplication(one)} off until the server runs on Raft`,
-      );
+      ctx.log(`switching the automatic sync of ${describeApplication(one)} off until ${end}`);
       await ctx.kube.mergePatch(applicationPath(one), { spec: { syncPolicy: { automated: null } } });
     }
   }
+  // Disabling automatic sync does not stop a running sync, which could finish in the middle of the migration.
   for (const one of applications) await waitForRunningSync(ctx, one);
   for (const one of autoSyncing) await refuseReenabledSync(ctx, one);
 }
@@ -114,23 +120,6 @@ export async function untilSynced(ctx: StepContext): Promise<void> {
   }
 }
 
-/**
- * Waits for a running sync to finish. Disabling automatic sync does not stop it, so it could otherwise finish
- * in the middle of the migration.
- */
-async function waitForRunningSync(ctx: StepContext, application: KubeObject): Promise<void> {
-  await until(
-    `${describeApplication(application)} to end its sync`,
-    ctx.input.podTimeoutSeconds,
-    async () => {
-      const seen = await ctx.kube.get<KubeObject>(applicationPath(application));
-      const phase = textAt(seen, "status", "operationState", "phase");
-      const isBusy = at(seen, "operation") !== undefined || phase === "Running" || phase === "Terminating";
-      return isBusy ? { seen: phase ?? "a sync is requested" } : { value: true };
-    },
-  );
-}
-
 async function refuseReenabledSync(ctx: StepContext, application: KubeObject): Promise<void> {
   const owner = await syncOwner(ctx.kube, application);
   if (owner === undefined) return;
@@ -148,7 +137,7 @@ async function refuseReenabledSync(ctx: StepContext, application: KubeObject): P
     `${owner.name} switches the automatic sync of ${name} on again, and Argo CD would start the server while its data is being migrated. ` +
       "The server keeps running",
     "F53",
-    `To prevent that, ${owner.remedy}.`,
+    owner.remedy,
   );
 }
 

@@ -1,8 +1,7 @@
-import { KubeError } from "../../cluster/kubeClient";
 import { kubePermissions } from "../../cluster/right";
 import { appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { TOOL_READS } from "../helm/helmRights";
-import { liveRelease } from "./liveRelease";
+import { liveRelease, noServer } from "./liveRelease";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { argoRights } from "../argocd/argoRights";
@@ -35,16 +34,7 @@ export const externalFacts: DeliveryFacts = {
 
   path: ({ namespace }) => pauseSecretPath(namespace),
   find: liveRelease,
-  async read(kube, name) {
-    const found = await liveRelease(kube, name);
-    if (found !== undefined) return found;
-    const { release, namespace } = name;
-    throw new KubeError(
-      `namespace "${namespace}" has no StatefulSet "${release}" with a ConfigMap "${release}-config"`,
-      404,
-      "NotFound",
-    );
-  },
+  read: async (kube, name) => (await liveRelease(kube, name)) ?? noServer(name),
   isApplied: () => true,
 
   fits({ flux, tool, helm }) {

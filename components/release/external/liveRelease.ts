@@ -1,6 +1,6 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { labelsAt, textAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import { KubeError, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { sourceStorage } from "../../openbao/config/serverConfig";
@@ -42,6 +42,15 @@ export async function liveRelease(
     lastApply: { ready: "True", hasAppliedObjects: true, generation, observedGeneration: generation },
     helmRecord: { name: helmOwnerOf(set) },
   };
+}
+
+/** Throws the error for a release that `liveRelease` did not find. */
+export function noServer({ namespace, release }: Pick<ReleaseName, "namespace" | "release">): never {
+  throw new KubeError(
+    `namespace "${namespace}" has no StatefulSet "${release}" with a ConfigMap "${release}-config"`,
+    404,
+    "NotFound",
+  );
 }
 
 /**

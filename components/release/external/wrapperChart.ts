@@ -34,7 +34,7 @@ export function detectWrapper(statefulSet: unknown, application?: unknown): Wrap
 }
 
 /** Returns the sources of the Application that Argo CD renders with Helm. */
-function helmSources(application: unknown): unknown[] {
+export function helmSources(application: unknown): unknown[] {
   const several = listAt(application, "spec", "sources");
   const sources = several.length > 0 ? several : [at(application, "spec", "source")];
   const types =
@@ -48,7 +48,7 @@ function helmSources(application: unknown): unknown[] {
 }
 
 /** Returns the name of a chart from a Helm or OCI repository. A folder in Git does not reveal its chart's name. */
-function chartName(source: unknown): string | undefined {
+export function chartName(source: unknown): string | undefined {
   const url = textAt(source, "repoURL") ?? "";
   return (textAt(source, "chart") ?? (url.startsWith("oci://") ? url : undefined))?.split("/").at(-1);
 }

@@ -93,7 +93,7 @@ export const fluxFacts: DeliveryFacts = {
   // Flux finishes an interrupted upgrade by itself, so only the state of the live objects matters.
   isApplied: () => true,
 
-  fits({ flux, helm, tool }, of) {
+  fits({ flux, helm, tool, application }, of) {
     const { namespace, name } = helmReleaseOf(of);
     const ours = `${namespace}/${name}`;
     if (flux !== undefined && flux !== ours)
@@ -106,7 +106,7 @@ export const fluxFacts: DeliveryFacts = {
         ],
       };
     if (flux !== undefined) return { fits: true, found: `HelmRelease ${flux}` };
-    if (tool !== undefined) return appliedBy(tool);
+    if (tool !== undefined) return appliedBy({ tool, application });
     return helm === undefined
       ? { fits: undefined, found: "there is neither a HelmRelease nor a Helm release of this name" }
       : {

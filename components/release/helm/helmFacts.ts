@@ -69,11 +69,11 @@ export const helmFacts: DeliveryFacts = {
   // A killed run of this program leaves the release half upgraded.
   isApplied: (release) => release.lastApply.ready === "True",
 
-  fits({ flux, helm, tool }, _name, hasBegun) {
+  fits({ flux, helm, tool, application }, _name, hasBegun) {
     if (flux !== undefined) return appliedByFlux(flux);
     // Most deployment tools also leave a Helm release record, so the record does not prove that plain Helm is
     // used. Such a tool would restore the old values after the migration.
-    if (tool !== undefined && (helm === undefined || !hasBegun)) return appliedBy(tool);
+    if (tool !== undefined && (helm === undefined || !hasBegun)) return appliedBy({ tool, application });
     return helm === undefined
       ? { fits: undefined, found: "Helm has no release of this name" }
       : { fits: true, found: helm };

@@ -54,7 +54,8 @@ export const sealValues: Step<"seal-values"> = {
     const wanted = wantedSeal(ctx);
     const delivery = deliveryOf(ctx.input);
     const { release } = await readServerState(ctx);
-    if (ctx.input.git !== undefined) await sealInGit(ctx, release, wanted);
+    const commits = ctx.input.git !== undefined && delivery.landing !== undefined;
+    if (commits) await sealInGit(ctx, release, wanted);
     const values = release.values;
     const patch = exactPatch(
       values,
@@ -65,7 +66,7 @@ export const sealValues: Step<"seal-values"> = {
     );
     await ctx.lease.assertHeld();
     await delivery.changeValues(ctx, release, patch, () => findMissingSetting(ctx, wanted));
-    if (ctx.input.git === undefined && patch !== undefined)
+    if (!commits && patch !== undefined)
       await showValues(ctx, "The servers keep running as they are.", "set", patch);
     const what = `${delivery.who} to apply the values`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {

@@ -5,6 +5,7 @@ import { wantsRaft, type Release } from "../../release/release";
 import { git as gitCommand } from "../../config/commands";
 import { remedyOf, type Remedy } from "../../config/remedy";
 import { gitValuesOf } from "../../checkout/gitValues";
+import type { OverrideLanding } from "../../release/landing";
 
 /**
  * Whether Git has the standalone values, so that the release may be resumed after a rollback. If Git still selected
@@ -23,7 +24,8 @@ export interface GitProof {
  */
 export async function checkGitIsStandalone(ctx: StepContext, release: Release): Promise<GitProof> {
   const { git } = ctx.input;
-  const { landing, who } = deliveryOf(ctx.input);
+  const { landing, override, who } = deliveryOf(ctx.input);
+  if (override !== undefined) return checkThroughDelivery(ctx, override).catch(failedProof);
   const checkout = gitValuesOf(ctx.input);
   const applier = await landing?.whatAppliesGit(release, checkout);
   if (landing === undefined || applier === undefined)
@@ -51,22 +53,38 @@ export async function checkGitIsStandalone(ctx: StepContext, release: Release): 
         standalone: false,
         why: `${who} follows ${followed.from}, which has the values for Raft. Revert that first`,
       };
-    const remoteWithBranch = await remoteWithUnmergedBranch(git);
-    return remoteWithBranch === undefined
-      ? { standalone: true, why: `${committed.from} has the standalone values` }
-      : {
-          standalone: false,
-          why: `branch ${git.branch} of ${remoteWithBranch} would bring Raft or the new keys back if somebody merged it`,
-          remedy: [
-            "Close its pull request, and delete the branch:",
-            gitCommand("-C", git.checkout, "push", remoteWithBranch, "--delete", git.branch),
-          ],
-        };
+    return (
+      (await unmergedBranch(git)) ?? { standalone: true, why: `${committed.from} has the standalone values` }
+    );
   } catch (error) {
-    return {
-      standalone: false,
-      why: error instanceof Error ? error.message : String(error),
-      remedy: remedyOf(error),
-    };
+    return failedProof(error);
   }
+}
+
+async function checkThroughDelivery(ctx: StepContext, override: OverrideLanding): Promise<GitProof> {
+  const obstacle = await override.whyGitIsNotStandalone(ctx);
+  if (obstacle !== undefined) return { standalone: false, ...obstacle };
+  const why = `${deliveryOf(ctx.input).who} reports that Git renders the standalone server`;
+  return (ctx.input.git && (await unmergedBranch(ctx.input.git))) ?? { standalone: true, why };
+}
+
+async function unmergedBranch(git: NonNullable<StepContext["input"]["git"]>): Promise<GitProof | undefined> {
+  const remote = await remoteWithUnmergedBranch(git);
+  if (remote === undefined) return undefined;
+  return {
+    standalone: false,
+    why: `branch ${git.branch} of ${remote} would bring Raft or the new keys back if somebody merged it`,
+    remedy: [
+      "Close its pull request, and delete the branch:",
+      gitCommand("-C", git.checkout, "push", remote, "--delete", git.branch),
+    ],
+  };
+}
+
+function failedProof(error: unknown): GitProof {
+  return {
+    standalone: false,
+    why: error instanceof Error ? error.message : String(error),
+    remedy: remedyOf(error),
+  };
 }

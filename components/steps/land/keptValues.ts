@@ -21,10 +21,14 @@ const HIDDEN =
  */
 export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-git">> {
   const release = await readRelease(ctx.kube, ctx.input);
-  const values = managedValues((await appliedValues(ctx, release)) ?? release.values);
+  const override = await deliveryOf(ctx.input).override?.read(ctx.kube, ctx.input);
+  const values = managedValues(override?.values ?? (await appliedValues(ctx, release)) ?? release.values);
+  const helmRelease =
+    override === undefined ? ctx.input.helmRelease : { dependency: override.valuePaths[0]?.[0] };
   const { keepValues } = deliveryOf(ctx.input).advice;
   const { valuesFile } = ctx.input;
-  const toYaml = (some: object) => stringify(ownValues(ctx.input, some), { lineWidth: 0 });
+  const toYaml = (some: object) =>
+    stringify(ownValues({ ...ctx.input, helmRelease }, some), { lineWidth: 0 });
   if (valuesFile !== undefined) {
     writeValuesFile(valuesFile, toYaml(values));
     ctx.log(`${keepValues}: they are in the file "${valuesFile}"`);

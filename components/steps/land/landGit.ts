@@ -84,7 +84,8 @@ export const landGit: Step<"land-git", Facts<"land-git">> = {
       const plan = await buildLandPlan(ctx, checkout);
       const result = await land(plan);
       const { release } = await readServerState(ctx);
-      const differences = valueDifferences(result.values, release.values, OWNED_VALUES);
+      const differences =
+        plan.override !== undefined ? [] : valueDifferences(result.values, release.values, OWNED_VALUES);
       if (differences.length > 0) {
         throw new Refused(
           `Git and the live release differ: ${differences.slice(0, 10).map(differenceLine).join("; ")}. Expected no difference: edit the file on the branch so that it has the values of the live release`,
@@ -144,7 +145,8 @@ async function buildLandPlan(
   }
   const largest = largestFile(await ctx.journal.entries());
   const release = await readRelease(ctx.kube, input);
-  const values = { liveValues: effectiveValues(release), referred: release.merged?.referred };
+  const override = await deliveryOf(input).override?.read(ctx.kube, input);
+  const values = { liveValues: effectiveValues(release), referred: release.merged?.referred, override };
   const plan = landPlan(git, { ...input, largestFile: largest, ...values }, policies);
   return { ...plan, ...(await deliveryOf(input).landing?.variables?.(ctx, release)) };
 }

@@ -88,7 +88,8 @@ async function whyNotYet(ctx: StepContext, release: Release): Promise<string | u
   if (!isMarked(release)) return undefined;
   try {
     const git = gitValuesOf(ctx.input);
-    const why = await deliveryOf(ctx.input).landing?.whyGitIsOutdated(ctx, release, git);
+    const { landing, override } = deliveryOf(ctx.input);
+    const why = await (landing ?? override)?.whyGitIsOutdated(ctx, release, git);
     if (why !== undefined && git === undefined) await showValuesToKeep(ctx);
     return why;
   } catch (error) {

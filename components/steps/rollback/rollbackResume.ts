@@ -14,6 +14,7 @@ import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
+import { deliveryOf } from "../../release/deliveryOf";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -37,6 +38,7 @@ export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> =
     const { release } = current;
     await labelActive(ctx, current, false);
     await removeStrayObjects(ctx, release);
+    await deliveryOf(ctx.input).removeRaftObjects?.(ctx);
     const proof = await checkGitIsStandalone(ctx, release);
     if (!proof.standalone) {
       ctx.log(`the release stays paused: ${proof.why}`, proof.remedy);

@@ -1,0 +1,69 @@
+// Finds the settings of an Application and its AppProject that would keep this program's syncs from working.
+import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { clean } from "../../cluster/text";
+import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { ARGO } from "./argoApplications";
+import { sourcesOf, type ServerApplication } from "./serverApplication";
+import { pinSources } from "./syncOperation";
+
+/** Names the Helm parameters that set a value of the migration. Parameters take precedence over all values. */
+export function overridingParameters(found: ServerApplication): string[] {
+  const helm = at(sourcesOf(found.application)[found.chartSource], "helm");
+  const owned = pinSources(found).valuePaths.flatMap((above) =>
+    OWNED_VALUES.map((path) => `${[...above, ...path].join(".")}.`),
+  );
+  return [...listAt(helm, "parameters"), ...listAt(helm, "fileParameters")]
+    .map((one) => textAt(one, "name") ?? "")
+    .filter((name) => owned.some((path) => path.startsWith(`${name}.`) || name.startsWith(path)))
+    .map((name) => clean(name));
+}
+
+/** Returns the error because of which Argo CD cannot compare or sync the Application, if there is one. */
+export function applicationError(application: unknown): string | undefined {
+  const error = listAt(application, "status", "conditions").find((one) =>
+    ["ComparisonError", "InvalidSpecError"].includes(textAt(one, "type") ?? ""),
+  );
+  return error === undefined
+    ? undefined
+    : clean(`${textAt(error, "type")}: ${textAt(error, "message")}`, 400);
+}
+
+/**
+ * Describes the AppProject's sync windows that can block a manual sync of the Application. Their schedules are
+ * not evaluated, because a rollback may need a sync at any time.
+ */
+export async function blockingWindows(kube: KubeClient, application: KubeObject): Promise<string[]> {
+  const namespace = textAt(application, "status", "controllerNamespace") ?? application.metadata?.namespace;
+  const project = textAt(application, "spec", "project") ?? "default";
+  const found = await kube.find<KubeObject>(`${ARGO}/namespaces/${namespace}/appprojects/${project}`);
+  return listAt(found, "spec", "syncWindows")
+    .filter((window) => booleanAt(window, "manualSync") !== true && selects(window, application))
+    .map((window) =>
+      clean(`the ${textAt(window, "kind")} window "${textAt(window, "schedule")}" of AppProject ${project}`),
+    );
+}
+
+function selects(window: unknown, application: KubeObject): boolean {
+  const destination = (key: string) => textAt(application, "spec", "destination", key) ?? [];
+  const names = {
+    applications: [nameOf(application)],
+    namespaces: [destination("namespace")].flat(),
+    clusters: [destination("name"), destination("server")].flat(),
+  };
+  const results = Object.entries(names)
+    .filter(([key]) => textsAt(window, key).length > 0)
+    .map(([key, values]) => textsAt(window, key).some((glob) => values.some((one) => mayMatch(glob, one))));
+  return results.includes(true) && !(booleanAt(window, "andOperator") === true && results.includes(false));
+}
+
+/** A pattern with a character class or with alternatives is assumed to match. */
+function mayMatch(glob: string, name: string): boolean {
+  if (/[[{\\]/.test(glob)) return true;
+  const pattern = glob
+    .replace(/[^\w*?-]/g, "\\$&")
+    .replace(/\*+/g, ".*")
+    .replaceAll("?", ".");
+  return new RegExp(`^${pattern}$`).test(name);
+}

@@ -1,0 +1,125 @@
+// Asks Argo CD's application controller to refresh or sync an Application, and waits for the result.
+import { randomUUID } from "node:crypto";
+import { kubectl } from "../../config/commands";
+import { at, listAt, nameOf, textAt } from "../../cluster/fields";
+import { KubeError } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { clean } from "../../cluster/text";
+import { Refused, type StepContext } from "../../run/step";
+import { adviseOnTimeout, until } from "../../run/until";
+import { applicationPath, describeApplication } from "./argoApplications";
+import { operationId, syncRequest, type Sync } from "./syncOperation";
+
+const REFRESH = "argocd.argoproj.io/refresh";
+const IS_CONTROLLER_RUNNING = "Check that Argo CD's application controller and repo server are running.";
+
+/** A kubectl command for the Application. The full resource name is needed, because other APIs have Applications too. */
+export function kubectlFor(application: KubeObject, verb: string, ...args: readonly string[]) {
+  const namespace = application.metadata?.namespace ?? "";
+  return kubectl([verb, "applications.argoproj.io", nameOf(application), ...args], { namespace });
+}
+
+/** Has Argo CD compare the live objects with the newest revision of the Application's spec, and returns the result. */
+export async function refreshApplication(ctx: StepContext, application: KubeObject): Promise<KubeObject> {
+  const path = applicationPath(application);
+  await ctx.kube.mergePatch(path, { metadata: { annotations: { [REFRESH]: "normal" } } });
+  return until<KubeObject>(
+    `${describeApplication(application)} to be refreshed`,
+    ctx.input.podTimeoutSeconds,
+    async () => {
+      const seen = await ctx.kube.get<KubeObject>(path);
+      const isPending = seen.metadata?.annotations?.[REFRESH] !== undefined;
+      return isPending ? { seen: "Argo CD has not refreshed the Application yet" } : { value: seen };
+    },
+  ).catch(adviseOnTimeout(IS_CONTROLLER_RUNNING));
+}
+
+/** Waits until no sync is requested or running, and returns the Application. */
+export function waitForRunningSync(ctx: StepContext, application: KubeObject): Promise<KubeObject> {
+  return until<KubeObject>(
+    `${describeApplication(application)} to end its sync`,
+    ctx.input.podTimeoutSeconds,
+    async () => {
+      const seen = await ctx.kube.get<KubeObject>(applicationPath(application));
+      return at(seen, "operation") === undefined ? { value: seen } : { seen: progressOf(seen) };
+    },
+  ).catch(adviseOnTimeout(`${IS_CONTROLLER_RUNNING} If the sync is stuck, terminate it in Argo CD.`));
+}
+
+/**
+ * Requests a sync, and waits until it has succeeded. A sync that an earlier run left is awaited first.
+ * @throws Refused if the sync fails, or a sync window blocks it (F54); KubeError with reason Timeout
+ */
+export async function runSync(ctx: StepContext, application: KubeObject, sync: Sync): Promise<void> {
+  const id = randomUUID();
+  const name = describeApplication(application);
+  await requestSync(ctx, application, syncRequest(sync, id));
+  const ended = await until<KubeObject>(`${name} to sync`, ctx.input.podTimeoutSeconds, async () => {
+    const seen = await ctx.kube.get<KubeObject>(applicationPath(application));
+    const isRunning = operationId(at(seen, "operation")) === id && !isBlockedByWindow(seen);
+    return isRunning ? { seen: progressOf(seen) } : { value: seen };
+  }).catch(async (error: unknown) => {
+    await withdrawSync(ctx, application, id);
+    return adviseOnTimeout(IS_CONTROLLER_RUNNING)(error);
+  });
+  const state = at(ended, "status", "operationState");
+  // An automatic sync may replace the result of a dry run, which is made before the pause.
+  const isReplaced = operationId(at(state, "operation")) !== id;
+  if (isReplaced ? sync.dryRun : textAt(state, "phase") === "Succeeded") return;
+  await withdrawSync(ctx, application, id);
+  const why = isReplaced ? "another operation has replaced this program's sync" : failureOf(state);
+  throw new Refused(
+    `${sync.dryRun ? "a dry run of the sync" : "the sync"} of ${name} failed: ${why}`,
+    "F54",
+    ["Remove the cause. The Application's status may say more:", kubectlFor(application, "describe")],
+  );
+}
+
+/** The resourceVersion ensures that the request does not overwrite one that somebody has just made. */
+async function requestSync(ctx: StepContext, application: KubeObject, request: object): Promise<void> {
+  const what = `${describeApplication(application)} to accept a sync`;
+  await until(what, ctx.input.podTimeoutSeconds, async () => {
+    const { resourceVersion } = (await waitForRunningSync(ctx, application)).metadata ?? {};
+    await ctx.lease.assertHeld();
+    try {
+      await ctx.kube.mergePatch(applicationPath(application), { metadata: { resourceVersion }, ...request });
+      return { value: true };
+    } catch (error) {
+      if (error instanceof KubeError && error.status === 409)
+        return { seen: "the Application keeps changing" };
+      throw error;
+    }
+  });
+}
+
+/** Removes this program's unfinished sync, so that Argo CD does not apply it at a time when no run expects it. */
+async function withdrawSync({ kube }: StepContext, application: KubeObject, id: string): Promise<void> {
+  const path = applicationPath(application);
+  const seen = await kube.get<KubeObject>(path);
+  if (operationId(at(seen, "operation")) === id)
+    await kube.mergePatch(path, { operation: null, status: { operationState: null } });
+}
+
+/** Argo CD reports a closed sync window only in this message, and keeps the operation running until it opens. */
+function isBlockedByWindow(application: KubeObject): boolean {
+  return (
+    textAt(application, "status", "operationState", "message")?.includes("blocked by sync window") === true
+  );
+}
+
+function progressOf(application: KubeObject): string {
+  const state = at(application, "status", "operationState");
+  return clean(textAt(state, "message") ?? textAt(state, "phase") ?? "a sync is requested", 300);
+}
+
+function failureOf(state: unknown): string {
+  const message = textAt(state, "message") ?? "";
+  const objects = listAt(state, "syncResult", "resources")
+    .filter((one) => textAt(one, "status") === "SyncFailed")
+    .map((one) => `${textAt(one, "kind")} ${textAt(one, "name")}: ${textAt(one, "message")}`);
+  // kubectl quotes the whole rejected patch, which may contain the server's config.
+  const reasons = (objects.length > 0 ? objects : [message]).map((text) =>
+    text.replace(/(?<=error when applying patch):[^]*?(?:\nfor: "[^"]*"|$)/, ""),
+  );
+  return clean(reasons.slice(0, 3).join("; "), 900);
+}

@@ -1,0 +1,193 @@
+import { textAt } from "../../cluster/fields";
+import { KubeError, removeIfExists } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { logProgress, Refused, type Obstacle, type StepContext } from "../../run/step";
+import { adviseOnTimeout, until } from "../../run/until";
+import type { Delivery } from "../delivery";
+import { pauseSecretPath, releaseStatefulSetFields, writePauseSecret } from "../pause/pauseSecret";
+import { PAUSED_ANNOTATION, type Release } from "../release";
+import { readRelease } from "../releaseReader";
+import { layerPath, overlayOf, overlayPatch } from "../values/layers";
+import { mergedChanges } from "../values/mergeValues";
+import { valuesRecord } from "../values/originalValues";
+import { raftLayer } from "../values/raftLayer";
+import { applicationError } from "./applicationProblems";
+import { refreshApplication, runSync, waitForRunningSync } from "./applicationRequests";
+import { applicationPath, describeApplication } from "./argoApplications";
+import { argocdFacts } from "./argocdFacts";
+import { pauseSync, resumeSync } from "./argoSync";
+import {
+  overrideValues,
+  PIN_KEY,
+  readApplication,
+  readPin,
+  secretData,
+  SYNC_KEY,
+  SYNC_STATE,
+  type Pin,
+} from "./pinnedRelease";
+import { serverApplication } from "./serverApplication";
+import { objectsByWave, objectsToAdd, serverObjects, unsyncedObjects } from "./serverObjects";
+import { pinSources, syncRequest, syncWith } from "./syncOperation";
+import { argocdLanding } from "./argocdLanding";
+import { remedyOf } from "../../config/remedy";
+
+/**
+ * The delivery for a chart that Argo CD renders from a Helm source. Automatic sync is off during the pause. This
+ * program applies its values by syncs that override the Application's sources (docs/adr/0017).
+ */
+export const argocdDelivery: Delivery = {
+  ...argocdFacts,
+  isPauseComplete: ({ annotations }) => annotations[SYNC_STATE] !== undefined,
+  obstacle,
+  prove,
+  pause,
+  apply,
+  removeRaftObjects,
+  override: argocdLanding,
+  // After stage land, the user commits each change.
+  changeValues: () => Promise.resolve(),
+
+  async resume(ctx) {
+    await ctx.lease.assertHeld();
+    // Remove the pin first. If the run dies, the next one must not take the restored policy for a broken pause.
+    await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), {
+      metadata: { annotations: { [SYNC_STATE]: null } },
+      data: { [PIN_KEY]: null },
+    });
+    await resumeSync(ctx);
+    await releaseStatefulSetFields(ctx);
+    await removeIfExists(ctx.kube, pauseSecretPath(ctx.input.namespace));
+  },
+
+  async waitIdle(ctx) {
+    await waitForRunningSync(ctx, await readApplication(ctx.kube, ctx.input));
+    return readRelease(ctx.kube, ctx.input);
+  },
+
+  async waitSettled(ctx) {
+    const application = await refreshApplication(ctx, await readApplication(ctx.kube, ctx.input));
+    const what = `${describeApplication(application)} to report the server's objects as Synced`;
+    await until(what, ctx.input.podTimeoutSeconds, async () => {
+      const unsynced = unsyncedObjects(await waitForRunningSync(ctx, application), ctx.input);
+      return unsynced.length === 0 ? { value: true } : { seen: `not Synced: ${unsynced.join(", ")}` };
+    }).catch(adviseOnTimeout("Open the diff of that Application in Argo CD to see what differs."));
+  },
+
+  async patchValues({ kube, input }, values) {
+    const path = pauseSecretPath(input.namespace);
+    await kube.mergePatch(
+      path,
+      overlayPatch(mergedChanges(overlayOf(await kube.get<KubeObject>(path)), values)),
+    );
+  },
+
+  async restoreValues({ kube, input, lease }) {
+    await lease.assertHeld();
+    for (const layer of ["replicas", "raft"] as const)
+      await removeIfExists(kube, layerPath(input.namespace, layer));
+    await kube.mergePatch(pauseSecretPath(input.namespace), overlayPatch({}));
+  },
+};
+
+/** A refresh shows that Argo CD is running, and that it can render the chart. */
+async function obstacle(ctx: StepContext): Promise<Obstacle | undefined> {
+  try {
+    const application = await refreshApplication(ctx, await readApplication(ctx.kube, ctx.input));
+    const error = applicationError(application);
+    if (error === undefined) return undefined;
+    return {
+      why: `${describeApplication(application)} reports ${error}`,
+      remedy: "Remove the cause of that error.",
+    };
+  } catch (error) {
+    if (error instanceof KubeError && error.reason === "Timeout")
+      return { why: error.message, remedy: remedyOf(error) };
+    throw error;
+  }
+}
+
+/**
+ * Has Argo CD dry-run the switch to Raft. That shows that its controller is running, that the chart renders, and
+ * that the AppProject allows the new objects.
+ */
+async function prove(ctx: StepContext): Promise<void> {
+  const pin = (await readPin(ctx.kube, ctx.input)) ?? (await newPin(ctx, {}));
+  const values = raftLayer('storage "raft" {}', ctx.input.delivery);
+  const sync = syncWith(pin, values, serverObjects(ctx.input));
+  await runSync(ctx, await ctx.kube.get<KubeObject>(pin.path), { ...sync, dryRun: true });
+}
+
+async function pause(ctx: StepContext, release: Release): Promise<void> {
+  const application = await readApplication(ctx.kube, ctx.input);
+  await writePauseSecret(ctx, { [PAUSED_ANNOTATION]: ctx.lease.holder, ...valuesRecord(release) });
+  await pauseSync(ctx, "stage land", [application]);
+  // Keep the first run's pin. A second one would include the commits that were merged in between.
+  if ((await readPin(ctx.kube, ctx.input)) !== undefined) return;
+  const pin = await newPin(ctx, (await readRelease(ctx.kube, ctx.input)).values);
+  await ctx.lease.assertHeld();
+  await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), {
+    metadata: { annotations: { [SYNC_STATE]: "done" } },
+    data: { ...secretData(PIN_KEY, pin), ...repeatableSync(ctx, pin, {}) },
+  });
+  ctx.log(
+    `${describeApplication(application)} will show OutOfSync until stage land. Nobody may sync it until then, because that would apply the old Helm values`,
+  );
+}
+
+/** @throws Refused if the server's objects differ from the revision that would be pinned (F126) */
+async function newPin(ctx: StepContext, values: Pin["values"]): Promise<Pin> {
+  const found = await serverApplication(ctx.kube, ctx.input);
+  await waitForRunningSync(ctx, found.application);
+  const application = await refreshApplication(ctx, found.application);
+  const unsynced = unsyncedObjects(application, ctx.input, true);
+  if (unsynced.length > 0)
+    throw new Refused(
+      `${describeApplication(application)} does not report ${unsynced.join(", ")} as Synced, so this program's sync would also apply somebody else's changes. The server keeps running`,
+      "F126",
+      "Review the Application's diff in Argo CD, and sync it.",
+    );
+  return {
+    ...pinSources({ ...found, application }),
+    path: applicationPath(application),
+    values,
+    added: objectsToAdd(application, ctx.input),
+    lastSync: textAt(application, "status", "operationState", "startedAt"),
+  };
+}
+
+function repeatableSync(ctx: StepContext, pin: Pin, values: Record<string, unknown>): Record<string, string> {
+  return secretData(SYNC_KEY, syncRequest(syncWith(pin, values, serverObjects(ctx.input)), "repeated"));
+}
+
+async function apply(ctx: StepContext, missing: () => Promise<string | undefined>): Promise<void> {
+  const { kube, input } = ctx;
+  const [pin, values] = await Promise.all([readPin(kube, input), overrideValues(kube, input)]);
+  if (pin === undefined)
+    throw new Refused("step pause has not recorded the Application's sources, so nothing was synced", "F72");
+  logProgress(ctx, "waiting for Argo CD to sync the server's objects");
+  const secret = pauseSecretPath(input.namespace);
+  const application = await kube.get<KubeObject>(pin.path);
+  await kube.mergePatch(secret, {
+    metadata: { annotations: { [SYNC_STATE]: "running" } },
+    data: repeatableSync(ctx, pin, values),
+  });
+  // A rollback prunes the added objects later, when OpenBao is available again.
+  const pruned = Object.keys(values).length === 0 ? pin.added : [];
+  for (const objects of objectsByWave(application, input, pruned))
+    await runSync(ctx, application, syncWith(pin, values, objects));
+  await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "done" } } });
+  await until("Argo CD's changes to show in the cluster", input.podTimeoutSeconds, async () => {
+    const lack = await missing();
+    return lack === undefined ? { value: true } : { seen: lack };
+  });
+}
+
+async function removeRaftObjects(ctx: StepContext): Promise<void> {
+  const pin = await readPin(ctx.kube, ctx.input);
+  if (pin === undefined || pin.added.length === 0) return;
+  // The user's sync options may forbid pruning, but these objects were created by this program.
+  const syncOptions = ["PrunePropagationPolicy=background"];
+  const sync = { ...syncWith(pin, {}, pin.added), prune: true, syncOptions };
+  await runSync(ctx, await ctx.kube.get<KubeObject>(pin.path), sync);
+}

@@ -1,0 +1,55 @@
+import { docsPath } from "../../config/commands";
+import { GENERAL_ADVICE } from "../deliveryAdvice";
+import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
+import { externalFacts } from "../external/externalFacts";
+import { ARGOCD_RIGHTS, argoRights } from "./argoRights";
+import { whyPauseIsBroken } from "./brokenPause";
+import { pinnedRelease } from "./pinnedRelease";
+import { noServer } from "../external/liveRelease";
+
+const AFTER_FOREIGN_SYNC = `If somebody has synced the Application during the migration, follow ${docsPath("troubleshooting.md#somebody-changed-the-release")} instead.`;
+
+export const argocdFacts: DeliveryFacts = {
+  who: "Argo CD",
+  title: "Argo CD",
+  kind: "server",
+  applyValues: "Commit the values to Git, and let Argo CD sync them.",
+  rehearsedAs: ", delivered by Argo CD",
+  advice: {
+    ...GENERAL_ADVICE,
+    keepValues: "commit these values to the Helm values of the Argo CD Application",
+    revertLast: () => [`Revert the change in Git, and let Argo CD sync it. ${AFTER_FOREIGN_SYNC}`],
+    pin: (_name, pins, more) => `In Git, pin ${pins}.${more} Let Argo CD sync that change.`,
+  },
+  readsValues: false,
+  userAppliesValues: false,
+  rights: externalFacts.rights,
+  reads: externalFacts.reads,
+  extraRights: (kube, name) => argoRights(kube, name, ARGOCD_RIGHTS),
+  pullRequest: {
+    why: [
+      "The cluster already runs like this: openbao-raft-migration migrated OpenBao to Raft. This change makes Git match the",
+      "cluster, so that Argo CD reports the Application as Synced again.",
+    ],
+    merge: (branch) => [
+      `Merge branch \`${branch}\`, and run stage land again. It switches the Application's automatic sync on again. Do not sync`,
+      "the Application before the merge, because Git still asks for the old file storage.",
+    ],
+  },
+
+  path: externalFacts.path,
+  find: pinnedRelease,
+  read: async (kube, name) => (await pinnedRelease(kube, name)) ?? noServer(name),
+  whyPauseIsBroken,
+  isApplied: (release) => release.lastApply.ready === "True",
+
+  fits({ flux, tool, application, noApplication }) {
+    if (flux !== undefined) return appliedByFlux(flux);
+    if (application !== undefined) return { fits: true, found: application };
+    if (noApplication === undefined)
+      return { fits: undefined, found: "the Argo CD Applications may not be listed" };
+    return { ...appliedBy({ tool }), found: noApplication };
+  },
+
+  reapply: () => "Sync the Application in Argo CD.",
+};

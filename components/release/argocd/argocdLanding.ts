@@ -1,0 +1,57 @@
+// Argo CD compares the live objects with what Git renders. So its verdict shows whether Git has the values
+// that are running, without reading any file.
+import type { StepContext } from "../../run/step";
+import type { OverrideLanding } from "../landing";
+import { applicationError } from "./applicationProblems";
+import { refreshApplication, waitForRunningSync } from "./applicationRequests";
+import { describeApplication } from "./argoApplications";
+import { overrideValues, readApplication } from "./pinnedRelease";
+import { serverApplication } from "./serverApplication";
+import { unsyncedObjects } from "./serverObjects";
+import { pinSources } from "./syncOperation";
+
+export const argocdLanding: OverrideLanding = {
+  async read(kube, name) {
+    const found = await serverApplication(kube, name);
+    const { isList, chartSource, valuePaths } = pinSources(found);
+    return {
+      values: await overrideValues(kube, name),
+      valuePaths,
+      application: found.application.metadata?.name ?? "",
+      sourcePath: isList ? ["spec", "sources", chartSource] : ["spec", "source"],
+    };
+  },
+
+  async whyGitIsOutdated(ctx) {
+    const difference = await differenceFromGit(ctx);
+    if (difference === undefined) return undefined;
+    const { git } = ctx.input;
+    const merge =
+      git === undefined
+        ? "Commit the values that are shown above"
+        : `${git.push ? "Merge" : "Push and merge"} branch ${git.branch}`;
+    const apply = git?.application === undefined ? "" : ", and have the Application's new manifest applied";
+    return `${difference}. Its automatic sync stays off. ${merge}${apply}. If that is done, and other merged changes cause the difference, review the diff in Argo CD, and sync the Application`;
+  },
+
+  async whyGitIsNotStandalone(ctx) {
+    const difference = await differenceFromGit(ctx);
+    if (difference === undefined) return undefined;
+    return {
+      why: `${difference}, so Git may select Raft`,
+      remedy:
+        "Open the diff in Argo CD. If it switches the server to Raft, revert that commit. Otherwise sync the Application.",
+    };
+  },
+};
+
+/** Describes how the server's objects differ from the newest revision of the Application's own spec. */
+async function differenceFromGit(ctx: StepContext): Promise<string | undefined> {
+  const idle = await waitForRunningSync(ctx, await readApplication(ctx.kube, ctx.input));
+  const application = await refreshApplication(ctx, idle);
+  const name = describeApplication(application);
+  const error = applicationError(application);
+  if (error !== undefined) return `${name} cannot be compared with Git (${error})`;
+  const unsynced = unsyncedObjects(application, ctx.input);
+  return unsynced.length === 0 ? undefined : `${name} reports ${unsynced.join(", ")} as OutOfSync`;
+}

@@ -1,0 +1,75 @@
+// Detects that somebody has synced the paused Application, or has switched its automatic sync on again.
+import { kubectl, pipe } from "../../config/commands";
+import type { Remedy } from "../../config/remedy";
+import { at, booleanAt, listAt, textAt } from "../../cluster/fields";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { clean } from "../../cluster/text";
+import type { Obstacle } from "../../run/step";
+import { PAUSE_SECRET } from "../pause/pauseSecret";
+import type { ReleaseName } from "../release";
+import { kubectlFor } from "./applicationRequests";
+import { describeApplication, hasAutoSync } from "./argoApplications";
+import { readPin, SYNC_KEY, type Pin } from "./pinnedRelease";
+import { isEntryFor, serverObjects } from "./serverObjects";
+import { operationId } from "./syncOperation";
+
+/** Returns undefined if the pause is intact, or has not begun. */
+export async function whyPauseIsBroken(kube: KubeClient, name: ReleaseName): Promise<Obstacle | undefined> {
+  const pin = await readPin(kube, name);
+  if (pin === undefined) return undefined;
+  const application = await kube.get<KubeObject>(pin.path);
+  const [described, by] = [describeApplication(application), whoSynced(application, pin, name)];
+  const isAutomated = hasAutoSync(application);
+  if (!isAutomated && by === undefined) return undefined;
+  const events = [
+    ...(isAutomated ? [`somebody switched the automatic sync of ${described} on again`] : []),
+    ...(by === undefined ? [] : [`${by} synced ${described}`]),
+  ];
+  return {
+    why: `${events.join(", and ")} during the migration. A sync applies the Helm values from Git, without those of the migration`,
+    remedy: [
+      ...(isAutomated ? switchOff(application) : []),
+      ...(by === undefined ? [] : repeatSync(application)),
+    ],
+  };
+}
+
+/** Names whoever has requested a sync of the server's objects since the pause began, other than this program. */
+function whoSynced(application: KubeObject, { lastSync }: Pin, name: ReleaseName): string | undefined {
+  const state = at(application, "status", "operationState");
+  const isNew = textAt(state, "startedAt") !== lastSync;
+  const operation = at(application, "operation") ?? (isNew ? at(state, "operation") : undefined);
+  if (operation === undefined || operationId(operation) !== undefined) return undefined;
+  if (booleanAt(operation, "sync", "dryRun") === true) return undefined;
+  const selected = listAt(operation, "sync", "resources");
+  const isServer = (entry: unknown) => serverObjects(name).some((object) => isEntryFor(entry, object));
+  if (selected.length > 0 && !selected.some(isServer)) return undefined;
+  const user = textAt(operation, "initiatedBy", "username");
+  if (user !== undefined) return `the user "${clean(user)}"`;
+  return booleanAt(operation, "initiatedBy", "automated") === true ? "the automatic sync" : "somebody";
+}
+
+function switchOff(application: KubeObject): Exclude<Remedy, string> {
+  const patch = JSON.stringify({ spec: { syncPolicy: { automated: null } } });
+  return [
+    "Stop whatever switched the automatic sync on, and switch it off again:",
+    kubectlFor(application, "patch", "--type=merge", "-p", patch),
+  ];
+}
+
+function repeatSync(application: KubeObject): Exclude<Remedy, string> {
+  return [
+    "Wait until that sync has ended, or terminate it. Then repeat this program's last sync:",
+    pipe(
+      kubectl([
+        "get",
+        "secret",
+        PAUSE_SECRET,
+        "-o",
+        `go-template={{index .data "${SYNC_KEY}" | base64decode}}`,
+      ]),
+      kubectlFor(application, "patch", "--type=merge", "--patch-file=/dev/stdin"),
+    ),
+  ];
+}

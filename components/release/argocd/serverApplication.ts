@@ -1,0 +1,103 @@
+// Finds the Argo CD Application that deploys the server, and the one of its sources that renders the chart.
+import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
+import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { statefulSetsPath } from "../../cluster/paths";
+import { applicationsOf, describeApplication, TRACKING } from "./argoApplications";
+import { chartName, detectWrapper, helmSources } from "../external/wrapperChart";
+import type { ReleaseName } from "../release";
+import { Refused } from "../../run/step";
+
+/** An Application that renders the server with Helm, so that a sync can override its values. */
+export interface ServerApplication {
+  readonly application: KubeObject;
+  /** The index of the chart's source in `sourcesOf(application)`. */
+  readonly chartSource: number;
+  /** The key above OpenBao's values, if the source is a wrapper chart. */
+  readonly dependency?: string;
+  /** True if the source may also be a copy of OpenBao's chart, which takes the values without that key. */
+  readonly mayBeCopy: boolean;
+}
+
+/** The reason why delivery argocd cannot deploy this server. */
+export interface Unsupported {
+  readonly unsupported: string;
+}
+
+/** Returns the Application's sources, whether it has `spec.source` or `spec.sources`. */
+export function sourcesOf(application: unknown): readonly unknown[] {
+  return hasSeveralSources(application)
+    ? listAt(application, "spec", "sources")
+    : [at(application, "spec", "source")];
+}
+
+export function hasSeveralSources(application: unknown): boolean {
+  return listAt(application, "spec", "sources").length > 0;
+}
+
+export async function findServerApplication(
+  kube: KubeClient,
+  server: ReleaseName,
+): Promise<ServerApplication | Unsupported> {
+  const [set, candidates] = await Promise.all([
+    kube.find<KubeObject>(`${statefulSetsPath(server.namespace)}/${server.release}`),
+    applicationsOf(kube, server),
+  ]);
+  const [application, ...others] = candidates.filter((one) => deploysHere(one, set));
+  if (application === undefined)
+    return { unsupported: "no Argo CD Application in this cluster manages the StatefulSet" };
+  if (others.length > 0)
+    return {
+      unsupported: `the StatefulSet is managed by ${[application, ...others].map(describeApplication).join(" and ")}`,
+    };
+  return withChartSource(application, set, server.helmRelease?.dependency);
+}
+
+/** @throws Refused if no Application renders the server with Helm (I38) */
+export async function serverApplication(kube: KubeClient, server: ReleaseName): Promise<ServerApplication> {
+  const found = await findServerApplication(kube, server);
+  if ("unsupported" in found)
+    throw new Refused(`delivery argocd cannot be used, because ${found.unsupported}`, "I38");
+  return found;
+}
+
+/**
+ * Returns true if the Application manages this very StatefulSet. Another Application may deploy one of the
+ * same name to another cluster.
+ */
+function deploysHere(application: KubeObject, set: KubeObject | undefined): boolean {
+  const owner = labelsAt(set, "metadata", "annotations")[TRACKING]?.split(":")[0];
+  const name = nameOf(application);
+  if (owner !== undefined) return [name, `${application.metadata?.namespace}_${name}`].includes(owner);
+  const destination = at(application, "spec", "destination");
+  return (
+    textAt(destination, "server") === "https://kubernetes.default.svc" ||
+    textAt(destination, "name") === "in-cluster"
+  );
+}
+
+/** @param dependency the key above OpenBao's values, if the config names it */
+function withChartSource(
+  application: KubeObject,
+  set: unknown,
+  dependency: string | undefined,
+): ServerApplication | Unsupported {
+  const name = describeApplication(application);
+  const charts = helmSources(application);
+  if (charts.length === 0) return { unsupported: `${name} has no Helm source` };
+  const label = labelsAt(set, "spec", "template", "metadata", "labels")["helm.sh/chart"] ?? "";
+  const isNamedInLabel = (source: unknown) => label.replace(/-v?\d+\..*$/, "") === chartName(source);
+  const [source, ...others] = charts.length === 1 ? charts : charts.filter(isNamedInLabel);
+  if (source === undefined || others.length > 0)
+    return {
+      unsupported: `${name} has several Helm sources, and it is not clear which one renders the server`,
+    };
+  const wrapper =
+    dependency === undefined ? detectWrapper(set, application) : { dependency, isCertain: true };
+  return {
+    application,
+    chartSource: sourcesOf(application).indexOf(source),
+    ...(wrapper !== undefined && { dependency: wrapper.dependency }),
+    mayBeCopy: wrapper?.isCertain === false,
+  };
+}
