@@ -67,7 +67,7 @@ config:
     description: "object: the Git checkout to which stage land commits the final Helm values. Members: checkout, branch, helmRelease or values or application, variables, replicasVariable, talosPatch, networkPolicy, replicaFloor, keySecret, push"
     default: {}
   valuesFile:
-    description: "string: file to which stage land writes the final Helm values; only if git is not set"
+    description: "string: file to which stage land writes the final Helm values, or with delivery external the values that a step asks for; only if git is not set"
     default: ""
   talos:
     description: "object: allows Raft traffic in the ingress firewall of Talos nodes. Members: nodeSubnets, nodes"

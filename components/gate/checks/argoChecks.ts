@@ -87,7 +87,7 @@ export const argoChecks: readonly Check[] = [
       });
     },
     remedy: (_config, _now, state) => [
-      `Make the ApplicationSet or Application that creates it ignore the sync policy (${docsPath("delivery.md#argo-cd-and-other-tools-that-apply-the-chart")}).`,
+      `Make the ApplicationSet or Application that creates it ignore the sync policy (${docsPath("delivery.md#other-tools-that-apply-the-chart")}).`,
       ...((state && valueOr(state.argo, undefined)) ?? []).flatMap(({ putBackBy }) =>
         putBackBy === undefined ? [] : partsOf(putBackBy.remedy),
       ),
