@@ -36,8 +36,14 @@ export function unnoticedClaim(load: LoadLog, stages: readonly Started[]): Claim
 }
 
 /** True if the options make OpenBao unavailable outside the cutover, too. */
-export function hasPlannedOutages({ kill, rollback, replicas, lost }: RehearsalOptions): boolean {
-  return kill || lost || rollback !== undefined || replicas === 1;
+export function hasPlannedOutages({
+  kill,
+  rollback,
+  failedCutover,
+  replicas,
+  lost,
+}: RehearsalOptions): boolean {
+  return kill || lost || failedCutover || rollback !== undefined || replicas === 1;
 }
 
 /**

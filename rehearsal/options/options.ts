@@ -92,6 +92,8 @@ export interface RehearsalOptions {
   readonly kill: boolean;
   /** Migrate up to this stage, roll back, and migrate again. @default no rollback */
   readonly rollback?: Stage;
+  /** Make a first cutover fail while the server is down, so that `--undo-on-failure` rolls it back. */
+  readonly failedCutover: boolean;
   /** The rollback mode. @default the mode that discards the writes made since the cutover */
   readonly way?: WriteKeepingMode;
   /**
@@ -151,6 +153,7 @@ const FLAGS = {
   probe: { type: "string", default: "http" },
   kill: { type: "boolean", default: false },
   rollback: { type: "string" },
+  "failed-cutover": { type: "boolean", default: false },
   way: { type: "string" },
   harden: { type: "string" },
   cleanup: { type: "boolean", default: false },
@@ -176,7 +179,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   };
   const { keys, namespaces, replicas, delivery, rollback, storage, history, harden, ...others } = values;
   const { seal, hook, token, release, probe, way, ...more } = others;
-  const { "random-ids": randomIds, "made-by": madeBy, ...same } = more;
+  const { "random-ids": randomIds, "made-by": madeBy, "failed-cutover": failedCutover, ...same } = more;
   // An invalid value is replaced by its default only so that parsing can continue. The function throws at the
   // end.
   const carry = oneOf("carry", values.carry, PATH_NAMES) ?? "migrate";
@@ -195,6 +198,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
       oneOf("token", token ?? (harden?.startsWith("shares") === true ? "root" : "policy"), TOKENS) ??
       "policy",
     randomIds,
+    failedCutover,
     ...(madeBy !== undefined && { madeBy }),
     history: oneOf("history", history, HISTORIES) ?? "new",
     keys: Number(keys),
@@ -233,7 +237,12 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   // Check combinations only if every value is valid. `read` contains defaults in place of invalid values,
   // which could cause false conflicts.
   if (problems.length === 0)
-    problems.push(...conflictProblems(read), ...sealProblems(read), ...hardenRollbackProblems(read));
+    problems.push(
+      ...conflictProblems(read),
+      ...failedCutoverProblems(read),
+      ...sealProblems(read),
+      ...hardenRollbackProblems(read),
+    );
   if (problems.length > 0) throw new Error([...problems, USAGE].join("\n"));
   return read;
 }
@@ -354,6 +363,29 @@ function conflictProblems({
   if (sops && !path.makesNewKeys)
     problems.push(`--sops with --carry ${carry}: only a reseed makes new keys; leave one of the two out`);
   return problems;
+}
+
+/** Returns a message for each option with which a failed cutover cannot be rehearsed. */
+function failedCutoverProblems({
+  failedCutover,
+  carry,
+  delivery,
+  flux,
+  rollback,
+}: RehearsalOptions): string[] {
+  const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
+    [!REHEARSED_PATHS[carry].fromFileStorage, `--carry ${carry}`, "--undo-on-failure needs --carry migrate"],
+    [
+      deliveryInfo({ delivery }).userAppliesValues,
+      `--delivery ${delivery}`,
+      "this delivery cannot go back without the user",
+    ],
+    [flux, "--flux", "--flux works only without a rollback"],
+    [rollback !== undefined, `--rollback ${rollback}`, "a rehearsal has only one rollback"],
+  ];
+  return table
+    .filter(([isGiven]) => failedCutover && isGiven)
+    .map(([, option, why]) => `--failed-cutover with ${option}: ${why}; leave one of the two out`);
 }
 
 /**

@@ -40,6 +40,8 @@ export const USAGE = `npm run rehearse -- [options]
                   S is harden: begin that stage, roll it back before its point of no return, and run it again
   --way W         with --rollback: the rollback mode, keep-writes or one-node; both keep every write. --kill then kills
                   the run in each step of the rollback, and nowhere else
+  --failed-cutover  first run a cutover with --undo-on-failure, make it fail while the server is down, and check the
+                  rollback; then migrate again to the end
   --harden WHAT   after stage land, run stage harden to change the seal to static, transit, or key shares for key
                   holders, such as shares:5/3
   --cleanup       after stage land, remove the old file storage, and check that it is gone

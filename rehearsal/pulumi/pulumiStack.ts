@@ -178,15 +178,20 @@ export class PulumiStack {
   }
 
   /**
-   * Runs the selected stage with `npm run stage`, as the README tells users to. That command runs a preview,
-   * and then refuses the update if the cluster has changed since.
+   * Runs the selected stage with `npm run stage`, as the README tells users to. That command binds the update
+   * to its preview.
+   * @param flags further flags of that command
+   * @param env further environment variables
    * @returns the preview, and also the update if it started
    */
-  async stage(): Promise<readonly [preview: PulumiRun, up?: PulumiRun]> {
+  async stage(
+    flags: readonly string[] = [],
+    env: NodeJS.ProcessEnv = {},
+  ): Promise<readonly [preview: PulumiRun, up?: PulumiRun]> {
     const started = Date.now();
     let updating = NaN;
     const stage = this.selected?.[0] ?? "";
-    const { child, done } = this.run(["run", "stage", "--", this.name, stage, "--yes"], {}, "npm");
+    const { child, done } = this.run(["run", "stage", "--", this.name, stage, "--yes", ...flags], env, "npm");
     child.stdout?.on("data", (chunk: Buffer) => {
       if (UPDATING.test(chunk.toString("utf8"))) updating = (Date.now() - started) / 1000;
     });

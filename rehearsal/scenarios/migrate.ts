@@ -4,6 +4,8 @@ import { loadLogs, startLoad } from "../load/clientLoad";
 import type { LoadLog } from "../load/loadLog";
 import { loseStore, saveSourceSnapshot } from "./restore";
 import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages";
+import type { Claim } from "../claims/claim";
+import { failCutover } from "./failedCutover";
 import { rehearseHarden } from "./harden";
 import { observeOutcome } from "../claims/outcome";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
@@ -26,7 +28,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const { options, kube, runDir, stack, facts, outside } = run;
   const isRestored = REHEARSED_PATHS[options.carry].fromSnapshotFile;
   const sourceId = isRestored ? await saveSourceSnapshot(kube, runDir, options) : undefined;
-  const { stages, noChange, load, failed, wayBack } = await migrateUnderLoad(run);
+  const { stages, noChange, load, failed, wayBack, undoClaims } = await migrateUnderLoad(run);
   if (failed !== undefined) return await reportFailure(run, failed, load);
 
   const outcome = await observeOutcome(kube, loadLogs(runDir), run.content, options, sourceId);
@@ -40,6 +42,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const recovery = [...outside.recovery, ...hardened.keys];
   const moreClaims = [
     ...(wayBack?.claims ?? []),
+    ...undoClaims,
     ...(expectsNoFailedRequests(options) ? [unnoticedClaim(load, stages)] : []),
     ...landed,
     ...hardened.claims,
@@ -58,18 +61,24 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   load: LoadLog;
   failed: StageFailed | undefined;
   wayBack: KeepingRollback | undefined;
+  undoClaims: Claim[];
 }> {
   const { options, kube, runDir, stack, keyHolders, review, log } = run;
   const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
   log("client load is writing");
   const wayBack = options.way && new KeepingRollback(run, options.way, running.file);
   let stages: StageRun[] = [];
+  const undoClaims: Claim[] = [];
   let load: LoadLog;
   let noChange = false;
   let failed: StageFailed | undefined;
   try {
     if (options.lost) await loseStore(kube, options);
     await wayBack?.prepare();
+    if (options.failedCutover) {
+      const before = await runStages(stack, kube, { ...options, kill: false, until: "backup" }, log);
+      undoClaims.push(await failCutover(run, before, running.file));
+    }
     const merge = review && ((held: PulumiRun) => review.merge(held));
     stages = await runStages(stack, kube, { ...options, keyHolders, wayBack }, log, merge);
     noChange = changedNothing(await stack.up());
@@ -81,7 +90,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
     await run.merger?.stop();
     load = await running.stop();
   }
-  return { stages, noChange, load, failed, wayBack };
+  return { stages, noChange, load, failed, wayBack, undoClaims };
 }
 
 async function reportFailure(

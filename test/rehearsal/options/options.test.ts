@@ -109,6 +109,15 @@ describe("the rehearsal's options", () => {
     assert.throws(() => parseOptions(["--around", "--delivery", "helm"]), refused);
   });
 
+  it("make a cutover fail only where --undo-on-failure can roll it back", () => {
+    assert.equal(parseOptions(["--failed-cutover", "--delivery", "helm"]).failedCutover, true);
+    for (const other of ["--carry none", "--delivery external", "--flux", "--rollback verify"])
+      assert.throws(
+        () => parseOptions(["--failed-cutover", ...other.split(" ")]),
+        new RegExp(`^Error: --failed-cutover with ${other}: `),
+      );
+  });
+
   it("are shown when one is not known, or lacks its value", () => {
     for (const args of [["--help"], ["--key", "10"], ["--keys"]])
       assert.throws(

@@ -1,0 +1,62 @@
+// Rehearses `--undo-on-failure`: a cutover fails while the server is down, and the same command rolls it back.
+import { FAILPOINT } from "../../components/cluster/failpoint";
+import { isEntryOf, readJournal, ROLLBACK_END } from "../../components/cluster/journal";
+import { sealStatus } from "../../components/openbao/openBaoStatus";
+import type { Claim } from "../claims/claim";
+import { withServer } from "../cluster/servers";
+import { readLoadLog } from "../load/clientLoad";
+import { longestOutage } from "../load/loadLog";
+import { verifyAcknowledged } from "../load/verifyAcknowledged";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { failureCauses } from "../pulumi/failureCause";
+import { StageFailed, type StageRun } from "../pulumi/runStages";
+import { readSourceRootToken } from "../source/tokens";
+import type { Rehearsal } from "./setUp";
+
+/**
+ * Kills step flip before it changes anything. At that point the server is stopped, the Raft values are applied
+ * and the data is copied, and no server can have started on Raft.
+ */
+const FAULT = { [FAILPOINT]: "flip:1:before:kill" };
+
+/**
+ * Runs a cutover that fails, and checks the rollback that follows.
+ * @param before the stages that have passed, up to stage backup
+ * @param loadFile the log file of the client load
+ * @throws StageFailed if the server was not stopped, or the rollback did not finish
+ */
+export async function failCutover(
+  { stack, kube, options, log }: Pick<Rehearsal, "stack" | "kube" | "options" | "log">,
+  before: readonly StageRun[],
+  loadFile: string,
+): Promise<Claim> {
+  log("cutover: begins with --undo-on-failure, and is made to fail while the server is down");
+  const beganMs = Date.now();
+  await stack.select("cutover");
+  const runs = await stack.stage(["--undo-on-failure"], FAULT);
+  const { code, output } = runs.at(-1)!;
+  const journal = await readJournal(kube, SOURCE_NAMESPACE);
+  const isCopied = journal.some(isEntryOf("carry", "done"));
+  if (!isCopied || !journal.some(isEntryOf(ROLLBACK_END, "done", "found"))) {
+    const what = isCopied ? "--undo-on-failure did not finish the rollback" : "the cutover failed too early";
+    throw new StageFailed(
+      isCopied ? "rollback" : "cutover",
+      before,
+      [what, ...failureCauses(output)].join("\n"),
+    );
+  }
+  log("cutover: failed as intended, and was rolled back");
+  const load = readLoadLog(loadFile);
+  const token = await readSourceRootToken(kube);
+  return withServer(kube, options, async (bao) => {
+    const { storageType } = await sealStatus(bao);
+    const { checked, lost, wrong } = await verifyAcknowledged(bao, token, load);
+    const outage = (longestOutage(load, beganMs).lengthMs / 1000).toFixed(1);
+    return {
+      claim: "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
+      ofContent: true,
+      holds: code !== 0 && storageType === "file" && checked > 0 && lost.length + wrong.length === 0,
+      seen: `exit code ${code}; ${checked} checked on storage ${storageType}, ${lost.length} lost, ${wrong.length} wrong; no write for ${outage} s`,
+    };
+  });
+}
