@@ -57,6 +57,7 @@ async function start(name: keyof typeof PORTS, program: string, args: readonly s
     ARGOCD_BINARY_NAME: `argocd-${name}`,
     // With this, the destination https://kubernetes.default.svc means the cluster of the kubeconfig.
     ARGOCD_FAKE_IN_CLUSTER: "true",
+    ARGOCD_ASK_PASS_SOCK: join(SCRATCH, "ask-pass.sock"),
     ARGOCD_GPG_ENABLED: "false",
   };
   const child = spawn(program, args, { cwd: SCRATCH, env, stdio: ["ignore", log, log] });
