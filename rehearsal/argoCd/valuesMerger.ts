@@ -1,9 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { currentEntries, readJournal, isEntryOf, type JournalEntry } from "../../components/cluster/journal";
 import type { KubeClient } from "../../components/cluster/kubeClient";
+import { hasAutoSync } from "../../components/release/argocd/argoApplications";
 import { layerOf, layerPath } from "../../components/release/values/layers";
 import { merged } from "../../components/release/values/mergeValues";
+import { APPLICATIONS } from "../objects/gitOps";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { SERVER_APPLICATION, SYNC_POLICY } from "./applications";
 
 const POLL_INTERVAL_MS = 1_000;
 
@@ -57,13 +60,24 @@ export class ValuesMerger {
     await this.work;
   }
 
+  /** Merges the values. If automatic sync is off, the step tells the user to sync by hand, so this does. */
+  private async deliver(values: Values): Promise<void> {
+    const path = `${APPLICATIONS}/${SERVER_APPLICATION}`;
+    // Read the policy first, because the step switches automatic sync off as soon as the values are applied.
+    const application = await this.kube.find(path);
+    await this.merge(values);
+    if (application === undefined || hasAutoSync(application)) return;
+    const sync = { prune: true, syncOptions: SYNC_POLICY.syncOptions };
+    await this.kube.mergePatch(path, { operation: { initiatedBy: { username: "reviewer" }, sync } });
+  }
+
   private async follow(): Promise<void> {
     let handledStep: string | undefined;
     while (!this.ended.signal.aborted) {
       try {
         const step = stepWaitingForValues(currentEntries(await readJournal(this.kube, SOURCE_NAMESPACE)));
         if (step !== undefined && step !== handledStep) {
-          await this.merge(await VALUES_BY_STEP[step]!(this.kube, this.replicas));
+          await this.deliver(await VALUES_BY_STEP[step]!(this.kube, this.replicas));
           this.log(`merged the Helm values that step ${step} shows, as the user would`);
         }
         handledStep = step;
