@@ -77,7 +77,9 @@ export async function locateRelease(
   name: ReleaseName,
 ): Promise<HelmReleaseRef | undefined> {
   const runsHelm = usesDelivery("helm", name);
-  if (!runsHelm && !usesDelivery("flux", name)) return undefined;
+  // The other deliveries have no release to find, but the config may name the dependency of a wrapper chart.
+  if (!runsHelm && !usesDelivery("flux", name))
+    return name.helmRelease?.dependency === undefined ? undefined : helmReleaseOf(name);
   const set = await kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`);
   if (runsHelm) {
     const own = helmOwnerOf(set) ?? plainRelease(name).name;

@@ -80,6 +80,14 @@ describe("which HelmRelease installs the server (hazard I38)", () => {
     });
   });
 
+  it("keeps the dependency that the config names for a chart that Argo CD or another tool deploys", async () => {
+    for (const delivery of ["argocd", "external"] as const) {
+      const named = { ...AT, delivery, helmRelease: { dependency: "bao" } };
+      assert.equal((await locateRelease(standaloneFixture().kube, named))?.dependency, "bao");
+      assert.equal(await locateRelease(standaloneFixture().kube, { ...AT, delivery }), undefined);
+    }
+  });
+
   it("has OpenBao's chart below the alias, or else the name, of the dependency that rendered the server", async () => {
     const keyFor = async (label: string, ...all: object[]) =>
       (await locateRelease(recorded(elsewhere("platform", label), ...all).kube, AT))?.dependency;
