@@ -5,7 +5,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { Log } from "../cluster/run";
 import { APPLICATIONS, ARGO_NAMESPACE } from "../objects/gitOps";
 import { listIfKnown } from "../objects/requests";
-import type { RehearsalOptions } from "../options/options";
+import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
 import { removeApplications } from "../source/removeApplications";
 import { CHART_REPOSITORY, type SourceChart } from "../source/sourceChart";
 import { type ApplyChart, helmApplier, valuesOf } from "../source/sourceServer";
@@ -47,7 +47,7 @@ export async function chartApplier(
 ): Promise<ChartApplier> {
   const stop = () => Promise.resolve();
   const byHelm = { apply: helmApplier(parts.chart.charts), stop };
-  if (delivery === "flux" || delivery === "helm") return byHelm;
+  if (!rehearsesWithArgoCd({ delivery })) return byHelm;
   if (!(await hasRealPart(kube, "applications.argoproj.io")))
     return delivery === "external" && context !== undefined ? byHelm : fromGit(kube, parts);
   if (delivery === "external") return { apply: inline(kube, parts.chart), argoCd: "cluster", stop };

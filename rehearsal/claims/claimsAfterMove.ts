@@ -1,9 +1,8 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
-import { deliveryInfo } from "../../components/release/deliveryInfo";
 import type { JournalEntry } from "../../components/cluster/journal";
 import type { LoadLog } from "../load/loadLog";
 import { servedClaim } from "./servedClaim";
-import type { RehearsalOptions } from "../options/options";
+import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
 import type { ArgoCdKind } from "../argoCd/chartApplier";
 import { syncedClaim } from "./argoCdClaims";
@@ -11,7 +10,8 @@ import { unreviewedClaims } from "./driftClaims";
 import { cleanupClaims } from "./cleanupClaims";
 import { fileStorageClaims, keepsFileStorage } from "./fileStorageClaim";
 import { landedClaims, alertClaim } from "./landedClaims";
-import { FluxReview } from "./fluxReview";
+import type { ArgoCdReview } from "./argoCdReview";
+import type { FluxReview } from "./fluxReview";
 import type { Claim } from "./claim";
 
 export interface AfterMigration {
@@ -19,11 +19,8 @@ export interface AfterMigration {
   readonly kube: KubeClient;
   /** Folder of the Git checkout that contains the source server's manifests. */
   readonly checkout: string;
-  /**
-   * The simulated reviewer who merges the Git branch with the new Helm values. Present only if the rehearsal
-   * runs Flux's real controllers (`--flux`).
-   */
-  readonly review: FluxReview | undefined;
+  /** With `--flux` or `--delivery argocd`, the simulated reviewer that merges the branch of stage land. */
+  readonly review: FluxReview | ArgoCdReview | undefined;
   /** The Argo CD that applies the chart, if there is one. */
   readonly argoCd: ArgoCdKind | undefined;
 }
@@ -42,7 +39,7 @@ export async function claimsAfterMove(
   const isRerouted = REHEARSED_PATHS[options.carry].fromFileStorage && (load.roads ?? []).length > 0;
   return [
     ...(isRerouted ? [servedClaim(load, journal)] : []),
-    ...(deliveryInfo(options).userAppliesValues ? [] : await landedClaims(kube, checkout, options.replicas)),
+    ...(rehearsesWithArgoCd(options) ? [] : await landedClaims(kube, checkout, options.replicas)),
     ...(options.cleanup ? await cleanupClaims(kube, names) : []),
     ...(options.context === undefined ? [await alertClaim(kube, names)] : []),
     ...(keepsFileStorage(options) ? await fileStorageClaims(kube, names) : []),

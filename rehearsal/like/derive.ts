@@ -13,7 +13,7 @@ import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
 import { helmOwnerOf } from "../../components/release/helm/helmName";
 import { namesOf, PLATFORM_NAMES } from "../objects/names";
-import { MOST_KEYS, RELEASE_NAME } from "../options/options";
+import { MOST_KEYS, rehearsesWithArgoCd, RELEASE_NAME } from "../options/options";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
 import { parseSeal, sealText, type SourceSeal } from "../options/seal";
 import { likePods } from "./likePods";
@@ -140,7 +140,9 @@ function chartVersion({ statefulSet, config }: Production): string {
   const start = `${config.helmRelease?.dependency ?? "openbao"}-`;
   const version = label.slice(start.length).replace(/^v|_.*$/g, "");
   if (label.startsWith(start) && VERSION.test(version)) return version;
-  throw new Error("the label helm.sh/chart of its pods names no version of the official chart");
+  throw new Error(
+    "the label helm.sh/chart of its pods names no version of the official chart. If your own chart has it as a dependency with an alias, set the config key helmRelease.dependency to that alias",
+  );
 }
 
 /**
@@ -165,10 +167,9 @@ function likeSeal(production: Production): {
       type === "static" ? [] : [`the key service of your seal: the rehearsal uses its own ${kind} seal`];
     return { seal: parseSeal(kind)!, notRehearsed: what };
   }
-  // Stage harden, which replaces the unseal key, can be rehearsed only if the keys start in a Secret and the
-  // program applies the Helm values itself.
+  // Stage harden can be rehearsed only if the keys start in a Secret and its Helm values need no merge.
   const hardens =
-    config.harden !== undefined && !deliveryInfo(config).userAppliesValues && !dataPath(config).makesNewKeys;
+    config.harden !== undefined && !rehearsesWithArgoCd(config) && !dataPath(config).makesNewKeys;
   const kind = config.unseal === "people" && !hardens ? "people" : "shamir";
   const same = dataPath(config).makesNewKeys
     ? undefined

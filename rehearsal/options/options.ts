@@ -82,7 +82,7 @@ export interface RehearsalOptions {
   readonly hook: Hook;
   /** The permissions of the OpenBao token that the program gets. */
   readonly token: (typeof TOKENS)[number];
-  /** The tool that applies the chart: Flux (or its stand-in), Helm itself, or an external tool. */
+  /** The tool that applies the chart: Flux (or its stand-in), Helm itself, Argo CD, or an external tool. */
   readonly delivery: Delivery;
   /** The names of the Helm release and of its StatefulSet. */
   readonly names: SourceNames;
@@ -247,6 +247,11 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   return read;
 }
 
+/** Returns true for the deliveries whose source server the rehearsal installs with Argo CD. */
+export function rehearsesWithArgoCd({ delivery }: Pick<RehearsalOptions, "delivery">): boolean {
+  return delivery === "argocd" || delivery === "external";
+}
+
 /** @throws Error for an unknown option, or for an option without its value */
 function parseFlags(args: readonly string[]) {
   try {
@@ -282,9 +287,10 @@ function conflictProblems({
 }: RehearsalOptions): string[] {
   const problems: string[] = [];
   const path = REHEARSED_PATHS[carry];
-  if (harden !== undefined && (flux || deliveryInfo({ delivery }).userAppliesValues))
+  const isArgoCd = rehearsesWithArgoCd({ delivery });
+  if (harden !== undefined && (flux || isArgoCd))
     problems.push(
-      `--harden ${harden} with ${flux ? "--flux" : `--delivery ${delivery}`}: the rehearsal cannot merge or apply the Helm values of stage harden in this setup; leave one of the two out`,
+      `--harden ${sealText(harden)} with ${flux ? "--flux" : `--delivery ${delivery}`}: the rehearsal cannot merge or apply the Helm values of stage harden in this setup; leave one of the two out`,
     );
   if (names.helm !== PLATFORM_NAMES.helm && delivery !== "helm")
     problems.push(
@@ -318,9 +324,9 @@ function conflictProblems({
       `--rollback ${rollback} with --carry ${carry}: without --way, only a migration from file storage can be rolled back; leave --rollback out, or use --carry reseed --storage file`,
     );
   }
-  if (deliveryInfo({ delivery }).userAppliesValues && path.startsEmpty)
+  if (isArgoCd && path.startsEmpty)
     problems.push(
-      `--delivery external with --carry ${carry}: this delivery works only with --carry migrate or --carry none`,
+      `--delivery ${delivery} with --carry ${carry}: this delivery works only with --carry migrate or --carry none`,
     );
   if (!path.storages.includes(storage))
     problems.push(

@@ -30,8 +30,9 @@ export const USAGE = `npm run rehearse -- [options]
   --token T       the program's OpenBao token: policy (default), created by the commands in docs/openbao-policy.hcl; or
                   root (default with --harden shares:...)
   --replicas N    Raft nodes at the end: 3 (default), or 1, for which a new throw-away cluster has one node, too
-  --delivery WHO  who applies the chart: flux (default); helm, for a plain Helm release; or external, for another tool
-                  that applies the Helm values when the program asks for it
+  --delivery WHO  who applies the chart: flux (default); helm, for a plain Helm release; argocd, for Argo CD, which is
+                  the real one if micromamba is on PATH; or external, for another tool that applies the Helm values
+                  when the program asks for it
   --release NAME  with --delivery helm: the name of the Helm release (default openbao); "bao" has the StatefulSet bao-openbao
   --probe P       the readiness probe: http (default), which reports a sealed server as ready; or exec, the chart's default
   --tls           the source's listener has TLS; its clients and the stack trust its CA

@@ -107,6 +107,8 @@ export async function runStages(
     readonly replicas?: number;
     /** A rollback mode that keeps every write, with the callbacks to run before and after it. */
     readonly wayBack?: RollbackHooks | undefined;
+    /** Called after a rollback in any mode has succeeded. */
+    readonly rolledBack?: () => Promise<void>;
     readonly until?: Stage;
     readonly cleanup?: boolean;
     readonly keyHolders?: Pick<KeyHolders, "withoutOne"> | undefined;
@@ -167,6 +169,7 @@ export async function runStages(
     requireSuccess(name, "up", up);
     log(`${name}: done in ${up.seconds.toFixed(1)} s (${summaryOf(up)})`);
     await wayBack?.after();
+    if (name === "rollback") await how.rolledBack?.();
     if (name !== "rollback" && name !== "cleanup") requireEvidence(name, await stack.outputs());
     // After the last stage, the caller runs this second `pulumi up` itself.
     if (killsEach && name !== order.at(-1)) requireNoChange(name, await stack.up());

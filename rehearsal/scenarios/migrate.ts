@@ -4,6 +4,7 @@ import { loadLogs, startLoad } from "../load/clientLoad";
 import type { LoadLog } from "../load/loadLog";
 import { loseStore, saveSourceSnapshot } from "./restore";
 import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages";
+import { ArgoCdReview } from "../claims/argoCdReview";
 import type { Claim } from "../claims/claim";
 import { failCutover } from "./failedCutover";
 import { rehearseHarden } from "./harden";
@@ -75,12 +76,17 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   try {
     if (options.lost) await loseStore(kube, options);
     await wayBack?.prepare();
+    // After a rollback to one node, the migration is still under way, and automatic sync stays off.
+    const rolledBack = async () => {
+      if (review instanceof ArgoCdReview && options.way !== "one-node") await review.rolledBack();
+    };
     if (options.failedCutover) {
       const before = await runStages(stack, kube, { ...options, kill: false, until: "backup" }, log);
       undoClaims.push(await failCutover(run, before, running.file));
+      await rolledBack();
     }
     const merge = review && ((held: PulumiRun) => review.merge(held));
-    stages = await runStages(stack, kube, { ...options, keyHolders, wayBack }, log, merge);
+    stages = await runStages(stack, kube, { ...options, keyHolders, wayBack, rolledBack }, log, merge);
     noChange = changedNothing(await stack.up());
     log(`second pulumi up: ${noChange ? "no change" : "CHANGES"}`);
   } catch (error) {

@@ -1,10 +1,9 @@
 import { DATA_PATHS } from "../../components/config/dataPath";
-import { deliveryInfo } from "../../components/release/deliveryInfo";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { rolesFor, type RbacObject } from "../../docs/generate/roles";
-import type { RehearsalOptions } from "../options/options";
-import { FLUX_NAMESPACE } from "../objects/gitOps";
+import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
+import { ARGO_NAMESPACE, FLUX_NAMESPACE } from "../objects/gitOps";
 import { componentKubeconfig } from "../cluster/kubeconfigs";
 import { RUNNER } from "../cluster/pki";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
@@ -33,7 +32,7 @@ export async function runnerKubeconfig(
     delivery,
     path: DATA_PATHS[carry],
     ...(flux && { fluxNamespace: FLUX_NAMESPACE }),
-    ...(deliveryInfo({ delivery }).userAppliesValues && { argoNamespace: "argocd" }),
+    ...(rehearsesWithArgoCd({ delivery }) && { argoNamespace: ARGO_NAMESPACE }),
     ...(elsewhere && { releaseNamespace: FLUX_NAMESPACE }),
     sampleNamespaces: [...new Set(samples.map(({ namespace }) => namespace))],
     subject: { kind: "User", apiGroup: "rbac.authorization.k8s.io", name: RUNNER },

@@ -1,4 +1,5 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
+import { usesDelivery } from "../../components/config/deliveryConfig";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
 import type { SourceParts } from "../source/sourceParts";
 import type { Likeness } from "../like/likeness";
@@ -10,6 +11,7 @@ import { runFacts, type RunFacts } from "../report/failedReport";
 import { runnerKubeconfig } from "./runnerKubeconfig";
 import { stackConfig } from "./stackConfig";
 import type { FluxInstall } from "../flux/fluxInstall";
+import { ArgoCdReview } from "../claims/argoCdReview";
 import { FluxReview } from "../claims/fluxReview";
 import type { ChartApplier } from "../argoCd/chartApplier";
 import { installSource, type KeysOutside } from "../source/install";
@@ -64,7 +66,7 @@ export interface Rehearsal extends Prepared, AfterMigration {
 export async function setUp(prepared: Prepared, source: Source): Promise<Rehearsal> {
   const { options, parts, like, kube, runDir, startedAt, helmController, log } = prepared;
   const { checkout, variant, flux } = source;
-  const { apply, argoCd } = source.applier;
+  const { apply, argoCd, bare } = source.applier;
   const { keys, seed, namespaces, seal, token, names } = options;
   const content = { keys, seed, namespaces };
   const throwAway = options.context === undefined;
@@ -83,7 +85,10 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
   const keyHolders = createKeyHolders(outside, seal, log);
   const pgpHolders = await createPgpHolders(options.harden, log);
   await flux?.settled();
-  const review = flux === undefined ? undefined : new FluxReview(kube, flux.bare, log, variant);
+  const review =
+    bare !== undefined && usesDelivery("argocd", options)
+      ? await ArgoCdReview.begin(kube, bare, log)
+      : flux && new FluxReview(kube, flux.bare, log, variant);
   const image = openBaoImage(parts.openbao.version);
   // Test External Secrets only on the throw-away cluster and without TLS. A user's cluster may have the real
   // operator, which the source server's NetworkPolicies block, and the stand-in does not support TLS.

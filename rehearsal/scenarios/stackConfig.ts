@@ -30,6 +30,8 @@ function gitConfig(
   delivery: RehearsalOptions["delivery"],
   push: boolean,
 ): Readonly<Record<string, unknown>> {
+  // The rehearsal's Argo CD applies only the chart, so the policies do not belong into its commit.
+  if (usesDelivery("argocd", { delivery })) return { checkout, push: true, values: VALUES_FILE };
   return {
     checkout,
     push,

@@ -197,7 +197,7 @@ function describeVariant(variant: SourceOptions): string[] {
     ...(seal === undefined ? [] : [`seal ${sealText(seal)}`]),
     ...(hook === undefined ? [] : [`hook ${hook}`]),
     ...(token === "root" ? ["a root token"] : []),
-    ...(usesDelivery("flux", variant) ? [] : ["by Helm"]),
+    ...(usesDelivery("flux", variant) ? [] : [`delivery ${variant.delivery}`]),
     ...(names.helm === PLATFORM_NAMES.helm ? [] : [`release ${names.helm}`]),
     ...(probe === "exec" ? ["the chart's default probe"] : []),
     ...(elsewhere === true ? ["from flux-system"] : []),

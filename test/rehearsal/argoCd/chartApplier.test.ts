@@ -13,7 +13,7 @@ interface Seen {
   spec: { source: { chart: string; helm: { values: string } }; syncPolicy: object };
 }
 
-function applier(kube: FakeKube, delivery: "external" | "helm" = "external") {
+function applier(kube: FakeKube, delivery: "external" | "helm" | "argocd" = "external") {
   return chartApplier(
     kube,
     { delivery, context: "kind" },
@@ -30,6 +30,11 @@ describe("the rehearsal with an Argo CD of the cluster's own", () => {
     kube.put(DEFINITION, { metadata: {} });
     assert.equal((await applier(kube)).argoCd, "cluster");
     assert.equal((await applier(kube, "helm")).argoCd, undefined);
+  });
+
+  it("is refused with delivery argocd, because that Argo CD cannot read the rehearsal's Git repository", async () => {
+    const kube = new FakeKube().put(DEFINITION, { metadata: {} });
+    await assert.rejects(applier(kube, "argocd"), /--delivery argocd: this cluster has its own Argo CD/);
   });
 
   it("has the values in an Application that syncs by itself, and whole after each merge", async () => {

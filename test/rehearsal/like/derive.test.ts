@@ -196,6 +196,17 @@ describe("a source like production", () => {
     assert.equal(sourceLike({ serverConfig: PLAIN_CONFIG.replace("file", "raft") }).options.storage, "file");
   });
 
+  it("rehearses a stack with Argo CD by that delivery, without stage harden, and with an aliased chart", () => {
+    const config = {
+      delivery: "argocd",
+      harden: { rootToken: "revoke" },
+      helmRelease: { dependency: "bao" },
+    };
+    const { options, derived, listed } = sourceLike({ config, labels: { "helm.sh/chart": "bao-0.29.2" } });
+    assert.deepEqual([options.delivery, options.harden, derived.chart], ["argocd", undefined, "0.29.2"]);
+    assert.match(listed, /^stage harden$[^]*^the settings of Argo CD, and your Git repository$/m);
+  });
+
   it("has the waivers that still count, but for that of the evidence", () => {
     const waivers = [
       ["audit-room", "2026-11-24"],

@@ -109,6 +109,14 @@ describe("the rehearsal's options", () => {
     assert.throws(() => parseOptions(["--around", "--delivery", "helm"]), refused);
   });
 
+  it("let stage land push only the values file with Argo CD, and refuse what cannot be rehearsed with it", async () => {
+    const argoCd = (...args: string[]) => parseOptions(["--delivery", "argocd", ...args]);
+    const { git } = await stackConfig(argoCd(), "/run", "/run/platform", [], () => undefined);
+    assert.deepEqual(git, { checkout: "/run/platform", push: true, values: "helm/openbao/values.yaml" });
+    assert.throws(() => argoCd("--harden", "static"), /^Error: --harden static with --delivery argocd: /);
+    assert.throws(() => argoCd("--carry", "reseed"), /^Error: --delivery argocd with --carry reseed: /);
+  });
+
   it("make a cutover fail only where --undo-on-failure can roll it back", () => {
     assert.equal(parseOptions(["--failed-cutover", "--delivery", "helm"]).failedCutover, true);
     for (const other of ["--carry none", "--delivery external", "--flux", "--rollback verify"])

@@ -1,0 +1,84 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { KubeObject } from "../../../components/cluster/kubeObject";
+import { SYNC_POLICY } from "../../../rehearsal/argoCd/applications";
+import { publishForArgoCd } from "../../../rehearsal/argoCd/gitRepository";
+import { ArgoCdReview } from "../../../rehearsal/claims/argoCdReview";
+import { LANDED_BRANCH } from "../../../rehearsal/claims/landedClaims";
+import { APPLICATIONS, REFRESH } from "../../../rehearsal/objects/gitOps";
+import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
+import { chartFor } from "../../../rehearsal/source/sourceChart";
+import { FakeKube } from "../../support/fakes/fakeKube";
+import { tempFolder } from "../../support/tempFolder";
+
+const git = gitAs("Migration");
+const APPLICATION = `${APPLICATIONS}/openbao`;
+const POD = "/api/v1/namespaces/openbao/pods/openbao-0";
+const WAITING = { code: 1, seconds: 1, output: "Git does not have the values yet [F69]" };
+const PAUSED = { syncOptions: SYNC_POLICY.syncOptions };
+
+async function reviewed() {
+  const folder = tempFolder("argo-cd-review");
+  const checkout = join(folder, "platform");
+  await makePlatformCheckout(checkout, { delivery: "argocd" });
+  const { bare } = await publishForArgoCd(checkout, chartFor(undefined, folder), folder);
+  const kube = new FakeKube();
+  kube.onWrite(() => {
+    const seen = kube.peek<KubeObject>(APPLICATION);
+    if (seen?.metadata?.annotations?.[REFRESH] !== undefined)
+      kube.put(APPLICATION, { ...seen, metadata: { ...seen.metadata, annotations: {} } });
+  });
+  const startPod = (uid: string) => kube.put(POD, { metadata: { uid, labels: { component: "server" } } });
+  startPod("first");
+  const review = await ArgoCdReview.begin(kube, bare, () => undefined);
+  return {
+    review,
+    startPod,
+    async report(syncPolicy: object, status: string) {
+      const sync = { status, revision: await git(bare, "rev-parse", "main") };
+      kube.put(APPLICATION, { spec: { source: {}, syncPolicy }, status: { sync } });
+    },
+    async push(branch: string) {
+      await git(checkout, "commit", "--quiet", "--allow-empty", "--message=Change the values");
+      await git(checkout, "push", "--quiet", "origin", `HEAD:refs/heads/${branch}`);
+    },
+    failed: async () => (await review.claims()).filter(({ holds }) => !holds).map(({ claim }) => claim),
+  };
+}
+
+describe("the review of a migration with Argo CD", () => {
+  it("accepts a rollback without a commit, and a migration with one", async () => {
+    const run = await reviewed();
+    await run.report(SYNC_POLICY, "Synced");
+    await run.review.rolledBack();
+    await run.report(PAUSED, "OutOfSync");
+    await run.push(LANDED_BRANCH);
+    await run.review.merge(WAITING);
+    await run.report(SYNC_POLICY, "Synced");
+    assert.deepEqual(await run.failed(), []);
+  });
+
+  it("reports a further commit, an early resume, a changed sync policy and a replaced pod", async () => {
+    const run = await reviewed();
+    await run.push("main");
+    await run.report(SYNC_POLICY, "OutOfSync");
+    await run.review.rolledBack();
+    await run.push(LANDED_BRANCH);
+    await run.review.merge(WAITING);
+    await run.report({ ...SYNC_POLICY, automated: {} }, "Synced");
+    run.startPod("second");
+    assert.deepEqual(await run.failed(), [
+      "the rollback needed no commit",
+      "after the rollback, the Application is Synced and has its original sync policy",
+      "the whole migration took one commit",
+      "automatic sync stayed off until that commit was merged (F69)",
+      "at the end, the Application is Synced and has its original sync policy",
+      "stage land restarted no server pod",
+    ]);
+  });
+
+  it("stops if stage land has pushed no branch", async () => {
+    const { review } = await reviewed();
+    await assert.rejects(review.merge(WAITING), /stage land did not push branch openbao-raft/);
+  });
+});
