@@ -48,7 +48,7 @@ const ON_THE_CLUSTER: readonly Part[] = [
     name: "contracts on the cluster",
     command: mocha("test/e2e/contract/*.test.ts"),
     from: "--long",
-    usual: 2,
+    usual: 3,
   },
   { name: "three upgrades", command: mocha(UPGRADES, "--grep", UPGRADES_IN_CI), from: "--long", usual: 9 },
   { name: "a restore, then harden", command: mocha("test/e2e/restore.test.ts"), from: "--long", usual: 5 },
@@ -62,6 +62,7 @@ const ON_THE_CLUSTER: readonly Part[] = [
   { name: "the walk of the manual", command: mocha("test/e2e/walk.test.ts"), from: "--all" },
   { name: "servers from their backups", command: mocha("test/e2e/backups.test.ts"), from: "--all" },
   { name: "other ways to move", command: mocha("test/e2e/otherWays.test.ts"), from: "--all" },
+  { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd.test.ts"), from: "--all" },
   { name: "rehearsals like production", command: mocha("test/e2e/like.test.ts"), from: "--all" },
 ];
 

@@ -1,0 +1,52 @@
+import { USE_STAND_IN } from "../../rehearsal/argoCd/controller";
+import { executablesOnPath } from "../../rehearsal/tools/locate";
+import { provesWay } from "../support/rehearsedRun";
+
+const LANDED = [
+  "the whole migration took one commit",
+  "automatic sync stayed off until that commit was merged (F69)",
+  "at the end, the Application is Synced and has its original sync policy",
+  "every acknowledged write is readable",
+];
+/** Only the real Argo CD has an app of apps, so this claim also shows that no stand-in was used. */
+const REAL = [
+  ...LANDED,
+  "the app of apps kept its automatic sync, and stayed Synced while its child was paused",
+];
+const ROLLED_BACK = [
+  "the rollback needed no commit",
+  "after the rollback, the Application is Synced and has its original sync policy",
+];
+
+const hasMicromamba = executablesOnPath("micromamba").length > 0;
+const reason = hasMicromamba ? "" : " (SKIPPED: micromamba is not on PATH)";
+
+(hasMicromamba ? describe : describe.skip)(`with the real Argo CD${reason}`, () => {
+  provesWay("of delivery argocd", "--keys 20 --delivery argocd", [
+    ...REAL,
+    "no request failed outside the cutover",
+  ]);
+  provesWay("of delivery argocd, killed in each stage", "--keys 20 --delivery argocd --kill", REAL);
+  provesWay(
+    "of delivery argocd that goes back from stage verify with every write",
+    "--keys 20 --delivery argocd --rollback verify --way keep-writes",
+    [...REAL, ...ROLLED_BACK, "the rollback (keep-writes) kept every acknowledged write"],
+  );
+  provesWay("of delivery argocd whose first cutover fails", "--keys 20 --delivery argocd --failed-cutover", [
+    ...REAL,
+    ...ROLLED_BACK,
+    "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
+  ]);
+  provesWay("of delivery external", "--keys 20 --delivery external", [
+    "at the end, the Application is Synced and has its original sync policy",
+  ]);
+});
+
+describe("with the stand-in for Argo CD", () => {
+  before(() => void (process.env[USE_STAND_IN] = "1"));
+  after(() => void delete process.env[USE_STAND_IN]);
+  provesWay("of delivery argocd, rolled back once", "--keys 20 --delivery argocd --rollback replicas", [
+    ...LANDED,
+    ...ROLLED_BACK,
+  ]);
+});
