@@ -1,6 +1,6 @@
 // Argo CD compares the live objects with what Git renders. So its verdict shows whether Git has the values
 // that are running, without reading any file.
-import type { StepContext } from "../../run/step";
+import { Refused, type StepContext } from "../../run/step";
 import type { OverrideLanding } from "../landing";
 import { applicationError } from "./applicationProblems";
 import { refreshApplication, waitForRunningSync } from "./applicationRequests";
@@ -9,6 +9,10 @@ import { overrideValues, readApplication } from "./pinnedRelease";
 import { serverApplication } from "./serverApplication";
 import { unsyncedObjects } from "./serverObjects";
 import { pinSources } from "./syncOperation";
+import { amount } from "../../cluster/text";
+import { liveRelease, noServer } from "../external/liveRelease";
+import { wantedReplicas, wantsRaft, type DesiredValues } from "../release";
+import { whyPauseIsBroken } from "./brokenPause";
 
 export const argocdLanding: OverrideLanding = {
   async read(kube, name) {
@@ -24,7 +28,7 @@ export const argocdLanding: OverrideLanding = {
 
   async whyGitIsOutdated(ctx) {
     const difference = await differenceFromGit(ctx);
-    if (difference === undefined) return undefined;
+    if (difference === undefined) return refuseOldValues(ctx);
     const { git } = ctx.input;
     const merge =
       git === undefined
@@ -36,7 +40,13 @@ export const argocdLanding: OverrideLanding = {
 
   async whyGitIsNotStandalone(ctx) {
     const difference = await differenceFromGit(ctx);
-    if (difference === undefined) return undefined;
+    if (difference === undefined)
+      return wantsRaft(await runningValues(ctx))
+        ? {
+            why: "Git selects Raft, and somebody has synced it. The server would not survive a restart",
+            remedy: "Revert that commit, and sync the Application.",
+          }
+        : undefined;
     return {
       why: `${difference}, so Git may select Raft`,
       remedy:
@@ -44,6 +54,25 @@ export const argocdLanding: OverrideLanding = {
     };
   },
 };
+
+/**
+ * Synced proves nothing if somebody has synced a revision without the migration's values.
+ * @throws Refused if the live objects lack those values (F53)
+ */
+async function refuseOldValues(ctx: StepContext): Promise<undefined> {
+  const running = await runningValues(ctx);
+  if (wantsRaft(running) && wantedReplicas(running) === ctx.input.replicas) return undefined;
+  const broken = await whyPauseIsBroken(ctx.kube, ctx.input);
+  throw new Refused(
+    broken?.why ?? `Git and the live objects do not select Raft with ${amount(ctx.input.replicas, "node")}`,
+    "F53",
+    broken?.remedy ?? "Commit the values of this stage, and sync the Application.",
+  );
+}
+
+async function runningValues({ kube, input }: StepContext): Promise<DesiredValues> {
+  return (await liveRelease(kube, input)) ?? noServer(input);
+}
 
 /** Describes how the server's objects differ from the newest revision of the Application's own spec. */
 async function differenceFromGit(ctx: StepContext): Promise<string | undefined> {
@@ -53,5 +82,5 @@ async function differenceFromGit(ctx: StepContext): Promise<string | undefined> 
   const error = applicationError(application);
   if (error !== undefined) return `${name} cannot be compared with Git (${error})`;
   const unsynced = unsyncedObjects(application, ctx.input);
-  return unsynced.length === 0 ? undefined : `${name} reports ${unsynced.join(", ")} as OutOfSync`;
+  return unsynced.length === 0 ? undefined : `${name} does not report ${unsynced.join(", ")} as Synced with Git`;
 }
