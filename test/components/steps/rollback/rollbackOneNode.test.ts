@@ -5,6 +5,7 @@ import { rollbackOneNode } from "../../../../components/steps/rollback/rollbackO
 import { rollbackOneVoter } from "../../../../components/steps/rollback/rollbackOneVoter";
 import { PODS, RELEASE, SCALE } from "../../../support/fixtures/stepContext";
 import { VotersFixture } from "../../../support/fixtures/votersFixture";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 
 async function begun(): Promise<VotersFixture> {
   const raft = new VotersFixture("openbao-0");
@@ -29,7 +30,7 @@ describe("step rollback-one-node", () => {
       [kube.peek(`${PODS}/openbao-1`), kube.peek(`${PODS}/openbao-2`)],
       [undefined, undefined],
     );
-    assert.equal(wantedReplicas(kube.peek(RELEASE)!), 1);
+    assert.equal(wantedReplicas(fluxRelease(kube.peek(RELEASE)!)), 1);
     // A later follower of the same name has to get its vote.
     assert.equal(raft.held.size, 0);
     const entries = await context.journal.entries();
