@@ -16,6 +16,8 @@
 # - This file is for delivery: flux. For the other deliveries, use role-helm.yaml or role-argocd.yaml or role-external.yaml.
 # - The Role openbao-raft-migration-release is only needed if the HelmRelease is in a different namespace than OpenBao.
 #   Otherwise remove that Role and its binding. It allows reading that namespace's Secrets, where Helm records the release.
+# - The rule for resourcesets is only needed with the Flux Operator. If a ResourceSet that applies the HelmRelease or its
+#   Kustomization is in a different namespace than flux-system, grant that rule there.
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -258,6 +260,9 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get]
+  - apiGroups: [fluxcd.controlplane.io]
+    resources: [resourcesets]
+    verbs: [get, list, watch, patch]
   - apiGroups: [source.toolkit.fluxcd.io]
     resources: [buckets, gitrepositories, ocirepositories]
     verbs: [get, patch]

@@ -107,7 +107,12 @@ export interface Pause {
    * The suspend and reconcile settings that each object had before this program suspended it, by the object's
    * API path.
    */
-  before: Readonly<Record<string, { readonly suspend?: boolean; readonly reconcile?: string }>>;
+  before: Readonly<
+    Record<
+      string,
+      { readonly suspend?: boolean; readonly reconcile?: string; readonly operatorReconcile?: string }
+    >
+  >;
   helmRelease: string;
   kustomization: string | null;
   cronJobs: readonly (string | undefined)[];

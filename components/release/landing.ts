@@ -23,6 +23,11 @@ export interface Landing {
    */
   whatAppliesGit(release: Release, git: GitValues | undefined): Promise<string | undefined>;
   /**
+   * Explains why the values in Git need no check before the resume, if they cannot be read from a checkout and
+   * `Delivery.resume` checks them itself.
+   */
+  checkedOnResume?(release: Release): string | undefined;
+  /**
    * Returns the commit that will be applied next, or undefined if it is not known. If this method is absent,
    * that is the newest commit of the checkout's remote.
    */

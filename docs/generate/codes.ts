@@ -424,6 +424,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The server's config cannot be converted to a config for Raft.",
     "Correct the part of `server.standalone.config` that the message names, and apply the Helm values.",
   ],
+  F110: [
+    "The HelmRelease is in the template of a ResourceSet, which stage land cannot edit, and can check only by running it.",
+    "Remove the config key `git`, and enable the ResourceSet before the migration.",
+  ],
   F125: [
     "A Helm parameter of the Argo CD Application sets a value that the migration changes. Parameters override all values.",
     "Move that setting from `helm.parameters` to the Application's values.",

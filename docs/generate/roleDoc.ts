@@ -36,6 +36,8 @@ const HEAD = `# The Kubernetes permissions for the user or ServiceAccount that r
 
 const FLUX_NOTE = `# - The Role openbao-raft-migration-release is only needed if the HelmRelease is in a different namespace than OpenBao.
 #   Otherwise remove that Role and its binding. It allows reading that namespace's Secrets, where Helm records the release.
+# - The rule for resourcesets is only needed with the Flux Operator. If a ResourceSet that applies the HelmRelease or its
+#   Kustomization is in a different namespace than flux-system, grant that rule there.
 `;
 
 const HELM_NOTE = `# - Helm needs "get" and "patch" on every object of the release. The preview lists the permissions that this file lacks,

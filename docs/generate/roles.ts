@@ -3,7 +3,12 @@ import type { DataPath } from "../../components/config/dataPath";
 import { CLUSTER_READS, CONTROLLER_READS, DRY_RUN_RIGHTS, LABEL_RIGHTS, NAMESPACE_READS } from "./gateReads";
 import { deliveryOf } from "../../components/release/deliveryOf";
 import { ALERT_RIGHTS, CILIUM_RIGHTS, sampleRights } from "../../components/gate/rights/optionalRights";
-import { HOME_RIGHTS, OWNER_RIGHTS, sourceRights } from "../../components/gate/rights/ownerRights";
+import {
+  HOME_RIGHTS,
+  OWNER_RIGHTS,
+  sourceRights,
+  RESOURCE_SET_RIGHTS,
+} from "../../components/gate/rights/ownerRights";
 import { CLUSTER, type KubePermission } from "../../components/cluster/right";
 import { DIAGNOSIS_RIGHTS, RESEED_RIGHTS, RIGHTS } from "../../components/gate/rights/rights";
 import { ARGO_RIGHTS, ARGOCD_RIGHTS } from "../../components/release/argocd/argoRights";
@@ -59,7 +64,7 @@ export function rolesFor(use: RoleUse): RbacObject[] {
   const namespaced = all.filter((right) => right.namespace === undefined);
   const clusterWide = [...all.filter((right) => right.namespace === CLUSTER), ...CLUSTER_READS];
   const sources = ["gitrepositories", "ocirepositories", "buckets"].flatMap(sourceRights);
-  const owner = [...OWNER_RIGHTS, ...sources, ...CONTROLLER_READS];
+  const owner = [...OWNER_RIGHTS, ...RESOURCE_SET_RIGHTS, ...sources, ...CONTROLLER_READS];
   return [
     ...roleWithBinding("Role", namespaced, use, use.namespace),
     ...(use.path?.makesNewKeys === false

@@ -2,11 +2,14 @@ import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, typ
 import { cutoverIsUnderWay, isDataMigrated } from "../progress";
 import { amount } from "../../cluster/text";
 import type { JobView } from "../read/readJobs";
-import { kubectl } from "../../config/commands";
+import { kubectl, removeConfig, docsPath } from "../../config/commands";
 import { showQuotas } from "./remedyParts";
 import { helmReleaseOf } from "../../release/release";
 import { valueOr } from "../read/observed";
 import { withFlux } from "../withDelivery";
+import { APPLIER_LABELS } from "../../release/flux/fluxOwner";
+import { OPERATOR_GROUP } from "../../release/flux/resourceSet";
+import type { OwnerInChain } from "../read/readRelease";
 
 /** Checks for Flux objects, Jobs, webhooks and quotas that could undo or disturb the cutover. */
 export const fluxChecks: readonly Check[] = [
@@ -19,40 +22,88 @@ export const fluxChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the chain of Flux Kustomizations that own the HelmRelease",
+    observe: "the chain of Flux Kustomizations and ResourceSets that own the HelmRelease",
     judge: withFlux(({ owners }) => {
-      const expected = "every Kustomization that owns the HelmRelease, according to its labels, exists";
+      const expected =
+        "every Kustomization or ResourceSet that owns the HelmRelease, according to its labels, exists";
       return judgeObserved(owners, expected, (list) => {
         const missing = list.filter((one) => one.detail === "not found");
-        const [nearest, ...above] = list.map(
-          (one) => `${one.namespace}/${one.name}${one.suspended ? " (suspended)" : ""}`,
-        );
-        const parentsNote =
-          above.length === 0 ? "" : `; will be told not to reconcile it: ${above.join(", ")}`;
+        const names = (some: readonly OwnerInChain[]) =>
+          some
+            .map(
+              (one) =>
+                `${one.kind === "ResourceSet" ? "ResourceSet " : ""}${one.namespace}/${one.name}${one.suspended ? " (suspended)" : ""}`,
+            )
+            .join(", ");
+        const above = list.filter((one) => !one.willPause);
+        const parentsNote = above.length === 0 ? "" : `; will be told not to reconcile it: ${names(above)}`;
         return missing.length > 0
           ? fail(
-              `Kustomization ${missing.map((one) => `${one.namespace}/${one.name}`).join(", ")} does not exist`,
+              missing.map((one) => `${one.kind} ${one.namespace}/${one.name} does not exist`).join(", "),
               expected,
             )
           : pass(
-              nearest === undefined
+              list.length === 0
                 ? "no Kustomization applies the HelmRelease"
-                : `will be suspended: ${nearest}${parentsNote}`,
+                : `will be suspended: ${names(list.filter((one) => one.willPause))}${parentsNote}`,
               expected,
             );
       });
     }),
-    remedy: (config) => {
-      const { name, namespace } = helmReleaseOf(config);
-      const labels = ["name", "namespace"].map((label) => `kustomize.toolkit.fluxcd.io/${label}-`);
+    remedy: (config, _now, state) => {
+      const chain = state === undefined ? [] : valueOr(state.owners, []);
+      const kind = chain.at(-1)?.kind === "ResourceSet" ? "ResourceSet" : "Kustomization";
+      const resource =
+        kind === "ResourceSet"
+          ? `resourcesets.${OPERATOR_GROUP}`
+          : "kustomizations.kustomize.toolkit.fluxcd.io";
+      // The labels that name the missing owner are on the object below it.
+      const {
+        kind: below,
+        name,
+        namespace,
+      } = chain.at(-2) ?? { kind: "HelmRelease", ...helmReleaseOf(config) };
+      const labels = ["name", "namespace"].map((label) => `${APPLIER_LABELS[kind]}/${label}-`);
       return [
-        "This lists the Kustomizations:",
-        kubectl(["get", "kustomizations.kustomize.toolkit.fluxcd.io"], "all-namespaces"),
+        `This lists the ${kind}s:`,
+        kubectl(["get", resource], "all-namespaces"),
         "If the missing one was removed on purpose, remove the labels that name it:",
-        kubectl(["label", "helmrelease", name, ...labels], { namespace }),
+        kubectl(["label", below.toLowerCase(), name, ...labels], { namespace }),
       ];
     },
     source: "flux2#5341; sylva-core#1895",
+  },
+  {
+    id: "resource-set-template",
+    stage: "cutover",
+    hazard: {
+      ids: ["F110"],
+      loss: "stage land cannot commit the values or check them, so Flux stays paused after the migration",
+    },
+    severity: "block",
+    waivable: true,
+    explains: ["git-landing"],
+    observe: "whether a ResourceSet applies the HelmRelease, whether it is disabled, and the config key git",
+    judge: withFlux(({ owners }, { git }) => {
+      const expected =
+        "a ResourceSet that is enabled, and no config key git, if the HelmRelease is in its template";
+      return judgeObserved(owners, expected, (list) => {
+        const [nearest] = list;
+        if (nearest?.kind !== "ResourceSet") return notApplicable("no ResourceSet applies the HelmRelease");
+        const found = `the HelmRelease is in the template of ResourceSet ${nearest.namespace}/${nearest.name}`;
+        if (git !== undefined)
+          return fail(`${found}, which this program cannot edit`, expected, [
+            "Remove the config key git. Stage land then gives you the values to commit, and checks the template:",
+            removeConfig("git"),
+          ]);
+        const disabled = list.find((one) => one.willPause && one.suspended && !one.pausedByUs);
+        return disabled === undefined
+          ? pass(found, expected)
+          : fail(`${found}, and ResourceSet ${disabled.namespace}/${disabled.name} is disabled`, expected);
+      });
+    }),
+    remedy: `Enable the ResourceSet before the migration, because only the Flux Operator can render its template (${docsPath("delivery.md#flux")}).`,
+    source: "fluxoperator.dev, ResourceSet, reconciliation configuration",
   },
   {
     id: "waiting-kustomizations",

@@ -35,7 +35,7 @@ import type { ClientView } from "./readRoutes";
 import type { TokenView } from "./readOpenBao";
 import type { PolicyView } from "./readPolicies";
 import type { JobView } from "./readJobs";
-import type { ReleaseView, WriterView } from "./readRelease";
+import type { ReleaseView, WriterView, OwnerInChain } from "./readRelease";
 import type { ServerConfigView } from "./readServerConfig";
 import type { VeleroView } from "./readVelero";
 import type { ClaimView, FreeVolume, StorageClassView, VolumeUse, VolumeView } from "./readStorage";
@@ -168,7 +168,7 @@ export interface ClusterState {
   /**
    * The chain of Kustomizations that apply the HelmRelease, starting with the one that applies it directly.
    */
-  readonly owners: Observed<readonly WriterView[]>;
+  readonly owners: Observed<readonly OwnerInChain[]>;
   /**
    * The names of the Kustomizations that cannot apply new commits while the HelmRelease's Kustomization is
    * suspended.

@@ -25,7 +25,7 @@ export interface AccessView {
 export async function readAccess(
   kube: KubeClient,
   config: MigrationConfig,
-  owner: { readonly namespace: string; readonly name: string } | undefined,
+  helmRelease: KubeObject | undefined,
   storage = config.namespace,
 ): Promise<AccessView> {
   const home = helmReleaseOf(config).namespace;
@@ -39,7 +39,7 @@ export async function readAccess(
   // checked from the first stage on, because another team may have to grant it in that namespace.
   if (storage !== config.namespace)
     asked.push({ stage: "network", verb: "list", group: "", resource: "secrets", namespace: storage });
-  if (owner !== undefined) asked.push(...(await ownerRights(kube, owner)));
+  asked.push(...(await ownerRights(kube, helmRelease)));
   const answers = await Promise.all(
     asked.map(async (right) => ({ right, allowed: await isAllowed(kube, right, config.namespace) })),
   );

@@ -20,7 +20,7 @@ import { readDelivery } from "../../release/seenDelivery";
 import { readFluxAccount } from "./readFluxAccount";
 import { readGitKey } from "./readGitKey";
 import { readKeyCopies } from "./readKeyCopies";
-import { ownerOf, writerView, type OwnerView, type WriterView } from "./readRelease";
+import { ownerOf, writerView, type OwnerView, type WriterView, type OwnerInChain } from "./readRelease";
 import { readRoutes, type ClientView } from "./readRoutes";
 import { readVelero } from "./readVelero";
 import { HELM_TIMEOUT_FACTOR, type Reader } from "./reader";
@@ -29,10 +29,12 @@ import { appliedByHelm } from "../../release/helm/appliedByHelm";
 import { objectsOf } from "../../release/helm/manifestDrift";
 import { manifestParts } from "../../release/helm/manifestParts";
 import { remedyOf } from "../../config/remedy";
-import { kustomizationPath } from "../../release/flux/fluxOwner";
+import { kustomizationPath, applierOf, type Applier } from "../../release/flux/fluxOwner";
 import { type HelmRelease, helmReleaseIn, fluxRelease } from "../../release/flux/helmRelease";
 import { readApplication } from "./readApplication";
 import { deliveryOf } from "../../release/deliveryOf";
+import { isDisabled } from "../../release/flux/resourceSet";
+import { isMarked, pauseStateOf } from "../../release/pause/pauseRecord";
 
 const MAX_OWNERS = 6;
 /**
@@ -55,13 +57,14 @@ interface Raw {
  */
 export function readRelatedObjects(reader: Reader, { releaseObject, secretObject, configMap }: Raw) {
   const helmMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
-  const owner = releaseObject.then((seen) => ownerOf(helmReleaseIn(valueOr(seen, undefined))));
+  const helmRelease = releaseObject.then((seen) => helmReleaseIn(valueOr(seen, undefined)));
+  const owner = helmRelease.then(ownerOf);
   const storage = releaseObject.then((seen) => valueOr(seen, undefined)?.helmRecord?.namespace);
   return {
     owners: releaseObject.then((seen) =>
       seen.known
         ? reader.read("the Kustomizations that apply the HelmRelease", async (kube) =>
-            ownersOf(kube, await owner),
+            ownersOf(kube, applierOf(await helmRelease)),
           )
         : notKnown(`the HelmRelease is not known (${seen.why})`),
     ),
@@ -90,7 +93,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     ),
     access: reader.read(
       "the permissions of your Kubernetes user",
-      async (kube) => readAccess(kube, reader.config, await owner, await storage),
+      async (kube) => readAccess(kube, reader.config, await helmRelease, await storage),
       PERMISSIONS_TIMEOUT_FACTOR * reader.timeoutMs,
     ),
     externalWriters: reader.read("the ExternalSecrets and PushSecrets", (kube) =>
@@ -220,23 +223,31 @@ async function readKeyInGit(reader: Reader, secret: Promise<Observed<KubeObject 
 }
 
 /**
- * Returns the chain of Kustomizations that starts with `first`. Each Kustomization may itself be applied by
- * another one.
+ * Returns the chain of Kustomizations and ResourceSets that starts with `first`, each applied by the next. It
+ * ends before a ResourceSet that is too far up to be paused, because the user need not be allowed to read it.
  */
-async function ownersOf(kube: KubeClient, first: OwnerView | undefined): Promise<readonly WriterView[]> {
-  const found: WriterView[] = [];
+async function ownersOf(kube: KubeClient, first: Applier | undefined): Promise<readonly OwnerInChain[]> {
+  const found: OwnerInChain[] = [];
   let next = first;
   while (next !== undefined && found.length < MAX_OWNERS) {
-    const { namespace, name } = next;
-    if (found.some((one) => one.namespace === namespace && one.name === name)) break;
-    const path = `/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/${encodeURIComponent(namespace)}/kustomizations/${encodeURIComponent(name)}`;
+    const { kind, namespace, name, path } = next;
+    if (found.some((one) => one.kind === kind && one.namespace === namespace && one.name === name)) break;
+    const willPause = found.length === 0 || (kind === "ResourceSet" && found.every((one) => one.willPause));
+    if (kind === "ResourceSet" && !willPause) break;
     const object = await kube.find<KubeObject>(path);
     if (object === undefined) {
-      found.push({ kind: "Kustomization", namespace, name, suspended: false, detail: "not found" });
+      found.push({ kind, namespace, name, willPause, suspended: false, detail: "not found" });
       break;
     }
-    found.push({ ...writerView("Kustomization", object), namespace, name });
-    next = ownerOf(object);
+    const view = {
+      ...writerView(kind, object),
+      namespace,
+      name,
+      willPause,
+      pausedByUs: isMarked(pauseStateOf(object)),
+    };
+    found.push(kind === "ResourceSet" ? { ...view, suspended: isDisabled(object) } : view);
+    next = applierOf(object);
   }
   return found;
 }

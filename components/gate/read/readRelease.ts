@@ -172,7 +172,7 @@ function helmReleaseView(object: HelmRelease) {
     runningName: textAt(runningChart(object), "chartName"),
     owner: ownerOf(object),
     takenFrom: [...takenFrom(object)].map(([manager, values]) => ({ manager, values })),
-    fieldConflicts: fieldConflicts(object, ownerOf(object) !== undefined).map(describeConflict),
+    fieldConflicts: fieldConflicts(object).map(describeConflict),
   } satisfies Partial<ReleaseView>;
 }
 
@@ -276,4 +276,11 @@ export function writerView(kind: string, object: unknown): WriterView {
     suspended: booleanAt(object, "spec", "suspend") === true,
     detail: textAt(object, "spec", "schedule") ?? textAt(object, "spec", "refreshInterval") ?? "",
   };
+}
+
+/** A Kustomization or ResourceSet that applies the HelmRelease, directly or through others. */
+export interface OwnerInChain extends WriterView {
+  /** True if step pause suspends it. The others keep running, and are told to leave the paused ones alone. */
+  readonly willPause: boolean;
+  readonly pausedByUs?: boolean;
 }

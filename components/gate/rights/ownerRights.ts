@@ -3,13 +3,23 @@ import { fluxFacts } from "../../release/flux/fluxFacts";
 import type { Kustomization } from "../../release/flux/fluxObjects";
 import { pluralOf, sourceOf } from "../../release/flux/fluxSources";
 import { kubePermissions, type KubePermission } from "../../cluster/right";
-import { kustomizationPath } from "../../release/flux/fluxOwner";
+import { applierOf, isAppliedByResourceSet, pausedOwners, type Applier } from "../../release/flux/fluxOwner";
+import { OPERATOR_GROUP } from "../../release/flux/resourceSet";
+import type { KubeObject } from "../../cluster/kubeObject";
 
 /** The permissions that are needed in the namespace of the Kustomization that applies the HelmRelease. */
 export const OWNER_RIGHTS: readonly KubePermission[] = [
   ...kubePermissions("cutover", "get list watch patch", "kustomizations", "kustomize.toolkit.fluxcd.io"),
   ...kubePermissions("land", "get", "configmaps"),
 ];
+
+/** The permissions that are needed in the namespace of each ResourceSet that is paused. */
+export const RESOURCE_SET_RIGHTS: readonly KubePermission[] = kubePermissions(
+  "cutover",
+  "get list watch patch",
+  "resourcesets",
+  OPERATOR_GROUP,
+);
 
 /**
  * The permissions that are needed in the HelmRelease's namespace, if that is not OpenBao's namespace. Helm's
@@ -32,21 +42,30 @@ export function sourceRights(plural: string): KubePermission[] {
 
 /**
  * Returns the permissions that the stages that switch to Raft (cutover) and make that permanent (land) need
- * for the Kustomization that applies the HelmRelease. They suspend it and watch that it stays suspended, make
- * its source fetch the newest revision before resuming it (as a rollback also does), and read the variables
- * that it substitutes.
+ * for the Kustomization and the ResourceSets that apply the HelmRelease. They suspend these and watch that
+ * they stay suspended, make the Kustomization's source fetch the newest revision before resuming (as a
+ * rollback also does), and read the variables that it substitutes.
  */
 export async function ownerRights(
   kube: KubeClient,
-  { namespace, name }: { readonly namespace: string; readonly name: string },
+  helmRelease: KubeObject | undefined,
 ): Promise<KubePermission[]> {
-  const within = (all: readonly KubePermission[], where: string): KubePermission[] =>
-    all.map((right) => ({ ...right, namespace: where }));
-  // If the Kustomization cannot be read, the check of `OWNER_RIGHTS` reports the missing permission.
-  const owner = await kube.find<Kustomization>(kustomizationPath(namespace, name)).catch(() => undefined);
-  const source = owner === undefined ? undefined : sourceOf(owner, namespace);
-  return [
-    ...within(OWNER_RIGHTS, namespace),
-    ...(source === undefined ? [] : within(sourceRights(pluralOf(source)), source.namespace)),
-  ];
+  // If an owner cannot be read, the check of its permissions reports that.
+  const get = <T extends KubeObject>(path: string) => kube.get<T>(path).catch(() => ({}) as T);
+  const paused = await pausedOwners({ get }, helmRelease);
+  // If the HelmRelease is in a template, the commit arrives through the Kustomization above the ResourceSets.
+  const above = isAppliedByResourceSet(helmRelease) ? applierOf(paused[0]?.object) : undefined;
+  const rightsFor = async ({ kind, namespace, path }: Applier): Promise<KubePermission[]> => {
+    if (kind === "ResourceSet") return within(RESOURCE_SET_RIGHTS, namespace);
+    const source = sourceOf(await get<Kustomization>(path), namespace);
+    return [
+      ...within(OWNER_RIGHTS, namespace),
+      ...(source === undefined ? [] : within(sourceRights(pluralOf(source)), source.namespace)),
+    ];
+  };
+  return (await Promise.all([...paused, ...(above ? [above] : [])].map(rightsFor))).flat();
+}
+
+function within(all: readonly KubePermission[], namespace: string): KubePermission[] {
+  return all.map((right) => ({ ...right, namespace }));
 }

@@ -14,6 +14,8 @@ import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { isPauseActive, originalValues } from "../values/originalValues";
 import { wantsRaft } from "../release";
 import { type HelmRelease, fluxRelease } from "./helmRelease";
+import { OPERATOR_MANAGER } from "./resourceSet";
+import { applierOf, type Applier } from "./fluxOwner";
 
 /**
  * An annotation that records, for each field that this program writes, its field managers at the start of the
@@ -36,7 +38,9 @@ export const WRITTEN_FIELDS: readonly FieldPath[] = [
 const BY_HAND = /^(kubectl(-.+)?|flux|before-first-apply)$/;
 /** The field manager of Flux's helm-controller, which stops writing when the HelmRelease is suspended. */
 const HELM_CONTROLLER = "helm-controller";
-const KUSTOMIZE_CONTROLLER = "kustomize-controller";
+/** The field manager with which each kind of applier writes the HelmRelease. */
+const APPLIER_MANAGERS = { Kustomization: "kustomize-controller", ResourceSet: OPERATOR_MANAGER };
+export const GIT_MANAGERS: readonly string[] = Object.values(APPLIER_MANAGERS);
 
 /** A field that this program writes, together with an unexpected field manager that also owns it. */
 export interface FieldConflict {
@@ -68,16 +72,15 @@ export function ownersNow(release: HelmRelease): Record<string, string> {
 /**
  * Returns the unexpected field managers of the fields that this program writes. Never throws. During the
  * pause, only this program and the managers recorded at its start are expected, and only if they have not
- * written since. Before the pause, or without a record, the expected managers are the Kustomization's
- * controller, Flux's helm-controller, and tools that a person runs.
- * @param applied true if the HelmRelease is applied by a Kustomization, which the pause suspends
+ * written since. Before the pause, or without a record, the expected managers are the controller of
+ * the HelmRelease's Kustomization or ResourceSet, Flux's helm-controller, and tools that a person runs.
  */
-export function fieldConflicts(release: HelmRelease, applied: boolean): FieldConflict[] {
+export function fieldConflicts(release: HelmRelease): FieldConflict[] {
   const recorded = isPauseActive(fluxRelease(release)) ? recordedOwners(release) : undefined;
   return WRITTEN_FIELDS.flatMap((path) => {
     const field = path.join(".");
     const expected = (owner: FieldOwner): boolean => {
-      if (recorded === undefined) return isPausedWithUs(owner, applied);
+      if (recorded === undefined) return isPausedWithUs(owner, applierOf(release));
       const then = recorded[field] ?? [];
       return then.includes(describeOwner(owner)) || isAsRecorded(release, path, owner, then);
     };
@@ -110,7 +113,7 @@ export function takenFrom(release: HelmRelease): ReadonlyMap<string, readonly st
 
 /** Returns true if `managedFields` shows that Flux writes this field from Git. Never throws. */
 export function isFromGit(release: HelmRelease, path: FieldPath): boolean {
-  return ownersOf(release, path).some(({ manager }) => manager === KUSTOMIZE_CONTROLLER);
+  return ownersOf(release, path).some(({ manager }) => GIT_MANAGERS.includes(manager));
 }
 
 /**
@@ -119,16 +122,16 @@ export function isFromGit(release: HelmRelease, path: FieldPath): boolean {
  */
 export function wasFromGit(release: HelmRelease, path: FieldPath): boolean {
   const owners = recordedOwners(release)?.[path.join(".")] ?? [];
-  return owners.some((description) => description.startsWith(KUSTOMIZE_CONTROLLER));
+  return owners.some((description) => GIT_MANAGERS.some((manager) => description.startsWith(manager)));
 }
 
 /**
- * Describes the field manager that set `spec.suspend`, or returns undefined if `managedFields` does not show
+ * Describes the field manager that set `field`, or returns undefined if `managedFields` does not show
  * one. A removed field has no manager, so in that case the description names the object's most recent other
  * writer. Never throws.
  */
-export function whoResumed(object: KubeObject): string | undefined {
-  const [owner] = foreignOwners(object, ["spec", "suspend"]);
+export function whoResumed(object: KubeObject, field: FieldPath = ["spec", "suspend"]): string | undefined {
+  const [owner] = foreignOwners(object, field);
   if (owner !== undefined) return describeOwner(owner);
   const others = managersOf(object)
     .map(toFieldOwner)
@@ -143,8 +146,8 @@ function foreignOwners(object: unknown, path: FieldPath): FieldOwner[] {
   return ownersOf(object, path).filter((owner) => !isOurs(owner));
 }
 
-function isPausedWithUs({ manager }: FieldOwner, applied: boolean): boolean {
-  if (manager === KUSTOMIZE_CONTROLLER) return applied;
+function isPausedWithUs({ manager }: FieldOwner, applier: Applier | undefined): boolean {
+  if (applier !== undefined && manager === APPLIER_MANAGERS[applier.kind]) return true;
   return manager === HELM_CONTROLLER || BY_HAND.test(manager);
 }
 

@@ -3,6 +3,7 @@
 import { kubectl, type Command } from "../../config/commands";
 import type { Remedy } from "../../config/remedy";
 import { helmReleaseOf, type ReleaseName } from "../release";
+import { namespaceOf } from "./fluxOwner";
 
 export function describeRelease(of: ReleaseName): Command {
   const { namespace, name } = helmReleaseOf(of);
@@ -15,4 +16,11 @@ export function whatFluxWaitsFor(of: ReleaseName): Remedy {
     describeRelease(of),
     kubectl(["get", "helmreleases,helmcharts.source.toolkit.fluxcd.io"], "all-namespaces"),
   ];
+}
+
+/** @param path the API path of the ResourceSet */
+export function annotateResourceSet(path: string, ...args: string[]): Command {
+  return kubectl(["annotate", "resourceset", path.split("/").at(-1) ?? "", ...args], {
+    namespace: namespaceOf(path),
+  });
 }

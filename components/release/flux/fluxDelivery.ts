@@ -27,7 +27,7 @@ import {
   fluxRelease,
   requireHelmRelease,
 } from "./helmRelease";
-import { RECONCILE, ownerPath } from "./fluxOwner";
+import { RECONCILE, applierOf } from "./fluxOwner";
 import { fluxLanding } from "./fluxLanding";
 
 /**
@@ -66,7 +66,7 @@ export const fluxDelivery: Delivery = {
   },
 
   async changeValues(ctx, release, patch) {
-    if (patch !== undefined && ownerPath(requireHelmRelease(release)) === undefined)
+    if (patch !== undefined && applierOf(requireHelmRelease(release)) === undefined)
       await fluxDelivery.patchValues(ctx, patch);
   },
 

@@ -9,7 +9,6 @@ import { type HelmRelease, fluxRelease, type FluxRelease, requireHelmRelease } f
 import { fluxAdvice } from "./fluxAdvice";
 import { PAUSED_SPEC, remediationLeftOn } from "./fluxPause";
 import { describeConflict, fieldConflicts, OWNERS_ANNOTATION } from "./fieldConflicts";
-import { ownerPath } from "./fluxOwner";
 import type { Obstacle } from "../../run/step";
 
 const GROUP = "helm.toolkit.fluxcd.io";
@@ -79,7 +78,7 @@ export const fluxFacts: DeliveryFacts = {
   path: (name) => releasePlace(name).join("/"),
   async find(kube, name) {
     const found = await kube.find<HelmRelease>(fluxFacts.path(name));
-    return found && withEffectiveValues(kube, name, found);
+    return found === undefined ? undefined : withEffectiveValues(kube, name, found);
   },
   read: async (kube, name) =>
     withEffectiveValues(kube, name, await kube.get<HelmRelease>(fluxFacts.path(name))),
@@ -134,7 +133,7 @@ export const fluxFacts: DeliveryFacts = {
  * value.
  */
 function fieldsChangedBySomebody(of: ReleaseName, release: HelmRelease): Obstacle | undefined {
-  const conflicts = fieldConflicts(release, ownerPath(release) !== undefined);
+  const conflicts = fieldConflicts(release);
   if (conflicts.length === 0) return undefined;
   const { namespace, name } = helmReleaseOf(of);
   return {

@@ -8,11 +8,12 @@ import type { Release } from "../release";
 import { readRelease } from "../releaseReader";
 import { valueDifferences } from "../values/valueDifferences";
 import { appliedRevision, substitutes, type Kustomization } from "./fluxObjects";
-import { namespaceOf, ownerPath, OWNER_NAME } from "./fluxOwner";
+import { namespaceOf, ownerPath, APPLIER_LABELS, applierOf, isAppliedByResourceSet } from "./fluxOwner";
 import { commitOf, findSource, sourceOf } from "./fluxSources";
-import { helmReleaseIn } from "./helmRelease";
-
-const APPLIER = "kustomize-controller";
+import { helmReleaseIn, requireHelmRelease } from "./helmRelease";
+import { reconcileResourceSet } from "./resourceSetResume";
+import { isDisabled, type ResourceSet } from "./resourceSet";
+import { GIT_MANAGERS, wasFromGit } from "./fieldConflicts";
 
 /** An entry of the HelmRelease's `status.history`, which lists the newest entry first. */
 interface HistoryEntry {
@@ -24,16 +25,25 @@ interface HistoryEntry {
   readonly chartVersion?: string;
 }
 
-/** With Flux, the values reach the HelmRelease from Git only if a Kustomization applies it. */
+/** With Flux, the values reach the HelmRelease from Git only if a Kustomization or a ResourceSet applies it. */
 export const fluxLanding: Landing = {
   valuesField: "spec.values",
   valuesRemedy: "Undo the other change, or make the same change in Git by a reviewed commit.",
   needsReapply: false,
 
-  whatAppliesGit: (release) =>
-    Promise.resolve(
-      helmReleaseIn(release)?.metadata?.labels?.[OWNER_NAME] && "a Kustomization writes the HelmRelease",
-    ),
+  whatAppliesGit(release) {
+    const labels = helmReleaseIn(release)?.metadata?.labels ?? {};
+    const [kind] = Object.entries(APPLIER_LABELS).find(([, prefix]) => `${prefix}/name` in labels) ?? [];
+    return Promise.resolve(kind && `a ${kind} writes the HelmRelease`);
+  },
+
+  checkedOnResume(release) {
+    const helmRelease = requireHelmRelease(release);
+    // A template that sets `spec.suspend` would resume the HelmRelease before its values are checked.
+    return isAppliedByResourceSet(helmRelease) && !wasFromGit(helmRelease, ["spec", "suspend"])
+      ? "the template of the ResourceSet is checked while it is resumed"
+      : undefined;
+  },
 
   async followedCommit(ctx, release) {
     const path = ownerPath(helmReleaseIn(release));
@@ -53,15 +63,20 @@ export const fluxLanding: Landing = {
   },
 
   whyGitIsOutdated: (ctx, release, git) =>
-    git === undefined ? checkGitWithoutCheckout(ctx, release) : whySourceIsOutdated(ctx, release, git),
+    git === undefined || isAppliedByResourceSet(helmReleaseIn(release))
+      ? checkGitWithoutCheckout(ctx, release)
+      : whySourceIsOutdated(ctx, release, git),
 
-  waitForGit: async (ctx, release) => (await waitForIdleOwner(ctx, release)) !== undefined,
+  waitForGit: async (ctx, release) =>
+    ((await runningResourceSet(ctx, release)) ?? (await waitForIdleOwner(ctx, release))) !== undefined,
   comparison,
 
   async applyGitAgain(ctx, release) {
     const owner = await waitForIdleOwner(ctx, release);
-    if (owner === undefined) return [];
-    await reconcileKustomization(ctx, owner);
+    const set = await runningResourceSet(ctx, release);
+    if (owner !== undefined) await reconcileKustomization(ctx, owner);
+    else if (set !== undefined) await reconcileResourceSet(ctx, set);
+    else return [];
     return changedByFlux(release, await readRelease(ctx.kube, ctx.input));
   },
 
@@ -71,10 +86,19 @@ export const fluxLanding: Landing = {
   }),
 };
 
+/** Returns the API path of the ResourceSet that applies the HelmRelease, unless it is disabled. */
+async function runningResourceSet({ kube }: StepContext, release: Release): Promise<string | undefined> {
+  const applier = applierOf(helmReleaseIn(release));
+  if (applier?.kind !== "ResourceSet") return undefined;
+  const set = await kube.find<ResourceSet>(applier.path);
+  return set === undefined || isDisabled(set) ? undefined : applier.path;
+}
+
 async function comparison(ctx: StepContext, release: Release): Promise<Comparison> {
   const managersOf = (path: readonly string[]) =>
     ownersOf(helmReleaseIn(release), ["spec", "values", ...path]);
-  const others = (path: readonly string[]) => managersOf(path).filter(({ manager }) => manager !== APPLIER);
+  const others = (path: readonly string[]) =>
+    managersOf(path).filter(({ manager }) => !GIT_MANAGERS.includes(manager));
   const writersOf = (path: readonly string[]) => others(path).map(describeOwner).join(", ");
   const owner = await waitForIdleOwner(ctx, release);
   if (owner === undefined) return { writersOf };

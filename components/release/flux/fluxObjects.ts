@@ -69,14 +69,18 @@ export function isReconciling(owner: Kustomization): boolean {
  * if it has no timeout, or 0 if it has neither.
  */
 export function runSeconds(owner: Kustomization): number {
-  const text = owner.spec?.timeout ?? owner.spec?.interval ?? "";
+  return durationSeconds(owner.spec?.timeout ?? owner.spec?.interval ?? "");
+}
+
+/** Converts a duration such as `1m30s` to seconds. Returns 0 for any other text. */
+export function durationSeconds(text: string): number {
   const units: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3600 };
   const parts = [...text.matchAll(/([0-9.]+)(ms|s|m|h)/g)];
   return parts.reduce((sum, [, number, unit]) => sum + Number(number) * (units[unit ?? ""] ?? 0), 0);
 }
 
-/** Returns the reason and message of the Kustomization's Ready condition, for an error message. */
-export function describeReadyCondition(owner: Kustomization): string {
+/** Returns the reason and message of an owner's Ready condition, for an error message. */
+export function describeReadyCondition(owner: Pick<Kustomization, "status">): string {
   const ready = owner.status?.conditions?.find((one) => one.type === "Ready");
   return ready === undefined ? "nothing yet" : `${ready.reason}: ${ready.message ?? ""}`.slice(0, 300);
 }

@@ -14,16 +14,26 @@ import {
 } from "../pause/pauseRecord";
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
-import { APPLYING_ANNOTATION, helmReleaseOf } from "../release";
+import { APPLYING_ANNOTATION, helmReleaseOf, wantsRaft } from "../release";
 import { ownChart, ownValues } from "./ownChart";
 import { isAsPaused, upgradeWithoutPause, PAUSED_SPEC, requestNow, restoreUpgradePatch } from "./fluxPause";
 import { readRelease, releasePath } from "../releaseReader";
 import { kubectl } from "../../config/commands";
-import { UPGRADE_ANNOTATION, type HelmRelease, requireHelmRelease } from "./helmRelease";
-import { ownerPath, RECONCILE } from "./fluxOwner";
+import { UPGRADE_ANNOTATION, type HelmRelease, requireHelmRelease, fluxRelease } from "./helmRelease";
+import { ownerPath, RECONCILE, isAppliedByResourceSet, pausedOwners, namespaceOf } from "./fluxOwner";
+import {
+  enableResourceSet,
+  reconcileResourceSet,
+  valuesNotInTemplate,
+  waitForResourceSet,
+} from "./resourceSetResume";
+import { refreshSource } from "./followedSource";
+import { sourceOf } from "./fluxSources";
+import { reconcileKustomization } from "./gitRun";
+import { isResourceSet } from "./resourceSet";
 
 /**
- * Resumes the HelmRelease and the Kustomization that applies it. The Kustomization is resumed first, while
+ * Resumes the HelmRelease and the Kustomization or ResourceSet that applies it. That owner is resumed first, while
  * the HelmRelease is still suspended, so that the values from Git can be checked before helm-controller acts
  * on them.
  * @throws Refused if somebody changed `spec.upgrade` during the pause, which is then not overwritten (F53).
@@ -39,6 +49,7 @@ export async function resumeFromGit(
   const owner = ownerPath(release);
   const patched = await restoreReleaseSettings(ctx, release, before[path]);
   if (owner !== undefined) await resumeOwner(ctx, owner, before[owner], patched);
+  else if (isAppliedByResourceSet(release)) await resumeResourceSets(ctx, before, patched);
   await ctx.lease.assertHeld();
   const patch = unpausePatch(before[path]);
   const records = { [VALUES_ANNOTATION]: null, [OWNERS_ANNOTATION]: null };
@@ -124,7 +135,13 @@ async function resumeOwner(
     );
     return;
   }
-  await pauseAgain(ctx, path, now, release);
+  const owners = await pausedOwners(ctx.kube, release);
+  await pauseAgain(
+    ctx,
+    owners.map((one) => one.path),
+    now,
+    release,
+  );
   throw new Refused(
     `Git would undo the migration: ${differences.slice(0, 10).map(differenceLine).join("; ")}. The server was not touched: the ` +
       "Kustomization and the HelmRelease are suspended again, with their values as before",
@@ -133,14 +150,64 @@ async function resumeOwner(
   );
 }
 
+/**
+ * Resumes the ResourceSet that applies the HelmRelease, with those above it, and verifies that its template has
+ * the HelmRelease's Helm values. Only the operator can render the template, so it applies it to the suspended HelmRelease.
+ * @throws Refused if the template changes or lacks a value that this program has set (F69); KubeError with reason
+ * Timeout if a ResourceSet does not apply its template.
+ */
+async function resumeResourceSets(
+  ctx: StepContext,
+  before: PauseRecord,
+  release: HelmRelease,
+): Promise<void> {
+  const sets = await pausedOwners(ctx.kube, release);
+  for (const set of sets) {
+    if (!(await enableResourceSet(ctx, set, before))) return;
+    await applyNewestCommit(ctx, ownerPath(set.object));
+    await reconcileResourceSet(ctx, set.path);
+  }
+  const { path, name } = sets.at(-1)!;
+  const absent = wantsRaft(fluxRelease(release)) ? await valuesNotInTemplate(ctx, path) : [];
+  const now = requireHelmRelease(await readRelease(ctx.kube, ctx.input));
+  const faults = [
+    ...valueDifferences(now.spec?.values ?? {}, release.spec?.values ?? {}, OWNED_VALUES).map(differenceLine),
+    ...absent.map((value) => `${value} (missing)`),
+  ];
+  if (faults.length === 0) return ctx.log(`the template of ResourceSet ${name} has the HelmRelease's values`);
+  await pauseAgain(
+    ctx,
+    sets.map((set) => set.path),
+    now,
+    release,
+  );
+  throw new Refused(
+    `the template of ResourceSet ${name} does not have the Helm values that the server runs with: ${faults.slice(0, 10).join("; ")}. ` +
+      "The server was not touched: the ResourceSet and the HelmRelease are paused again, with their values as before",
+    "F69",
+    "Set these values in spec.values of the HelmRelease in that template, and merge the change.",
+  );
+}
+
+/** Has a Kustomization fetch and apply the newest commit, unless the user has suspended it. */
+async function applyNewestCommit(ctx: StepContext, path: string | undefined): Promise<void> {
+  const object = path === undefined ? undefined : await ctx.kube.find<Kustomization>(path);
+  if (path === undefined || object === undefined || object.spec?.suspend === true) return;
+  const source = sourceOf(object, namespaceOf(path));
+  if (source !== undefined) await refreshSource(ctx, source);
+  await reconcileKustomization(ctx, { path, object });
+}
+
 async function pauseAgain(
   ctx: StepContext,
-  owner: string,
+  owners: readonly string[],
   now: HelmRelease,
   release: HelmRelease,
 ): Promise<void> {
   await ctx.lease.assertHeld();
-  await ctx.kube.mergePatch(owner, ownerPause(ctx.lease.holder));
+  for (const path of owners) await ctx.kube.mergePatch(path, ownerPause(path, ctx.lease.holder));
+  // A ResourceSet cannot be kept away from the HelmRelease, so its last reconciliation has to end first.
+  for (const path of owners.filter(isResourceSet)) await waitForResourceSet(ctx, path);
   const values = restorePatch(now.spec?.values ?? {}, valuesAsRecord(release.spec?.values ?? {}));
   await ctx.kube.mergePatch(releasePath(ctx.input), {
     metadata: {

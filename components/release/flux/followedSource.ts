@@ -17,9 +17,10 @@ import { type StepContext, Refused } from "../../run/step";
 import { until } from "../../run/until";
 import { wantedReplicas, wantsRaft, type Release } from "../release";
 import { kubectl } from "../../config/commands";
-import { ownerPath, RECONCILE, namespaceOf } from "./fluxOwner";
+import { ownerPath, RECONCILE, namespaceOf, pausedOwners, isAppliedByResourceSet } from "./fluxOwner";
 import { helmReleaseIn } from "./helmRelease";
 import type { ClusterVariables, GitValues, FollowedCommit } from "../landing";
+import { enableResourceSet } from "./resourceSetResume";
 
 /** The timeout for Flux's source-controller to fetch from its remote. */
 const FETCH_SECONDS = 60;
@@ -183,7 +184,7 @@ async function mayStillArrive(ctx: StepContext, owner: Kustomization, path: stri
 }
 
 /**
- * Lets the parent Kustomization update this Kustomization again, if the variable is defined inline in its
+ * Lets the parent update this Kustomization again, if the variable is defined inline in its
  * spec and still has the old value. Only the parent can apply the new value, and the pause has blocked the
  * parent.
  */
@@ -196,12 +197,15 @@ async function letParentUpdateVariable(
   const owner = await ctx.kube.get<Kustomization>(path);
   const own = owner.spec?.postBuild?.substitute?.[name];
   if (own === undefined || own === wanted || !isMarked(pauseStateOf(owner))) return;
-  const before = (await journaledRecord(ctx))[path];
+  const record = await journaledRecord(ctx);
+  const before = record[path];
   ctx.log(
-    `${shortName(path)} sets ${name}: "${own}" in its own spec, so its parent Kustomization is now allowed to update it`,
+    `${shortName(path)} sets ${name}: "${own}" in its own spec, so its parent ${isAppliedByResourceSet(owner) ? "ResourceSet" : "Kustomization"} is now allowed to update it`,
   );
   await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(path, { metadata: { annotations: { [RECONCILE]: before?.reconcile ?? null } } });
+  if (!isAppliedByResourceSet(owner)) return;
+  for (const set of await pausedOwners(ctx.kube, owner)) await enableResourceSet(ctx, set, record);
 }
 
 type VariableMap = KubeObject & { readonly data?: Readonly<Record<string, string>> };

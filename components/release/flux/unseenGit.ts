@@ -4,12 +4,15 @@ import { sourceOf, describeSource } from "./fluxSources";
 import { journaledRecord, shortName } from "../pause/pauseRecord";
 import { differenceLine, valueDifferences } from "../values/valueDifferences";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
-import type { StepContext } from "../../run/step";
+import { type StepContext, Refused } from "../../run/step";
 import { refreshSource } from "./followedSource";
-import { ownerPath, namespaceOf } from "./fluxOwner";
+import { namespaceOf, applierOf, pausedOwners, RECONCILE } from "./fluxOwner";
 import { helmReleaseIn, requireHelmRelease } from "./helmRelease";
-import type { Release } from "../release";
+import { type Release, wantsRaft } from "../release";
 import { appliedValues } from "../helm/appliedByHelm";
+import { OPERATOR_RECONCILE, isDisabled } from "./resourceSet";
+import { annotateResourceSet } from "./fluxCommands";
+import { at } from "../../cluster/fields";
 
 /** The paths of the Helm values that make the chart select Raft. */
 const RAFT = [
@@ -28,8 +31,9 @@ export async function checkGitWithoutCheckout(
   ctx: StepContext,
   release: Release,
 ): Promise<string | undefined> {
-  const path = ownerPath(helmReleaseIn(release));
-  if (path === undefined) return undefined;
+  const applier = applierOf(helmReleaseIn(release));
+  if (applier === undefined) return undefined;
+  const { path } = applier;
   const commit = "Commit the values that are shown above";
   const applied = await appliedValues(ctx, release);
   const differences = applied === undefined ? [] : valueDifferences(release.values, applied, OWNED_VALUES);
@@ -40,6 +44,7 @@ export async function checkGitWithoutCheckout(
       `${differences.slice(0, 6).map(differenceLine).join("; ")}. The server was not touched, because the HelmRelease is ` +
       `suspended: leave it suspended. ${commit}`
     );
+  if (applier.kind === "ResourceSet") return checkResourceSets(ctx, release);
   if (RAFT.every((field) => isFromGit(requireHelmRelease(release), field))) return undefined;
   if ((await journaledRecord(ctx))[path]?.suspend === true)
     return `${shortName(path)} was already suspended before the migration, so the values in Git cannot be checked through Flux. ${NAME_IT}`;
@@ -51,4 +56,35 @@ export async function checkGitWithoutCheckout(
   const { revision } = (await refreshSource(ctx, ref)).status?.artifact ?? {};
   if (revision === undefined || revision !== appliedRevision(owner)) return undefined;
   return `${describeSource(ref)} has nothing newer than ${revision}, which Flux has already applied and which still selects the old storage. ${commit}`;
+}
+
+/**
+ * The part of `checkGitWithoutCheckout` for a HelmRelease in the template of a ResourceSet.
+ * @throws Refused if the user had disabled a ResourceSet before the migration, which then proves nothing (F69)
+ */
+async function checkResourceSets(ctx: StepContext, release: Release): Promise<string | undefined> {
+  const helmRelease = requireHelmRelease(release);
+  if (!wantsRaft(release))
+    return "the live HelmRelease no longer has the values for Raft. Leave it suspended, and set them again";
+  const before = await journaledRecord(ctx);
+  const sets = await pausedOwners(ctx.kube, helmRelease);
+  // The operator first applies the template that is in the cluster, before Git can replace it.
+  const own = sets.at(-1)!;
+  if (
+    wasFromGit(helmRelease, ["spec", "suspend"]) &&
+    /\bsuspend"?:/.test(JSON.stringify(at(own.object, "spec")))
+  )
+    return `the template of ${shortName(own.path)} sets spec.suspend of the HelmRelease, so Flux would resume it before this program could check its values. Remove that field from the template, both in Git and in the cluster`;
+  for (const { path, object } of sets) {
+    if (!isDisabled(object) || before[path]?.operatorReconcile?.toLowerCase() !== "disabled") continue;
+    throw new Refused(
+      `${shortName(path)} was already disabled before the migration, so its template cannot be checked`,
+      "F69",
+      [
+        "Merge the values for Raft into the template, and then enable the ResourceSet. Stage land disables it again at its end:",
+        annotateResourceSet(path, `${OPERATOR_RECONCILE}-`, `${RECONCILE}-`),
+      ],
+    );
+  }
+  return undefined;
 }

@@ -7,8 +7,11 @@ import type { StepContext, Obstacle } from "../../run/step";
 import { readRelease, releasePath } from "../releaseReader";
 import { APPLYING_ANNOTATION, PAUSED_ANNOTATION, type PauseState, type Release } from "../release";
 import { deliveryInfo } from "../deliveryInfo";
-import { RECONCILE, ownerPath } from "../flux/fluxOwner";
+import { RECONCILE, pausedOwners } from "../flux/fluxOwner";
 import { helmReleaseIn } from "../flux/helmRelease";
+import { isResourceSet, isDisabled, OPERATOR_RECONCILE } from "../flux/resourceSet";
+import { requestNow } from "../flux/fluxPause";
+import { annotateResourceSet } from "../flux/fluxCommands";
 
 /** An object that can be suspended: a Kustomization, a HelmRelease or a CronJob. */
 export interface Suspendable extends KubeObject {
@@ -16,8 +19,8 @@ export interface Suspendable extends KubeObject {
 }
 
 /**
- * An object that could change the server or its data during the migration, and so is paused: the release, its
- * Kustomization, or a CronJob.
+ * An object that could change the server or its data during the migration, and so is paused: the release, a
+ * Kustomization or ResourceSet that applies it, or a CronJob.
  */
 export interface Writer extends PauseState {
   readonly path: string;
@@ -33,6 +36,8 @@ export interface BeforePause {
   readonly suspend?: boolean;
   /** Value of kustomize-controller's `reconcile` annotation. */
   readonly reconcile?: string;
+  /** Value of the Flux Operator's `reconcile` annotation. Only a ResourceSet has it. */
+  readonly operatorReconcile?: string;
 }
 
 /**
@@ -42,8 +47,8 @@ export interface BeforePause {
 export type PauseRecord = Readonly<Record<string, BeforePause>>;
 
 /**
- * Returns the objects to pause, in order: the Kustomization, the release, and the namespace's CronJobs. The
- * Kustomization is first, because it would otherwise remove `suspend` from the objects that it applies.
+ * Returns the objects to pause, in order: the release's owners, the release, and the namespace's CronJobs. An
+ * owner is first, because it would otherwise remove `suspend` from the objects that it applies.
  * @param known the release, if the caller has just read it
  */
 export async function writersOf(ctx: StepContext, known?: Release): Promise<Writer[]> {
@@ -53,16 +58,21 @@ export async function writersOf(ctx: StepContext, known?: Release): Promise<Writ
     known ?? readRelease(ctx.kube, ctx.input),
     ctx.kube.list<V1CronJob & KubeObject>(cronJobs),
   ]);
-  const owner = ownerPath(helmReleaseIn(release));
+  const owners = await pausedOwners(ctx.kube, helmReleaseIn(release));
   return [
-    ...(owner === undefined ? [] : [writerOf(owner, await ctx.kube.get<Suspendable>(owner))]),
+    ...owners.map((owner) => writerOf(owner.path, owner.object)),
     { path, object: helmReleaseIn(release), suspended: release.suspended, annotations: release.annotations },
     ...jobs.map((object) => writerOf(`${cronJobs}/${object.metadata?.name}`, object)),
   ];
 }
 
 export function writerOf(path: string, object: Suspendable): Writer {
-  return { path, object, ...pauseStateOf(object) };
+  return {
+    path,
+    object,
+    ...pauseStateOf(object),
+    ...(isResourceSet(path) && { suspended: isDisabled(object) }),
+  };
 }
 
 export function pauseStateOf({ metadata, spec }: Suspendable): PauseState {
@@ -74,9 +84,9 @@ export function isMarked({ annotations }: PauseState): boolean {
   return annotations[PAUSED_ANNOTATION] !== undefined;
 }
 
-/** Returns true if this result of `writersOf` is the Kustomization that applies the HelmRelease. */
+/** Returns true if this result of `writersOf` is a Kustomization or a ResourceSet. */
 export function isOwner({ path }: Writer): boolean {
-  return path.includes("/kustomizations/");
+  return path.includes("/kustomizations/") || isResourceSet(path);
 }
 
 export function isPaused(release: PauseState): boolean {
@@ -84,7 +94,7 @@ export function isPaused(release: PauseState): boolean {
 }
 
 /**
- * Returns true if the Kustomization is suspended, has the pause annotation, and has reconciliation disabled.
+ * Returns true if the owner is suspended, has the pause annotation, and has reconciliation disabled.
  * Without the last, a parent Kustomization could resume it with `suspend: false` from Git (I38).
  */
 export function isOwnerPaused(owner: PauseState): boolean {
@@ -92,14 +102,14 @@ export function isOwnerPaused(owner: PauseState): boolean {
 }
 
 /**
- * Returns a merge patch that suspends a Kustomization or CronJob, and keeps the Kustomization that applies it
- * from reverting that.
+ * Returns a merge patch that suspends the Kustomization, ResourceSet or CronJob at `path`, and keeps the
+ * Kustomization that applies it from reverting that.
  */
-export function ownerPause(holder: string) {
-  return {
-    metadata: { annotations: { [PAUSED_ANNOTATION]: holder, [RECONCILE]: "disabled" } },
-    spec: { suspend: true },
-  };
+export function ownerPause(path: string, holder: string): object {
+  const annotations = { [PAUSED_ANNOTATION]: holder, [RECONCILE]: "disabled" };
+  if (!isResourceSet(path)) return { metadata: { annotations }, spec: { suspend: true } };
+  // The answer to this request shows that the operator has seen the pause.
+  return { metadata: { annotations: { ...annotations, [OPERATOR_RECONCILE]: "disabled", ...requestNow() } } };
 }
 
 /**
@@ -117,10 +127,13 @@ export function unpausePatch(before: BeforePause | undefined) {
  * Returns a merge patch that undoes `ownerPause`. It also restores the `reconcile` annotation, so that the
  * parent Kustomization manages the object again.
  */
-export function ownerUnpausePatch(before: BeforePause | undefined) {
+export function ownerUnpausePatch(path: string, before: BeforePause | undefined): object {
   const patch = unpausePatch(before);
   const annotations = { ...patch.metadata.annotations, [RECONCILE]: before?.reconcile ?? null };
-  return { ...patch, metadata: { annotations } };
+  if (!isResourceSet(path)) return { ...patch, metadata: { annotations } };
+  return {
+    metadata: { annotations: { ...annotations, [OPERATOR_RECONCILE]: before?.operatorReconcile ?? null } },
+  };
 }
 
 /**
@@ -158,11 +171,13 @@ export async function recordBefore(
   );
 }
 
-function currentSettings({ object, annotations }: Writer): BeforePause {
+function currentSettings({ path, object, annotations }: Writer): BeforePause {
+  const operatorReconcile = isResourceSet(path) ? annotations[OPERATOR_RECONCILE] : undefined;
   const reconcile = annotations[RECONCILE];
   return {
     ...(object?.spec?.suspend !== undefined && { suspend: object.spec.suspend }),
     ...(reconcile !== undefined && { reconcile }),
+    ...(operatorReconcile !== undefined && { operatorReconcile }),
   };
 }
 
@@ -177,10 +192,14 @@ export function resumedBySomebody(writers: readonly Writer[], release: string): 
       // This annotation means that this program itself resumed the HelmRelease for one upgrade, possibly in a
       // run that then died.
       if (writer.annotations[APPLYING_ANNOTATION] !== undefined) return false;
+      // An earlier release of this program may have begun the migration, and did not pause ResourceSets.
+      if (isResourceSet(writer.path)) return isMarked(writer);
       return isMarked(writer) || isOwner(writer) || writer.path === release;
     })
     .map(({ path, object }) => {
-      const who = object && whoResumed(object);
+      const who =
+        object &&
+        whoResumed(object, isResourceSet(path) ? ["metadata", "annotations", OPERATOR_RECONCILE] : undefined);
       return who === undefined ? shortName(path) : `${shortName(path)} (${who})`;
     });
 }
@@ -208,9 +227,19 @@ export async function pauseBroken(ctx: StepContext): Promise<Obstacle | undefine
   const delivery = deliveryInfo(ctx.input);
   if (resumed.length === 0) return delivery.whyPauseIsBroken?.(ctx.kube, ctx.input, release);
   const { resumedRisk, suspendResumed } = delivery.advice;
+  const sets = writers.filter((one) => isResourceSet(one.path) && isMarked(one) && !one.suspended);
+  const remedy = [
+    ...sets.flatMap(({ path }) => [
+      "Disable the ResourceSet again:",
+      annotateResourceSet(path, "--overwrite", `${OPERATOR_RECONCILE}=disabled`),
+    ]),
+    sets.length < resumed.length
+      ? suspendResumed
+      : "Check that the HelmRelease still has the values of the preview.",
+  ];
   return {
     why: `somebody resumed ${resumed.join(", ")} during the migration${resumedRisk === undefined ? "" : `, ${resumedRisk}`}. Nothing was changed since`,
-    remedy: suspendResumed,
+    remedy: sets.length === 0 ? suspendResumed : remedy,
   };
 }
 

@@ -19,6 +19,8 @@ import { helmReleaseOf } from "../release";
 import { kubectl } from "../../config/commands";
 import { ownerPath } from "../flux/fluxOwner";
 import { helmReleaseIn } from "../flux/helmRelease";
+import { isResourceSet, hasAnswered, type ResourceSet } from "../flux/resourceSet";
+import { waitForResourceSet } from "../flux/resourceSetResume";
 
 /** True when nothing is left for `pauseAll` to do. */
 export async function allPaused(ctx: StepContext): Promise<boolean> {
@@ -28,14 +30,12 @@ export async function allPaused(ctx: StepContext): Promise<boolean> {
     isPaused(release) &&
     deliveryOf(ctx.input).isPauseComplete(release) &&
     writers.every(({ suspended }) => suspended) &&
-    writers
-      .filter(isOwner)
-      .every((owner) => isOwnerPaused(owner) && !isReconciling(owner.object as Kustomization))
+    writers.filter(isOwner).every((owner) => isOwnerPaused(owner) && isOwnerIdle(owner))
   );
 }
 
 /**
- * Pauses the Kustomization, the release and the CronJobs. The Kustomization is first, and its running
+ * Pauses the owners, the release and the CronJobs. An owner is first, and its running
  * reconciliation must finish, because it would otherwise remove `suspend` from the other objects.
  */
 export async function pauseAll(ctx: StepContext): Promise<void> {
@@ -97,11 +97,11 @@ export async function waitUntilIdle(ctx: StepContext): Promise<Facts<"pause" | "
 }
 
 /**
- * Pauses the Kustomization and waits until it is idle. It is annotated even if the user had already suspended
+ * Pauses the owner and waits until it is idle. It is annotated even if the user had already suspended
  * it, because a parent Kustomization could resume it with `suspend: false` from Git (I38).
  */
 async function pauseOwner(ctx: StepContext, owner: Writer): Promise<void> {
-  if (!isOwnerPaused(owner)) await ctx.kube.mergePatch(owner.path, ownerPause(ctx.lease.holder));
+  if (!isOwnerPaused(owner)) await ctx.kube.mergePatch(owner.path, ownerPause(owner.path, ctx.lease.holder));
   await ownerIdle(ctx, owner);
 }
 
@@ -110,6 +110,7 @@ async function pauseOwner(ctx: StepContext, owner: Writer): Promise<void> {
  * writing until it finishes or reaches the Kustomization's own timeout.
  */
 async function ownerIdle(ctx: StepContext, { path, object }: Writer): Promise<void> {
+  if (isResourceSet(path)) return waitForResourceSet(ctx, path);
   const what = `Kustomization ${object?.metadata?.name} to finish the run that began before it was suspended`;
   await until(what, ctx.input.podTimeoutSeconds + runSeconds(object as Kustomization), async () => {
     const seen = await ctx.kube.get<Kustomization>(path);
@@ -123,8 +124,12 @@ async function ownerIdle(ctx: StepContext, { path, object }: Writer): Promise<vo
   );
 }
 
+function isOwnerIdle({ path, object }: Writer): boolean {
+  return isResourceSet(path) ? hasAnswered(object as ResourceSet) : !isReconciling(object as Kustomization);
+}
+
 async function suspend(ctx: StepContext, { path, suspended }: Writer): Promise<void> {
   // A CronJob that was already suspended gets no pause annotation, so it stays suspended after the migration.
   if (suspended) return;
-  await ctx.kube.mergePatch(path, ownerPause(ctx.lease.holder));
+  await ctx.kube.mergePatch(path, ownerPause(path, ctx.lease.holder));
 }

@@ -26,6 +26,8 @@ export async function checkGitIsStandalone(ctx: StepContext, release: Release): 
   const { git } = ctx.input;
   const { landing, override, who } = deliveryOf(ctx.input);
   if (override !== undefined) return checkThroughDelivery(ctx, override).catch(failedProof);
+  const later = landing?.checkedOnResume?.(release);
+  if (later !== undefined) return { standalone: true, why: later };
   const checkout = gitValuesOf(ctx.input);
   const applier = await landing?.whatAppliesGit(release, checkout);
   if (landing === undefined || applier === undefined)

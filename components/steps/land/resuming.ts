@@ -22,7 +22,7 @@ export async function resumeAll(ctx: StepContext): Promise<void> {
   for (const writer of await writersOf(ctx)) {
     if (!isMarked(writer)) continue;
     await ctx.lease.assertHeld();
-    await ctx.kube.mergePatch(writer.path, ownerUnpausePatch(before[writer.path]));
+    await ctx.kube.mergePatch(writer.path, ownerUnpausePatch(writer.path, before[writer.path]));
   }
 }
 

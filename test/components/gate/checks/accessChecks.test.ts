@@ -4,7 +4,7 @@ import { evaluate } from "../../../../components/gate/evaluate";
 import { blocks } from "../../../../components/gate/report";
 import { readAccess } from "../../../../components/gate/read/readAccess";
 import { RIGHTS } from "../../../../components/gate/rights/rights";
-import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture";
+import { configOf, standaloneFixture, RELEASE } from "../../../support/fixtures/gateFixture";
 
 interface Review {
   readonly spec: { readonly resourceAttributes: Readonly<Record<string, string | undefined>> };
@@ -26,7 +26,7 @@ describe("a Role that lacks one verb (F59)", () => {
     }));
     const rights = checks.filter(({ id }) => id === "rights");
     const judge = async () => {
-      const value = await readAccess(fixture.kube, config, { namespace: "flux-system", name: "infra" });
+      const value = await readAccess(fixture.kube, config, fixture.kube.peek(RELEASE));
       const seen = { ...snapshot, access: { known: true as const, value } };
       return { asked: value.asked, report: evaluate({ ok: true, config }, config, seen, rights).report };
     };

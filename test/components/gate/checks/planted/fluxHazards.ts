@@ -1,6 +1,7 @@
-import { BATCH, NS, OWNER, RELEASE } from "../../../../support/fixtures/gateFixture";
+import { BATCH, NS, OWNER, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import { job } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
+import { RESOURCE_SET, SET_LABELS, SET_RECONCILE } from "../../../../support/fakes/fakeOperator";
 
 const initJob = job({ command: ["sh", "-c", "bao operator init -key-shares=1"] });
 const initialises = (title: string, container: object): PlantedHazard => ({
@@ -13,12 +14,38 @@ const initialises = (title: string, container: object): PlantedHazard => ({
   found: /CronJob boot/,
 });
 
+/** Puts the HelmRelease into the template of a ResourceSet with these annotations. */
+function inTemplate({ kube }: GateFixture, annotations: Record<string, string>): void {
+  const release = kube.peek<{ metadata: object }>(RELEASE)!;
+  kube.put(RELEASE, { ...release, metadata: { ...release.metadata, labels: SET_LABELS } });
+  kube.put(RESOURCE_SET, { metadata: { annotations } });
+}
+
 export const fluxHazards: readonly PlantedHazard[] = [
   {
     check: "owners-known",
     title: "an owner that is gone (I38)",
     plant: ({ kube }) => kube.drop(OWNER),
     found: /infra/,
+  },
+  {
+    check: "owners-known",
+    title: "a ResourceSet above the Kustomization that is gone (I38)",
+    plant: (fixture) => fixture.patch(OWNER, { metadata: { labels: SET_LABELS } }),
+    found: /^ResourceSet flux-system\/platform does not exist/,
+  },
+  {
+    check: "resource-set-template",
+    title: "a disabled ResourceSet that applies the HelmRelease (F110)",
+    plant: (fixture) => inTemplate(fixture, { [SET_RECONCILE]: "disabled" }),
+    found: /ResourceSet flux-system\/platform is disabled/,
+  },
+  {
+    check: "resource-set-template",
+    title: "a checkout for a HelmRelease that is in a template (F110)",
+    plant: (fixture) => inTemplate(fixture, {}),
+    config: { git: { checkout: "/no/such/checkout", helmRelease: "openbao.yaml" } },
+    found: /which this program cannot edit/,
   },
   {
     check: "waiting-kustomizations",
