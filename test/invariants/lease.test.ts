@@ -100,6 +100,9 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
       "release/argocd/argoSync.ts",
       "release/argocd/argoSync.ts",
       "release/external/externalDelivery.ts",
+      // leaderOnly.test.ts
+      "release/external/selfHeal.ts",
+      "release/external/selfHeal.ts",
       "release/flux/fluxDelivery.ts",
       "release/helm/strayObjects.ts",
       // leaderOnly.test.ts

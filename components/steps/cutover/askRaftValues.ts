@@ -102,7 +102,7 @@ async function untilApplied(ctx: StepContext): Promise<void> {
     return problem === undefined ? { value: true } : { seen: problem };
   }).catch(
     keepWaiting(
-      "The server keeps running, so there is no hurry. Apply the values that are shown above, and then run the stage again. Do not restart the server in between: it would stay down until that run.",
+      "The server keeps running, so there is no hurry. Apply the values that are shown above. From then on, a server that restarts stays down until this stage continues.",
     ),
   );
 }

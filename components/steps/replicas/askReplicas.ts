@@ -58,9 +58,7 @@ export const askReplicas: Step<"ask-replicas"> = {
       const now = await replicasNow(ctx);
       return now === replicas ? { value: true } : { seen: `the StatefulSet has ${amount(now, "replica")}` };
     }).catch(
-      keepWaiting(
-        "OpenBao keeps running, so there is no hurry. Apply the value that is shown above, and then run the stage again.",
-      ),
+      keepWaiting("OpenBao keeps running, so there is no hurry. Apply the value that is shown above."),
     );
   },
 

@@ -75,5 +75,5 @@ async function untilValuesReverted(ctx: StepContext): Promise<void> {
     (await readServerState(ctx)).flipped
       ? { seen: "the server's ConfigMap still selects Raft" }
       : { value: true },
-  ).catch(keepWaiting(`${state} Run the rollback again, and apply the change while it waits.`));
+  ).catch(keepWaiting(`${state} Apply the change only while the rollback is running.`));
 }

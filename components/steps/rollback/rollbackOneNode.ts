@@ -105,11 +105,7 @@ async function askForOneReplica(ctx: StepContext): Promise<void> {
   await until(what, ctx.input.podTimeoutSeconds, async () => {
     const now = await replicasNow(ctx);
     return now === 1 ? { value: true } : { seen: `the StatefulSet has ${now} replicas` };
-  }).catch(
-    keepWaiting(
-      "OpenBao keeps running. Apply the value that is shown above, and then run the rollback again.",
-    ),
-  );
+  }).catch(keepWaiting("OpenBao keeps running. Apply the value that is shown above."));
 }
 
 /**

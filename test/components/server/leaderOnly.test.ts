@@ -8,6 +8,7 @@ import { managedBy } from "../../support/fakes/fakeFields";
 import { PODS, SERVER_LABELS, StepFixture } from "../../support/fixtures/stepContext";
 import { fixtures } from "../../support/fixtures/stepFixtures";
 import { at } from "../../../components/cluster/fields";
+import { resumeSelfHeal } from "../../../components/release/external/selfHeal";
 import { until } from "../../../components/run/until";
 import { APPLICATION, application, ExternalFixture } from "../../support/fixtures/externalFixture";
 import { logTo } from "../../support/printed";
@@ -138,6 +139,19 @@ describe("the narrowed Service under a tool that reverts changes", () => {
     fixture.kube.put(APPLICATION, application({}));
     await endLeaderOnly(ctx);
     assert.equal(automatedOf(fixture), undefined);
+  });
+
+  it("leaves self-heal as it is once the Lease is lost", async () => {
+    const lost = { holder: "tester", value: 1, assertHeld: () => Promise.reject(new Error("lost")) };
+    const before = served(ALL, "true", underArgoCd());
+    await assert.rejects(withLeaderOnly({ ...before.ctx, lease: lost }, before.during), /lost/);
+    assert.deepEqual(before.fixture.kube.writes, []);
+    const { fixture, ctx } = await killed(underArgoCd());
+    await assert.rejects(
+      resumeSelfHeal({ ...ctx, lease: lost }, SERVICE, fixture.kube.peek(SERVICE)!),
+      /lost/,
+    );
+    assert.deepEqual(automatedOf(fixture), { prune: true, selfHeal: false });
   });
 
   it("is narrowed again if its selector is restored anyway, and the log says so", async () => {
