@@ -75,7 +75,8 @@ function refuseNewCredential(present: unknown, { values }: ValuesOverride, line:
   const config = haRaftConfig(values);
   if (config === undefined || !containsCredential(config)) return;
   const own = standaloneConfig(present);
-  if (own !== undefined && containsCredential(own)) return;
+  // A template may take the credential from elsewhere.
+  if (own !== undefined && containsCredential(own) && !JSON.stringify(own).includes("{{")) return;
   throw refusal(
     line,
     "the running server config contains a credential that is not in this file, and must not get into Git",

@@ -127,7 +127,7 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
 
 /** Says what the user has to do during the run if their own tool applies the chart, and what happens to Argo CD. */
 function valuesRows(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string[] {
-  if (!deliveryInfo(config).userAppliesValues) return [];
+  if (!deliveryInfo(config).userAppliesValues) return applicationRow(due, state);
   const switchesToRaft = due.includes("cutover") && state.path.fromFileStorage;
   const lacksRaft = switchesToRaft && valueOr(state.release, undefined)?.mode !== "raft";
   const lacksNodes =
@@ -148,6 +148,14 @@ function valuesRows(due: readonly Stage[], state: ClusterState, config: Migratio
         : undefined,
     ),
   ];
+}
+
+function applicationRow(due: readonly Stage[], { application }: ClusterState): string[] {
+  if (!due.includes("cutover") || valueOr(application, undefined) === undefined) return [];
+  return briefingRow(
+    "Argo CD",
+    "automatic sync is off, and the Application shows OutOfSync, until stage land. Nobody may sync it until then",
+  );
 }
 
 function rollbackValuesRow(state: ClusterState, config: MigrationConfig): string[] {

@@ -433,8 +433,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Move that setting from `helm.parameters` to the Application's values.",
   ],
   F126: [
-    "Argo CD does not report the server's objects as Synced, so a sync by this program would also apply other changes.",
-    "Review the Application's diff, and sync it before stage cutover.",
+    "The cutover cannot start from the Application's current revision, because the server's objects are not Synced with it, or because it already selects Raft.",
+    "Review the Application's diff, and sync it before stage cutover. Revert a commit that selects Raft.",
   ],
   F127: [
     "A sync window of the Argo CD AppProject can block the syncs with which this program applies the Helm values.",

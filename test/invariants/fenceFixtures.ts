@@ -33,6 +33,7 @@ import { jobsEnd } from "../support/jobsEnd";
 import { carryFixtures, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
 import { tempFolder } from "../support/tempFolder";
 import { UPGRADE_ANNOTATION, fluxRelease } from "../../components/release/flux/helmRelease";
+import { ArgocdFixture, RAFT_LAYER } from "../support/fixtures/argocdFixture";
 
 type Make = (fixture: StepFixture) => StepFixture | Promise<StepFixture>;
 
@@ -221,6 +222,7 @@ export function fenceFixtures(step: string, path: Path): FenceFixture[] {
     })),
     ...(step === "restore" || step === "init" ? EMPTY.map((state) => emptyStore(step, state)) : []),
     ...(path.fromFileStorage && BY_HELM.includes(step) ? HELM.map((one) => byHelm(step, one)) : []),
+    ...(path.fromFileStorage && step in BY_ARGO_CD ? [byArgoCd(step)] : []),
     ...(step === "final-snapshot" ? [copied()] : []),
     ...(step === "follower-1" ? [failing()] : []),
     ...(step === "rollback-one-voter" ? [ledByFollower()] : []),
@@ -317,6 +319,20 @@ function byHelm(step: string, state: (typeof HELM)[number]): FenceFixture {
       return { context: bounded(fixture.with({ step })), outside, end: () => helm.remove() };
     },
   };
+}
+
+/** The state in which each step has work for Argo CD. */
+const BY_ARGO_CD: Readonly<Record<string, (fixture: ArgocdFixture) => Promise<ArgocdFixture>>> = {
+  pause: (fixture) => Promise.resolve(fixture),
+  flip: async (fixture) => (await fixture.paused()).layer("raft", RAFT_LAYER).carriedOver(),
+  resume: async (fixture) => (await fixture.withAllNodes()).merged().done("land-git"),
+  "rollback-values": async (fixture) => (await fixture.withAllNodes()).swappedBack(),
+  "rollback-resume": async (fixture) => (await fixture.paused()).wrote("rollback-begin", "act"),
+};
+
+function byArgoCd(step: string): FenceFixture {
+  const make = async () => ({ context: bounded((await BY_ARGO_CD[step]!(new ArgocdFixture(step))).context) });
+  return { name: "Argo CD", make };
 }
 
 /** A stopped Raft store, of which a Job is to serve a copy. */

@@ -139,6 +139,7 @@ function kindOf({ verb, path, body, query }: Write, made: ReadonlySet<string>): 
   if (query?.["dryRun"] !== undefined || /\/(configmaps|leases)(\/|$)/.test(path)) return "none";
   if (/^openbao-raft-probe-/.test(name)) return "none";
   if (/source\.toolkit\.fluxcd\.io|external-secrets\.io/.test(path)) return "none";
+  if (JSON.stringify(body ?? {}).includes("argocd.argoproj.io/refresh")) return "none";
   // Made once, never overwritten: of two runs' one wins, and both read it back.
   if (verb === "create" && name === "openbao-raft-migration-inventory-key") return "none";
   // Its own opening of the release, which it knows by its mark.

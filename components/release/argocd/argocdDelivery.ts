@@ -5,7 +5,7 @@ import { logProgress, Refused, type Obstacle, type StepContext } from "../../run
 import { adviseOnTimeout, until } from "../../run/until";
 import type { Delivery } from "../delivery";
 import { pauseSecretPath, releaseStatefulSetFields, writePauseSecret } from "../pause/pauseSecret";
-import { PAUSED_ANNOTATION, type Release } from "../release";
+import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release";
 import { readRelease } from "../releaseReader";
 import { layerPath, overlayOf, overlayPatch } from "../values/layers";
 import { mergedChanges } from "../values/mergeValues";
@@ -112,7 +112,7 @@ async function obstacle(ctx: StepContext): Promise<Obstacle | undefined> {
  * that the AppProject allows the new objects.
  */
 async function prove(ctx: StepContext): Promise<void> {
-  const pin = (await readPin(ctx.kube, ctx.input)) ?? (await newPin(ctx, {}));
+  const pin = (await readPin(ctx.kube, ctx.input)) ?? (await newPin(ctx));
   const values = raftLayer('storage "raft" {}', ctx.input.delivery);
   const sync = syncWith(pin, values, serverObjects(ctx.input));
   await runSync(ctx, await ctx.kube.get<KubeObject>(pin.path), { ...sync, dryRun: true });
@@ -124,7 +124,7 @@ async function pause(ctx: StepContext, release: Release): Promise<void> {
   await pauseSync(ctx, "stage land", [application]);
   // Keep the first run's pin. A second one would include the commits that were merged in between.
   if ((await readPin(ctx.kube, ctx.input)) !== undefined) return;
-  const pin = await newPin(ctx, (await readRelease(ctx.kube, ctx.input)).values);
+  const pin = await newPin(ctx);
   await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), {
     metadata: { annotations: { [SYNC_STATE]: "done" } },
@@ -135,11 +135,18 @@ async function pause(ctx: StepContext, release: Release): Promise<void> {
   );
 }
 
-/** @throws Refused if the server's objects differ from the revision that would be pinned (F126) */
-async function newPin(ctx: StepContext, values: Pin["values"]): Promise<Pin> {
+/** @throws Refused if the server's objects differ from the revision that would be pinned, or already select Raft (F126) */
+async function newPin(ctx: StepContext): Promise<Pin> {
   const found = await serverApplication(ctx.kube, ctx.input);
   await waitForRunningSync(ctx, found.application);
   const application = await refreshApplication(ctx, found.application);
+  const { values } = await readRelease(ctx.kube, ctx.input);
+  if (ctx.input.path.fromFileStorage && wantsRaft({ values }))
+    throw new Refused(
+      `${describeApplication(application)} has synced Helm values for Raft before the cutover, so a rollback would have no revision to return to. The server keeps running, but must not be restarted`,
+      "F126",
+      "Revert that commit, and let Argo CD sync. Stage land makes the commit for Raft.",
+    );
   const unsynced = unsyncedObjects(application, ctx.input, true);
   if (unsynced.length > 0)
     throw new Refused(
@@ -176,6 +183,7 @@ async function apply(ctx: StepContext, missing: () => Promise<string | undefined
   const pruned = Object.keys(values).length === 0 ? pin.added : [];
   for (const objects of objectsByWave(application, input, pruned))
     await runSync(ctx, application, syncWith(pin, values, objects));
+  await ctx.lease.assertHeld();
   await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "done" } } });
   await until("Argo CD's changes to show in the cluster", input.podTimeoutSeconds, async () => {
     const lack = await missing();

@@ -1,5 +1,5 @@
 import type { Input } from "@pulumi/pulumi";
-import { deliveryOf } from "../deliveryOf";
+import { deliveryInfo } from "../deliveryInfo";
 import type { ReleaseName } from "../release";
 
 /**
@@ -9,6 +9,10 @@ import type { ReleaseName } from "../release";
  */
 export function raftLayer(raftConfig: Input<string | object>, delivery?: ReleaseName["delivery"]) {
   const raft = { enabled: true, setNodeId: true, config: raftConfig };
-  const ha = { enabled: true, ...(deliveryOf({ delivery }).patched === undefined && { replicas: 1 }), raft };
+  const ha = {
+    enabled: true,
+    ...(deliveryInfo({ delivery }).patched === undefined && { replicas: 1 }),
+    raft,
+  };
   return { server: { standalone: { enabled: false }, ha } };
 }

@@ -43,3 +43,28 @@ describe("config of key shares for people, and of the root token", () => {
     );
   });
 });
+
+describe("config of delivery argocd", () => {
+  const withGit = (delivery: string, files: object) =>
+    faults({ stage: "land", delivery, git: { checkout: ".", ...files } });
+
+  it("needs one file in the checkout: the values file or the Application's manifest", () => {
+    assert.deepEqual(withGit("argocd", { values: "values.yaml" }), []);
+    assert.deepEqual(withGit("argocd", { application: "app.yaml" }), []);
+    assert.deepEqual(withGit("argocd", {}), ["git.values"]);
+    assert.deepEqual(withGit("argocd", { values: "values.yaml", application: "app.yaml" }), [
+      "git.application",
+    ]);
+  });
+
+  it("refuses git.application with another delivery", () => {
+    assert.deepEqual(withGit("helm", { values: "values.yaml", application: "app.yaml" }), [
+      "git.application",
+    ]);
+  });
+
+  it("refuses a migration method that starts with an empty store", () => {
+    const snapshot = { file: "raft.snap" };
+    assert.deepEqual(faults({ stage: "land", delivery: "argocd", carry: "restore", snapshot }), ["carry"]);
+  });
+});

@@ -18,6 +18,8 @@ import {
 } from "../../../support/fixtures/gateFixture";
 import { withShares } from "../../../support/fixtures/movedStates";
 import { tempFolder } from "../../../support/tempFolder";
+import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
+import { argocdSource } from "../../../support/fixtures/argocdFixture";
 
 /** The config that init writes for the cluster, as the program reads it. */
 async function configFor(fixture: GateFixture, answers: Answers = {}, context = "eu") {
@@ -43,6 +45,12 @@ function withSecret(fixture: GateFixture, name: string, ...keys: string[]): Gate
 }
 
 describe("the config that init writes", () => {
+  it("has delivery argocd for an Application with a Helm source, and external for another source", async () => {
+    assert.equal((await configFor(argocdSource())).delivery, "argocd");
+    const byKustomize = argocdSource().patch(APPLICATION, { status: { sourceType: "Kustomize" } });
+    assert.equal((await configFor(byKustomize)).delivery, "external");
+  });
+
   it("has Flux and the key Secret", async () => {
     const { context, namespace, release, delivery, unseal, keySecret } = await configFor(standaloneFixture());
     assert.deepEqual(

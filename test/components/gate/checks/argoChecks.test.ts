@@ -63,7 +63,9 @@ describe("gate check argo-sync, where another Application makes that of the serv
     return argoChecks[1]!.judge(await fixture.snapshot(config), config).found;
   }
   const automated = { prune: true, selfHeal: true };
-  const ignoreDifferences = [{ kind: "Application", jsonPointers: ["/spec/syncPolicy/automated"] }];
+  const ignoreDifferences = [
+    { group: "argoproj.io", kind: "Application", jsonPointers: ["/spec/syncPolicy/automated"] },
+  ];
 
   it("stops for one that syncs by itself, whatever label or annotation Argo CD marks its objects with", async () => {
     assert.match(

@@ -1,6 +1,7 @@
 import { accessHazards } from "./accessHazards";
 import { admissionHazards } from "./admissionHazards";
 import { alertHazards } from "./alertHazards";
+import { applicationHazards } from "./applicationHazards";
 import { argoHazards } from "./argoHazards";
 import { backupHazards } from "./backupHazards";
 import { baseHazards } from "./baseHazards";
@@ -56,6 +57,7 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...budgetHazards,
   ...fieldHazards,
   ...argoHazards,
+  ...applicationHazards,
   ...evictionHazards,
   ...raftHazards,
   ...alertHazards,

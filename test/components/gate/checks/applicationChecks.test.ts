@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { parse } from "yaml";
+import { briefingOf } from "../../../../components/gate/briefing";
+import { partsOf } from "../../../../components/config/remedy";
+import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
+import { argocdSource } from "../../../support/fixtures/argocdFixture";
+import { configOf } from "../../../support/fixtures/gateFixture";
+import { gateFindings, gateRow } from "../../../support/gateRow";
+
+const ROOT = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/root";
+const FIRST_PREVIEW = { stage: "network", delivery: "argocd" };
+
+function withParent(spec: object = {}) {
+  const fixture = argocdSource();
+  fixture.kube.put(ROOT, {
+    metadata: { name: "root", namespace: "argocd" },
+    spec: { syncPolicy: { automated: { selfHeal: true } } },
+    status: { resources: [{ kind: "Application", name: "openbao", namespace: "argocd" }] },
+  });
+  return fixture.patch(ROOT, { spec });
+}
+
+describe("the gate with delivery argocd", () => {
+  it("lets an Application with automatic sync pass", async () => {
+    assert.equal((await gateRow(argocdSource(), "delivery-fits", { delivery: "argocd" })).blocked, false);
+  });
+
+  it("refuses a parent Application in the first preview, and accepts it with the lines of the remedy", async () => {
+    const { report } = await withParent().gate(configOf(FIRST_PREVIEW));
+    const { outcome, remedy } = report.rows.find(({ check }) => check.id === "application-parent")!;
+    assert.equal(outcome, "FAIL");
+    const lines = partsOf(remedy).flatMap((part) =>
+      typeof part !== "string" && "snippet" in part ? part.snippet : [],
+    );
+    const { spec } = parse(lines.join("\n")) as { spec: object };
+    assert.equal((await gateRow(withParent(spec), "application-parent", FIRST_PREVIEW)).outcome, "PASS");
+  });
+
+  it("refuses a parent that ignores only the sync policy of another Application", async () => {
+    const rule = {
+      group: "argoproj.io",
+      kind: "Application",
+      name: "other",
+      jsonPointers: ["/spec/syncPolicy"],
+    };
+    const spec = {
+      ignoreDifferences: [rule],
+      syncPolicy: { syncOptions: ["RespectIgnoreDifferences=true"] },
+    };
+    assert.equal((await gateRow(withParent(spec), "application-parent", FIRST_PREVIEW)).outcome, "FAIL");
+  });
+
+  it("accepts any parent if the Application has no automatic sync", async () => {
+    const fixture = withParent().patch(APPLICATION, { spec: { syncPolicy: null } });
+    assert.equal((await gateRow(fixture, "application-parent", FIRST_PREVIEW)).outcome, "PASS");
+  });
+
+  it("advises delivery external for a Kustomize source", async () => {
+    const fixture = argocdSource().patch(APPLICATION, { status: { sourceType: "Kustomize" } });
+    assert.match(await gateFindings(fixture, FIRST_PREVIEW), /has no Helm\s+source[^]*delivery external/);
+  });
+
+  it("advises delivery argocd to a config that has the default delivery", async () => {
+    assert.match(await gateFindings(argocdSource()), /openbao-migration:delivery argocd/);
+  });
+
+  it("says before the cutover that nobody may sync", async () => {
+    const config = configOf({ stage: "cutover", delivery: "argocd" });
+    const { lines } = briefingOf(await argocdSource().snapshot(config), config);
+    assert.match(
+      lines.join(" ").replace(/ +/g, " "),
+      /Argo CD.* OutOfSync, until stage land\. Nobody may sync it/,
+    );
+  });
+});

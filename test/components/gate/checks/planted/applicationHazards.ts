@@ -1,0 +1,65 @@
+import { PIN_KEY, secretData } from "../../../../../components/release/argocd/pinnedRelease";
+import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
+import { APPLICATION } from "../../../../support/fakes/fakeArgoCd";
+import { argocdSource } from "../../../../support/fixtures/argocdFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd";
+const BY_ARGO_CD = { config: { delivery: "argocd" }, fixture: argocdSource };
+
+export const applicationHazards: readonly PlantedHazard[] = [
+  {
+    ...BY_ARGO_CD,
+    check: "application-parent",
+    title: "an ApplicationSet that would switch the automatic sync on again (F53)",
+    plant: ({ kube }) =>
+      kube.patch(APPLICATION, {
+        metadata: { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] },
+      }),
+    found: /^ApplicationSet argocd\/platform would switch the automatic sync of .* argocd\/openbao on again$/,
+  },
+  {
+    ...BY_ARGO_CD,
+    check: "application-parameters",
+    title: "a Helm parameter that keeps the server standalone (F125)",
+    plant: ({ kube }) => {
+      const parameters = ["openbao.server.ha.enabled", "openbao.server.image.tag"].map((name) => ({ name }));
+      kube.patch(APPLICATION, { spec: { source: { helm: { parameters } } } });
+    },
+    found: /^the parameter openbao\.server\.ha\.enabled$/,
+  },
+  {
+    ...BY_ARGO_CD,
+    check: "application-synced",
+    title: "a change of the StatefulSet that nobody has synced (F126)",
+    plant: ({ kube }) => {
+      const set = { group: "apps", kind: "StatefulSet", namespace: "openbao", name: "openbao" };
+      kube.patch(APPLICATION, { status: { resources: [{ ...set, status: "OutOfSync" }] } });
+    },
+    found: /^StatefulSet openbao is not Synced$/,
+  },
+  {
+    ...BY_ARGO_CD,
+    check: "application-windows",
+    title: "a deny window that also blocks manual syncs (F127)",
+    plant: ({ kube }) => {
+      const window = { kind: "deny", duration: "8h", applications: ["open*"] };
+      const syncWindows = [
+        { ...window, schedule: "0 22 * * *" },
+        { ...window, schedule: "0 1 * * *", manualSync: true },
+        { ...window, schedule: "0 2 * * *", applications: ["other"] },
+        { ...window, schedule: "0 3 * * *", namespaces: ["other"], andOperator: true },
+      ];
+      kube.put(`${ARGO}/appprojects/default`, { spec: { syncWindows } });
+    },
+    found: /^the deny window "0 22 \* \* \*" of AppProject default$/,
+  },
+  {
+    ...BY_ARGO_CD,
+    check: "application-paused",
+    title: "automatic sync that is on again during the pause (F53)",
+    plant: ({ kube }) =>
+      kube.put(pauseSecretPath("openbao"), { data: secretData(PIN_KEY, { path: APPLICATION, values: {} }) }),
+    found: /^somebody switched the automatic sync of .* on again/,
+  },
+];

@@ -1,0 +1,277 @@
+import assert from "node:assert/strict";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { at, listAt, textAt } from "../../../../components/cluster/fields";
+import { Journal } from "../../../../components/cluster/journal";
+import { permissionName } from "../../../../components/cluster/right";
+import { DIAGNOSIS_RIGHTS, RIGHTS } from "../../../../components/gate/rights/rights";
+import { argocdDelivery } from "../../../../components/release/argocd/argocdDelivery";
+import { ARGOCD_RIGHTS } from "../../../../components/release/argocd/argoRights";
+import { SYNC_KEY } from "../../../../components/release/argocd/pinnedRelease";
+import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
+import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
+import { readRelease } from "../../../../components/release/releaseReader";
+import { rendersRaft } from "../../../../components/server/renderedConfig";
+import { pause } from "../../../../components/steps/cutover/pause";
+import { landGit } from "../../../../components/steps/land/landGit";
+import { resume } from "../../../../components/steps/land/resume";
+import { zeroDrift } from "../../../../components/steps/land/zeroDrift";
+import { rollbackFlux } from "../../../../components/steps/rollback/rollbackFlux";
+import { rollbackResume } from "../../../../components/steps/rollback/rollbackResume";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
+import { runPhases } from "../../../../components/steps/runStep";
+import { CLUSTER_READS } from "../../../../docs/generate/gateReads";
+import { APPLICATION, helmApplication } from "../../../support/fakes/fakeArgoCd";
+import { fakeServer } from "../../../support/fakes/fakeOpenBao";
+import { ArgocdFixture, RAFT_LAYER } from "../../../support/fixtures/argocdFixture";
+import { gitIn, gitTemplate } from "../../../support/fixtures/gitTemplate";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { refuses, rejection } from "../../../support/refuses";
+import { recordingRights } from "../../../support/usedRights";
+
+const PAUSE_SECRET = pauseSecretPath("openbao");
+const SPEC = helmApplication().spec;
+
+const specOf = ({ kube }: ArgocdFixture) => at(kube.peek(APPLICATION), "spec");
+const isAutomated = (fixture: ArgocdFixture) => at(specOf(fixture), "syncPolicy", "automated") !== undefined;
+const isApplied = async ({ kube, context }: ArgocdFixture) =>
+  argocdDelivery.isApplied(await readRelease(kube, context.input));
+const pausedWithRaftLayer = async () => (await new ArgocdFixture("stop").paused()).layer("raft", RAFT_LAYER);
+
+describe("delivery argocd: step pause", () => {
+  it("dry-runs a sync, switches automatic sync off, and says that nobody may sync", async () => {
+    const fixture = new ArgocdFixture("pause");
+    await fixture.run(pause);
+    assert.deepEqual(
+      fixture.argo.syncs.map(({ dryRun }) => dryRun),
+      [true],
+    );
+    assert.deepEqual(specOf(fixture), { ...SPEC, syncPolicy: { syncOptions: ["ServerSideApply=true"] } });
+    assert.match(fixture.said.join("\n"), /OutOfSync until stage land\. Nobody may sync it/);
+    assert.equal((await fixture.run(pause)).result, "already-done");
+  });
+
+  it("pauses nothing if a commit for the server is waiting for its sync (F126)", async () => {
+    const fixture = new ArgocdFixture("pause").merged();
+    await refuses(fixture.run(pause), "F126", /ConfigMap openbao-config, StatefulSet openbao as Synced/);
+    assert.deepEqual([specOf(fixture), fixture.kube.peek(PAUSE_SECRET)], [SPEC, undefined]);
+  });
+
+  it("pauses nothing if values for Raft were merged and synced before the cutover (F126)", async () => {
+    const fixture = new ArgocdFixture("pause").merged();
+    fixture.argo.syncAs("ann");
+    await refuses(fixture.run(pause), "F126", /must not be restarted/, /Revert that commit/);
+    assert.deepEqual(specOf(fixture), SPEC);
+  });
+
+  it("pauses nothing if Argo CD cannot render the chart (F54)", async () => {
+    const fixture = new ArgocdFixture("pause");
+    fixture.kube.patch(APPLICATION, {
+      status: { conditions: [{ type: "ComparisonError", message: "no repo" }] },
+    });
+    await refuses(fixture.run(pause), "F54", /ComparisonError: no repo/);
+    assert.deepEqual(specOf(fixture), SPEC);
+  });
+});
+
+describe("delivery argocd: applying values", () => {
+  it("syncs the pinned revision, although a newer commit was merged, and leaves the spec alone", async () => {
+    const fixture = await pausedWithRaftLayer();
+    const spec = specOf(fixture);
+    fixture.merged();
+    await fixture.runAs(pause);
+    await fixture.applied();
+    assert.deepEqual(
+      fixture.argo.syncs.map(({ revision }) => revision),
+      ["commit-0"],
+    );
+    assert.equal(await rendersRaft(fixture.context), true);
+    assert.equal(at(fixture.kube.peek(STATEFUL_SET), "spec", "replicas"), 1);
+    assert.deepEqual(specOf(fixture), spec);
+  });
+
+  it("reports a failed sync, and counts the values as not applied until one succeeds (F54)", async () => {
+    const fixture = await pausedWithRaftLayer();
+    fixture.argo.outcome = { phase: "Failed", message: "denied by a webhook" };
+    await refuses(fixture.applied(), "F54", /failed: denied by a webhook/);
+    assert.equal(await isApplied(fixture), false);
+    fixture.argo.outcome = undefined;
+    assert.equal(await isApplied(await fixture.applied()), true);
+  });
+
+  it("does not quote the rejected patch, which may contain a credential", async () => {
+    const fixture = await pausedWithRaftLayer();
+    const message =
+      'error when applying patch:\n{"data":"s.secret"}\nto:\nName: "openbao-config"\nfor: "/tmp/1": denied';
+    fixture.argo.outcome = { phase: "Failed", message };
+    assert.match((await rejection(fixture.applied())).message, /failed: error when applying patch: denied /);
+  });
+
+  for (const message of ["Sync operation blocked by sync window", "waiting for healthy state"]) {
+    it(`withdraws a sync that does not end, so that it cannot run later: ${message}`, async () => {
+      const fixture = await pausedWithRaftLayer();
+      fixture.argo.outcome = { phase: "Running", message };
+      await assert.rejects(fixture.applied(), new RegExp(message));
+      assert.equal(at(fixture.kube.peek(APPLICATION), "operation"), undefined);
+      assert.equal(await pauseBroken(fixture.context), undefined);
+    });
+  }
+
+  it("never overwrites a sync that somebody else has requested", async () => {
+    const fixture = await pausedWithRaftLayer();
+    fixture.kube.patch(APPLICATION, { operation: { sync: {} } });
+    await assert.rejects(fixture.applied(), /to end its sync/);
+    assert.deepEqual(fixture.kube.writesTo(APPLICATION), []);
+  });
+});
+
+describe("delivery argocd: somebody else's sync during the pause (F53)", () => {
+  it("is reported with the user's name, and the stored sync repairs it", async () => {
+    const fixture = await new ArgocdFixture("flip").withAllNodes();
+    assert.equal(await pauseBroken(fixture.context), undefined);
+    fixture.argo.syncAs("ann");
+    assert.match((await pauseBroken(fixture.context))?.why ?? "", /^the user "ann" synced/);
+    const stored = at(fixture.kube.peek(PAUSE_SECRET), "data", SYNC_KEY) as string;
+    await fixture.kube.mergePatch(
+      APPLICATION,
+      JSON.parse(Buffer.from(stored, "base64").toString()) as object,
+    );
+    assert.deepEqual(
+      [await pauseBroken(fixture.context), await rendersRaft(fixture.context)],
+      [undefined, true],
+    );
+  });
+
+  it("does not count if it is a dry run, or selects only other objects", async () => {
+    const fixture = await pausedWithRaftLayer();
+    for (const sync of [{ dryRun: true }, { dryRun: null, resources: [{ kind: "Secret", name: "tls" }] }]) {
+      fixture.kube.patch(APPLICATION, { operation: { sync } });
+      assert.equal(await pauseBroken(fixture.context), undefined);
+    }
+  });
+
+  it("keeps stage land from taking the old values for merged ones", async () => {
+    const fixture = await (await new ArgocdFixture("resume").withAllNodes()).done("land-git");
+    fixture.argo.syncAs("ann");
+    await refuses(fixture.run(resume), "F53", /"ann" synced/, /--patch-file/);
+    assert.equal(isAutomated(fixture), false);
+  });
+});
+
+describe("delivery argocd: stage land", () => {
+  const repository = gitTemplate("argocd", (folder, git) => {
+    writeFileSync(join(folder, "values.yaml"), "openbao:\n  server: {}\n");
+    git("add", ".");
+    git("commit", "-qm", "start");
+  });
+  const verified = async () => (await new ArgocdFixture("resume").withAllNodes()).done("services");
+
+  it("makes one commit, waits for its merge, and restores the sync policy", async () => {
+    const [fixture, checkout] = [await verified(), repository()];
+    after(() => rmSync(checkout, { recursive: true }));
+    const git = {
+      checkout,
+      branch: "openbao-raft",
+      values: "values.yaml",
+      replicasVariable: "n",
+      push: false,
+    };
+    Object.assign(fixture.context.input, { git });
+    await fixture.runAs(landGit);
+    assert.equal(gitIn(checkout)("rev-list", "--count", "main..openbao-raft"), "1");
+    await refuses(fixture.run(resume), "F69", /Push and merge branch openbao-raft/);
+    assert.equal(isAutomated(fixture), false);
+    const committed = parse(readFileSync(join(checkout, "values.yaml"), "utf8")) as Record<string, object>;
+    fixture.argo.commit({ ...committed["openbao"] });
+    await fixture.run(resume);
+    await fixture.runAs(zeroDrift);
+    assert.deepEqual(
+      [specOf(fixture), fixture.kube.peek(PAUSE_SECRET), fixture.argo.syncs],
+      [SPEC, undefined, []],
+    );
+  });
+
+  it("shows the values below the dependency's name if the config names no checkout", async () => {
+    const fixture = await verified();
+    await fixture.runAs(landGit);
+    assert.match(fixture.said.at(-1) ?? "", /openbao:\n +server:[^]*replicas: 3/);
+    await refuses(fixture.run(resume), "F69", /Commit the values that are shown above/);
+  });
+
+  it("restores the sync policy after a run that died while it resumed", async () => {
+    const fixture = await (await verified()).merged().done("land-git");
+    let dies = true;
+    fixture.kube.answer("remove", PAUSE_SECRET, () => (dies ? assert.fail("killed") : undefined));
+    await assert.rejects(fixture.run(resume), /killed/);
+    dies = false;
+    assert.equal(
+      await argocdDelivery.whyPauseIsBroken?.(
+        fixture.kube,
+        fixture.context.input,
+        await readRelease(fixture.kube, fixture.context.input),
+      ),
+      undefined,
+    );
+    await fixture.run(resume);
+    assert.deepEqual([specOf(fixture), fixture.kube.peek(PAUSE_SECRET)], [SPEC, undefined]);
+  });
+});
+
+describe("delivery argocd: a rollback", () => {
+  async function rolledBack(fixture: ArgocdFixture): Promise<void> {
+    await (await fixture.swappedBack()).runAs(rollbackValues);
+    fixture.pod0("rev-1").servers["openbao-0"] = fakeServer("file", "test-token");
+    await fixture.runAs(rollbackResume);
+  }
+
+  it("needs no commit, prunes only what Raft had added, and restores the sync policy", async () => {
+    const fixture = await new ArgocdFixture("rollback-values").withAllNodes();
+    await rolledBack(fixture);
+    const [back, prune] = fixture.argo.syncs;
+    assert.deepEqual([back?.["source"], back?.["prune"], prune?.["prune"]], [SPEC.source, undefined, true]);
+    assert.deepEqual(
+      listAt(prune, "resources").map((one) => textAt(one, "kind")),
+      ["PodDisruptionBudget", "Role", "RoleBinding", "Service", "Service"],
+    );
+    assert.deepEqual([await rendersRaft(fixture.context), specOf(fixture)], [false, SPEC]);
+  });
+
+  it("leaves automatic sync off while Git selects Raft, and restores it after the revert", async () => {
+    const fixture = (await new ArgocdFixture("rollback-values").withAllNodes()).merged();
+    await rolledBack(fixture);
+    await refuses(fixture.runAs(rollbackFlux), "F69", /Git may select Raft/);
+    assert.deepEqual([await rendersRaft(fixture.context), isAutomated(fixture)], [false, false]);
+    fixture.argo.commit({});
+    await fixture.runAs(rollbackFlux);
+    assert.deepEqual(specOf(fixture), SPEC);
+  });
+});
+
+describe("delivery argocd: its Role (F59)", () => {
+  it("grants what the steps use", async () => {
+    const used = new Set<string>();
+    const arranged = [
+      [pause, new ArgocdFixture("pause")],
+      [resume, await (await new ArgocdFixture("resume").withAllNodes()).merged().done("land-git")],
+      [rollbackValues, await (await new ArgocdFixture("rollback-values").withAllNodes()).swappedBack()],
+    ] as const;
+    for (const [step, fixture] of arranged) {
+      const kube = recordingRights(fixture.kube, used);
+      await runPhases(step, { ...fixture.context, kube, journal: new Journal(kube, "openbao", "tester") });
+    }
+    const rights = [
+      ...RIGHTS,
+      ...DIAGNOSIS_RIGHTS,
+      ...argocdDelivery.rights,
+      ...ARGOCD_RIGHTS,
+      ...CLUSTER_READS,
+    ];
+    const granted = new Set(rights.map(permissionName));
+    assert.ok(used.has("patch applications.argoproj.io"));
+    assert.deepEqual(
+      [...used].filter((right) => !granted.has(right)),
+      [],
+    );
+  });
+});

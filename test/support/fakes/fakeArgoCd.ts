@@ -1,0 +1,123 @@
+import { isDeepStrictEqual } from "node:util";
+import { at, listAt, textAt } from "../../../components/cluster/fields";
+import { record } from "../../../components/openbao/openBaoStatus";
+import { merged } from "../../../components/release/values/mergeValues";
+import type { FakeKube } from "./fakeKube";
+
+export const APPLICATION = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/openbao";
+const CONFIG_MAP = "/api/v1/namespaces/openbao/configmaps/openbao-config";
+const STATEFUL_SET = "/apis/apps/v1/namespaces/openbao/statefulsets/openbao";
+const REFRESH = "argocd.argoproj.io/refresh";
+const HCL = "extraconfig-from-values.hcl";
+
+type Values = Record<string, unknown>;
+
+/** An Application whose source is a wrapper chart in Git, with the server's objects Synced. */
+export function helmApplication(spec: object = {}) {
+  const status = (group: string, kind: string, name: string) => ({
+    ...{ group, kind, name },
+    ...{ namespace: "openbao", status: "Synced" },
+  });
+  return {
+    metadata: { name: "openbao", namespace: "argocd" },
+    spec: {
+      project: "default",
+      source: { repoURL: "https://git.example/platform", path: "openbao", targetRevision: "main" },
+      destination: { server: "https://kubernetes.default.svc", namespace: "openbao" },
+      syncPolicy: { automated: { prune: true, selfHeal: true }, syncOptions: ["ServerSideApply=true"] },
+      ...spec,
+    },
+    status: {
+      sourceType: "Helm",
+      sync: { revision: "commit-0" },
+      resources: [status("apps", "StatefulSet", "openbao"), status("", "ConfigMap", "openbao-config")],
+    },
+  };
+}
+
+/**
+ * A fake of Argo CD's application controller for the Application of `helmApplication`. It answers refreshes and
+ * syncs at once, and renders only the server's config, replica count and node ID. It has no automatic sync.
+ */
+export class FakeArgoCd {
+  /** The field `operation.sync` of each sync that was requested. */
+  readonly syncs: Values[] = [];
+  /** Replaces the result of each sync that is not a dry run. */
+  outcome: { phase: string; message: string } | undefined;
+  /** OpenBao's values in each commit. */
+  private readonly commits: Values[] = [{}];
+  private seconds = 0;
+  private readonly standalone: string | undefined;
+
+  constructor(private readonly kube: FakeKube) {
+    this.standalone = textAt(kube.peek(CONFIG_MAP), "data", HCL);
+    kube.put(APPLICATION, helmApplication());
+    kube.onWrite(({ path }) => path === APPLICATION && this.reconcile());
+  }
+
+  /** Merges a commit with these values for OpenBao's chart. */
+  commit(values: Values): void {
+    this.commits.push(values);
+  }
+
+  /** Syncs the newest commit, as the Sync button does. */
+  syncAs(username: string): void {
+    const sync = { revision: `commit-${this.commits.length - 1}` };
+    this.kube.patch(APPLICATION, {
+      operation: { initiatedBy: { username }, sync },
+      status: { operationState: null },
+    });
+    this.reconcile();
+  }
+
+  private reconcile(): void {
+    const application = this.kube.peek(APPLICATION);
+    const operation = at(application, "operation");
+    if (operation !== undefined) this.sync(operation);
+    if (operation !== undefined || at(application, "metadata", "annotations", REFRESH)) this.refresh();
+  }
+
+  private sync(operation: unknown): void {
+    const sync = record(at(operation, "sync"));
+    this.syncs.push(sync);
+    const outcome = sync["dryRun"] ? undefined : this.outcome;
+    if (outcome === undefined && !sync["dryRun"] && !sync["prune"]) {
+      const inline: unknown = JSON.parse(
+        (at(sync, "source", "helm", "values") as string | undefined) ?? "{}",
+      );
+      const committed = this.commits[Number(textAt(sync, "revision")?.replace("commit-", ""))]!;
+      const { config, replicas, env } = this.render(merged(committed, record(at(inline, "openbao"))));
+      this.kube.patch(CONFIG_MAP, { data: { [HCL]: config } });
+      const template = { spec: { containers: [{ name: "openbao", env }] } };
+      this.kube.patch(STATEFUL_SET, { spec: { replicas, template } });
+    }
+    const startedAt = new Date(++this.seconds * 1000).toISOString();
+    this.kube.patch(APPLICATION, {
+      ...(outcome?.phase !== "Running" && { operation: null }),
+      status: { operationState: { operation, startedAt, phase: "Succeeded", ...outcome } },
+    });
+  }
+
+  private refresh(): void {
+    const { config, replicas } = this.render(this.commits.at(-1)!);
+    const isSynced: Values = {
+      ConfigMap: isDeepStrictEqual(at(this.kube.peek(CONFIG_MAP), "data", HCL), config),
+      StatefulSet: at(this.kube.peek(STATEFUL_SET), "spec", "replicas") === replicas,
+    };
+    const resources = listAt(this.kube.peek(APPLICATION), "status", "resources").map((one) => ({
+      ...record(one),
+      status: isSynced[textAt(one, "kind")!] === false ? "OutOfSync" : "Synced",
+    }));
+    this.kube.patch(APPLICATION, {
+      metadata: { annotations: { [REFRESH]: null } },
+      status: { sync: { revision: `commit-${this.commits.length - 1}` }, resources },
+    });
+  }
+
+  private render(values: Values) {
+    const ha = at(values, "server", "ha");
+    if (at(ha, "enabled") !== true) return { config: this.standalone, replicas: 1, env: [] };
+    const env = [{ name: "BAO_RAFT_NODE_ID" }];
+    return { config: at(ha, "raft", "config"), replicas: at(ha, "replicas") ?? 3, env };
+  }
+}
