@@ -97,8 +97,6 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
     assert.deepEqual(others, [
       // Each with what it needs: externalDelivery.test.ts; fluxApply.test.ts; strayObjects.test.ts; the cluster of the rehearsals; gitKeys.test.ts, landGit/push.test.ts and
       // talosFirewall.test.ts; restartStep.test.ts
-      "release/argocd/argoSync.ts",
-      "release/argocd/argoSync.ts",
       "release/external/externalDelivery.ts",
       // leaderOnly.test.ts
       "release/external/selfHeal.ts",
