@@ -94,7 +94,7 @@ describe("delivery by another tool", () => {
     });
     await assert.rejects(
       fixture.applied().runAs(askRaftValues),
-      prints(/ApplicationSet argocd\/platform switches.*\[F53\]\n.*ignoreApplicationDifferences/),
+      prints(/ApplicationSet argocd\/platform switches.*\[F53\]\n[^]*ignoreApplicationDifferences/),
     );
     assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
   });
