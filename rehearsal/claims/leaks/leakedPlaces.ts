@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { KubeClient } from "../../../components/cluster/kubeClient";
 import { TRIAL } from "../../../components/jobs/stepJobs";
 import { auditLogPath } from "../../cluster/layout";
-import { FLUX_NAMESPACE } from "../../objects/gitOps";
+import { ARGO_NAMESPACE, FLUX_NAMESPACE } from "../../objects/gitOps";
 import { LOAD_NAMESPACE } from "../../objects/clientObjects";
 import { CANARY } from "../../source/content";
 import { KEY_SERVER } from "../../objects/names";
@@ -40,6 +40,7 @@ const COLLECTIONS = [
   ["/apis/batch/v1", "cronjobs"],
   ["/apis/coordination.k8s.io/v1", "leases"],
   ["/apis/helm.toolkit.fluxcd.io/v2", "helmreleases"],
+  ["/apis/argoproj.io/v1alpha1", "applications"],
 ] as const;
 
 export interface LeakScanScope {
@@ -109,6 +110,7 @@ export async function leakedPlaces(searched: LeakScanScope): Promise<string[]> {
       SOURCE_NAMESPACE,
       LOAD_NAMESPACE,
       FLUX_NAMESPACE,
+      ARGO_NAMESPACE,
       KEY_SERVER.namespace,
     ])),
   ];
