@@ -21,6 +21,7 @@ import { ignoreStatus } from "../../../rehearsal/objects/requests";
 import { makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
 import { chartFor } from "../../../rehearsal/source/sourceChart";
 import type { Application, Operation } from "../../../rehearsal/standins/argoCd/argoCd";
+import { hasRealPart } from "../../../rehearsal/standins/crds/installCrds";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
 
 /*
@@ -29,6 +30,7 @@ import { executablesOnPath } from "../../../rehearsal/tools/locate";
  */
 
 const kubeconfig = process.env["CONTRACT_KUBECONFIG"] ?? kubeconfigPath();
+const DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const VARIANT = { delivery: "helm" } as const;
 /** No pod can be scheduled, and nothing is created outside the test's namespace. */
 const INERT = { nodeSelector: { contract: "none" }, authDelegator: { enabled: false } };
@@ -86,10 +88,10 @@ for (const kind of ["stand-in", "real"] as const) {
       return ended.status!.operationState!;
     }
 
-    async function removeNamespace(): Promise<void> {
-      await ignoreStatus(404, kube.remove(`/api/v1/namespaces/${namespace}`));
-      const limits = { what: `namespace ${namespace} to be gone`, timeoutSeconds: 120 };
-      await kube.waitFor("/api/v1/namespaces", namespace, (seen) => seen === undefined, limits);
+    async function remove(collection: string, name: string): Promise<void> {
+      await ignoreStatus(404, kube.remove(`${collection}/${name}`));
+      const limits = { what: `${name} to be gone`, timeoutSeconds: 120 };
+      await kube.waitFor(collection, name, (seen) => seen === undefined, limits);
     }
 
     before(async () => {
@@ -97,7 +99,7 @@ for (const kind of ["stand-in", "real"] as const) {
       kube = kubeClient(loadKubeConfig());
       folder = mkdtempSync(join(tmpdir(), "argo-cd-contract-"));
       if (kind === "real") assert.equal(await installArgoCd(kube, console.log), undefined);
-      await removeNamespace();
+      await remove("/api/v1/namespaces", namespace);
       const checkout = join(folder, "platform");
       await makePlatformCheckout(checkout, VARIANT);
       const namespaces = { namespace, destination: namespace };
@@ -110,7 +112,10 @@ for (const kind of ["stand-in", "real"] as const) {
 
     after(async () => {
       await argoCd?.stop();
-      await removeNamespace();
+      await remove("/api/v1/namespaces", namespace);
+      // The tests that follow on this cluster expect one without Argo CD.
+      for (const name of ["applications.argoproj.io", "appprojects.argoproj.io"])
+        if (!(await hasRealPart(kube, name))) await remove(DEFINITIONS, name);
       kube.close();
       rmSync(folder, { recursive: true, force: true });
     });
