@@ -102,6 +102,10 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
       "release/external/selfHeal.ts",
       "release/external/selfHeal.ts",
       "release/flux/fluxDelivery.ts",
+      // resourceSet.test.ts
+      "release/flux/resourceSetResume.ts",
+      "release/flux/resourceSetResume.ts",
+      "release/flux/resourceSetResume.ts",
       "release/helm/strayObjects.ts",
       // leaderOnly.test.ts
       "server/leaderOnly.ts",

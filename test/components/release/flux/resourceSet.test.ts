@@ -231,6 +231,17 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     assert.equal((await checkGitIsStandalone(fixture.context, paused)).standalone, false);
   });
 
+  it("is resumed with a check of the Lease before each write (F9)", async () => {
+    setUp();
+    await migrate();
+    inGit = RAFT;
+    const events: string[] = [];
+    fixture.kube.onWrite(() => void events.push("write"));
+    const lease = { ...fixture.context.lease, assertHeld: () => Promise.resolve(void events.push("check")) };
+    await resumeAll({ ...fixture.context, lease });
+    assert.match(events.join(" "), /^(?:(?:check )+write ?){8,}$/);
+  });
+
   it("needs only the permissions that the preview asks for", async () => {
     setUp();
     await migrate();
