@@ -232,9 +232,10 @@ describe("a ResourceSet that applies the HelmRelease", () => {
   });
 
   it("is resumed with a check of the Lease before each write (F9)", async () => {
-    setUp();
+    // Neither template differs from the live values, so the operator has to be made to apply the new one.
+    setUp({ logLevel: "info" });
     await migrate();
-    inGit = RAFT;
+    inGit = { ...RAFT, logLevel: "info" };
     const events: string[] = [];
     fixture.kube.onWrite(() => void events.push("write"));
     const lease = { ...fixture.context.lease, assertHeld: () => Promise.resolve(void events.push("check")) };
