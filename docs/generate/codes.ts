@@ -424,21 +424,21 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The server's config cannot be converted to a config for Raft.",
     "Correct the part of `server.standalone.config` that the message names, and apply the Helm values.",
   ],
-  F110: [
-    "The HelmRelease is in the template of a ResourceSet, which stage land cannot edit, and can check only by running it.",
-    "Remove the config key `git`, and enable the ResourceSet before the migration.",
-  ],
-  F125: [
+  F107: [
     "A Helm parameter of the Argo CD Application sets a value that the migration changes. Parameters override all values.",
     "Move that setting from `helm.parameters` to the Application's values.",
   ],
-  F126: [
+  F108: [
     "The cutover cannot start from the Application's current revision, because the server's objects are not Synced with it, or because it already selects Raft.",
     "Review the Application's diff, and sync it before stage cutover. Revert a commit that selects Raft.",
   ],
-  F127: [
+  F109: [
     "A sync window of the Argo CD AppProject can block the syncs with which this program applies the Helm values.",
     "Set `manualSync: true` on that window until stage land has ended.",
+  ],
+  F110: [
+    "The HelmRelease is in the template of a ResourceSet, which stage land cannot edit, and can check only by running it.",
+    "Remove the config key `git`, and enable the ResourceSet before the migration.",
   ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",

@@ -36,7 +36,7 @@ export const applicationChecks: readonly Check[] = [
   {
     id: "application-parameters",
     stage: "every",
-    hazard: { ids: ["F125"], loss: "the Helm values for Raft have no effect, or only a part of them has" },
+    hazard: { ids: ["F107"], loss: "the Helm values for Raft have no effect, or only a part of them has" },
     severity: "block",
     waivable: false,
     observe: "helm.parameters and helm.fileParameters of the server's Argo CD Application",
@@ -57,7 +57,7 @@ export const applicationChecks: readonly Check[] = [
     id: "application-synced",
     stage: "every",
     hazard: {
-      ids: ["F126"],
+      ids: ["F108"],
       loss: "step pause refuses, because the sync that switches to Raft would also apply changes that nobody has synced yet",
     },
     severity: "block",
@@ -83,7 +83,7 @@ export const applicationChecks: readonly Check[] = [
     id: "application-windows",
     stage: "every",
     hazard: {
-      ids: ["F127"],
+      ids: ["F109"],
       loss: "while such a window blocks syncs, the cutover cannot start, and a rollback leaves OpenBao stopped",
     },
     severity: "block",

@@ -48,7 +48,7 @@ export function waitForRunningSync(ctx: StepContext, application: KubeObject): P
 
 /**
  * Requests a sync, and waits until it has succeeded. A sync that an earlier run left is awaited first.
- * @throws Refused if the sync fails, or a sync window blocks it (F54); KubeError with reason Timeout
+ * @throws Refused if the sync fails (F54); KubeError with reason Timeout
  */
 export async function runSync(ctx: StepContext, application: KubeObject, sync: Sync): Promise<void> {
   const id = randomUUID();
@@ -56,17 +56,16 @@ export async function runSync(ctx: StepContext, application: KubeObject, sync: S
   await requestSync(ctx, application, syncRequest(sync, id));
   const ended = await until<KubeObject>(`${name} to sync`, ctx.input.podTimeoutSeconds, async () => {
     const seen = await ctx.kube.get<KubeObject>(applicationPath(application));
-    const isRunning = operationId(at(seen, "operation")) === id && !isBlockedByWindow(seen);
+    const isRunning = operationId(at(seen, "operation")) === id;
     return isRunning ? { seen: progressOf(seen) } : { value: seen };
   }).catch(async (error: unknown) => {
     await withdrawSync(ctx, application, id);
-    return adviseOnTimeout(IS_CONTROLLER_RUNNING)(error);
+    return adviseOnTimeout(`${IS_CONTROLLER_RUNNING} A sync window must allow manual syncs.`)(error);
   });
   const state = at(ended, "status", "operationState");
   // An automatic sync may replace the result of a dry run, which is made before the pause.
   const isReplaced = operationId(at(state, "operation")) !== id;
   if (isReplaced ? sync.dryRun : textAt(state, "phase") === "Succeeded") return;
-  await withdrawSync(ctx, application, id);
   const why = isReplaced ? "another operation has replaced this program's sync" : failureOf(state);
   throw new Refused(
     `${sync.dryRun ? "a dry run of the sync" : "the sync"} of ${name} failed: ${why}`,
@@ -98,13 +97,6 @@ async function withdrawSync({ kube }: StepContext, application: KubeObject, id: 
   const seen = await kube.get<KubeObject>(path);
   if (operationId(at(seen, "operation")) === id)
     await kube.mergePatch(path, { operation: null, status: { operationState: null } });
-}
-
-/** Argo CD reports a closed sync window only in this message, and keeps the operation running until it opens. */
-function isBlockedByWindow(application: KubeObject): boolean {
-  return (
-    textAt(application, "status", "operationState", "message")?.includes("blocked by sync window") === true
-  );
 }
 
 function progressOf(application: KubeObject): string {

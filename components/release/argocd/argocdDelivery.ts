@@ -135,7 +135,7 @@ async function pause(ctx: StepContext, release: Release): Promise<void> {
   );
 }
 
-/** @throws Refused if the server's objects differ from the revision that would be pinned, or already select Raft (F126) */
+/** @throws Refused if the server's objects differ from the revision that would be pinned, or already select Raft (F108) */
 async function newPin(ctx: StepContext): Promise<Pin> {
   const found = await serverApplication(ctx.kube, ctx.input);
   await waitForRunningSync(ctx, found.application);
@@ -144,14 +144,14 @@ async function newPin(ctx: StepContext): Promise<Pin> {
   if (ctx.input.path.fromFileStorage && wantsRaft({ values }))
     throw new Refused(
       `${describeApplication(application)} has synced Helm values for Raft before the cutover, so a rollback would have no revision to return to. The server keeps running, but must not be restarted`,
-      "F126",
+      "F108",
       "Revert that commit, and let Argo CD sync. Stage land makes the commit for Raft.",
     );
   const unsynced = unsyncedObjects(application, ctx.input, true);
   if (unsynced.length > 0)
     throw new Refused(
       `${describeApplication(application)} does not report ${unsynced.join(", ")} as Synced, so this program's sync would also apply somebody else's changes. The server keeps running`,
-      "F126",
+      "F108",
       "Review the Application's diff in Argo CD, and sync it.",
     );
   return {

@@ -52,16 +52,16 @@ describe("delivery argocd: step pause", () => {
     assert.equal((await fixture.run(pause)).result, "already-done");
   });
 
-  it("pauses nothing if a commit for the server is waiting for its sync (F126)", async () => {
+  it("pauses nothing if a commit for the server is waiting for its sync (F108)", async () => {
     const fixture = new ArgocdFixture("pause").merged();
-    await refuses(fixture.run(pause), "F126", /ConfigMap openbao-config, StatefulSet openbao as Synced/);
+    await refuses(fixture.run(pause), "F108", /ConfigMap openbao-config, StatefulSet openbao as Synced/);
     assert.deepEqual([specOf(fixture), fixture.kube.peek(PAUSE_SECRET)], [SPEC, undefined]);
   });
 
-  it("pauses nothing if values for Raft were merged and synced before the cutover (F126)", async () => {
+  it("pauses nothing if values for Raft were merged and synced before the cutover (F108)", async () => {
     const fixture = new ArgocdFixture("pause").merged();
     fixture.argo.syncAs("ann");
-    await refuses(fixture.run(pause), "F126", /must not be restarted/, /Revert that commit/);
+    await refuses(fixture.run(pause), "F108", /must not be restarted/, /Revert that commit/);
     assert.deepEqual(specOf(fixture), SPEC);
   });
 
@@ -108,15 +108,13 @@ describe("delivery argocd: applying values", () => {
     assert.match((await rejection(fixture.applied())).message, /failed: error when applying patch: denied /);
   });
 
-  for (const message of ["Sync operation blocked by sync window", "waiting for healthy state"]) {
-    it(`withdraws a sync that does not end, so that it cannot run later: ${message}`, async () => {
-      const fixture = await pausedWithRaftLayer();
-      fixture.argo.outcome = { phase: "Running", message };
-      await assert.rejects(fixture.applied(), new RegExp(message));
-      assert.equal(at(fixture.kube.peek(APPLICATION), "operation"), undefined);
-      assert.equal(await pauseBroken(fixture.context), undefined);
-    });
-  }
+  it("withdraws a sync that does not end, so that it cannot run later", async () => {
+    const fixture = await pausedWithRaftLayer();
+    fixture.argo.outcome = { phase: "Running", message: "Sync operation blocked by sync window" };
+    await assert.rejects(fixture.applied(), /blocked by sync window/);
+    assert.equal(at(fixture.kube.peek(APPLICATION), "operation"), undefined);
+    assert.equal(await pauseBroken(fixture.context), undefined);
+  });
 
   it("never overwrites a sync that somebody else has requested", async () => {
     const fixture = await pausedWithRaftLayer();

@@ -21,7 +21,7 @@ export const applicationHazards: readonly PlantedHazard[] = [
   {
     ...BY_ARGO_CD,
     check: "application-parameters",
-    title: "a Helm parameter that keeps the server standalone (F125)",
+    title: "a Helm parameter that keeps the server standalone (F107)",
     plant: ({ kube }) => {
       const parameters = ["openbao.server.ha.enabled", "openbao.server.image.tag"].map((name) => ({ name }));
       kube.patch(APPLICATION, { spec: { source: { helm: { parameters } } } });
@@ -31,7 +31,7 @@ export const applicationHazards: readonly PlantedHazard[] = [
   {
     ...BY_ARGO_CD,
     check: "application-synced",
-    title: "a change of the StatefulSet that nobody has synced (F126)",
+    title: "a change of the StatefulSet that nobody has synced (F108)",
     plant: ({ kube }) => {
       const set = { group: "apps", kind: "StatefulSet", namespace: "openbao", name: "openbao" };
       kube.patch(APPLICATION, { status: { resources: [{ ...set, status: "OutOfSync" }] } });
@@ -41,7 +41,7 @@ export const applicationHazards: readonly PlantedHazard[] = [
   {
     ...BY_ARGO_CD,
     check: "application-windows",
-    title: "a deny window that also blocks manual syncs (F127)",
+    title: "a deny window that also blocks manual syncs (F109)",
     plant: ({ kube }) => {
       const window = { kind: "deny", duration: "8h", applications: ["open*"] };
       const syncWindows = [
