@@ -1,11 +1,14 @@
 import assert from "node:assert/strict";
-import { parse } from "yaml";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
 import { briefingOf } from "../../../../components/gate/briefing";
 import { partsOf } from "../../../../components/config/remedy";
-import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
+import { APPLICATION, helmApplication } from "../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../support/fixtures/argocdFixture";
 import { configOf } from "../../../support/fixtures/gateFixture";
 import { gateFindings, gateRow } from "../../../support/gateRow";
+import { gitTemplate } from "../../../support/fixtures/gitTemplate";
 
 const ROOT = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/root";
 const FIRST_PREVIEW = { stage: "network", delivery: "argocd" };
@@ -62,6 +65,20 @@ describe("the gate with delivery argocd", () => {
 
   it("advises delivery argocd to a config that has the default delivery", async () => {
     assert.match(await gateFindings(argocdSource()), /openbao-migration:delivery argocd/);
+  });
+
+  it("tries the edit of stage land on the Application's manifest", async () => {
+    const checkout = gitTemplate("application", (folder, git) => {
+      writeFileSync(join(folder, "app.yaml"), stringify({ kind: "Application", ...helmApplication() }));
+      writeFileSync(join(folder, "other.yaml"), "kind: ConfigMap\n");
+      git("add", ".");
+      git("commit", "-qm", "start");
+    })();
+    after(() => rmSync(checkout, { recursive: true }));
+    const row = (application: string) =>
+      gateRow(argocdSource(), "git-landing", { ...FIRST_PREVIEW, git: { checkout, application } });
+    assert.equal((await row("app.yaml")).outcome, "PASS");
+    assert.match((await row("other.yaml")).found, /has no Application openbao/);
   });
 
   it("says before the cutover that nobody may sync", async () => {
