@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
 import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
 import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 import { raftTarget } from "../../../../components/release/values/raftTarget";
 import { variables, withListener, withServer } from "../../gate/checks/planted/followerHazards";
 import { server } from "../../gate/checks/planted/hazardParts";
@@ -12,7 +13,8 @@ const PROXY = { HTTP_PROXY: "http://proxy:3128", HTTPS_PROXY: "http://proxy:3128
 const USUAL = { ...PROXY, NO_PROXY: "localhost,127.0.0.1,.svc,.cluster.local,10.0.0.0/8" };
 
 async function target(fixture: GateFixture, more: object = {}): Promise<string> {
-  return (await raftTarget(fixture.kube, { ...NAMES, ...more }, fixture.kube.peek(RELEASE)!, 0)) as string;
+  const release = fluxRelease(fixture.kube.peek(RELEASE)!);
+  return (await raftTarget(fixture.kube, { ...NAMES, ...more }, release, 0)) as string;
 }
 
 const firstJoin = (config: string) => /leader_api_addr = "(.*)"/.exec(config)?.[1];
