@@ -1,5 +1,5 @@
-# The Kubernetes permissions for the user or ServiceAccount that runs Pulumi. The program needs no others, and some stage
-# uses each of them. This file is generated from components/gate, and the rehearsal runs with these permissions.
+# The Kubernetes permissions for the user or ServiceAccount that runs Pulumi. The program needs no others, and init or
+# some stage uses each of them. This file is generated from components/gate, and the rehearsal runs with these permissions.
 # Replace the names that are written in capitals.
 # - Only carry: reseed needs the Role openbao-raft-migration-reseed. Otherwise remove that Role and its binding.
 # - The Role openbao-raft-migration-dry-runs lets the preview test the objects that the Helm values for Raft add or change.
@@ -45,7 +45,7 @@ rules:
     verbs: [get, create]
   - apiGroups: [apps]
     resources: [statefulsets]
-    verbs: [get]
+    verbs: [get, list]
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get, create, update, delete, list]

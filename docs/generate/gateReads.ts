@@ -20,6 +20,9 @@ export const NAMESPACE_READS: readonly KubePermission[] = [
   ...permissions("list", "volumesnapshots", "snapshot.storage.k8s.io"),
 ];
 
+/** The permission that the `init` command needs to find the server in the namespace that `--namespace` names. */
+export const INIT_READS: readonly KubePermission[] = permissions("list", "statefulsets", "apps");
+
 /**
  * The permission to set the pod label that keeps routes pointing at the server until the cutover stops it.
  * Check clients-served requires it if a route depends on that label.

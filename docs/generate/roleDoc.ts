@@ -17,8 +17,8 @@ function roleFileName(delivery: Delivery): string {
   return delivery === DELIVERIES[0] ? "role.yaml" : `role-${delivery}.yaml`;
 }
 
-const HEAD = `# The Kubernetes permissions for the user or ServiceAccount that runs Pulumi. The program needs no others, and some stage
-# uses each of them. This file is generated from components/gate, and the rehearsal runs with these permissions.
+const HEAD = `# The Kubernetes permissions for the user or ServiceAccount that runs Pulumi. The program needs no others, and init or
+# some stage uses each of them. This file is generated from components/gate, and the rehearsal runs with these permissions.
 # Replace the names that are written in capitals.
 # - Only carry: reseed needs the Role openbao-raft-migration-reseed. Otherwise remove that Role and its binding.
 # - The Role openbao-raft-migration-dry-runs lets the preview test the objects that the Helm values for Raft add or change.

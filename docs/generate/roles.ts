@@ -1,6 +1,13 @@
 import type { MigrationConfig } from "../../components/config/configSchema";
 import type { DataPath } from "../../components/config/dataPath";
-import { CLUSTER_READS, CONTROLLER_READS, DRY_RUN_RIGHTS, LABEL_RIGHTS, NAMESPACE_READS } from "./gateReads";
+import {
+  CLUSTER_READS,
+  CONTROLLER_READS,
+  DRY_RUN_RIGHTS,
+  INIT_READS,
+  LABEL_RIGHTS,
+  NAMESPACE_READS,
+} from "./gateReads";
 import { deliveryOf } from "../../components/release/deliveryOf";
 import { ALERT_RIGHTS, CILIUM_RIGHTS, sampleRights } from "../../components/gate/rights/optionalRights";
 import {
@@ -60,6 +67,7 @@ export function rolesFor(use: RoleUse): RbacObject[] {
     ...ALERT_RIGHTS,
     ...LABEL_RIGHTS,
     ...NAMESPACE_READS,
+    ...INIT_READS,
   ];
   const namespaced = all.filter((right) => right.namespace === undefined);
   const clusterWide = [...all.filter((right) => right.namespace === CLUSTER), ...CLUSTER_READS];

@@ -7,6 +7,7 @@ import { ROLE_DOCS, roleDoc } from "../../docs/generate/roleDoc";
 import { fluxFacts } from "../../components/release/flux/fluxFacts";
 import { rolesFor, rulesOf } from "../../docs/generate/roles";
 import { readClusterState } from "../../components/gate/read/clusterState";
+import { findServers } from "../../components/gate/read/findServers";
 import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
 import { recordingRights, type Place } from "../support/usedRights";
 
@@ -88,6 +89,14 @@ describe("the Roles in docs/ (F59)", () => {
       reads.map(permissionName).filter((right) => !at(place).has(right));
     assert.deepEqual(unused([...NAMESPACE_READS, ...fluxFacts.reads], "namespace"), []);
     assert.deepEqual(unused([...CLUSTER_READS, ...SPARED_READS], "cluster"), []);
+  });
+
+  it("lets init find the server in the namespace that it is given", async () => {
+    const used: string[] = [];
+    const kube = recordingRights(standaloneFixture().kube, { add: (right: string) => used.push(right) });
+    await findServers(kube, "openbao");
+    assert.deepEqual(used, ["list statefulsets.apps"]);
+    for (const delivery of ["flux", "helm"] as const) assert.ok(granted("Role", delivery).has(used[0]!));
   });
 
   it("reaches no container of a node, and no Secret outside OpenBao's namespace", () => {
