@@ -271,7 +271,9 @@ export async function readJobResult(
     const why = startDelays.get(job.metadata?.uid);
     if (why !== undefined && conditions?.some(({ reason }) => reason === "DeadlineExceeded") === true)
       throw new KubeError(`Job ${name} never ran before its deadline: ${why}`, 0, "Timeout");
-    const conditionText = conditions?.map((c) => `${c.reason}: ${c.message}`).join("; ") ?? "no condition";
+    // Kubernetes gives the conditions FailureTarget and Failed the same reason and message.
+    const reasons = new Set(conditions?.map((c) => `${c.reason}: ${c.message}`));
+    const conditionText = [...reasons].join("; ") || "no condition";
     throw new Error(
       `Job ${name} left no result (${conditionText}). The next run checks the volume and repeats what is missing`,
     );

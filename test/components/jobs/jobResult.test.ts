@@ -98,6 +98,22 @@ describe("the result of a Job", () => {
     await assert.rejects(runJob(fixture.context, JOB), /left no result \(DeadlineExceeded/);
   });
 
+  it("is missing if the pod was deleted, and the error gives Kubernetes' reason only once", async () => {
+    const why = { status: "True", reason: "BackoffLimitExceeded", message: "limit reached" };
+    const conditions = ["FailureTarget", "Failed"].map((type) => ({ type, ...why }));
+    const path = `${JOBS}/${NAME}`;
+    endsWhileTheJobRuns(undefined, undefined);
+    setTimeout(() => fixture.kube.drop(`${PODS}/p`), 100);
+    setTimeout(
+      () => fixture.kube.put(path, { ...fixture.kube.peek<KubeObject>(path), status: { conditions } }),
+      150,
+    );
+    await assert.rejects(
+      runJob(fixture.context, JOB),
+      /left no result \(BackoffLimitExceeded: limit reached\)/,
+    );
+  });
+
   it("is a refusal of the script as well, with its facts", async () => {
     endsWhileTheJobRuns(undefined, { exitCode: 21, message: '{"empty":2}' });
     assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 21, facts: { empty: 2 } });
