@@ -28,7 +28,14 @@ export interface ProgressOutput {
 
 const COMMAND = "command:local:Command";
 /** Generic errors that accompany a failure, and add nothing to its real cause. */
-const NOISE = [STOPPED, "update failed", "preview failed", "an unhandled error occurred: Program exited"];
+const NOISE = [
+  STOPPED,
+  "update failed",
+  "preview failed",
+  "an unhandled error occurred: Program exited",
+  // After a failed step, Pulumi reports this for each resource that the update plan would have deleted.
+  "expected resource operations for urn:",
+];
 
 interface RunningStep {
   readonly id: string;

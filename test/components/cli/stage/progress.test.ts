@@ -80,6 +80,15 @@ describe("the progress of a stage", () => {
     );
   });
 
+  it("does not list the planned deletions that a failed step has prevented", () => {
+    const text = written((output) => output.failure("rollback-values", "refused", "revision 9", PLACE));
+    const { errors } = followed(
+      logs(`exit status 10: running "rollbackValues":\n${text}`, "error"),
+      logs(`expected resource operations for ${urn} but none were seen`, "error"),
+    );
+    assert.deepEqual(errors, ["revision 9"]);
+  });
+
   it("shows a step that waits for the user's values as waiting, not as failed", () => {
     const text = written((output) => output.failure("ask-replicas", "waiting", "not applied yet", PLACE));
     assert.match(text, /^ask-replicas: waiting: not applied yet/);
