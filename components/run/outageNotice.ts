@@ -1,6 +1,7 @@
 // Tells the user that OpenBao is down while a run keeps it stopped or sealed.
 // After Ctrl-C, Pulumi's command plugin kills the step without a signal that it could handle, and Pulumi prints what the
 // step had logged until then. So the notice is logged when the outage begins, and withdrawn when it ends.
+import { at } from "../cluster/fields";
 import { isEntryOf } from "../cluster/journal";
 import { own } from "../config/commands";
 import type { StepContext } from "./step";
@@ -32,6 +33,8 @@ export function announceOutage(ctx: StepContext): void {
 export async function repeatOutageNotice(ctx: StepContext): Promise<void> {
   if (ctx.input.withNext === true || !DURING_OUTAGE.includes(ctx.input.step)) return;
   const last = (await ctx.journal.entries()).findLast(isEntryOf([...STOPS, ...UNSEALS], "done", "found"));
+  // After a rollback by hand, step rollback-stop finds the server running on file storage, and does not stop it.
+  if (last?.step === "rollback-stop" && last.beat === "found" && at(last.observed, "replicas") !== 0) return;
   if (STOPS.some((step) => step === last?.step)) announceOutage(ctx);
 }
 

@@ -41,6 +41,16 @@ describe("the notice that OpenBao is down", () => {
     assert.deepEqual(await run(new StepFixture("rollback-values"), "rollback-values"), ["acting"]);
   });
 
+  for (const [found, observed, notice] of [
+    ["running on file storage after a rollback by hand", { note: "it runs on file storage" }, []],
+    ["stopped by a failed cutover", { replicas: 0 }, [OUTAGE_BEGINS]],
+  ] as const)
+    it(`is ${notice.length === 0 ? "not logged" : "logged"} by a rollback that finds the server ${found}`, async () => {
+      const fixture = new StepFixture("rollback-stop");
+      await fixture.context.journal.append({ step: "rollback-stop", beat: "found", observed });
+      assert.deepEqual(await run(fixture, "rollback-values"), [...notice, "acting"]);
+    });
+
   it("is withdrawn if key holders have unsealed the server between two runs", async () => {
     assert.deepEqual(await run(await new StepFixture("stop").done("stop"), "unseal-0", "done"), [
       OUTAGE_ENDS,
