@@ -522,7 +522,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I14: [
     "`bao operator migrate` was killed and left its lock in the file storage. The lock keeps the old server from starting, and the command cannot continue in a Raft store that already has data.",
-    "If the message reports the lock, remove it with `bao operator migrate -reset`. Then run the stage again, which copies the data from the start.",
+    "If the message reports the lock, remove it with `bao operator migrate -reset -config FILE`, where FILE is the config file of the killed command. Then run the stage again, which copies the data from the start.",
   ],
   I15: [
     "A Raft node's `cluster_addr` or node id is missing, or differs from what the pod will have.",
