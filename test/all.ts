@@ -62,7 +62,7 @@ const ON_THE_CLUSTER: readonly Part[] = [
   { name: "the walk of the manual", command: mocha("test/e2e/walk.test.ts"), from: "--all" },
   { name: "servers from their backups", command: mocha("test/e2e/backups.test.ts"), from: "--all" },
   { name: "other ways to move", command: mocha("test/e2e/otherWays.test.ts"), from: "--all" },
-  { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd.test.ts"), from: "--all" },
+  { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd*.test.ts"), from: "--all" },
   { name: "rehearsals like production", command: mocha("test/e2e/like.test.ts"), from: "--all" },
 ];
 

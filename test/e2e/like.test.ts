@@ -18,6 +18,7 @@ import { executablesOnPath } from "../../rehearsal/tools/locate";
 import { clientBinaries, ensureTools, pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
 import { laptopUser, type User } from "../support/laptopUser";
 import {
+  argoCdProduction,
   fluxProduction,
   helmProduction,
   removeProduction,
@@ -58,11 +59,16 @@ interface Case {
   readonly install: (kube: KubeClient, namespace: string) => Promise<ProductionServer>;
   /** Whether the user nobody rehearses, with --context. */
   readonly onLaptop: boolean;
+  /** @default the same as `onLaptop` */
+  readonly needsMicromamba?: boolean;
   /** What the rehearsal has to derive. */
   readonly derived: RegExp;
 }
 
-function opensProduction(title: string, { install, onLaptop, derived }: Case): void {
+function opensProduction(
+  title: string,
+  { install, onLaptop, needsMicromamba = onLaptop, derived }: Case,
+): void {
   describe(`rehearse --like prod, ${title}`, () => {
     const namespace = `like-${Date.now().toString(36)}`;
     let kube: KubeClient | undefined;
@@ -114,7 +120,7 @@ function opensProduction(title: string, { install, onLaptop, derived }: Case): v
       ).output;
 
     before(async function () {
-      if (onLaptop && executablesOnPath("micromamba").length === 0) return this.skip();
+      if (needsMicromamba && executablesOnPath("micromamba").length === 0) return this.skip();
       await ensureTools(console.log, clientBinaries);
       await up(console.log);
       process.env["KUBECONFIG"] = kubeconfigPath();
@@ -194,4 +200,11 @@ opensProduction("of the Flux source, by --context, as a user who is not root, wi
   install: fluxProduction,
   onLaptop: true,
   derived: /--delivery flux .*--probe http --seal shamir:1\/1 --hook once/,
+});
+
+opensProduction("of a wrapper chart that the real Argo CD applies", {
+  install: (kube, namespace) => argoCdProduction(kube, namespace, CHART),
+  onLaptop: false,
+  needsMicromamba: true,
+  derived: /--delivery argocd [^]*the real Argo CD runs on this machine/,
 });

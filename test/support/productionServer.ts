@@ -1,26 +1,34 @@
 // Servers that stand for production, each in a namespace of its own on the throw-away cluster, with planted credentials.
+import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { openBaoInPod, sealStatusIfUp } from "../../components/openbao/openBaoStatus";
 import { runHelm } from "../../components/release/helm/runHelm";
+import { merged } from "../../components/release/values/mergeValues";
 import { until } from "../../components/run/until";
+import { isSynced, waitForApplication } from "../../rehearsal/argoCd/applications";
+import { installArgoCd, startArgoCd } from "../../rehearsal/argoCd/controller";
+import { publishForArgoCd } from "../../rehearsal/argoCd/gitRepository";
 import { kubeconfigPath } from "../../rehearsal/cluster/layout";
 import { TLS_CONFIG, TLS_FOLDER, TLS_SECRET } from "../../rehearsal/cluster/servers";
+import { applicationsIn } from "../../rehearsal/objects/gitOps";
 import { KEY_SECRET, namesOf } from "../../rehearsal/objects/names";
 import { collectionOf, setReclaimPolicy } from "../../rehearsal/objects/namespaces";
 import { ignoreStatus } from "../../rehearsal/objects/requests";
 import { ONE_KEY, parseSeal, type SourceSeal } from "../../rehearsal/options/seal";
 import { baoSession } from "../../rehearsal/source/baoSession";
 import { init, unsealAndWait } from "../../rehearsal/source/initialise";
+import { makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
 import { PLATFORM_TREE, platformObjects } from "../../rehearsal/source/platformFiles";
-import { STAND_IN_CHARTS } from "../../rehearsal/source/sourceChart";
+import { chartFor, STAND_IN_CHARTS } from "../../rehearsal/source/sourceChart";
 import { secret } from "../../rehearsal/source/sourceSecrets";
 import { tlsSecret } from "../../rehearsal/source/sourceTls";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { toolPath } from "../../rehearsal/tools/tools";
+import { tempFolder } from "./tempFolder";
 
 export interface ProductionServer {
   readonly token: string;
@@ -97,21 +105,60 @@ export async function fluxProduction(kube: KubeClient, namespace: string): Promi
       const object = { ...one, metadata: { ...one.metadata, namespace } };
       await kube.create(collectionOf(object), object);
     }
-    const { shares, rootToken } = await fill(kube, { namespace, release: "openbao" }, ONE_KEY, planted);
-    const keys = secret(namespace, KEY_SECRET.name, {
-      [KEY_SECRET.unsealKey]: shares[0]!,
-      [KEY_SECRET.rootToken]: rootToken,
-    });
-    await kube.create(collectionOf(keys), keys);
+    const server = await fillWithKeySecret(kube, namespace, planted);
     const isInstalled = (seen: unknown) => JSON.stringify(seen).includes("InstallSucceeded");
     await kube.waitFor(releasesIn(namespace), "openbao", isInstalled, {
       what: "the install",
       timeoutSeconds: 120,
     });
-    return { token: rootToken, secrets: [planted, rootToken, ...shares] };
+    return server;
   } finally {
     await controller.stop();
   }
+}
+
+/** The same source in a wrapper chart, installed by the real Argo CD, which is stopped afterwards. @param chart its folder */
+export async function argoCdProduction(
+  kube: KubeClient,
+  namespace: string,
+  chart?: string,
+): Promise<ProductionServer> {
+  const planted = await makeNamespace(kube, namespace);
+  const ca = secret(namespace, "company-ca", { "ca.crt": planted });
+  await kube.create(collectionOf(ca), ca);
+  const folder = tempFolder("production");
+  const [checkout, variant] = [join(folder, "platform"), { delivery: "argocd" } as const];
+  await makePlatformCheckout(checkout, variant);
+  const namespaces = { namespace, destination: namespace };
+  const repository = await publishForArgoCd(checkout, chartFor(chart, folder), folder, namespaces);
+  await repository.commitValues(variant, { server: { ...BESIDE_THE_REHEARSAL, ...plantedValues(planted) } });
+  assert.equal(await installArgoCd(kube, console.log), undefined);
+  const settings = { kubeconfig: kubeconfigPath(), namespace, logFolder: folder, log: console.log };
+  const argoCd = await startArgoCd(kube, "real", settings);
+  try {
+    // The rehearsal's Argo CD would prune the objects of an Application that has the name of its own.
+    const name = "production";
+    const changes = { metadata: { name }, spec: { source: { helm: { releaseName: "openbao" } } } };
+    await kube.create(applicationsIn(namespace), merged({ ...repository.server }, changes));
+    await waitForApplication(kube, { name, namespace }, "to be synced", isSynced);
+    return await fillWithKeySecret(kube, namespace, planted);
+  } finally {
+    await argoCd.stop();
+  }
+}
+
+async function fillWithKeySecret(
+  kube: KubeClient,
+  namespace: string,
+  planted: string,
+): Promise<ProductionServer> {
+  const { shares, rootToken } = await fill(kube, { namespace, release: "openbao" }, ONE_KEY, planted);
+  const keys = secret(namespace, KEY_SECRET.name, {
+    [KEY_SECRET.unsealKey]: shares[0]!,
+    [KEY_SECRET.rootToken]: rootToken,
+  });
+  await kube.create(collectionOf(keys), keys);
+  return { token: rootToken, secrets: [planted, rootToken, ...shares] };
 }
 
 /** Does not wait until it is gone. */

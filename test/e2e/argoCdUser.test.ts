@@ -1,0 +1,178 @@
+// What a user of the real Argo CD does with the installed package. Each test continues where the one before it ended.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { textAt } from "../../components/cluster/fields";
+import { until } from "../../components/run/until";
+import {
+  isSynced,
+  PARENT_APPLICATION,
+  refresh,
+  SERVER_APPLICATION,
+  waitForApplication,
+} from "../../rehearsal/argoCd/applications";
+import { ArgoCdReview } from "../../rehearsal/claims/argoCdReview";
+import { unnoticedClaim } from "../../rehearsal/claims/unnoticedClaim";
+import { readLoadLog } from "../../rehearsal/load/clientLoad";
+import { failedRequests } from "../../rehearsal/load/loadLog";
+import { APPLICATIONS } from "../../rehearsal/objects/gitOps";
+import { VALUES_FILE } from "../../rehearsal/source/platformFiles";
+import { executablesOnPath } from "../../rehearsal/tools/locate";
+import { ArgoCdUser } from "../support/argoCdUser";
+
+const hasMicromamba = executablesOnPath("micromamba").length > 0;
+
+function withUser(title: string, tests: (user: ArgoCdUser) => void): void {
+  const reason = hasMicromamba ? "" : " (SKIPPED: micromamba is not on PATH)";
+  (hasMicromamba ? describe : describe.skip)(`${title}${reason}`, function () {
+    this.bail(true);
+    const user = new ArgoCdUser();
+    before(() => user.setUp());
+    after(() => user.tearDown());
+    tests(user);
+  });
+}
+
+/** Joins the lines that the program has wrapped. */
+function flat({ output }: { output: string }): string {
+  return output.replace(/\s+/g, " ");
+}
+
+withUser("delivery argocd, from init to land", (user) => {
+  const stages: {
+    name: "network" | "backup" | "cutover" | "replicas" | "verify" | "land";
+    startedAt: string;
+  }[] = [];
+  let review: ArgoCdReview;
+
+  function stage(name: (typeof stages)[number]["name"], exitCode = 0) {
+    stages.push({ name, startedAt: new Date().toISOString() });
+    return user.stage(name, exitCode);
+  }
+
+  it("is chosen by init", async () => {
+    review = await ArgoCdReview.begin(user.kube, user.applier.bare!, console.log);
+    const { code, output } = await user.cli("init", "--namespace", "openbao");
+    assert.equal(code, 0, output);
+    assert.match(readFileSync(join(user.project, "Pulumi.prod.yaml"), "utf8"), /:delivery: argocd$/m);
+    await user.completeConfig();
+    await user.run("pulumi", "config", "rm", "--stack", "prod", "valuesFile");
+    await user.configure({ "git.checkout": user.checkout, "git.values": VALUES_FILE, "git.push": "true" });
+  });
+
+  it("refuses a parent that would undo the pause in the first preview, and its remedy helps", async () => {
+    const parent = `${APPLICATIONS}/${PARENT_APPLICATION}`;
+    await user.kube.mergePatch(parent, {
+      spec: { ignoreDifferences: null, syncPolicy: { syncOptions: null } },
+    });
+    const { output } = await user.stage("network", 10);
+    const [snippet] = /^( +)spec:\n(?:\1 .*\n)+/m.exec(output) ?? assert.fail(output);
+    await user.kube.mergePatch(parent, parse(snippet) as object);
+    await stage("network");
+  });
+
+  it("migrates without a commit", async () => {
+    for (const name of ["backup", "cutover", "replicas", "verify"] as const) await stage(name);
+  });
+
+  it("lands with one commit, and ends Synced", async () => {
+    await review.merge(await stage("land", 1));
+    await stage("land");
+    const claims = await review.claims();
+    console.log(claims);
+    assert.deepEqual(
+      claims.filter(({ holds }) => !holds),
+      [],
+    );
+  });
+
+  it("has lost no acknowledged write, and failed no request outside the cutover", async () => {
+    const { holds, seen } = unnoticedClaim(await user.load.stop(), stages);
+    console.log(seen);
+    await user.assertNoWriteIsLost();
+    assert.ok(holds, seen);
+  });
+});
+
+withUser("delivery external with Argo CD", (user) => {
+  /** A pull request that the user has prepared from the chart's documentation. */
+  const PREPARED = {
+    server: { standalone: { enabled: false }, ha: { enabled: true, replicas: 1, raft: { enabled: true } } },
+  };
+  /** These predict whether the values can be applied. Once they are applied, there is nothing to predict. */
+  const PREDICTIONS = [
+    "pod-revision",
+    "raft-objects-admitted",
+    "raft-services",
+    "release-settled",
+    "server-config",
+  ];
+  const load = () => readLoadLog(user.load.file);
+  let firstChecks: string[];
+
+  /** Commits the values, and waits until the client has written through the Service that the Ingress then names. */
+  async function merge(values: Record<string, unknown> | undefined, service: string): Promise<void> {
+    await user.commit(values);
+    await waitForApplication(user.kube, { name: SERVER_APPLICATION }, "to be synced", isSynced);
+    await until(`a write through Service ${service}`, 60, () => {
+      const { roads = [], attempts } = load();
+      const road = roads.at(-1);
+      const hasWritten =
+        road?.service === service && attempts.some((one) => one.ok && one.startMs > road.sinceMs);
+      return Promise.resolve(hasWritten ? { value: true } : { seen: `the Ingress names ${road?.service}` });
+    });
+  }
+
+  /** Previews the cutover, and returns the ids of the checks that were made. */
+  async function checksMade(): Promise<string[]> {
+    const { output } = await user.stage("cutover", 0, "--json");
+    const { checks } = JSON.parse(/^\{.*/m.exec(output)![0]) as { checks: { id: string; verdict: string }[] };
+    return checks.filter(({ verdict }) => verdict !== "not-applicable").map(({ id }) => id);
+  }
+
+  before(async () => {
+    assert.equal((await user.cli("init", "--namespace", "openbao")).code, 0);
+    await user.completeConfig();
+    await user.configure({
+      delivery: "external",
+      podTimeoutSeconds: "90",
+    });
+    for (const name of ["network", "backup"]) await user.stage(name);
+  });
+
+  it("keeps OpenBao available after an early merge, and advises only the revert", async () => {
+    await merge(PREPARED, "openbao-active");
+    for (const shown of [flat(await user.cli("status", "prod")), flat(await user.stage("cutover", 10))]) {
+      assert.match(shown, /applied too early.*[Rr]evert/);
+      assert.doesNotMatch(shown, /delete pod|HelmRelease/);
+    }
+    await merge(undefined, "openbao");
+    assert.deepEqual(failedRequests(load()), []);
+  });
+
+  it("reports a merge that takes too long as waiting, while OpenBao stays available", async () => {
+    firstChecks = await checksMade();
+    const shown = flat(await user.stage("cutover", 1));
+    assert.match(shown, /The server keeps running, so there is no hurry/);
+    assert.doesNotMatch(shown, /FAILED/);
+    assert.match(flat(await user.cli("status", "prod")), /cutover +waiting/);
+    assert.deepEqual(failedRequests(load()), []);
+  });
+
+  it("makes the checks of the first run again after the merge", async () => {
+    const file = readFileSync(join(user.project, "openbao-raft-values.yaml"), "utf8");
+    await merge((parse(file) as { openbao: Record<string, unknown> }).openbao, "openbao-active");
+    const checks = await checksMade();
+    console.log(`checks made: ${firstChecks.length} before the merge, and ${checks.length} after it`);
+    assert.deepEqual(firstChecks.filter((id) => !checks.includes(id)).sort(), PREDICTIONS);
+    assert.deepEqual(failedRequests(load()), []);
+  });
+
+  it("then ends the cutover with every acknowledged write", async () => {
+    await user.stage("cutover");
+    await user.load.stop();
+    await user.assertNoWriteIsLost();
+    assert.equal(textAt(await refresh(user.kube, SERVER_APPLICATION), "status", "sync", "status"), "Synced");
+  });
+});
