@@ -103,14 +103,10 @@ export function createStageIo(
       !isInterrupted &&
       isInOutage(await liveJournal(folder, stack)) &&
       (await liveStatus(folder, stack, true)).clients.served !== true,
-    assertUndoable() {
+    canUndoAlone() {
       const config = stackConfig(folder, stack);
-      const { carry, delivery } = config;
-      if (deliveryInfo(config).userAppliesValues)
-        throw new Error(
-          `Nothing was done: --undo-on-failure does not work with delivery ${delivery}, because the rollback would wait for your old Helm values while the server is down. Run the command without the flag. If Argo CD renders the chart from a Helm source, "delivery: argocd" can roll back without a commit.`,
-        );
-      if (DATA_PATHS[carry].fromFileStorage) return;
+      const { carry } = config;
+      if (DATA_PATHS[carry].fromFileStorage) return !deliveryInfo(config).userAppliesValues;
       throw new Error(
         `Nothing was done: --undo-on-failure only works if the config key carry is migrate, but it is ${carry}. Run the command without the flag.`,
       );

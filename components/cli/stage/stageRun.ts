@@ -46,11 +46,10 @@ export interface StageIo {
    */
   isDownInCutover(): Promise<boolean>;
   /**
-   * Checks that --undo-on-failure can be used.
-   * @throws Error if the stack's migration method has no rollback to file storage that keeps every write, or if
-   * that rollback would wait for the user
+   * Returns true if --undo-on-failure can roll back without the user, who may have to apply the old Helm values.
+   * @throws Error if the stack's migration method has no rollback to file storage that keeps every write
    */
-  assertUndoable(): void;
+  canUndoAlone(): boolean;
   /** Asks the user a question. Returns undefined if nobody answers. */
   ask(question: string): Promise<string | undefined>;
   /** Asks the user for a secret, without showing what is typed. */
@@ -71,7 +70,8 @@ export interface StageIo {
  */
 export async function runStage(request: StageArguments, io: StageIo): Promise<number> {
   const { stack, stage, yes, json } = request;
-  if (request.undoOnFailure === true) io.assertUndoable();
+  const undoes = request.undoOnFailure === true && io.canUndoAlone();
+  if (request.undoOnFailure === true && !undoes) io.show(NO_UNDO);
   // After a rollback, the config key rollback is still set. The migration therefore only starts again when a
   // user runs this command interactively, which resets the key.
   const restartsAfterRollback = !yes && !json && (await io.isRolledBack());
@@ -90,10 +90,10 @@ export async function runStage(request: StageArguments, io: StageIo): Promise<nu
       name: stage,
       passphrase,
       ...(restartsAfterRollback && { settings: { stage, rollback: "false" } }),
-      ...(request.undoOnFailure === true && { extraBriefing: () => Promise.resolve(UNDO_LINES) }),
+      ...(undoes && { extraBriefing: () => Promise.resolve(UNDO_LINES) }),
       async after(isDone) {
         if (isDone && reaches(stage, "land")) await io.writeReport();
-        if (!isDone && request.undoOnFailure === true) await undoFailedCutover(request, passphrase, io);
+        if (!isDone && undoes) await undoFailedCutover(request, passphrase, io);
       },
     },
     io,
@@ -101,6 +101,9 @@ export async function runStage(request: StageArguments, io: StageIo): Promise<nu
 }
 
 const UNDO_LINES = ["  On failure  between the stop and the first unseal, a rollback starts at once"];
+const NO_UNDO =
+  "Warning: --undo-on-failure has no effect with delivery external, because a rollback needs you to apply your old Helm values. If the cutover fails, OpenBao stays down until you continue the stage or roll back. " +
+  'If Argo CD renders the chart from a Helm source, "delivery: argocd" can roll back without you.';
 
 /**
  * Rolls a failed cutover back, for --undo-on-failure. There is no preview, because clients are waiting; the

@@ -31,7 +31,7 @@ export class FakePulumi implements StageIo {
   down = false;
   isRolledBack = () => Promise.resolve(this.takenBack);
   isDownInCutover = () => Promise.resolve(this.down);
-  assertUndoable = () => undefined;
+  canUndoAlone = () => true;
 
   pulumi(args: readonly string[], env: Readonly<Record<string, string>>): Promise<number> {
     this.calls.push([...args]);

@@ -4,27 +4,24 @@ import { join } from "node:path";
 import { createStageIo } from "../../../../components/cli/stage/stageCommand";
 import { tempFolder } from "../../../support/tempFolder";
 
-function assertUndoable(delivery: string): void {
+function canUndoAlone(delivery: string): boolean {
   const [before, folder] = [process.cwd(), tempFolder("stack")];
   const config = `config:\n  openbao-migration:stage: cutover\n  openbao-migration:delivery: ${delivery}\n`;
   writeFileSync(join(folder, "Pulumi.prod.yaml"), config);
   process.chdir(folder);
   try {
-    createStageIo("cutover", { stack: "prod", json: false, verbose: false }).assertUndoable();
+    return createStageIo("cutover", { stack: "prod", json: false, verbose: false }).canUndoAlone();
   } finally {
     process.chdir(before);
   }
 }
 
 describe("--undo-on-failure", () => {
-  it("is refused if the rollback would wait for the user's values during the outage", () => {
-    assert.throws(
-      () => assertUndoable("external"),
-      /Nothing was done: .*delivery external.*delivery: argocd/,
-    );
+  it("starts no rollback that would wait for the user's values during the outage", () => {
+    assert.equal(canUndoAlone("external"), false);
   });
 
-  it("is accepted if this program applies the values", () => {
-    assert.doesNotThrow(() => assertUndoable("helm"));
+  it("rolls back if this program applies the values", () => {
+    assert.deepEqual(["flux", "helm", "argocd"].map(canUndoAlone), [true, true, true]);
   });
 });

@@ -51,6 +51,14 @@ describe("npm run stage", () => {
       assert.deepEqual(fixture.shortCalls(), ["preview", "up", ...more]);
     });
 
+  it("runs the cutover after a warning if --undo-on-failure would need the user, and starts no rollback", async () => {
+    Object.assign(fixture, { upCode: 1, down: true, configStage: "cutover", canUndoAlone: () => false });
+    assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture), 1);
+    assert.deepEqual(fixture.shortCalls(), ["preview", "up"]);
+    assert.match(fixture.said[0]!, /^Warning: --undo-on-failure has no effect with delivery external/);
+    assert.doesNotMatch(fixture.said.join("\n"), /a rollback starts at once/);
+  });
+
   it("previews with a saved plan, asks, and carries out that plan", async () => {
     assert.equal(await runStage(WANTED, fixture), 0);
     const [preview, up] = fixture.calls;
