@@ -52,7 +52,7 @@ export class ArgoCdUser {
     const npm = (...words: string[]) => execFileSync("npm", words, { cwd: this.project, encoding: "utf8" });
     writeFileSync(join(this.project, "package.json"), "{}");
     npm("install", "--prefer-offline", "--no-audit", `./${npm("pack", "--silent", PROJECT_ROOT).trim()}`);
-    this.load = await startLoad(this.folder, { kube });
+    this.load = await startLoad(this.folder, { kube, intervalMs: 250 });
     // A production stack refuses a namespace that is labelled as a rehearsal.
     await this.labelAsRehearsal(null);
     this.isUnlabelled = true;

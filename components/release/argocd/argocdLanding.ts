@@ -35,7 +35,7 @@ export const argocdLanding: OverrideLanding = {
         ? "Commit the values that are shown above"
         : `${git.push ? "Merge" : "Push and merge"} branch ${git.branch}`;
     const apply = git?.application === undefined ? "" : ", and have the Application's new manifest applied";
-    return `${difference}. Its automatic sync stays off. ${merge}${apply}. If that is done, and other merged changes cause the difference, review the diff in Argo CD, and sync the Application`;
+    return `the automatic sync stays off until Git matches the running server. ${merge}${apply}, and run this stage again. If you have done that, other merged changes cause the difference: review the diff in Argo CD, and sync the Application. ${difference}`;
   },
 
   async whyGitIsNotStandalone(ctx) {
