@@ -100,14 +100,6 @@ withUser("delivery external with Argo CD", (user) => {
   const PREPARED = {
     server: { standalone: { enabled: false }, ha: { enabled: true, replicas: 1, raft: { enabled: true } } },
   };
-  /** These predict whether the values can be applied. Once they are applied, there is nothing to predict. */
-  const PREDICTIONS = [
-    "pod-revision",
-    "raft-objects-admitted",
-    "raft-services",
-    "release-settled",
-    "server-config",
-  ];
   const load = () => readLoadLog(user.load.file);
   let firstChecks: string[];
 
@@ -165,7 +157,10 @@ withUser("delivery external with Argo CD", (user) => {
     await merge((parse(file) as { openbao: Record<string, unknown> }).openbao, "openbao-active");
     const checks = await checksMade();
     console.log(`checks made: ${firstChecks.length} before the merge, and ${checks.length} after it`);
-    assert.deepEqual(firstChecks.filter((id) => !checks.includes(id)).sort(), PREDICTIONS);
+    assert.deepEqual(
+      firstChecks.filter((id) => !checks.includes(id)),
+      [],
+    );
     assert.deepEqual(failedRequests(load()), []);
   });
 

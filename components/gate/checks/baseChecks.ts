@@ -17,6 +17,7 @@ import { amount } from "../../cluster/text";
 import { docsPath, helm, kubectl, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
+import { isPausedBeforeStop } from "../progress";
 import { valueOr, type Observed } from "../read/observed";
 import type { ClusterState } from "../read/clusterState";
 
@@ -135,11 +136,14 @@ export const baseChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "the HelmRelease's Ready condition, generation and observed generation",
-    judge: ({ release }) => {
+    judge: (state, config) => {
+      const { release } = state;
       const expected = "a release whose Ready condition is True for its newest generation";
       return judgeExisting(release, "the release", expected, (value) => {
-        if (value.pausedByUs) return notApplicable("this program has paused the release");
-        if (value.suspended) {
+        // The user's own tool keeps applying the release until the server stops.
+        const isStillApplied = deliveryOf(config).userAppliesValues && isPausedBeforeStop(state);
+        if (value.pausedByUs && !isStillApplied) return notApplicable("this program has paused the release");
+        if (value.suspended && !isStillApplied) {
           // Step flip, which switches the Helm values to Raft, applies the whole release, including every
           // change that was made while the release was suspended.
           const { chartVersion, runningChart = chartVersion } = value;

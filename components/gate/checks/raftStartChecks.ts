@@ -38,11 +38,16 @@ export const raftStartChecks: readonly Check[] = [
     waivable: true,
     observe:
       "server.service in the Helm values, and whether the ResourceQuotas allow the Services that the chart adds",
-    judge: (state) => {
+    judge: (state, { release }) => {
       const expected =
         "an enabled Service for the leader, no fixed cluster IP, and enough quota for the Services that the chart adds";
-      if (isOnRaft(state) || hasValuesAheadOfStop(state))
-        return notApplicable("the release is on Raft already");
+      if (isOnRaft(state)) return notApplicable("the release is on Raft already");
+      if (hasValuesAheadOfStop(state))
+        return judgeObserved(state.services, expected, (services) =>
+          services.some(({ name }) => name === `${release}-active`)
+            ? pass(`Service ${release}-active exists`, expected)
+            : fail(`the values for Raft are applied, but there is no Service ${release}-active`, expected),
+        );
       return judgeExisting(state.release, "the release", expected, ({ addedServices }) => {
         const { count, type, clusterIp, active } = addedServices;
         if (!active)

@@ -205,8 +205,13 @@ export const sourceChecks: readonly Check[] = [
     judge: (state) => {
       const expected = "every pod on the StatefulSet's updateRevision";
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
-      if (hasValuesAheadOfStop(state))
-        return notApplicable("the values for Raft have changed the pod template");
+      // The values for Raft have made a new revision, but the merge may have brought other changes, too.
+      if (hasValuesAheadOfStop(state)) {
+        const onlyRaft = "no change of the containers other than the node id for Raft";
+        return judgeObserved(state.pendingContainers, onlyRaft, (changes) =>
+          failIfAny(changes, "only the node id is new", onlyRaft),
+        );
+      }
       return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) =>
         judgeObserved(state.pods, expected, (pods) =>
           failIfAny(

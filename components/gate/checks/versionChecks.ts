@@ -36,8 +36,7 @@ export const versionChecks: readonly Check[] = [
     observe: "the standalone server config in the Helm values, converted to a Raft config in memory",
     judge: (state) => {
       const expected = "a server config that can be converted to a Raft config";
-      const isConverted =
-        !state.path.fromFileStorage || cutoverIsUnderWay(state) || hasValuesAheadOfStop(state);
+      const isConverted = !state.path.fromFileStorage || cutoverIsUnderWay(state);
       if (isConverted && valueOr(state.release, undefined)?.mode === "raft")
         return notApplicable("the release is on Raft already");
       return judgeObserved(state.serverConfig, expected, (config) => {
@@ -46,7 +45,9 @@ export const versionChecks: readonly Check[] = [
             ? notApplicable("the release is on Raft")
             : unclear("no server config was found", expected);
         }
-        if (config.fault !== undefined) return fail(config.fault, expected);
+        // Once the user has applied the values for Raft, the rendered config is the converted one.
+        const fault = hasValuesAheadOfStop(state) ? config.renderedFault : config.fault;
+        if (fault !== undefined) return fail(fault, expected);
         const devices = config.auditDevices.join(", ") || "none";
         return pass(`storage ${config.storage ?? "?"}, audit ${devices}`, expected);
       });

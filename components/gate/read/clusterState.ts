@@ -193,6 +193,8 @@ export interface ClusterState {
   /** True if the cluster has the PrometheusRule resource type. */
   readonly prometheusRules: Observed<boolean>;
   readonly podWebhooks: Observed<readonly WebhookView[]>;
+  /** How the pod template's containers differ from those of the first server's pod, apart from the node id. */
+  readonly pendingContainers: Observed<readonly string[]>;
   readonly quotas: Observed<readonly QuotaView[]>;
   /**
    * The results of dry runs of the pods and Jobs that the stages will create, and of pausing the HelmRelease.

@@ -23,6 +23,7 @@ import { serverConfigView } from "./readServerConfig";
 import { claimView, storageClassView, volumeUses, volumeView } from "./readStorage";
 import { nodeView, podView, statefulSetView, type PodView } from "../../cluster/readWorkload";
 import type { Reader } from "./reader";
+import { pendingContainers } from "./pendingContainers";
 
 const OUR_MANAGER = "openbao-raft-migration";
 
@@ -160,6 +161,10 @@ export function readNamespaced(reader: Reader) {
         cronJobs: valueOr(jobs, []),
       }),
     ),
+    pendingContainers: then(Promise.all([set, podObjects]).then(known), ([one, all]) => {
+      const pod = valueOr(all, []).find((item) => item.metadata?.name === `${release}-0`);
+      return pod === undefined ? [] : pendingContainers(valueOr(one, undefined), pod);
+    }),
     quotas: then(list("the ResourceQuotas", `${core}/resourcequotas`), (items) => items.map(quotaView)),
   };
   const place = then(set, async (object) => {

@@ -5,12 +5,14 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath, resourceOf } from "../../cluster/paths";
 import { permissionName, kubePermissions, type KubePermission } from "../../cluster/right";
+import type { PodView } from "../../cluster/readWorkload";
 import type { MigrationConfig } from "../../config/configSchema";
 import { record } from "../../openbao/openBaoStatus";
 import { deliveryOf } from "../../release/deliveryOf";
 import { subcharts } from "../../release/helm/helmChart";
 import { helmOwnerOf } from "../../release/helm/helmName";
 import { deployedOf, helmRecord, helmRevisions } from "../../release/helm/helmRecord";
+import { isMarked } from "../../release/pause/pauseRecord";
 import { effectiveValues, wantsRaft, type Release, type DesiredValues } from "../../release/release";
 import { renderedStorage } from "../../release/external/liveRelease";
 import * as raft from "../../release/values/raftObjects";
@@ -48,7 +50,7 @@ export interface RaftWritesView {
   /** The dry runs of the first server's pod, as it will be created on Raft or after a rollback. */
   readonly pods: readonly WriteView[];
   /**
-   * The objects that the Helm values for one Raft node add or change. Empty once those values are applied.
+   * The objects that the Helm values for one Raft node add or change. Empty once those values are applied and the old server has stopped.
    */
   readonly cutover: readonly WriteView[];
   /** The objects that change when the followers are added. Empty once the replica count has been raised. */
@@ -68,6 +70,7 @@ export interface RaftWritesView {
 
 type Raw = Readonly<Record<"set" | "configMap", Promise<Observed<KubeObject | undefined>>>> & {
   readonly releaseObject: Promise<Observed<Release | undefined>>;
+  readonly pods: Promise<Observed<readonly PodView[]>>;
 };
 type Planned = Pick<RaftWritesView, "unrendered"> & { readonly writes: readonly PlannedWrite[] };
 
@@ -82,8 +85,11 @@ export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed
   const onFile = storage === undefined ? !wantsRaft(release) : storage === "file";
   const boundMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
   const { config } = reader;
+  const isAhead = await isMergedBeforeStop(config, raw);
   const read = async (kube: KubeClient): Promise<RaftWritesView> => {
-    const { writes, ...more } = onFile ? await planned(kube, config, set, release, boundMs) : { writes: [] };
+    const { writes: all, ...more } =
+      onFile || isAhead ? await planned(kube, config, set, release, boundMs) : { writes: [] };
+    const writes = onFile ? all : await raft.withoutExisting(kube, config.namespace, all);
     const tried = (list: readonly PlannedWrite[]) =>
       Promise.all(list.map((one) => tryWrite(kube, config, one)));
     const routes = writes.filter((one) => raft.routesToActivePod(one, config.release));
@@ -105,6 +111,16 @@ export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed
     };
   };
   return reader.read("the dry runs of the Helm values for Raft", read, boundMs);
+}
+
+/**
+ * Returns true while the old server still runs in a cutover in which the user applies the values. The user's
+ * tool may have failed to create some of the objects, so they are tried again.
+ */
+async function isMergedBeforeStop(config: MigrationConfig, raw: Raw): Promise<boolean> {
+  const [release, [pod]] = [valueOr(await raw.releaseObject, undefined), valueOr(await raw.pods, [])];
+  const isAsked = deliveryOf(config).userAppliesValues && release !== undefined && isMarked(release);
+  return isAsked && !config.rollback && pod !== undefined && pod.ready && !pod.terminating && !pod.setsNodeId;
 }
 
 async function planned(

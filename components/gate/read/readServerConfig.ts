@@ -81,6 +81,8 @@ export interface ServerConfigView {
   readonly unreachable?: string;
   /** The reason why the config cannot be converted to a Raft config, if there is one. */
   readonly fault?: string;
+  /** The reason why a server cannot run on Raft with the rendered config, if there is one. */
+  readonly renderedFault?: string;
 }
 
 const MAX_CONFIG = 1_000_000;
@@ -111,6 +113,7 @@ export function serverConfigView(
     chartConfig(source, values, { ...options, ...joinTrust(options.tls) });
     assertRaftCompatible(mergedConfig([source, ...texts]));
   }).fault;
+  const renderedFault = attempt(() => assertRaftCompatible(running)).fault;
   return {
     files: files.map(fileView),
     variables,
@@ -148,6 +151,7 @@ export function serverConfigView(
       return why === undefined ? undefined : clean(why);
     }).value,
     ...(fault !== undefined && { fault }),
+    ...(renderedFault !== undefined && { renderedFault }),
   };
 }
 

@@ -82,5 +82,7 @@ async function differenceFromGit(ctx: StepContext): Promise<string | undefined> 
   const error = applicationError(application);
   if (error !== undefined) return `${name} cannot be compared with Git (${error})`;
   const unsynced = unsyncedObjects(application, ctx.input);
-  return unsynced.length === 0 ? undefined : `${name} does not report ${unsynced.join(", ")} as Synced with Git`;
+  return unsynced.length === 0
+    ? undefined
+    : `${name} does not report ${unsynced.join(", ")} as Synced with Git`;
 }

@@ -21,7 +21,7 @@ import { merged } from "./mergeValues";
 /** The pod label by which the chart's Services select the leader. */
 export const ACTIVE_LABEL = "openbao-active";
 
-const NODE_ID = "BAO_RAFT_NODE_ID";
+export const NODE_ID = "BAO_RAFT_NODE_ID";
 const RBAC = "rbac.authorization.k8s.io";
 const GATEWAY = "gateway.networking.k8s.io";
 
@@ -108,6 +108,23 @@ export async function derivedWrites(kube: KubeClient, source: RaftSource): Promi
     { object: { ...set, apiVersion: "apps/v1", kind: "StatefulSet" }, patch: nodeIdPatch(set, true) },
     ...routes.flatMap((object) => (object === undefined ? [] : [{ object, patch: toActive(object, name) }])),
   ];
+}
+
+/** Leaves out the creation of each object that exists. A quota would count such an object twice. */
+export async function withoutExisting(
+  kube: KubeClient,
+  namespace: string,
+  writes: readonly PlannedWrite[],
+): Promise<PlannedWrite[]> {
+  const exists = await Promise.all(
+    writes.map(
+      async ({ object, patch }) =>
+        patch === undefined &&
+        (await findByName(kube, namespace, object.kind ?? "", [object.apiVersion ?? ""], nameOf(object))) !==
+          undefined,
+    ),
+  );
+  return writes.filter((_, index) => !exists[index]);
 }
 
 /**

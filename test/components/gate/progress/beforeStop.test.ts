@@ -22,7 +22,12 @@ import { gateRow } from "../../../support/gateRow";
 
 const EXTERNAL = { stage: "cutover", delivery: "external" };
 const beforeCutover = (fixture: GateFixture) => withJournal(openPolicy(fixture), UNTIL_BACKUP);
-const merged = () => activeEndpoints(withRaftValues(askedSource()), ["openbao-0"]);
+const ACTIVE_SERVICE = `${NS}/services/openbao-active`;
+function merged(): GateFixture {
+  const fixture = activeEndpoints(withRaftValues(askedSource()), ["openbao-0"]);
+  fixture.kube.put(ACTIVE_SERVICE, { spec: { selector: { "openbao-active": "true" } } });
+  return fixture;
+}
 const withoutRetain = (fixture: GateFixture) =>
   fixture.patch("/api/v1/persistentvolumes/pv-data-0", { spec: { persistentVolumeReclaimPolicy: "Delete" } });
 
@@ -38,18 +43,30 @@ async function changedChecks(first: GateFixture, second: GateFixture, values: Re
 
 describe("the checks of a run that continues a cutover before the stop", () => {
   it("are those of the first run while the values are not merged", async () => {
-    assert.deepEqual(await changedChecks(beforeCutover(externalSource()), askedSource(), EXTERNAL), [
-      "release-settled NONE",
-    ]);
+    assert.deepEqual(await changedChecks(beforeCutover(externalSource()), askedSource(), EXTERNAL), []);
   });
 
-  it("are those of the first run after a slow merge, except those of whether the values can be applied", async () => {
-    assert.deepEqual(
-      await changedChecks(beforeCutover(externalSource()), merged(), EXTERNAL),
-      ["pod-revision", "raft-objects-admitted", "raft-services", "release-settled", "server-config"].map(
-        (id) => `${id} NONE`,
-      ),
+  it("are those of the first run after a slow merge", async () => {
+    assert.deepEqual(await changedChecks(beforeCutover(externalSource()), merged(), EXTERNAL), []);
+  });
+
+  it("find that the merged values have created no Service for the leader", async () => {
+    const fixture = merged();
+    fixture.kube.drop(ACTIVE_SERVICE);
+    assert.equal((await gateRow(fixture, "raft-services", EXTERNAL)).outcome, "FAIL");
+  });
+
+  it("warn of another change of the pod that was merged with the values", async () => {
+    const fixture = merged();
+    type Set = { spec: { template: { spec: { containers: object[] } } } };
+    const { containers } = fixture.kube.peek<Set>(STATEFUL_SET)!.spec.template.spec;
+    const spec = { containers: [...containers, { name: "agent" }] };
+    const row = await gateRow(
+      fixture.patch(STATEFUL_SET, { spec: { template: { spec } } }),
+      "pod-revision",
+      EXTERNAL,
     );
+    assert.deepEqual([row.outcome, row.found], ["WARN", "container agent is new"]);
   });
 
   it("are those of the first run after Flux was paused, except those of whether it can be paused", async () => {
