@@ -31,12 +31,14 @@ export class ArgoCdReview {
     return new ArgoCdReview(kube, bare, log, await commitsIn(bare));
   }
 
-  /** Checks the state after a rollback to file storage. */
-  async rolledBack(): Promise<void> {
-    this.earlierClaims.push(
+  /** Checks the state after a rollback to file storage, and returns those claims. */
+  async rolledBack(): Promise<Claim[]> {
+    const claims = [
       await this.commitsClaim("the rollback needed no commit", 0),
       await syncedClaim(this.kube, "after the rollback"),
-    );
+    ];
+    this.earlierClaims.push(...claims);
+    return claims;
   }
 
   /**

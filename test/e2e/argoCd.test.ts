@@ -26,27 +26,22 @@ const reason = hasMicromamba ? "" : " (SKIPPED: micromamba is not on PATH)";
     ...REAL,
     "no request failed outside the cutover",
   ]);
-  provesWay("of delivery argocd, killed in each stage", "--keys 20 --delivery argocd --kill", REAL);
   provesWay(
-    "of delivery argocd that goes back from stage verify with every write",
-    "--keys 20 --delivery argocd --rollback verify --way keep-writes",
-    [...REAL, ...ROLLED_BACK, "the rollback (keep-writes) kept every acknowledged write"],
+    "of delivery argocd whose first cutover fails, and that is then killed in each stage",
+    "--keys 20 --delivery argocd --failed-cutover --kill",
+    [
+      ...REAL,
+      ...ROLLED_BACK,
+      "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
+    ],
   );
-  provesWay("of delivery argocd whose first cutover fails", "--keys 20 --delivery argocd --failed-cutover", [
-    ...REAL,
-    ...ROLLED_BACK,
-    "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
-  ]);
-  provesWay("of delivery external", "--keys 20 --delivery external", [
-    "at the end, the Application is Synced and has its original sync policy",
-  ]);
 });
 
 describe("with the stand-in for Argo CD", () => {
   before(() => void (process.env[USE_STAND_IN] = "1"));
   after(() => void delete process.env[USE_STAND_IN]);
-  provesWay("of delivery argocd, rolled back once", "--keys 20 --delivery argocd --rollback replicas", [
-    ...LANDED,
-    ...ROLLED_BACK,
+  provesWay("of delivery argocd", "--keys 20 --delivery argocd", LANDED);
+  provesWay("of delivery external", "--keys 20 --delivery external", [
+    "at the end, the Application is Synced and has its original sync policy",
   ]);
 });

@@ -10,9 +10,11 @@ import {
   PARENT_APPLICATION,
   refresh,
   SERVER_APPLICATION,
+  SYNC_POLICY,
   waitForApplication,
 } from "../../rehearsal/argoCd/applications";
 import { ArgoCdReview } from "../../rehearsal/claims/argoCdReview";
+import type { Claim } from "../../rehearsal/claims/claim";
 import { unnoticedClaim } from "../../rehearsal/claims/unnoticedClaim";
 import { readLoadLog } from "../../rehearsal/load/clientLoad";
 import { failedRequests } from "../../rehearsal/load/loadLog";
@@ -32,6 +34,10 @@ function withUser(title: string, tests: (user: ArgoCdUser) => void): void {
     after(() => user.tearDown());
     tests(user);
   });
+}
+
+function assertAllHold(claims: readonly Claim[]): void {
+  for (const { claim, holds, seen } of claims) assert.ok(holds, `${claim}: ${seen}`);
 }
 
 /** Joins the lines that the program has wrapped. */
@@ -79,12 +85,7 @@ withUser("delivery argocd, from init to land", (user) => {
   it("lands with one commit, and ends Synced", async () => {
     await review.merge(await stage("land", 1));
     await stage("land");
-    const claims = await review.claims();
-    console.log(claims);
-    assert.deepEqual(
-      claims.filter(({ holds }) => !holds),
-      [],
-    );
+    assertAllHold(await review.claims());
   });
 
   it("has lost no acknowledged write, and failed no request outside the cutover", async () => {
@@ -92,6 +93,47 @@ withUser("delivery argocd, from init to land", (user) => {
     console.log(seen);
     await user.assertNoWriteIsLost();
     assert.ok(holds, seen);
+  });
+});
+
+withUser("delivery argocd, after a sync by hand and in a rollback", (user) => {
+  let review: ArgoCdReview;
+
+  before(async () => {
+    review = await ArgoCdReview.begin(user.kube, user.applier.bare!, console.log);
+    assert.equal((await user.cli("init", "--namespace", "openbao")).code, 0);
+    await user.completeConfig();
+    for (const name of ["network", "backup", "cutover"]) await user.stage(name);
+  });
+
+  it("refuses to continue after somebody has synced the Application, and its remedy helps", async () => {
+    const operation = {
+      initiatedBy: { username: "colleague" },
+      sync: { prune: true, syncOptions: SYNC_POLICY.syncOptions },
+    };
+    await user.kube.mergePatch(`${APPLICATIONS}/${SERVER_APPLICATION}`, { operation });
+    await waitForApplication(user.kube, { name: SERVER_APPLICATION }, "to be synced", isSynced);
+    const refusal = await user.stage("replicas", 10);
+    assert.match(flat(refusal), /the user "colleague" synced/);
+    const [command] = /^ +kubectl .*\| kubectl .*$/m.exec(refusal.output) ?? assert.fail(refusal.output);
+    assert.equal((await user.run("sh", "-c", command)).code, 0);
+    await waitForApplication(
+      user.kube,
+      { name: SERVER_APPLICATION },
+      "to end its sync",
+      (seen) => !seen.operation,
+    );
+    await user.stage("replicas");
+  });
+
+  it("goes back from stage verify with every write, and without a commit", async () => {
+    await user.stage("verify");
+    const { code, output } = await user.cli("rollback", "prod", "--yes");
+    assert.equal(code, 0, output);
+    assert.match(output, /openbao-0 +file +active/);
+    await user.load.stop();
+    await user.assertNoWriteIsLost();
+    assertAllHold(await review.rolledBack());
   });
 });
 
