@@ -9,7 +9,7 @@ import { longestOutage } from "../load/loadLog";
 import { verifyAcknowledged } from "../load/verifyAcknowledged";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { failureCauses } from "../pulumi/failureCause";
-import { StageFailed, type StageRun } from "../pulumi/runStages";
+import { lookSeconds, StageFailed, type StageRun } from "../pulumi/runStages";
 import { readSourceRootToken } from "../source/tokens";
 import type { Rehearsal } from "./setUp";
 
@@ -23,18 +23,19 @@ const FAULT = { [FAILPOINT]: "flip:1:before:kill" };
  * Runs a cutover that fails, and checks the rollback that follows.
  * @param before the stages that have passed, up to stage backup
  * @param loadFile the log file of the client load
+ * @returns the claim, and the report's row "rollback", which covers the failed cutover, too
  * @throws StageFailed if the server was not stopped, or the rollback did not finish
  */
 export async function failCutover(
   { stack, kube, options, log }: Pick<Rehearsal, "stack" | "kube" | "options" | "log">,
   before: readonly StageRun[],
   loadFile: string,
-): Promise<Claim> {
+): Promise<{ readonly claim: Claim; readonly rollback: StageRun }> {
   log("cutover: begins with --undo-on-failure, and is made to fail while the server is down");
   const beganMs = Date.now();
   await stack.select("cutover");
   const runs = await stack.stage(["--undo-on-failure"], FAULT);
-  const { code, output } = runs.at(-1)!;
+  const { code, output, seconds } = runs.at(-1)!;
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
   const isCopied = journal.some(isEntryOf("carry", "done"));
   if (!isCopied || !journal.some(isEntryOf(ROLLBACK_END, "done", "found"))) {
@@ -46,9 +47,19 @@ export async function failCutover(
     );
   }
   log("cutover: failed as intended, and was rolled back");
+  const rollback: StageRun = {
+    name: "rollback",
+    startedAt: new Date(beganMs).toISOString(),
+    endedAt: new Date().toISOString(),
+    previewSeconds: runs[0].seconds,
+    upSeconds: seconds,
+    lookSeconds: lookSeconds(runs[0].output),
+    summary: "a cutover that was made to fail, and its rollback",
+    gate: [],
+  };
   const load = readLoadLog(loadFile);
   const token = await readSourceRootToken(kube);
-  return withServer(kube, options, async (bao) => {
+  const claim = await withServer(kube, options, async (bao): Promise<Claim> => {
     const { storageType } = await sealStatus(bao);
     const { checked, lost, wrong } = await verifyAcknowledged(bao, token, load);
     const outage = (longestOutage(load, beganMs).lengthMs / 1000).toFixed(1);
@@ -59,4 +70,5 @@ export async function failCutover(
       seen: `exit code ${code}; ${checked} checked on storage ${storageType}, ${lost.length} lost, ${wrong.length} wrong; no write for ${outage} s`,
     };
   });
+  return { claim, rollback };
 }

@@ -68,7 +68,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
   log("client load is writing");
   const wayBack = options.way && new KeepingRollback(run, options.way, running.file);
-  let stages: StageRun[] = [];
+  const stages: StageRun[] = [];
   const undoClaims: Claim[] = [];
   let load: LoadLog;
   let noChange = false;
@@ -82,11 +82,15 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
     };
     if (options.failedCutover) {
       const before = await runStages(stack, kube, { ...options, kill: false, until: "backup" }, log);
-      undoClaims.push(await failCutover(run, before, running.file));
+      const { claim, rollback } = await failCutover(run, before, running.file);
+      undoClaims.push(claim);
+      stages.push(...before, rollback);
       await rolledBack();
     }
     const merge = review && ((held: PulumiRun) => review.merge(held));
-    stages = await runStages(stack, kube, { ...options, keyHolders, wayBack, rolledBack }, log, merge);
+    stages.push(
+      ...(await runStages(stack, kube, { ...options, keyHolders, wayBack, rolledBack }, log, merge)),
+    );
     noChange = changedNothing(await stack.up());
     log(`second pulumi up: ${noChange ? "no change" : "CHANGES"}`);
   } catch (error) {
