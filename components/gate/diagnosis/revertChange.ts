@@ -3,7 +3,7 @@
 import { clean } from "../../cluster/text";
 import { helm, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
+import { partsOf, type RemedyPart } from "../../config/remedy";
 import { hasFileStorage } from "../../openbao/lacksFileStorage";
 import { tagOf } from "../imageTag";
 import { valueOr } from "../read/observed";
@@ -21,15 +21,23 @@ export function revertChange(facts: StatusFacts | undefined, config: MigrationCo
   const next = facts && nextStartOf(facts);
   const isUpdate = next?.opensStore === false && next.isUpdate;
   return [
-    ...(facts !== undefined && next?.opensStore === false
-      ? revertTo(facts, config, next)
-      : deliveryOf(config).advice.revertLast(config)),
+    ...(undoForeignSync(facts) ??
+      (facts !== undefined && next?.opensStore === false
+        ? revertTo(facts, config, next)
+        : deliveryOf(config).advice.revertLast(config))),
     ...(isUpdate
       ? ["Keep automatic updates, such as Renovate's, away from OpenBao until it is migrated."]
       : []),
     "Then check again. The status says whether the pod has to be replaced and unsealed:",
     own("status"),
   ];
+}
+
+/** If somebody has synced the paused Argo CD Application, Git has no change to revert. */
+function undoForeignSync(facts: StatusFacts | undefined): readonly RemedyPart[] | undefined {
+  const application = facts && valueOr(facts.application, undefined);
+  const broken = application?.isPaused === true ? application.broken : undefined;
+  return broken && [`The cause: ${broken.why}.`, ...partsOf(broken.remedy ?? [])];
 }
 
 function revertTo(

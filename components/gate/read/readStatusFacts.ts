@@ -11,6 +11,7 @@ import { renderedStorage } from "../../release/external/liveRelease";
 import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState";
 import { located } from "./liveAccess";
 import { valueOr, mapObserved } from "./observed";
+import { readApplication } from "./readApplication";
 import { readActiveEndpoints } from "./readCluster";
 import { leaseView } from "./readLease";
 import { readEach } from "./readServers";
@@ -31,6 +32,7 @@ export type StatusFacts = Pick<
   | "elections"
   | "revisions"
   | "activeEndpoints"
+  | "application"
 >;
 
 /**
@@ -41,7 +43,8 @@ const SHARE_OF_READ_TIMEOUT = 1 / 3;
 
 /**
  * Reads the facts for the diagnosis and the status. It needs no OpenBao token and writes nothing. The only
- * Secrets that it reads are the CA's and, if a change has to be reverted, Helm's release records.
+ * Secrets that it reads are the CA's, the record of a paused Argo CD Application and, if a change has to be
+ * reverted, Helm's release records.
  * @param hasEnded returns true if the run that holds the Lease is known to have ended
  * @returns the facts, and the config with the release's actual names in the cluster
  */
@@ -81,6 +84,9 @@ export async function readStatusFacts(
   });
   const lease = find("the Lease", leasePath(namespace));
   const activeEndpoints = readActiveEndpoints(reader);
+  const application = reader.read("the server's Argo CD Application", (kube) =>
+    readApplication(kube, config),
+  );
   const facts = {
     takenAt,
     path: dataPath(config),
@@ -99,6 +105,7 @@ export async function readStatusFacts(
     elections: await elections,
     revisions: await revisions,
     activeEndpoints: await activeEndpoints,
+    application: await application,
   };
   return { facts, config };
 }

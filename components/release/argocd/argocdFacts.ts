@@ -1,4 +1,3 @@
-import { docsPath } from "../../config/commands";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { externalFacts } from "../external/externalFacts";
@@ -6,8 +5,6 @@ import { ARGOCD_RIGHTS, argoRights } from "./argoRights";
 import { whyPauseIsBroken } from "./brokenPause";
 import { pinnedRelease } from "./pinnedRelease";
 import { noServer } from "../external/liveRelease";
-
-const AFTER_FOREIGN_SYNC = `If somebody has synced the Application during the migration, follow ${docsPath("troubleshooting.md#somebody-changed-the-release")} instead.`;
 
 export const argocdFacts: DeliveryFacts = {
   who: "Argo CD",
@@ -18,7 +15,7 @@ export const argocdFacts: DeliveryFacts = {
   advice: {
     ...GENERAL_ADVICE,
     keepValues: "commit these values to the Helm values of the Argo CD Application",
-    revertLast: () => [`Revert the change in Git, and let Argo CD sync it. ${AFTER_FOREIGN_SYNC}`],
+    revertLast: () => ["Revert the change in Git, and let Argo CD sync it."],
     pin: (_name, pins, more) => `In Git, pin ${pins}.${more} Let Argo CD sync that change.`,
   },
   readsValues: false,
