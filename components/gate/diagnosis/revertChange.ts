@@ -21,7 +21,7 @@ export function revertChange(facts: StatusFacts | undefined, config: MigrationCo
   const next = facts && nextStartOf(facts);
   const isUpdate = next?.opensStore === false && next.isUpdate;
   return [
-    ...(undoForeignSync(facts) ??
+    ...(undoWhilePaused(facts) ??
       (facts !== undefined && next?.opensStore === false
         ? revertTo(facts, config, next)
         : deliveryOf(config).advice.revertLast(config))),
@@ -33,11 +33,14 @@ export function revertChange(facts: StatusFacts | undefined, config: MigrationCo
   ];
 }
 
-/** If somebody has synced the paused Argo CD Application, Git has no change to revert. */
-function undoForeignSync(facts: StatusFacts | undefined): readonly RemedyPart[] | undefined {
+/** While the Argo CD Application is paused, a revert in Git has no effect. */
+function undoWhilePaused(facts: StatusFacts | undefined): readonly RemedyPart[] | undefined {
   const application = facts && valueOr(facts.application, undefined);
-  const broken = application?.isPaused === true ? application.broken : undefined;
-  return broken && [`The cause: ${broken.why}.`, ...partsOf(broken.remedy ?? [])];
+  if (application?.isPaused !== true) return undefined;
+  const { broken, undo } = application;
+  const cause =
+    broken?.why ?? "somebody has synced the paused Argo CD Application, or has edited the server's objects";
+  return [`The cause: ${cause}.`, ...partsOf(broken?.remedy ?? undo)];
 }
 
 function revertTo(

@@ -6,7 +6,7 @@ import {
   overridingParameters,
 } from "../../release/argocd/applicationProblems";
 import { describeApplication, hasAutoSync, syncOwner } from "../../release/argocd/argoApplications";
-import { whyPauseIsBroken } from "../../release/argocd/brokenPause";
+import { repeatSync, whyPauseIsBroken } from "../../release/argocd/brokenPause";
 import { readPin } from "../../release/argocd/pinnedRelease";
 import { findServerApplication } from "../../release/argocd/serverApplication";
 import { unsyncedObjects } from "../../release/argocd/serverObjects";
@@ -20,6 +20,8 @@ export type ApplicationView = PausedApplication | RunningApplication;
 export interface PausedApplication {
   readonly isPaused: true;
   readonly broken: Obstacle | undefined;
+  /** How to undo a change that somebody else has made to the server's objects. */
+  readonly undo: Remedy;
 }
 
 export interface RunningApplication {
@@ -44,8 +46,13 @@ export async function readApplication(
   name: ReleaseName,
 ): Promise<ApplicationView | undefined> {
   if (deliveryOf(name).override === undefined) return undefined;
-  if ((await readPin(kube, name)) !== undefined)
-    return { isPaused: true, broken: await whyPauseIsBroken(kube, name) };
+  const pin = await readPin(kube, name);
+  if (pin !== undefined)
+    return {
+      isPaused: true,
+      broken: await whyPauseIsBroken(kube, name),
+      undo: repeatSync(await kube.get(pin.path)),
+    };
   const found = await findServerApplication(kube, name);
   if ("unsupported" in found) return undefined;
   const { application } = found;

@@ -12,7 +12,7 @@ import { kubectlFor } from "./applicationRequests";
 import { describeApplication, hasAutoSync } from "./argoApplications";
 import { readPin, SYNC_KEY, type Pin } from "./pinnedRelease";
 import { isEntryFor, serverObjects } from "./serverObjects";
-import { operationId } from "./syncOperation";
+import { INITIATOR, operationId } from "./syncOperation";
 
 /** Returns undefined if the pause is intact, or has not begun. */
 export async function whyPauseIsBroken(kube: KubeClient, name: ReleaseName): Promise<Obstacle | undefined> {
@@ -40,14 +40,21 @@ function whoSynced(application: KubeObject, { lastSync }: Pin, name: ReleaseName
   const state = at(application, "status", "operationState");
   const isNew = textAt(state, "startedAt") !== lastSync;
   const operation = at(application, "operation") ?? (isNew ? at(state, "operation") : undefined);
-  if (operation === undefined || operationId(operation) !== undefined) return undefined;
-  if (booleanAt(operation, "sync", "dryRun") === true) return undefined;
-  const selected = listAt(operation, "sync", "resources");
-  const isServer = (entry: unknown) => serverObjects(name).some((object) => isEntryFor(entry, object));
-  if (selected.length > 0 && !selected.some(isServer)) return undefined;
+  if (operation === undefined) return undefined;
   const user = textAt(operation, "initiatedBy", "username");
+  // After a sync that was requested with kubectl, the status still has the previous operation's other fields.
+  const hasOwnFields = operationId(operation) !== undefined;
+  if (hasOwnFields && user === INITIATOR) return undefined;
+  if (!hasOwnFields && !changesServer(operation, name)) return undefined;
   if (user !== undefined) return `the user "${clean(user)}"`;
   return booleanAt(operation, "initiatedBy", "automated") === true ? "the automatic sync" : "somebody";
+}
+
+function changesServer(operation: unknown, name: ReleaseName): boolean {
+  if (booleanAt(operation, "sync", "dryRun") === true) return false;
+  const selected = listAt(operation, "sync", "resources");
+  const isServer = (entry: unknown) => serverObjects(name).some((object) => isEntryFor(entry, object));
+  return selected.length === 0 || selected.some(isServer);
 }
 
 function switchOff(application: KubeObject): Exclude<Remedy, string> {
@@ -58,9 +65,10 @@ function switchOff(application: KubeObject): Exclude<Remedy, string> {
   ];
 }
 
-function repeatSync(application: KubeObject): Exclude<Remedy, string> {
+/** Returns the remedy that gives the server's objects the migration's values again. */
+export function repeatSync(application: KubeObject): Exclude<Remedy, string> {
   return [
-    "Wait until that sync has ended, or terminate it. Then repeat this program's last sync:",
+    "If a sync is running, wait until it has ended, or terminate it. Then repeat this program's last sync:",
     pipe(
       kubectl([
         "get",

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { PIN_KEY, secretData } from "../../../../components/release/argocd/pinnedRelease";
+import { syncRequest } from "../../../../components/release/argocd/syncOperation";
 import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
 import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../support/fixtures/argocdFixture";
@@ -14,14 +15,29 @@ describe("a server config that selects another storage, with delivery argocd", (
     assert.match(await findings(withRaftValues(argocdSource())), /Revert the change in Git/);
   });
 
-  it("is undone by this program's last sync if somebody has synced the paused Application", async () => {
-    const fixture = withRaftValues(argocdSource());
-    fixture.kube.put(pauseSecretPath("openbao"), {
-      data: secretData(PIN_KEY, { path: APPLICATION, values: {} }),
+  const OWN = syncRequest({ resources: [], syncOptions: [], dryRun: true }, "id").operation;
+  const ended = (operation: object) => ({ status: { operationState: { startedAt: "now", operation } } });
+  for (const [title, change, cause] of [
+    [
+      "somebody syncs the paused Application",
+      { operation: { initiatedBy: { username: "colleague" }, sync: {} } },
+      'the user "colleague" synced',
+    ],
+    [
+      "a sync by kubectl has kept fields of this program's",
+      ended({ ...OWN, initiatedBy: { username: "colleague" } }),
+      'the user "colleague" synced',
+    ],
+    ["the paused Application shows no other sync", ended(OWN), "has edited the server's objects"],
+  ] as const)
+    it(`is undone by this program's last sync if ${title}`, async () => {
+      const fixture = withRaftValues(argocdSource());
+      fixture.kube.put(pauseSecretPath("openbao"), {
+        data: secretData(PIN_KEY, { path: APPLICATION, values: {} }),
+      });
+      fixture.kube.patch(APPLICATION, { spec: { syncPolicy: { automated: null } }, ...change });
+      const shown = await findings(fixture);
+      assert.match(shown, new RegExp(`- server: .*${cause}.*repeat this program's last sync: kubectl`));
+      assert.doesNotMatch(shown, /Revert the change in Git/);
     });
-    fixture.kube.patch(APPLICATION, { operation: { initiatedBy: { username: "colleague" }, sync: {} } });
-    const shown = await findings(fixture);
-    assert.match(shown, /- server: .*the user "colleague" synced .*repeat this program's last sync: kubectl/);
-    assert.doesNotMatch(shown, /Revert the change in Git/);
-  });
 });
