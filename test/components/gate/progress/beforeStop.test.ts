@@ -22,12 +22,7 @@ import { gateRow } from "../../../support/gateRow";
 
 const EXTERNAL = { stage: "cutover", delivery: "external" };
 const beforeCutover = (fixture: GateFixture) => withJournal(openPolicy(fixture), UNTIL_BACKUP);
-const ACTIVE_SERVICE = `${NS}/services/openbao-active`;
-function merged(): GateFixture {
-  const fixture = activeEndpoints(withRaftValues(askedSource()), ["openbao-0"]);
-  fixture.kube.put(ACTIVE_SERVICE, { spec: { selector: { "openbao-active": "true" } } });
-  return fixture;
-}
+const merged = () => activeEndpoints(withRaftValues(askedSource()), ["openbao-0"]);
 const withoutRetain = (fixture: GateFixture) =>
   fixture.patch("/api/v1/persistentvolumes/pv-data-0", { spec: { persistentVolumeReclaimPolicy: "Delete" } });
 
@@ -52,7 +47,7 @@ describe("the checks of a run that continues a cutover before the stop", () => {
 
   it("find that the merged values have created no Service for the leader", async () => {
     const fixture = merged();
-    fixture.kube.drop(ACTIVE_SERVICE);
+    fixture.kube.drop(`${NS}/services/openbao-active`);
     assert.equal((await gateRow(fixture, "raft-services", EXTERNAL)).outcome, "FAIL");
   });
 
