@@ -29,7 +29,6 @@ import { toolPath } from "../../../rehearsal/tools/tools";
 import { configOf } from "../../support/fixtures/gateFixture";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { LAYER_KEY, LAYERS } from "../../../components/release/values/layers";
-import { condition } from "../../../components/release/flux/helmRelease";
 import { foreignRevisions } from "../../../components/release/helm/heldRelease";
 
 /*
@@ -113,7 +112,7 @@ describe("Helm contract", function () {
     const release = await readRelease(kube, NAME);
     assert.deepEqual(release.values, values);
     assert.deepEqual(release.chart, { name: "openbao", version: "0.29.2" });
-    assert.equal(condition(release, "Ready")?.status, "True");
+    assert.equal(release.lastApply.ready, "True");
     assert.deepEqual(await statuses(), [[1, "deployed", false]]);
   });
 
