@@ -32,17 +32,23 @@ import {
 } from "./benchTable";
 import { migrateByHand, readServerConfig } from "./handMove";
 import { prepareRepeat } from "./repeatOutage";
+import { rehearseIn, totalSeconds, wholeMigrationTable, type TimedMigration } from "./wholeMigration";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { runCommand } from "../tools/runCommand";
 import { amount } from "../../components/cluster/text";
 
 const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
-  [--performance-multiplier N]
+  [--performance-multiplier N] [--only outage|migration]
 Measures the cutover on the throw-away cluster, once for each number of KV keys in --sizes. It reports the outage that a
 client sees and the copy rate, both for this program and for a manual migration (scale to 0, bao operator migrate, start,
 unseal, with OpenBao's default Raft timing). Then it measures the outage of a rollback that keeps every write.
+Finally it runs the default rehearsal, and reports how long its migration takes from the first preview to the end of land.
+--only measures only the outage, or only the whole migration. --sizes, --same-store, --openbao and
+  --performance-multiplier apply only to the outage.
 --runs (1 to 100, default 1) repeats the program's migration, each time on a new store, and reports the median.
 --same-store runs one complete migration, and then repeats only the steps from the stop to the unseal on the same store.
 --beside repeats those steps after each run with another checkout of the program, whose packages must be installed.
+  It also runs the default rehearsal of that checkout once.
 --openbao is the version or the binary of another OpenBao.
 --performance-multiplier sets the config key performanceMultiplier (1 to 10, default 1; OpenBao's default is 5).`;
 const started = Date.now();
@@ -79,7 +85,11 @@ function log(line: string): void {
   console.log(`[${((Date.now() - started) / 1000).toFixed(0).padStart(4)} s] ${line}`);
 }
 
+const PARTS = ["outage", "migration"] as const;
+
 interface BenchOptions {
+  /** What is measured. */
+  readonly parts: readonly (typeof PARTS)[number][];
   readonly sizes: readonly number[];
   /** How many times the program migrates a store of each size. */
   readonly runs: number;
@@ -104,6 +114,7 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
       sizes: { type: "string", default: "1000,10000,100000" },
       runs: { type: "string", default: "1" },
       "same-store": { type: "boolean", default: false },
+      only: { type: "string" },
       beside: { type: "string" },
       openbao: { type: "string", default: OPENBAO_VERSION },
       "performance-multiplier": { type: "string", default: String(DEFAULT_PERFORMANCE_MULTIPLIER) },
@@ -117,11 +128,15 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
   const runs = Number(values.runs);
   if (!/^\d+$/.test(values.runs) || runs < 1 || runs > 100)
     throw new Error(`--runs ${JSON.stringify(values.runs)}: expected 1 to 100\n${USAGE}`);
+  const parts = PARTS.filter((part) => part === (values.only ?? part));
+  if (parts.length === 0)
+    throw new Error(`--only ${JSON.stringify(values.only)}: expected outage or migration\n${USAGE}`);
   const multiplier = raftClusterKeys.performanceMultiplier.safeParse(
     Number(values["performance-multiplier"]),
   );
   if (multiplier.success)
     return {
+      parts,
       sizes,
       runs,
       sameStore: values["same-store"],
@@ -142,7 +157,7 @@ function resolveCheckout(folder: string): string {
   );
 }
 
-async function bench(options: BenchOptions): Promise<void> {
+async function benchOutage(options: BenchOptions): Promise<void> {
   await ensureTools(log);
   await up(log, [options.openbao]);
   process.env["KUBECONFIG"] = kubeconfigPath();
@@ -164,6 +179,18 @@ async function bench(options: BenchOptions): Promise<void> {
   log(
     `${cpus().length} cores, load average ${loadavg()[0]?.toFixed(1)}; ${timing}; ${amount(options.runs, "run")} for each size`,
   );
+}
+
+async function benchWholeMigration({ runs, beside }: BenchOptions): Promise<void> {
+  const rehearse = async (checkout: string) => {
+    log(`running the default rehearsal of ${checkout}`);
+    const run = await rehearseIn(checkout);
+    log(`its migration took ${totalSeconds(run).toFixed(0)} s`);
+    return run;
+  };
+  const own: TimedMigration[] = [];
+  while (own.length < runs) own.push(await rehearse(PROJECT_ROOT));
+  console.log(wholeMigrationTable(own, beside === undefined ? undefined : await rehearse(beside)));
 }
 
 async function measure(kube: KubeClient, keys: number, options: BenchOptions): Promise<BenchRow> {
@@ -305,5 +332,6 @@ runCommand(async (args) => {
   if (args.includes("--help")) return console.log(USAGE);
   const options = parseBenchOptions(args);
   endThrowAwayOnSignal(log);
-  await bench(options);
+  if (options.parts.includes("outage")) await benchOutage(options);
+  if (options.parts.includes("migration")) await benchWholeMigration(options);
 });
