@@ -1,9 +1,10 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import { dataPath } from "../../config/dataPath";
 import { rollbackValue, type RollbackMode } from "../../config/wayBack";
+import { passphraseFor } from "../passphrase";
 import { stackConfig, stackName } from "../stackFile";
 import { createStageIo, isVerbose } from "../stage/stageCommand";
-import { previewAndRun, passphraseFor, type StageIo } from "../stage/stageRun";
+import { previewAndRun, type StageIo } from "../stage/stageRun";
 import { parseArguments, type Command } from "../terminal";
 import { liveDiscardedWrites, type DiscardedWrites } from "./discarded";
 import { rollback as rollbackBy, stackCommandLine } from "../../config/commands";
