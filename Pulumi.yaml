@@ -55,11 +55,14 @@ config:
       unsealKey: unseal-key
       rootToken: root-token
   unseal:
-    description: "string: who unseals the servers: secret (this program, with the keys in keySecret) or people (key holders type their key shares)"
+    description: "string: who unseals the servers: secret (this program, with the keys in keySecret or keyFile) or people (key holders type their key shares)"
     default: secret
   unsealTimeoutSeconds:
     description: "integer: how long a step waits for the key holders to unseal one server, in seconds, from 60 to 86400"
     default: 3600
+  keyFile:
+    description: "string: file on this machine with the output of bao operator init, or with the key shares; the program unseals with it instead of keySecret, and uses its root token if there is no other"
+    default: ""
   tokenFile:
     description: "string: file on this machine that contains the OpenBao token; it is used instead of the token in keySecret"
     default: ""

@@ -16,6 +16,15 @@ const shareKeys = z
   .max(20)
   .refine((names) => new Set(names).size === names.length, "distinct names, one for each key share");
 
+/** An unseal key or key share in base64. A path of the same shape is accepted if it begins with "./". */
+const BASE64_KEY = /^[A-Za-z0-9+][A-Za-z0-9+/]{42}[A-Za-z0-9+/=]$/;
+
+/** The path of the key file. Messages print it, so it must not be the content of that file. */
+export const keyFilePath = localPath.refine(
+  (path) => !path.split(/[\s,"]+/).some((word) => KEY_OR_TOKEN.test(word) || BASE64_KEY.test(word)),
+  "the path of a file, not its content",
+);
+
 /** The name of an object or namespace. */
 export const dnsLabel = z
   .string()
@@ -54,7 +63,7 @@ export const unsealConfigKeys = {
     .enum(UNSEALS)
     .default("secret")
     .describe(
-      "who unseals the servers: secret (this program, with the keys in the key Secret) or people (key holders type their key shares while a step waits)",
+      "who unseals the servers: secret (this program, with the keys in the key Secret or in keyFile) or people (key holders type their key shares while a step waits)",
     ),
   unsealTimeoutSeconds: z
     .number()
@@ -63,6 +72,11 @@ export const unsealConfigKeys = {
     .max(86400)
     .default(DEFAULT_UNSEAL_TIMEOUT_SECONDS)
     .describe("how long a step waits for the key holders to unseal one server, in seconds"),
+  keyFile: keyFilePath
+    .optional()
+    .describe(
+      "file on this machine with the output of bao operator init, or with the key shares; the program unseals with it instead of the key Secret, and uses its root token if there is no other (docs/seals.md)",
+    ),
   tokenFile: localPath
     .optional()
     .describe(

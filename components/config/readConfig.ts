@@ -128,7 +128,7 @@ function schemaFindings(issue: Issue, values: unknown): ConfigFinding[] {
   return [
     {
       key,
-      found: at[0] === "keySecret" ? describeRedacted(value) : formatValue(value),
+      found: at[0] === "keySecret" || at[0] === "keyFile" ? describeRedacted(value) : formatValue(value),
       expected: describeExpected(issue, value),
       fix: remedyForIssue(issue, formatConfigPath(at)),
     },
@@ -184,7 +184,7 @@ function missingPathFlagFinding(key: string, value: unknown): ConfigFinding {
   const isPrintable =
     typeof value !== "object" &&
     String(value).length <= 500 &&
-    !(key.startsWith("keySecret") && !secretKey.safeParse(String(value)).success);
+    !(/^key(?:Secret|File)/.test(key) && !secretKey.safeParse(String(value)).success);
   return {
     key: configKey(key),
     found: "a key that was set without --path, so that Pulumi stored its whole path as one name",

@@ -28,7 +28,7 @@ export function readableConfig(result: ConfigResult): MigrationConfig {
 
 /** Matches the config keys that identify the server, or determine how it is read. */
 const CLUSTER_ACCESS_KEYS =
-  /^(?:context|namespace|release|helmRelease|delivery|carry|snapshot|keySecret|tls|unseal|tokenFile|rehearsal)$/;
+  /^(?:context|namespace|release|helmRelease|delivery|carry|snapshot|keySecret|keyFile|tls|unseal|tokenFile|rehearsal)$/;
 
 /**
  * Returns true if `readableConfig` had to drop a value that determines how the cluster is read. The findings

@@ -39,6 +39,7 @@ export function stepInput(step: string, config: MigrationConfig, stage: PlanStag
     ...(config.unsealTimeoutSeconds !== DEFAULT_UNSEAL_TIMEOUT_SECONDS && {
       unsealTimeoutSeconds: config.unsealTimeoutSeconds,
     }),
+    ...(config.keyFile !== undefined && { keyFile: config.keyFile }),
     ...(config.tokenFile !== undefined && { tokenFile: config.tokenFile }),
     podTimeoutSeconds: config.podTimeoutSeconds,
     copyTimeoutSeconds: config.copyTimeoutSeconds,

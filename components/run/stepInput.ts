@@ -41,6 +41,8 @@ const schema = z.strictObject({
   /** Where the key shares come from if the server has no auto-unseal: the key Secret or the key holders. */
   unseal: z.enum(UNSEALS).default("secret"),
   unsealTimeoutSeconds: z.number().default(DEFAULT_UNSEAL_TIMEOUT_SECONDS),
+  /** The path of the file that has the key shares instead of the key Secret. */
+  keyFile: z.string().optional(),
   tokenFile: z.string().optional(),
   podTimeoutSeconds: z.number(),
   copyTimeoutSeconds: z.number(),

@@ -159,14 +159,24 @@ export function unsealKeyOf(ref: Pick<KeySecretRef, "name" | "unsealKey">, secre
   const names = entries.flatMap(({ key, values }) =>
     values.map((_, n) => (values.length === 1 ? key : `${key}, share ${n + 1}`)),
   );
+  const unsealKey = combinedKey(`Secret "${ref.name}"`, names, shares);
+  return { unsealKey, shares, ...(names.length > entries.length && { names }) };
+}
+
+/**
+ * Combines key shares, and returns the unseal key in hex.
+ * @param place where the shares are stored, for the message
+ * @throws NoKey if the shares cannot belong to the same key. The message identifies shares by `names`.
+ */
+export function combinedKey(place: string, names: readonly string[], shares: readonly string[]): string {
   const parts = shares.map((share) => keyBytes(share) ?? Buffer.alloc(0));
   try {
     const fault = problemOfShares(names, parts);
-    if (fault !== undefined) throw new NoKey(`Secret "${ref.name}": ${fault}`);
+    if (fault !== undefined) throw new NoKey(`${place}: ${fault}`);
     const key = combineShares(parts);
     const unsealKey = key.toString("hex");
     key.fill(0);
-    return { unsealKey, shares, ...(names.length > entries.length && { names }) };
+    return unsealKey;
   } finally {
     for (const part of parts) part.fill(0);
   }

@@ -1,0 +1,93 @@
+// Reads the key file: the local file that the config key `keyFile` names. It has the output of
+// `bao operator init`, or only the key shares. No error from this file quotes the file's content.
+import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { clean } from "../../cluster/text";
+import { decodeText } from "../../cluster/textFile";
+import { combinedKey, keysInText, NoKey, tokenInText, type UnsealKey } from "./keySecret";
+import { keyBytes } from "./shamir";
+import { storedKeys } from "./storedKeys";
+
+/** Even the JSON output for 255 key shares, which is OpenBao's maximum, is smaller than this. */
+const MAX_BYTES = 100_000;
+const MAX_SHARES = 255;
+
+export interface KeyFileContent extends UnsealKey {
+  /** The unseal key, or all key shares. With auto-unseal, these are the recovery keys. */
+  readonly shares: readonly string[];
+  /** The root token, if the file has the whole output of `bao operator init`. */
+  readonly rootToken?: string;
+}
+
+/** Returns the words with which messages refer to the key file. */
+export function describeKeyFile(file: string): string {
+  return `the key file "${clean(file)}"`;
+}
+
+/**
+ * Reads the key shares and the root token into memory.
+ * @param file a path that is absolute or relative to the user's project
+ * @throws NoKey with the file's path, but never its content
+ */
+export function readKeyFile(file: string): KeyFileContent {
+  const place = describeKeyFile(resolve(file));
+  const text = readText(file);
+  const keys = keysInText(text);
+  if (keys.fault !== undefined) throw new NoKey(`${place} ${keys.fault}`);
+  const shares = keys.value;
+  const fault = problemOfSizes(shares);
+  if (fault !== undefined) throw new NoKey(`${place} ${fault}`);
+  const names = shares.map((_, at) => `share ${at + 1}`);
+  const unsealKey = shares.length === 1 ? shares[0]! : combinedKey(place, names, shares);
+  const rootToken = tokenIn(text);
+  return { unsealKey, shares, names, ...(rootToken !== undefined && { rootToken }) };
+}
+
+/**
+ * Reads only the root token. Returns undefined if the file has none. With auto-unseal, the file may have a
+ * token but no keys.
+ * @throws NoKey if the file cannot be read
+ */
+export function readKeyFileToken(file: string): string | undefined {
+  return tokenIn(readText(file));
+}
+
+function tokenIn(text: string): string | undefined {
+  // A file with a single value has the unseal key, which must never be sent as a token.
+  if (storedKeys(text) === undefined) return undefined;
+  const token = tokenInText(text);
+  return token.fault === undefined ? token.value : undefined;
+}
+
+function problemOfSizes(shares: readonly string[]): string | undefined {
+  if (shares.length > MAX_SHARES) return `has ${shares.length} keys, but OpenBao makes at most ${MAX_SHARES}`;
+  const sizes = shares.map((share) => keyBytes(share)?.length ?? 0);
+  const at = sizes.findIndex((bytes) => bytes < 16 || bytes > 64);
+  if (at < 0) return undefined;
+  const bytes = sizes[at]!;
+  const which = shares.length === 1 ? "a value" : `a key share (number ${at + 1})`;
+  if (bytes === 0) return `contains ${which} that is neither hex nor base64`;
+  return `contains ${which} of ${bytes} bytes, which ${bytes < 16 ? "is too short" : "may be encrypted, or encoded twice"}`;
+}
+
+/** @throws NoKey */
+function readText(file: string): string {
+  const path = resolve(file);
+  const place = describeKeyFile(path);
+  let descriptor: number | undefined;
+  try {
+    // Without O_NONBLOCK, opening a named pipe would wait for a writer.
+    descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    const stats = fstatSync(descriptor);
+    if (!stats.isFile()) throw new NoKey(`${place} is not a regular file`);
+    if (stats.size > MAX_BYTES)
+      throw new NoKey(`${place} has ${stats.size} bytes, but a file with keys has at most ${MAX_BYTES}`);
+    return decodeText(readFileSync(descriptor));
+  } catch (error) {
+    if (error instanceof NoKey) throw error;
+    const { code = "unknown error" } = error as NodeJS.ErrnoException;
+    throw new NoKey(`${place} ${code === "ENOENT" ? "does not exist" : `cannot be read (${code})`}`);
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}
