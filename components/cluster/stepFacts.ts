@@ -65,7 +65,13 @@ export type KeptFile = { file: string; sha256: string; bytes: number };
  * The result of a test restore of a snapshot. `image` is the image that was tested in place of the server's
  * image.
  */
-export type Drill = KeptFile & { image: string; index: number; equal: number; notCompared: number };
+export type Drill = KeptFile & {
+  image: string;
+  index: number;
+  equal: number;
+  notCompared: number;
+  lost: number;
+};
 /**
  * The numbers of damaged entries in the old file storage that a Job has restored, and that it could not
  * restore.
@@ -129,6 +135,12 @@ export interface EmptyStore extends OnNode {
   aside: string;
   clusterId: string;
 }
+
+/**
+ * The result of comparing a trial copy. `excused` counts the differences that the migration has not caused, or
+ * that the config allows.
+ */
+export type TrialComparison = { compared: number; lost: number; excused: number };
 
 type Difference = "equal" | "decrypted" | "newer" | "changed" | "added" | "lost" | "regressed" | "excused";
 type Counted = `${"tokens" | "leases"}${"Before" | "After"}` | `${"entries" | "mounts"}NotCompared`;

@@ -116,6 +116,8 @@ export interface ServerAccess {
  */
 export class Refused extends Error {
   override readonly name: string = "Refused";
+  /** Further fields for the journal entry of the refusal. */
+  observed?: object;
   /**
    * @param hazard the hazard code (see docs/codes.md), which is appended to the message
    * @param remedy what the user has to do about the cause. It does not say how to continue afterwards.

@@ -29,6 +29,7 @@ import { activePod, waitForSealStatus, readServerState, podNames } from "../serv
 import { amount } from "../cluster/text";
 import { docsPath, bao as baoCommand } from "../config/commands";
 import { noActiveNode } from "../server/leader";
+import { concludeComparison } from "../run/comparisonLine";
 
 /**
  * The maximum number of leaders from which one run tries to read the content inventory. A cluster that
@@ -157,8 +158,12 @@ export function compareStep(
       const left = notComparedLines(mounts, entries.length);
       for (const line of [...differenceLines(comparison), ...left, ...warnings]) ctx.log(line);
       if (at === "cutover") ctx.log(unreadLine(ctx));
-      assertNothingLost(comparison, later === undefined ? OLD_STORE : "the key Secret is untouched");
-      if (at === "cutover") assertUnchanged(comparison);
+      concludeComparison(ctx, comparisonFacts(comparison), {
+        judge() {
+          assertNothingLost(comparison, later === undefined ? OLD_STORE : "the key Secret is untouched");
+          if (at === "cutover") assertUnchanged(comparison);
+        },
+      });
       return { ...comparisonFacts(comparison), warnings: warnings.length > 0 ? warnings : undefined };
     },
 

@@ -136,9 +136,9 @@ async function runJournalled(step: Step, ctx: StepContext): Promise<StepResult> 
     if (thrown instanceof StillWaiting) throw thrown;
     const error = await explainElections(ctx, thrown);
     const beat = error instanceof Refused ? "refused" : "failed";
-    await journal
-      .append({ step: input.step, beat, observed: { why: (error as Error).message } satisfies EveryStep })
-      .catch(() => undefined);
+    const reason: EveryStep = { why: (error as Error).message };
+    const observed = { ...(error instanceof Refused && error.observed), ...reason };
+    await journal.append({ step: input.step, beat, observed }).catch(() => undefined);
     throw error;
   }
 }

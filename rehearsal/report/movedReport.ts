@@ -1,3 +1,4 @@
+import { lastComparisonLine } from "../../components/cli/report/lastComparison";
 import { DATA_PATHS } from "../../components/config/dataPath";
 import type { LoadLog } from "../load/loadLog";
 import type { StageRun } from "../pulumi/runStages";
@@ -49,6 +50,7 @@ export function movedReport({
       after: outcome.clusterIds.join(", "),
     },
     inventory: recordedFacts(outcome, "compare-verify") as Record<string, number | boolean | string>,
+    lastLine: lastComparisonLine(outcome.journal),
     manifest: {
       entries: Number(carryFacts.entries),
       digest: String(carryFacts.manifest ?? "not measured"),

@@ -10,7 +10,7 @@ export function markdownReport(report: RunReport): string {
 }
 
 export function documentOf(report: RunReport): ReportDocument {
-  const { title, outage, peers } = report;
+  const { title, outage, peers, lastLine } = report;
   const claims = decisiveClaims(report.claims);
   const failed = failedOutsideCutover(report);
   const tiles = [
@@ -27,7 +27,14 @@ export function documentOf(report: RunReport): ReportDocument {
     [seconds((Date.parse(report.endedAt) - Date.parse(report.startedAt)) / 1000), "whole run"],
   ] as const;
   const result = verdict(report);
-  return { title, verdict: result, isGood: result === "passed", tiles, tables: reportTables(report) };
+  return {
+    title,
+    verdict: result,
+    isGood: result === "passed",
+    tiles,
+    tables: reportTables(report),
+    lastLine,
+  };
 }
 
 /** Returns the tables of the report, in reading order. */

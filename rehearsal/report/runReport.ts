@@ -29,6 +29,8 @@ export interface RunReport {
   readonly clusterId: { readonly before: string; readonly after: string };
   /** Counts and digests of the comparison of OpenBao's content before and after the migration. */
   readonly inventory: Readonly<Record<string, number | boolean | string>>;
+  /** How many entries the last comparison compared, and how many were lost. Absent if a stage failed. */
+  readonly lastLine?: string;
   readonly manifest: {
     readonly entries: number;
     readonly digest: string;

@@ -1,3 +1,4 @@
+import { lastComparisonLine } from "../../components/cli/report/lastComparison";
 import { readJournal } from "../../components/cluster/journal";
 import { readKeySecret } from "../../components/openbao/keys/keySecret";
 import { unreviewedClaims } from "../claims/driftClaims";
@@ -65,10 +66,7 @@ export async function reseedReport(
   // If the journal cannot be read, the report must still show how far the run got.
   const journal = await readJournal(kube, SOURCE_NAMESPACE).catch(() => []);
   if (failed !== undefined) return failedReport({ facts, failed, journal: eventsOf(journal) });
-  return bareReport({
-    facts,
-    passed,
-    claims: [stagesClaim(passed), ...claims],
-    journal: eventsOf(journal),
-  });
+  const all = [stagesClaim(passed), ...claims];
+  const report = bareReport({ facts, passed, claims: all, journal: eventsOf(journal) });
+  return { ...report, lastLine: lastComparisonLine(journal) };
 }

@@ -22,11 +22,14 @@ export interface ReportDocument {
   /** The key figures at the top of the HTML page, each as a value and its label. */
   readonly tiles: readonly (readonly [value: string, what: string])[];
   readonly tables: readonly ReportTable[];
+  /** The sentence below the last table: how many entries were compared, and how many were lost. */
+  readonly lastLine?: string;
 }
 
 /** Renders the report as GitHub-flavoured Markdown. */
-export function renderMarkdown({ title, verdict, tables }: ReportDocument): string {
-  return `${[`# ${escapeMarkdown(title)}`, `**Verdict: ${escapeMarkdown(verdict.toUpperCase())}**`, ...tables.map(markdownSection)].join("\n\n")}\n`;
+export function renderMarkdown({ title, verdict, tables, lastLine }: ReportDocument): string {
+  const ending = lastLine === undefined ? [] : [escapeMarkdown(lastLine)];
+  return `${[`# ${escapeMarkdown(title)}`, `**Verdict: ${escapeMarkdown(verdict.toUpperCase())}**`, ...tables.map(markdownSection), ...ending].join("\n\n")}\n`;
 }
 
 function markdownSection(table: ReportTable): string {
@@ -84,7 +87,7 @@ details[open] summary { margin-bottom: 8px; }
  * @param charts additional HTML and CSS from the caller; the HTML is inserted after the first table
  */
 export function renderHtml(
-  { title, verdict, isGood, tiles, tables }: ReportDocument,
+  { title, verdict, isGood, tiles, tables, lastLine }: ReportDocument,
   charts = { html: "", style: "" },
 ): string {
   const figures = tiles.map(
@@ -102,6 +105,7 @@ export function renderHtml(
     ...tables.slice(0, 1).map(table),
     charts.html,
     ...tables.slice(1).map(table),
+    ...(lastLine === undefined ? [] : [`<p><strong>${escapeHtml(lastLine)}</strong></p>`]),
     "</main></body></html>",
   ].join("\n");
 }

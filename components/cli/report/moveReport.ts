@@ -6,6 +6,7 @@ import type { Status } from "../../gate/status";
 import { targetLine } from "../../gate/statusText";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import type { ReportDocument, ReportTable } from "./document";
+import { COMPARISONS, lastComparisonLine } from "./lastComparison";
 import { findOutages, type Outage } from "./outages";
 import { findRollbacks, type Rollback } from "./rollbacks";
 
@@ -40,13 +41,6 @@ const BEAT_LABELS = {
   refused: "refused",
   failed: "failed",
 } as const;
-const COMPARISONS = [
-  "compare-cutover",
-  "compare-verify",
-  "compare-restarted",
-  "compare-hardened",
-  "rollback-compare",
-] as const;
 
 /** Builds the report from data that has already been read. It does no I/O. */
 export function buildMigrationReport({ status, config, history, leftovers }: MigrationData): ReportDocument {
@@ -77,6 +71,7 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
             [String(status.servers.filter(isServingRaft).length), "servers unsealed on Raft"],
           ]
         : [[rollback.mode, "mode of the rollback"], ...outageTiles(outages), ...dataTiles(rollback, history)],
+    lastLine: lastComparisonLine(history),
     tables: [
       ...(rollbacks.length === 0 ? [] : [rollbackTable(rollbacks)]),
       {

@@ -8,6 +8,7 @@ import { withLiveAccess } from "../../gate/read/liveAccess";
 import { statusLines } from "../../gate/statusText";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { isInOutage, isRolledBack } from "../../run/rollbackState";
+import { runEnding } from "../report/lastComparison";
 import { writeReport } from "../report/reportCommand";
 import { stackConfig, stackValues } from "../stackFile";
 import { liveStatus } from "../statusCommand";
@@ -87,9 +88,13 @@ export function createStageIo(
       show(["", ...errorLines, ...help].join("\n"));
     },
     showStatus: (afterUpdate) =>
-      showFailureOnly(async () =>
-        show(["", ...statusLines(await liveStatus(folder, stack, afterUpdate), paint)].join("\n")),
-      ),
+      showFailureOnly(async () => {
+        const [status, history] = await Promise.all([
+          liveStatus(folder, stack, afterUpdate),
+          liveHistory(folder, stack),
+        ]);
+        show(["", ...statusLines(status, paint), ...runEnding(history, afterUpdate)].join("\n"));
+      }),
     writeReport: () => showFailureOnly(async () => show(await writeReport(folder, stack, folder))),
     async isRolledBack() {
       const config = tryRead(() => stackConfig(folder, stack));
@@ -119,10 +124,15 @@ export function createStageIo(
  * Reads the journal entries since the last rollback. Returns none if the cluster cannot be read; the
  * preflight gate reports that later.
  */
-function liveJournal(folder: string, stack: string): Promise<readonly JournalEntry[]> {
+async function liveJournal(folder: string, stack: string): Promise<readonly JournalEntry[]> {
+  return currentEntries((await liveHistory(folder, stack)) ?? []);
+}
+
+/** Reads all journal entries. Returns undefined if the cluster cannot be read. */
+function liveHistory(folder: string, stack: string): Promise<readonly JournalEntry[] | undefined> {
   const config = stackConfig(folder, stack);
   return withLiveAccess(config, async ({ kube }) =>
-    kube === undefined ? [] : currentEntries(await readJournal(kube, config.namespace).catch(() => [])),
+    kube === undefined ? undefined : await readJournal(kube, config.namespace).catch(() => undefined),
   );
 }
 

@@ -32,11 +32,12 @@ import { readUnmigratedCopy, runTrialMigration, type TrialOptions } from "../../
 import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
+import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { amount } from "../../cluster/text";
 import { pulumi as pulumiCommand } from "../../config/commands";
-import type { OnNode, TestedStore } from "../../cluster/stepFacts";
+import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
 
-interface TrialFacts extends OnNode, TestedStore {
+interface TrialFacts extends OnNode, TestedStore, TrialComparison {
   entries: number;
   /** How many mount tables had to be repaired. */
   repaired: number;
@@ -164,7 +165,11 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     );
     wrong = stillWrong(await readUnmigratedCopy(ctx, options));
     writeNames(ctx, () => differenceNames(now, copy, allowed));
-    refuseChanged(wrong);
+    if (wrong.length > 0)
+      concludeComparison(ctx, trialCounts(before, copy, allowed, wrong.length), {
+        basis: ON_TRIAL_COPY,
+        judge: () => refuseChanged(wrong),
+      });
     ctx.log(
       "the migration is not the cause: the entries differ in the same way on file storage, because the copy runs in isolation. They are compared on the real server after the cutover",
     );
@@ -172,7 +177,29 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   await refuseMissing(ctx, before, copy);
   await ctx.lease.assertHeld();
   await saveInventory(kube, input.namespace, label, withValues(now, copy));
-  return { ...tried, entries: copy.entries.length, shutIn: differing > 0 ? differing : undefined };
+  const counts = trialCounts(before, copy, allowed, wrong.length);
+  concludeComparison(ctx, counts, { basis: ON_TRIAL_COPY });
+  return { ...tried, ...counts, entries: copy.entries.length, shutIn: differing > 0 ? differing : undefined };
+}
+
+/**
+ * Counts the result of the trial migration.
+ * @param lost how many entries the migration has removed or changed. Clients or the copy's isolation have
+ * caused the other differences.
+ */
+function trialCounts(
+  before: Inventory,
+  copy: Inventory,
+  allowed: CompareOptions,
+  lost: number,
+): TrialComparison {
+  const { equal, newer, ...found } = compareInventory(before, copy, allowed);
+  const differing = found.lost.length + found.regressed.length + found.changed.length;
+  return {
+    compared: equal + newer.length + differing,
+    lost,
+    excused: found.excused.length + differing - lost,
+  };
 }
 
 /**

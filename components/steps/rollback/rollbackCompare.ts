@@ -12,6 +12,7 @@ import { TokenRefused } from "../../openbao/inventory/inventoryReader";
 import { loadInventory } from "../../openbao/inventory/inventoryStore";
 import { assertNothingLost, comparisonFacts, takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
+import { concludeComparison } from "../../run/comparisonLine";
 import { rollbackState } from "../../run/rollbackState";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { amount } from "../../cluster/text";
@@ -74,6 +75,7 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
       );
     }
     const leftBehind = left && { entries: left.lost.length, newerVersions: left.regressed.length };
+    concludeComparison(ctx, comparisonFacts(comparison), { basis: "from before the cutover" });
     return { ...comparisonFacts(comparison), fileDataAsOf, leftBehind };
   },
 
@@ -87,10 +89,10 @@ async function compareKeptWrites(ctx: StepContext): Promise<Facts<"rollback-comp
   const options = { volatile: [...ctx.input.volatile, TOKENS], accepted: ctx.input.accepted };
   const comparison = compareInventory(before, now, options);
   writeNames(ctx, () => differenceNames(before, now, options));
-  assertNothingLost(
-    comparison,
-    "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume",
-  );
+  const stillIntact = "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume";
+  concludeComparison(ctx, comparisonFacts(comparison), {
+    judge: () => assertNothingLost(comparison, stillIntact),
+  });
   return comparisonFacts(comparison);
 }
 

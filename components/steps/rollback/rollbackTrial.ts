@@ -16,12 +16,13 @@ import {
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import { runRollbackTrial, type RollbackTrialOptions } from "../../server/trialBackRun";
-import { HOW_TO_ACCEPT } from "../inventorySteps";
+import { comparisonFacts, HOW_TO_ACCEPT } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import type { Membership } from "../replicas/votes";
 import { actAndRecord } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
 import { refuseUnfitNames } from "./unfitNames";
+import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { amount } from "../../cluster/text";
 import { pulumi as pulumiCommand } from "../../config/commands";
 
@@ -116,7 +117,9 @@ async function tryAndCompare(
 ): Promise<Facts<"rollback-trial">> {
   const { facts, onRaft, onFiles } = await runRollbackTrial(ctx, options);
   const allowed = { volatile: [...ctx.input.volatile, TOKENS], accepted: ctx.input.accepted };
-  const { lost, regressed, changed, equal } = compareInventory(onRaft, onFiles, allowed);
+  const comparison = compareInventory(onRaft, onFiles, allowed);
+  concludeComparison(ctx, comparisonFacts(comparison), { basis: ON_TRIAL_COPY });
+  const { lost, regressed, changed, equal } = comparison;
   const wrong = [...lost, ...regressed, ...changed];
   if (wrong.length > 0) {
     writeNames(ctx, () => differenceNames(onRaft, onFiles, allowed));

@@ -22,6 +22,7 @@ import type { OpenBao } from "../../openbao/openBaoClient";
 import { listMounts, mountsOfCopy, type Mount } from "../../openbao/passiveEngines";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { verifiedByAct, Refused, type Facts, type Step, type StepContext } from "../../run/step";
+import { concludeComparison } from "../../run/comparisonLine";
 import { runDrill } from "../../server/drillRun";
 import { activePod, waitForSealStatus, podNames } from "../../server/serverState";
 import { HOW_TO_ACCEPT, takeInventoryFromLeader } from "../inventorySteps";
@@ -112,6 +113,7 @@ export async function saveVerifiedSnapshot(
   ctx.log(
     `"${facts.file}" is verified: it was restored and unsealed with your seal, and ${facts.equal} entries are equal${rest}`,
   );
+  concludeComparison(ctx, facts, { basis: "in the snapshot" });
   return facts;
 }
 
@@ -181,7 +183,7 @@ export async function compareCopy(
   ctx: StepContext,
   { before, copy, after }: Readings,
   allowed: CompareOptions,
-): Promise<{ equal: number; notCompared: number }> {
+): Promise<{ equal: number; notCompared: number; lost: number }> {
   const { equal, lost, regressed, changed } = compareInventory(before, copy, allowed);
   const isContent = (one: Difference) => isSecret(one) || one.kind === "transit-key";
   let wrong = [...lost, ...[...regressed, ...changed].filter(isContent)];
@@ -192,7 +194,8 @@ export async function compareCopy(
     );
     wrong = wrong.filter(({ id }) => !written.has(id));
   }
-  if (wrong.length === 0) return { equal, notCompared: before.entries.length - equal };
+  if (wrong.length === 0) return { equal, notCompared: before.entries.length - equal, lost: wrong.length };
+  concludeComparison(ctx, { equal, lost: wrong.length }, { basis: "in the snapshot" });
   writeNames(ctx, () => differenceNames(before, copy, allowed));
   const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
   throw new Refused(

@@ -42,6 +42,14 @@ describe("the report of a move", () => {
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
   });
 
+  it("ends with the counts of the last comparison, in Markdown and in HTML", async () => {
+    const { markdown, html } = await reportOf(
+      withJournal(landed(), [...UNTIL_LAND, ["compare-restarted", "done", { equal: 1204, lost: 0 }]]),
+    );
+    assert.ok(markdown.endsWith("\n\nCompared 1,204 entries: 0 lost.\n"), markdown);
+    assert.match(html, /Compared 1,204 entries: 0 lost\.<\/strong><\/p>\n<\/main>/);
+  });
+
   it("lists the ids of the entries whose loss was accepted", async () => {
     const { markdown } = await reportOf(landed(), { inventory: { accepted: ["aB3dE6gH", "12345678"] } });
     assert.ok(markdown.includes("| inventory.accepted | aB3dE6gH, 12345678 |"), markdown);

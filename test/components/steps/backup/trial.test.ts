@@ -86,6 +86,17 @@ describe("what differs on the trial's copy (F23)", () => {
     assert.equal(jobs.length, 1);
   });
 
+  it("ends with the number of entries that were compared and lost", async () => {
+    const { before, said, run } = await listed();
+    const { compared, lost } = await run();
+    assert.ok(Number(compared) > 0 && Number(compared) <= before.entries.length && lost === 0);
+    assert.equal(said.at(-1), `Compared ${Number(compared)} entries on a trial copy: 0 lost.`);
+    const losing = await listed();
+    delete losing.raft.policies["default"];
+    await assert.rejects(losing.run());
+    assert.match(losing.said.at(-1)!, /^Compared \d+ entries on a trial copy: 1 lost\.$/);
+  });
+
   it("is no fault of the move where a copy that stays on file storage differs in the same way", async () => {
     const { raft, file, kube, before, run } = await listed();
     for (const copy of [raft, file]) copy.policies["default"] = "as a server that is shut in shows it";

@@ -15,6 +15,7 @@ describe("a comparison with the inventory of the cutover", () => {
     const { context, said } = await comparing((content) => (content.transitMaterial = "other"));
     await assert.rejects(runPhases(step(), context), /^Refused: found 0 entries lost and 1 older/);
     assert.ok(said.some((line) => /^regressed: transit-key entry \S{8}: an old ciphertext/.test(line)));
+    assert.match(said.at(-1)!, /^Compared \d+ entries: 0 lost, 1 older than before\.$/);
   });
 
   it("goes on without a transit key whose one id is accepted", async () => {

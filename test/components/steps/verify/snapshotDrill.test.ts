@@ -37,7 +37,7 @@ describe("the drill's comparison (hazard F28)", () => {
     );
 
   it("counts what is equal", async () =>
-    assert.deepEqual(await compared(LIVE), { equal: 3, notCompared: 0 }));
+    assert.deepEqual(await compared(LIVE), { equal: 3, notCompared: 0, lost: 0 }));
   it("refuses a secret with another value", () =>
     refuses(compared({ ...LIVE, "kv/a": "2" }), "F23", /1 entry /));
   it("refuses a missing secret, and a missing setting", () =>
@@ -47,10 +47,11 @@ describe("the drill's comparison (hazard F28)", () => {
     assert.deepEqual(await compared({ "kv/a": "2", "auth/c": "1" }, { "kv/a": "3", "auth/c": "1" }), {
       equal: 1,
       notCompared: 2,
+      lost: 0,
     }));
 
   it("only counts a setting that a shut-in server shows differently", async () =>
-    assert.deepEqual(await compared({ ...LIVE, "auth/c": "2" }), { equal: 2, notCompared: 1 }));
+    assert.deepEqual(await compared({ ...LIVE, "auth/c": "2" }), { equal: 2, notCompared: 1, lost: 0 }));
 });
 
 describe("a snapshot is refused with nothing written", () => {
