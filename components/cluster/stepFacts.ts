@@ -78,7 +78,15 @@ export type Drill = KeptFile & {
  */
 export type Repair = { restoredEntries: number; damagedEntries: number };
 export type RaftAside = { aside: string; moved: number; manifest: string };
-export type Restart = { pods: PodIdentities; restarted: number; outageSeconds: number };
+export interface Restart {
+  pods: PodIdentities;
+  restarted: number;
+  outageSeconds: number;
+  /** The number of nodes. It is absent if all of them were restarted. */
+  nodes: number;
+  /** Why the other nodes were not restarted. */
+  whyNotRestarted: string;
+}
 
 /**
  * The fingerprint of the unseal key that was tested on a store, and the name of the Secret that contains a

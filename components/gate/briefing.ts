@@ -22,7 +22,7 @@ import type { ArgoView } from "./read/readArgo";
 import { valueOr } from "./read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "./growth";
 import { isDataMigrated, server0 } from "./progress";
-import { sealOf, unsealMethodIn, unsealRounds } from "./seal";
+import { nodesToRestart, sealOf, unsealMethodIn, unsealRounds } from "./seal";
 import { stagesOf } from "./status";
 import { prose } from "./statusText";
 
@@ -201,8 +201,11 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
       ? "starts an EMPTY store with new keys"
       : `restores ${fromSnapshotFile ? "the snapshot file" : "its last snapshot"} into a new store`;
   const journal = valueOr(state.journal, []);
+  const restarted = nodesToRestart(state, config);
+  const restarts =
+    restarted === undefined ? "compares the content on the new leader" : `restarts ${restarted} once`;
   if (stage === "verify" && repeatsForMoreNodes(stage, journal, replicas))
-    return "tests a failover, and restarts each node once";
+    return restarted === undefined ? "tests a failover" : `tests a failover, and ${restarts}`;
   const added = replicas - (recordedNodeCount(journal) ?? 1);
   const keeps = deliveryInfo(config).userAppliesValues
     ? "verifies the objects that your tool has applied"
@@ -219,7 +222,7 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
       ? "pauses the tool that applies the Helm chart"
       : `stops ${release}-0, ${data}, and compares the content`,
     replicas: added < 1 ? "adds no node" : `adds ${added} nodes, one at a time`,
-    verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and restarts each node once${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and verifies that snapshot`}`,
+    verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and ${restarts}${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and verifies that snapshot`}`,
     land: `${keeps}, and resumes everything that the cutover paused`,
     harden: "changes the seal or the root token, as set in the config key harden",
   };
@@ -262,8 +265,7 @@ function describeUnsealRounds(
   const rounds = unsealRounds(state, config).filter(
     ({ stage }) => stage !== "cutover" || !servesOnRaft(state),
   );
-  const count = (stages: readonly Stage[]) =>
-    rounds.reduce((sum, one) => sum + (stages.includes(one.stage) ? one.rounds : 0), 0);
+  const count = (stages: readonly Stage[]) => rounds.filter(({ stage }) => stages.includes(stage)).length;
   if (count(left) === 0) return undefined;
   const seal = sealOf(state);
   const each = seal?.threshold ? `, each with ${seal.threshold} of ${seal.shares} shares` : "";

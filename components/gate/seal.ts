@@ -1,12 +1,18 @@
 import { isEntryOf } from "../cluster/journal";
-import type { MigrationConfig, Stage } from "../config/configSchema";
+import type { MigrationConfig } from "../config/configSchema";
 import { clean } from "../cluster/text";
 import { TRIAL } from "../jobs/stepJobs";
 import type { SealStatus } from "../openbao/openBaoStatus";
 import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod";
 import { valueOr } from "./read/observed";
 import type { ClusterState } from "./read/clusterState";
-import { recordedNodeCount } from "./growth";
+import {
+  plannedRestarts,
+  plannedRounds,
+  remainingRounds,
+  type RoundSettings,
+  type UnsealRound,
+} from "../run/unsealRounds";
 import { isDone, observedStage, server0 } from "./progress";
 
 type Settings = Pick<
@@ -89,36 +95,27 @@ function keyHolderOccasions(state: ClusterState, config: Settings): string[] {
     return ["rollback: a copy of the store, three times", `rollback: ${config.release}-0. ${OUTAGE}`];
   if (config.rollback) return [`rollback: ${config.release}-0. ${OUTAGE}`];
   const observed = observedStage(state);
-  return unsealRounds(state, config)
-    .filter(({ stage }) => !isDone(observed, stage))
-    .map(({ stage, what }) => `${stage}: ${what}`);
+  const rounds = plannedRounds(roundSettings(state, config), valueOr(state.journal, []));
+  const remaining = new Set(unsealRounds(state, config).map(({ id }) => id));
+  return rounds.flatMap(({ id, stage, purpose }, at) =>
+    remaining.has(id) && !isDone(observed, stage)
+      ? `${stage}, round ${at + 1} of ${rounds.length}: ${purpose}`
+      : [],
+  );
 }
 
-/** Returns, for each stage, how many times a server has to be unsealed and which servers those are. */
-export function unsealRounds(
-  { path, statefulSet, journal }: ClusterState,
-  { release, replicas, backup }: Settings,
-): { readonly stage: Stage; readonly rounds: number; readonly what: string }[] {
-  const pods = Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
-  const outage = `${release}-0. ${OUTAGE}`;
-  // A follower with a sidecar or an init container is restarted once before it may vote.
-  const starts = (valueOr(statefulSet, undefined)?.helpers.length ?? 0) > 0 ? 2 : 1;
-  const followers = pods.slice(recordedNodeCount(valueOr(journal, [])) ?? 1);
-  const inTurn = (names: readonly string[]) => `${names.join(", ")}, one after the other`;
-  const all = [
-    { stage: "backup", rounds: path.fromFileStorage ? 2 : 0, what: "a copy of the store, twice" },
-    { stage: "cutover", rounds: path.keepsStore ? 0 : 1, what: outage },
-    { stage: "replicas", rounds: followers.length * starts, what: inTurn(followers) },
-    {
-      stage: "verify",
-      rounds: replicas,
-      what: replicas === 1 ? outage : `${inTurn(pods)}, while the other nodes serve clients`,
-    },
-    {
-      stage: "verify",
-      rounds: backup?.snapshotFile === undefined ? 0 : 1,
-      what: "a temporary server that has restored the snapshot",
-    },
-  ] as const;
-  return all.filter(({ rounds }) => rounds > 0);
+/** Returns the planned rounds of the key holders that are still to come, each with its stage. */
+export function unsealRounds(state: ClusterState, config: Settings): UnsealRound[] {
+  return remainingRounds(roundSettings(state, config), valueOr(state.journal, []));
+}
+
+/** Says which nodes stage verify restarts, such as "each node". Returns undefined if it restarts none. */
+export function nodesToRestart(state: ClusterState, config: Settings): string | undefined {
+  if (unsealMethodIn(state, config) !== "people") return "each node";
+  const pods = plannedRestarts(roundSettings(state, config), valueOr(state.journal, []));
+  return pods.length === config.replicas ? "each node" : pods[0];
+}
+
+function roundSettings({ path }: ClusterState, { release, replicas, backup }: Settings): RoundSettings {
+  return { release, replicas, path, hasSnapshotDrill: backup?.snapshotFile !== undefined };
 }

@@ -38,7 +38,7 @@ describe("what stage says before its question", () => {
       await briefed(beforeCutover(), { stage: "cutover", unseal: "people" }),
       "Stage cutover stops openbao-0, copies all its data to Raft, and compares the content." +
         " Outage about 7 s on a local disk if the store has not grown since stage backup counted 6,184 entries, then until it is unsealed by 3 key holders" +
-        " Key shares 1 unseal round in this run, 6 in total until stage land, each with 3 of 5 shares" +
+        " Key shares 1 unseal round in this run, 4 in total until stage land, each with 3 of 5 shares" +
         " Rollback possible until stage land, and keeps every write Stop the server of",
     );
   });
@@ -52,7 +52,7 @@ describe("what stage says before its question", () => {
       });
     assert.match(
       await grown(1, 3),
-      /^Stage replicas adds 2 nodes.* Stage verify tests a failover, and restarts each node once.* 5 unseal rounds in this run/,
+      /^Stage replicas adds 2 nodes.* Stage verify tests a failover, and restarts openbao-0 once.* 3 unseal rounds in this run/,
     );
     assert.match(
       await grown(3, 5),
@@ -76,7 +76,7 @@ describe("what stage says before its question", () => {
     );
     assert.match(
       await briefed(fixture, { stage: "cutover", unseal: "people" }),
-      /continues .* Outage none Key shares 0 unseal rounds in this run, 5 in total until/,
+      /continues .* Outage none Key shares 0 unseal rounds in this run, 3 in total until/,
     );
   });
 

@@ -67,9 +67,9 @@ describe("the gate and the seal", () => {
     assert.match(text, /3 of 5 key shares are needed each time/);
     assert.match(
       text,
-      /backup: a copy of the store, twice\n.*cutover: openbao-0\. OpenBao is unavailable until/,
+      /backup, round 2 of 6: .*\n.*\n +cutover, round 3 of 6: openbao-0 starts on Raft\. OpenBao is unavailable/,
     );
-    assert.match(text, /replicas: openbao-1, openbao-2, one after the other/);
+    assert.match(text, /replicas, round 5 of 6: openbao-2 joins/);
     assert.equal(
       formatReport(await judge(standaloneFixture())).includes("How the servers are unsealed"),
       false,

@@ -1,0 +1,124 @@
+// The rounds in which key holders unseal a server during a migration. The briefing counts them, the requests to the key
+// holders are numbered by them, and step restart-nodes restarts the nodes that they name.
+import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
+import type { Stage } from "../config/configSchema";
+import type { DataPath } from "../config/dataPath";
+
+/** The settings that determine the rounds. */
+export interface RoundSettings {
+  readonly release: string;
+  readonly replicas: number;
+  readonly path: DataPath;
+  /** True if stage verify saves a snapshot, and restores it on a test server (step snapshot-drill). */
+  readonly hasSnapshotDrill?: boolean | undefined;
+}
+
+/** One occasion on which enough key holders enter their key shares to unseal one server. */
+export interface UnsealRound {
+  /** Identifies the round within a migration. */
+  readonly id: string;
+  readonly stage: Stage;
+  /** The step whose "done" entry in the journal shows that the round is over. */
+  readonly step: string;
+  /** The name of a server's pod, or the number of a start of the step's test server. */
+  readonly target: string | number;
+  /** What the round is for. It completes the sentence "Unseal round 2 of 6: ...". */
+  readonly purpose: string;
+}
+
+const OUTAGE = "OpenBao is unavailable until it is unsealed";
+
+/**
+ * Returns the planned rounds in their order, including those that are over. If `replicas` was raised after stage
+ * replicas, only the rounds from then on are returned, so that their numbers begin at 1.
+ * @param journal the entries of the current migration attempt
+ */
+export function plannedRounds(settings: RoundSettings, journal: readonly JournalEntry[]): UnsealRound[] {
+  const { release, replicas, path, hasSnapshotDrill } = settings;
+  const first = `${release}-0`;
+  const rounds: UnsealRound[] = [];
+  const add = (stage: Stage, step: string, target: string | number, purpose: string): void =>
+    void rounds.push({
+      id: `${step}.${String(target).replace(`${release}-`, "")}`,
+      stage,
+      step,
+      target,
+      purpose,
+    });
+  if (path.fromFileStorage) {
+    add("backup", "trial", 1, "the trial migration opens a copy of the store on Raft for the first time");
+    add("backup", "trial", 2, "the trial's test server is restarted, to prove that the copy opens again");
+  }
+  if (!path.keepsStore) add("cutover", "unseal-0", first, `${first} starts on Raft. ${OUTAGE}`);
+  for (let ordinal = 1; ordinal < replicas; ordinal++) {
+    const pod = `${release}-${ordinal}`;
+    add(
+      "replicas",
+      `follower-${ordinal}`,
+      pod,
+      `${pod} joins the cluster as node ${ordinal + 1} of ${replicas}`,
+    );
+  }
+  for (const pod of plannedRestarts(settings, journal))
+    add("verify", "restart-nodes", pod, restartPurpose(pod, replicas));
+  if (hasSnapshotDrill === true)
+    add(
+      "verify",
+      "snapshot-drill",
+      1,
+      "a test server restores the new snapshot, to prove that the backup works",
+    );
+  const before = entriesBeforeGrowth(journal, replicas);
+  return rounds.filter(({ step }) => !isOver(step, before, replicas));
+}
+
+/** Returns what the round after a restart in stage verify is for. */
+export function restartPurpose(pod: string, replicas: number): string {
+  const clients = replicas === 1 ? OUTAGE : "The other nodes serve the clients";
+  return `${pod} is restarted, to prove that it opens its Raft store again. ${clients}`;
+}
+
+/** Returns the planned rounds whose steps have not finished yet. */
+export function remainingRounds(settings: RoundSettings, journal: readonly JournalEntry[]): UnsealRound[] {
+  return plannedRounds(settings, journal).filter(({ step }) => !isOver(step, journal, settings.replicas));
+}
+
+/**
+ * Returns the pods that stage verify restarts if key holders unseal. Each restart
+ * costs a round, so the restarts that repeat what other steps prove are left out (see `WHY_NOT_RESTARTED`).
+ */
+export function plannedRestarts(settings: RoundSettings, journal: readonly JournalEntry[]): string[] {
+  const { release, replicas, path, hasSnapshotDrill } = settings;
+  // Without a trial migration, nothing else tests a second start. With one node, nothing tests a second server.
+  if (!path.fromFileStorage || replicas === 1)
+    return Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
+  const wasRestarted = lastDone(entriesBeforeGrowth(journal, replicas), "restart-nodes") !== undefined;
+  // A round that no snapshot drill needs goes to the only node whose Raft store was not written by Raft itself.
+  return hasSnapshotDrill === true || wasRestarted ? [] : [`${release}-0`];
+}
+
+/** Why stage verify leaves out restarts if key holders unseal. The screen, the journal and the report state it. */
+export const WHY_NOT_RESTARTED =
+  "Each restart would need the key holders again, and would repeat what other steps prove: the trial migration has opened the migrated store twice, each server has started from the current pod template and config, and after the failover test another node has loaded the whole store, which is then compared";
+
+/** Returns true if the restarts were recorded for a single node, and must be reconsidered for `replicas` nodes. */
+export function hasGrownSinceRestart(journal: readonly JournalEntry[], replicas: number): boolean {
+  const done = lastDone(journal, "restart-nodes")?.observed;
+  return replicas > 1 && (done?.nodes ?? done?.restarted) === 1;
+}
+
+function isOver(step: string, journal: readonly JournalEntry[], replicas: number): boolean {
+  if (step === "restart-nodes" && hasGrownSinceRestart(journal, replicas)) return false;
+  return journal.some(isEntryOf(step, "done", "found"));
+}
+
+/** Returns the entries that were written before `replicas` was raised. There are none if it was never raised. */
+function entriesBeforeGrowth(journal: readonly JournalEntry[], replicas: number): readonly JournalEntry[] {
+  const smaller = journal.findLastIndex(
+    (entry) =>
+      isEntryOf("apply-replicas", "done")(entry) && (entry.observed.peers?.length ?? replicas) < replicas,
+  );
+  if (smaller < 0) return [];
+  const growth = journal.findIndex(({ step }, at) => at > smaller && step.startsWith("follower-"));
+  return growth < 0 ? journal : journal.slice(0, growth);
+}

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import type { JournalEntry } from "../../../components/cluster/journal";
+import { DATA_PATHS } from "../../../components/config/dataPath";
+import { planSteps } from "../../../components/run/plan";
+import { plannedRounds, remainingRounds, type RoundSettings } from "../../../components/run/unsealRounds";
+
+const THREE: RoundSettings = { release: "bao", replicas: 3, path: DATA_PATHS.migrate };
+const UNTIL_VERIFY = ["trial.1", "trial.2", "unseal-0.0", "follower-1.1", "follower-2.2"];
+
+function done(step: string, observed: object = {}): JournalEntry {
+  return { time: "2026-01-01T00:00:00.000Z", holder: "tester", step, beat: "done", observed };
+}
+
+function ids(settings: Partial<RoundSettings>, journal: readonly JournalEntry[] = []): string[] {
+  return plannedRounds({ ...THREE, ...settings }, journal).map(({ id }) => id);
+}
+
+describe("the rounds of the key holders", () => {
+  it("are six with three nodes, and the last is the snapshot drill or else a restart of the first server", () => {
+    assert.deepEqual(ids({ hasSnapshotDrill: true }), [...UNTIL_VERIFY, "snapshot-drill.1"]);
+    assert.deepEqual(ids({}), [...UNTIL_VERIFY, "restart-nodes.0"]);
+  });
+
+  it("include the restart of a single node, and one round for each further follower", () => {
+    assert.deepEqual(ids({ replicas: 1, hasSnapshotDrill: true }).slice(3), [
+      "restart-nodes.0",
+      "snapshot-drill.1",
+    ]);
+    assert.equal(ids({ replicas: 5 }).length, 8);
+  });
+
+  it("include a restart of each node if the method has no trial migration, and are still six", () => {
+    assert.deepEqual(ids({ path: DATA_PATHS.none, hasSnapshotDrill: true }), [
+      ...["follower-1.1", "follower-2.2"],
+      ...["restart-nodes.0", "restart-nodes.1", "restart-nodes.2", "snapshot-drill.1"],
+    ]);
+  });
+
+  it("each have their own words, and name a step of the plan in its stage", () => {
+    for (const path of [DATA_PATHS.migrate, DATA_PATHS.none])
+      for (const replicas of [1, 3, 7]) {
+        const rounds = plannedRounds({ ...THREE, path, replicas, hasSnapshotDrill: true }, []);
+        const stages = new Map(planSteps("bao", replicas, path).map(({ id, stage }) => [id, stage]));
+        assert.equal(new Set(rounds.map(({ purpose }) => purpose)).size, rounds.length);
+        for (const { step, stage } of rounds) assert.equal(stages.get(step), stage, step);
+      }
+  });
+
+  it("keep their numbers while the migration advances", () => {
+    const journal = [done("trial"), done("unseal-0"), done("follower-1")];
+    assert.deepEqual(ids({}, journal), ids({}));
+    assert.deepEqual(
+      remainingRounds(THREE, journal).map(({ id }) => id),
+      ["follower-2.2", "restart-nodes.0"],
+    );
+  });
+
+  it("are counted from 1 again after replicas was raised, before and after the new nodes have joined", () => {
+    const one = [
+      done("trial"),
+      done("unseal-0"),
+      done("apply-replicas", { peers: [{}] }),
+      done("restart-nodes", { restarted: 1 }),
+    ];
+    const grown = [
+      ...one,
+      done("follower-1"),
+      done("follower-2"),
+      done("apply-replicas", { peers: [{}, {}, {}] }),
+    ];
+    for (const journal of [one, grown]) assert.deepEqual(ids({}, journal), ["follower-1.1", "follower-2.2"]);
+    assert.equal(ids({ path: DATA_PATHS.none }, grown).length, 5);
+  });
+});
