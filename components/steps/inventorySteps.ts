@@ -231,6 +231,7 @@ function assertTokens({ tokensLost, counts: { tokens } }: Comparison, stillIntac
 /**
  * Takes a content inventory from the active node. If the leader changes in the meantime, the inventory is
  * taken again from the new leader.
+ * @param before the inventory that the result will be compared with. Secrets that it lacks are only listed.
  */
 export async function takeInventoryFromLeader(
   ctx: StepContext,
@@ -241,7 +242,7 @@ export async function takeInventoryFromLeader(
     const leader = await activePod(ctx, pods);
     if (leader === undefined) throw noActiveNode(pods);
     try {
-      const read = await takeInventoryFromPod(ctx, leader, before && { before });
+      const read = await takeInventoryFromPod(ctx, leader, before && { before, addedByName: true });
       // Discard the result if the node is no longer the leader. Since OpenBao 2.5 a standby answers reads
       // itself, and its data may lag behind.
       if (await isLeader(ctx.bao(leader))) return read;
@@ -262,7 +263,7 @@ export async function takeInventoryFromLeader(
 export async function takeInventoryFromPod(
   ctx: StepContext,
   pod: string,
-  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly"> = {},
+  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName"> = {},
 ): Promise<Inventory> {
   const key = await inventoryKey(ctx.kube, ctx.input.namespace);
   const rootToken = await ctx.token();

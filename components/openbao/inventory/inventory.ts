@@ -1,7 +1,7 @@
 import type { OpenBao } from "../openBaoClient";
 import { Digester, digestOfEntries } from "./digester";
 import { InventoryReader } from "./inventoryReader";
-import { InventoryWalk } from "./inventoryWalk";
+import { InventoryWalk, type ValuesToRead } from "./inventoryWalk";
 import { EntryCollector } from "./entryCollector";
 import { readNamespace } from "./readNamespace";
 import { TaskStack } from "./taskStack";
@@ -26,6 +26,11 @@ export interface InventoryOptions {
    * @default false
    */
   readonly namesOnly?: boolean;
+  /**
+   * Reads only the names of the KV secrets that `before` lacks, because there is nothing to compare their
+   * values with. Such an inventory must not be saved. @default false
+   */
+  readonly addedByName?: boolean;
   /** Called with the number of entries read so far, after every 100 entries and at the end. */
   readonly progress?: (done: number) => void;
 }
@@ -46,10 +51,16 @@ export async function takeInventory(
   const tasks = new TaskStack();
   const reader = new InventoryReader(bao, token, options.seconds);
   const probes = options.before && probesOf(options.before);
-  const walk = new InventoryWalk(reader, digester, collector, tasks, probes, options.namesOnly === true);
+  const walk = new InventoryWalk(reader, digester, collector, tasks, probes, valuesToRead(options));
   tasks.push(() => readNamespace(walk));
   await tasks.drain(Math.max(1, options.parallel ?? DEFAULT_PARALLEL));
   return collector.inventory();
+}
+
+function valuesToRead({ namesOnly, addedByName, before }: InventoryOptions): ValuesToRead {
+  if (namesOnly === true) return "none";
+  if (addedByName !== true || before === undefined) return "all";
+  return new Set(before.entries.filter((entry) => isSecret(entry)).map(({ name }) => name));
 }
 
 /**

@@ -12,6 +12,9 @@ export interface Place {
   readonly path: string;
 }
 
+/** The KV secrets whose values are read: all, none, or those with these names. The others are only listed. */
+export type ValuesToRead = "all" | "none" | ReadonlySet<string>;
+
 /**
  * The context for reading one namespace. The reader functions use it to send requests, queue further reads
  * and record entries.
@@ -27,16 +30,19 @@ export class InventoryWalk {
      * earlier inventory to compare with.
      */
     readonly probesBefore: ReadonlyMap<string, TransitProbe> | undefined,
-    /** If true, only the names of KV secrets are read, not their values. */
-    readonly namesOnly = false,
+    readonly values: ValuesToRead = "all",
     /** The namespace's path with a trailing slash, or "" for the root namespace. */
     readonly namespace = "",
   ) {}
 
   into(namespace: string): InventoryWalk {
     const path = namespace === "" || namespace.endsWith("/") ? namespace : `${namespace}/`;
-    const { reader, digester, collector, tasks, probesBefore, namesOnly } = this;
-    return new InventoryWalk(reader, digester, collector, tasks, probesBefore, namesOnly, path);
+    const { reader, digester, collector, tasks, probesBefore, values } = this;
+    return new InventoryWalk(reader, digester, collector, tasks, probesBefore, values, path);
+  }
+
+  readsValueOf(secret: Place): boolean {
+    return typeof this.values === "string" ? this.values === "all" : this.values.has(this.nameOf(secret));
   }
 
   later(task: Task): void {

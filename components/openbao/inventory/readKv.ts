@@ -29,7 +29,7 @@ export function readKv2(walk: InventoryWalk, mount: string): void {
   walk.later(() => walk.noteRead({ kind: "engine-item", mount, path: "config" }));
   // Try detailed-metadata/ first. A single damaged entry makes that whole listing fail, so the fallback is
   // metadata/, which returns only names.
-  const detailed = walk.namesOnly ? [] : [`${mount}detailed-metadata/`];
+  const detailed = walk.values === "none" ? [] : [`${mount}detailed-metadata/`];
   readFolder(walk, { kind: "kv2", mount, listings: [...detailed, `${mount}metadata/`] }, "");
 }
 
@@ -82,7 +82,7 @@ function readKey(walk: InventoryWalk, tree: Tree, folder: string, key: string, i
   // forever.
   if (/^(\.{0,2})\/?$/.test(key) || place.path.length > MAX_PATH) walk.noteUnreadable(place);
   else if (key.endsWith("/")) readFolder(walk, tree, place.path);
-  else if (walk.namesOnly) walk.note(place, []);
+  else if (!walk.readsValueOf(place)) walk.note(place, []);
   else if (tree.kind === "kv1") walk.later(() => walk.noteRead(place));
   else walk.later(() => readVersions(walk, place, objectIn(info, key)));
 }

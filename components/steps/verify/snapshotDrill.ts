@@ -95,7 +95,7 @@ export async function saveVerifiedSnapshot(
       image,
       async read(bao) {
         refuseDeadMounts(await deadMounts(bao, token, mounts));
-        return takeInventory(bao, token, { hmacKey, before });
+        return takeInventory(bao, token, { hmacKey, before, addedByName: true });
       },
     });
     const allowed = { volatile: [...input.volatile, ...asleep, TOKENS, AUDIT], accepted: input.accepted };

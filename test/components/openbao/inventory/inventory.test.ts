@@ -40,6 +40,28 @@ describe("takeInventory", () => {
     assert.deepEqual(db.digests.slice(1, 3), ["1:x", "2:d"]);
   });
 
+  it("only lists the secrets that were added since, and compares as if it had read them", async () => {
+    const content = modelContent();
+    const before = await take(new ModelOpenBao(content));
+    content.kv1["added"] = { n: 2 };
+    content.kv2["app/added"] = { 1: { data: { n: 3 } } };
+    content.kv2["app/api"] = { 1: { data: { key: "damaged" } } };
+    delete content.kv1["top"];
+    const bao = new ModelOpenBao(content);
+    const listed = await takeInventory(bao, "token", { hmacKey, before, addedByName: true });
+    assert.deepEqual(
+      bao.requests.filter((request) => request.includes("added")),
+      [],
+    );
+    const read = await takeInventory(new ModelOpenBao(content), "token", { hmacKey, before });
+    const comparison = compareInventory(before, listed, { volatile: [] });
+    assert.deepEqual(comparison, compareInventory(before, read, { volatile: [] }));
+    assert.deepEqual(
+      [comparison.added.length, comparison.regressed.length, comparison.lost.length],
+      [2, 1, 1],
+    );
+  });
+
   it("takes the server's word for a version that has expired by its clock, and not yet by this one (F60)", async () => {
     const deletion_time = new Date(Date.now() + 60_000).toISOString();
     const content = modelContent();
