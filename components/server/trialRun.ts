@@ -39,8 +39,9 @@ export async function runTrialMigration<T>(
     read: await during(2, options.read),
   }));
   const { unsealMethod } = copy;
-  const { store, version } = newestProof(await ctx.journal.entries())?.observed ?? {};
-  const about: Facts<"trial"> = unsealMethod === "secret" ? {} : { opener: unsealMethod, store, version };
+  const { store, terms, version } = newestProof(await ctx.journal.entries())?.observed ?? {};
+  const opener = unsealMethod === "secret" ? undefined : unsealMethod;
+  const about: Facts<"trial"> = { opener, store, terms, version };
   return { facts: { ...facts, repaired: found.repaired, ...about }, read: found.read };
 }
 

@@ -62,7 +62,12 @@ export const keyProof: Step<"key-proof", Facts<"key-proof">> = {
     const { entries, ...jobFacts } = await readSealedEntries(ctx, pod0?.spec?.nodeName);
     const store = storeDigest(entries);
     if (key === undefined) return { ...jobFacts, store, opener: unsealMethod, seal: type, version };
-    return { ...jobFacts, store, ...(await testAndCopyKey(ctx, key, entries, { store, threshold })) };
+    return {
+      ...jobFacts,
+      store,
+      version,
+      ...(await testAndCopyKey(ctx, key, entries, { store, threshold })),
+    };
   },
 
   verify: verifiedByAct,

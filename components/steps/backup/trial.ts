@@ -4,8 +4,8 @@
 // store.
 // After: a copy of the store was migrated to Raft. A server with the same image and config was unsealed twice
 // on that copy, and showed the listed content. The inventory has digests of the secrets that were read from
-// the copy. The live server keeps running, and no secret is read from it.
-import { isEntryOf } from "../../cluster/journal";
+// the copy. The live server keeps running, and no secret is read from it. If the last trial still counts, it
+// is not repeated, and the digests are read from the live server instead.
 import {
   compareInventory,
   differenceNames,
@@ -15,7 +15,6 @@ import {
 } from "../../openbao/inventory/compareInventory";
 import type { Inventory, InventoryEntry } from "../../openbao/inventory/entries";
 import { takeInventory, isSecret, withValues } from "../../openbao/inventory/inventory";
-import { newestProof } from "../../openbao/keys/unsealMethod";
 import { encodePath } from "../../openbao/openBaoClient";
 import { inventoryKey, loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import { mountsOfCopy } from "../../openbao/passiveEngines";
@@ -33,6 +32,7 @@ import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
+import { reusableTrial, setupDigest } from "./reusableTrial";
 import { amount } from "../../cluster/text";
 import { pulumi as pulumiCommand } from "../../config/commands";
 import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
@@ -46,6 +46,12 @@ interface TrialFacts extends OnNode, TestedStore, TrialComparison {
    */
   shutIn: number;
   onDisk: boolean;
+  /** How many encryption keys the store's keyring had. It is only known if this program has the unseal key. */
+  terms: number;
+  /** A keyed digest of the server's config and pod template. */
+  setup: string;
+  /** True if the step ran no trial, because the last one still counts. The other fields are that trial's. */
+  reused: boolean;
 }
 
 declare module "../../cluster/stepFacts" {
@@ -55,7 +61,6 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-const TRIALS = ["trial", "trial-cutover"] as const;
 /**
  * The path of the audit devices. It is not compared: the copy has no audit devices, so that it writes no
  * audit log.
@@ -78,39 +83,22 @@ export const trial: Step<"trial", Facts<"trial">> = {
   },
 
   async act(ctx): Promise<Facts<"trial">> {
-    const earlier = await reusableTrial(ctx);
+    const setup = await setupDigest(ctx);
+    const earlier = await reusableTrial(ctx, setup);
     const isRunning = isStarted(await readServerState(ctx));
-    if (earlier !== undefined) {
-      ctx.log(
-        "skipping the trial migration: the root key, the mounts and the OpenBao version are unchanged since the last trial",
-      );
-      if (isRunning) await readSecrets(ctx);
-    }
-    return earlier ?? (isRunning ? await tryWhileRunning(ctx) : await tryWhileStopped(ctx));
+    if (earlier === undefined)
+      return { ...(isRunning ? await tryWhileRunning(ctx) : await tryWhileStopped(ctx)), setup };
+    ctx.log(
+      "skipping the trial migration: the root key, the mounts and the OpenBao version are unchanged since the last trial",
+    );
+    if (isRunning) await readSecrets(ctx);
+    // The counts are left out, because this step has compared nothing.
+    const { compared: _c, lost: _l, excused: _x, entries: _e, shutIn: _s, ...kept } = earlier;
+    return { ...kept, reused: true };
   },
 
   verify: verifiedByAct,
 };
-
-/**
- * The facts that must be equal at the last trial migration and at the latest test of the unseal key (step
- * key-proof) for that trial to remain valid.
- */
-const SAME = ["store", "mounts", "version"] as const;
-
-/**
- * Returns the facts of the last trial migration (a migration of a copy of the data) if it can be reused. This
- * applies only to key holders, who would have to unseal every new copy. A trial remains valid while the root
- * key, the mount tables and the OpenBao version are unchanged.
- */
-async function reusableTrial({ input, journal }: StepContext): Promise<Facts<"trial"> | undefined> {
-  if (input.unseal !== "people") return undefined;
-  const entries = await journal.entries();
-  const last = entries.findLast(isEntryOf(TRIALS, "done"))?.observed;
-  const proof = newestProof(entries)?.observed;
-  const isSame = (fact: (typeof SAME)[number]) => last?.[fact] !== undefined && last[fact] === proof?.[fact];
-  return last?.opener === "people" && SAME.every(isSame) ? last : undefined;
-}
 
 /**
  * Reads the secrets from the live server and adds their digests to the content inventory. This is needed when

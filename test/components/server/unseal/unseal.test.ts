@@ -194,7 +194,7 @@ describe("key shares that people hold", () => {
   });
 
   it("are not asked for by the trial of stage cutover while the last one tells the same: the secrets are read live", async () => {
-    const fixture = new StepFixture("trial-cutover");
+    const fixture = new StepFixture("trial-cutover").rendered("file");
     const model = new ModelOpenBao(modelContent());
     const hmacKey = await inventoryKey(fixture.kube, "openbao");
     const names = await takeInventory(model, "token", { hmacKey, namesOnly: true });

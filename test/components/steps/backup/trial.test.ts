@@ -129,6 +129,25 @@ describe("what differs on the trial's copy (F23)", () => {
   });
 });
 
+describe("the trial of stage cutover", () => {
+  it("is not repeated after stage backup, and the secrets are read from the live server", async () => {
+    const { fixture, kube, live, before, jobs, ends, run } = await listed();
+    const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
+    await fixture.done("key-proof", proof);
+    ends.log = () => '@start 1\n@open 1\n@start 2\n@open 2\n@result 0 {"mounts":"m"}';
+    await fixture.done("trial", await run());
+    await saveInventory(kube, "openbao", "cutover", before);
+    await fixture.done("inventory-cutover", { entries: before.entries.length });
+    await fixture.done("key-proof-cutover", { ...proof, mounts: "m" });
+    live.kv1["top"] = { n: "written after stage backup" };
+    const { reused, compared } = await run({ step: "trial-cutover" });
+    assert.deepEqual([jobs.length, reused, compared], [1, true, undefined]);
+    const hmacKey = await inventoryKey(kube, "openbao");
+    const whole = await takeInventory(new ModelOpenBao(live), "token", { hmacKey });
+    assert.equal((await loadInventory(kube, "openbao", "cutover"))?.digest, whole.digest);
+  });
+});
+
 describe("a trial under a memory limit (F59)", () => {
   const KILLED = '@result 30 {"problem":"migrate-failed","why":"killed"}';
 

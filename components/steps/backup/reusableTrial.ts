@@ -1,0 +1,75 @@
+// Decides whether the last trial migration still counts, so that stage cutover need not repeat it.
+//
+// A trial counts only while the root key, the keyring, the mount tables of all namespaces, the OpenBao
+// version, the unseal method, the server's config and its pod template are unchanged. Step key-proof-cutover
+// has just read the first four from the store. The rest depends on who unseals:
+// - Key holders would have to unseal a new copy twice, so their trial counts at any age and size.
+// - With auto-unseal a trial never counts, because only a trial shows that the seal's key is still there.
+// - If this program has the key, a trial counts for an hour, and only on a small store.
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { statefulSetsPath } from "../../cluster/paths";
+import { sourceStorage } from "../../openbao/config/serverConfig";
+import { Digester } from "../../openbao/inventory/digester";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore";
+import { newestProof } from "../../openbao/keys/unsealMethod";
+import type { Facts, StepContext } from "../../run/step";
+import { serverConfig } from "../../server/renderedConfig";
+
+const TRIALS = ["trial", "trial-cutover"] as const;
+const SAME = ["store", "mounts", "version"] as const;
+const MAX_AGE_MS = 3_600_000;
+/**
+ * The limits of a small store. Without a trial the secrets are read from the live server, which keeps each of
+ * them in its cache. A large store could make that server run out of memory.
+ */
+const MAX_ENTRIES = 10_000;
+const MAX_BYTES = 32 * 1024 ** 2;
+
+/**
+ * Returns a digest of the server's config and pod template. It is keyed, because the config may contain a
+ * credential.
+ * @returns undefined if the Helm values for Raft are applied already, because they change both
+ */
+export async function setupDigest(ctx: StepContext): Promise<string | undefined> {
+  const { kube, input } = ctx;
+  const [config, set, key] = await Promise.all([
+    serverConfig(ctx),
+    kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(input.namespace)}/${input.release}`),
+    inventoryKey(kube, input.namespace),
+  ]);
+  if (sourceStorage(config).type === "raft") return undefined;
+  return new Digester(key).of("setup", [config, set.spec?.template.spec]);
+}
+
+/**
+ * Returns the facts of the last trial migration if that trial still counts.
+ * @param setup the result of `setupDigest`
+ */
+export async function reusableTrial(
+  { input, journal }: StepContext,
+  setup: string | undefined,
+): Promise<Facts<"trial"> | undefined> {
+  const entries = await journal.entries();
+  const last = entries.filter(isEntryOf(TRIALS, "done")).findLast(({ observed }) => observed.reused !== true);
+  const proof = newestProof(entries);
+  if (last === undefined || proof === undefined) return undefined;
+  const [tried, now] = [last.observed, proof.observed];
+  const isSameStore = SAME.every((fact) => tried[fact] !== undefined && tried[fact] === now[fact]);
+  if (!isSameStore || tried.opener !== now.opener || tried.terms !== now.terms) return undefined;
+  if (input.unseal === "people" && tried.opener === "people") {
+    // An earlier release recorded no setup. That is no reason to ask the key holders again.
+    const hasChanged = tried.setup !== undefined && setup !== undefined && tried.setup !== setup;
+    return hasChanged ? undefined : tried;
+  }
+  const isSameSetup = setup !== undefined && tried.setup === setup;
+  const isRecent = last.time < proof.time && Math.abs(Date.now() - Date.parse(last.time)) < MAX_AGE_MS;
+  return tried.opener === undefined && isSameSetup && isRecent && isSmall(entries) ? tried : undefined;
+}
+
+function isSmall(entries: readonly JournalEntry[]): boolean {
+  const listed = lastDone(entries, "inventory-cutover")?.observed.entries ?? Infinity;
+  const bytes = lastDone(entries, "file-copy")?.observed.bytes ?? Infinity;
+  return listed <= MAX_ENTRIES && bytes <= MAX_BYTES;
+}

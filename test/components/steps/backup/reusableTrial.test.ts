@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { reusableTrial, setupDigest } from "../../../../components/steps/backup/reusableTrial";
+import { STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
+
+type Fields = Record<string, unknown>;
+
+interface Case {
+  readonly trial?: Fields;
+  readonly proof?: Fields;
+  readonly setup?: string | undefined;
+  readonly entries?: number;
+  readonly bytes?: number;
+  readonly minutesLater?: number;
+  readonly unseal?: "people" | "secret";
+}
+
+const STORE = { store: "s", mounts: "m", version: "2.4.0" };
+const PEOPLE = { trial: { opener: "people" }, proof: { opener: "people" }, unseal: "people" } as const;
+
+async function counts(given: Case): Promise<boolean> {
+  const { trial, proof, entries = 10_000, bytes = 1000, minutesLater = 0, unseal = "secret" } = given;
+  const fixture = new StepFixture("trial-cutover");
+  await fixture.done("file-copy", { bytes });
+  await fixture.done("trial", { ...STORE, setup: "a", ...trial });
+  await fixture.done("inventory-cutover", { entries });
+  const { now } = Date;
+  Date.now = () => now() + minutesLater * 60_000;
+  try {
+    // A step that has reused the trial does not make it younger.
+    await fixture.done("trial-cutover", { ...STORE, setup: "a", ...trial, reused: true });
+    await fixture.done("key-proof-cutover", { ...STORE, ...proof });
+    return (
+      (await reusableTrial(fixture.with({ unseal }), "setup" in given ? given.setup : "a")) !== undefined
+    );
+  } finally {
+    Date.now = now;
+  }
+}
+
+describe("the last trial (F23)", () => {
+  const COUNTS: Record<string, Case> = {
+    "on the same small store within an hour": { minutesLater: 59 },
+    "with key holders at any age and size": { ...PEOPLE, minutesLater: 6000, entries: 100_000 },
+    "with key holders if an earlier release ran it": {
+      ...PEOPLE,
+      trial: { opener: "people", setup: undefined },
+    },
+    "with key holders once the values for Raft are applied": { ...PEOPLE, setup: undefined },
+  };
+  const REPEATED: Record<string, Case> = {
+    "a new root key": { proof: { store: "other" } },
+    "a rotated keyring": { trial: { terms: 1 }, proof: { terms: 2 } },
+    "another mount or namespace": { proof: { mounts: "other" } },
+    "another version": { proof: { version: "2.6.2" } },
+    "another config": { setup: "b" },
+    "another config, with key holders": { ...PEOPLE, setup: "b" },
+    "another unseal method": { proof: { opener: "people" }, unseal: "people" },
+    "auto-unseal": { trial: { opener: "itself" }, proof: { opener: "itself" } },
+    "an earlier release's entry": { trial: { store: undefined, version: undefined, setup: undefined } },
+    "more than an hour": { minutesLater: 61 },
+    "many entries": { entries: 10_001 },
+    "many bytes": { bytes: 33 * 1024 ** 2 },
+  };
+  for (const [when, given] of Object.entries(COUNTS))
+    it(`counts ${when}`, async () => assert.equal(await counts(given), true));
+  for (const [why, given] of Object.entries(REPEATED))
+    it(`is repeated because of ${why}`, async () => assert.equal(await counts(given), false));
+});
+
+describe("setupDigest", () => {
+  it("changes with the config and with the pod template, and is absent on Raft", async () => {
+    const fixture = new StepFixture("trial").rendered("file");
+    const digest = () => setupDigest(fixture.context);
+    const seen = [await digest(), await digest()];
+    fixture.serverConfig('storage "file" { path = "/openbao/data" }\nui = true');
+    seen.push(await digest());
+    fixture.kube.put(STATEFUL_SET, { spec: { template: { spec: { containers: [{ image: "other" }] } } } });
+    seen.push(await digest());
+    assert.deepEqual([seen[0] === seen[1], new Set(seen).size], [true, 3]);
+    fixture.rendered("raft");
+    assert.equal(await digest(), undefined);
+  });
+});
