@@ -18,15 +18,21 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 const USAGE = `npx openbao-raft-migration COMMAND   (in a checkout: npm run COMMAND --)
   init                finds your OpenBao, and creates a Pulumi project for it
   status STACK        shows the state of the migration, and the next command
-  stage STACK STAGE   previews a stage, asks for confirmation, and runs it
+  stage STACK STAGE   previews, asks, and runs the stages up to STAGE
   rollback STACK      undoes the migration; by default it keeps every write
   snapshot STACK FILE saves a Raft snapshot, and verifies it by a test restore
   report STACK        writes a report of the migration, for a change ticket
   rehearse [options]  tries the whole migration on a throw-away cluster
 COMMAND --help lists a command's options.`;
 
+/** A reader such as `head` may close the pipe early. That must not end a run in the middle of a stage. */
+function ignoreClosedPipe(error: NodeJS.ErrnoException): void {
+  if (error.code !== "EPIPE") throw error;
+}
+
 /** Runs a command, and sets the exit code. */
 export async function main([verb = "", ...args]: readonly string[]): Promise<void> {
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", ignoreClosedPipe);
   const command = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
   try {
     if (verb === "--help") return print(USAGE);

@@ -2,8 +2,8 @@
 import { isEntryOf, type JournalEntry } from "../cluster/journal";
 import type { EveryStep } from "../cluster/stepFacts";
 import { clean } from "../cluster/text";
-import { docsPath, own, rollback, setConfig, type Command } from "../config/commands";
-import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
+import { docsPath, own, rollback, type Command } from "../config/commands";
+import { LAST_SITTING_STAGE, reaches, type MigrationConfig, type Stage } from "../config/configSchema";
 import { requestedRollbackMode, type RollbackMode } from "../config/wayBack";
 import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from "../run/rollbackState";
 import type { Diagnosis } from "./diagnosis/diagnosis";
@@ -114,17 +114,26 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
   const due = stages.find(({ state }) => state !== "passed");
   if (due === undefined)
     return { text: "The migration is complete. To write its report:", commands: [own("report")] };
-  const text = due.state === "to do" ? `Next is stage ${due.stage}:` : `To continue stage ${due.stage}:`;
-  if (reaches(config.stage, due.stage)) return { text, commands: [own("stage", config.stage)] };
-  return { text, commands: [setConfig({ stage: due.stage }), own("stage", due.stage)] };
+  // One sitting runs all stages that can still be rolled back.
+  const end = reaches(LAST_SITTING_STAGE, due.stage) ? LAST_SITTING_STAGE : due.stage;
+  const goal = reaches(config.stage, end) ? config.stage : end;
+  const next = due.state === "to do" ? `Next is stage ${due.stage}` : `To continue stage ${due.stage}`;
+  const onward = due.state === "to do" ? ". To run all stages up to" : ", and go on up to stage";
+  return {
+    text: goal === due.stage ? `${next}:` : `${next}${onward} ${goal}:`,
+    commands: [own("stage", goal)],
+  };
 }
 
 function afterRollback({ rollback: mode }: MigrationConfig): Advice {
   if (mode !== "one-node")
-    return { text: "The migration was rolled back. To start it again:", commands: [own("stage", "network")] };
+    return {
+      text: "The migration was rolled back. To start it again:",
+      commands: [own("stage", LAST_SITTING_STAGE)],
+    };
   return {
     text: "The migration was rolled back to the end of stage cutover. Everything that stage cutover paused stays paused until stage land. To stay with one node, first set the config key replicas to 1. To continue:",
-    commands: [own("stage", "replicas")],
+    commands: [own("stage", LAST_SITTING_STAGE)],
   };
 }
 

@@ -42,15 +42,26 @@ function dueStages(state: ClusterState, config: MigrationConfig): Stage[] {
     .map(({ stage }) => stage);
 }
 
-/** Describes what the run will do, and words the confirmation question. Has no side effects. */
-export function briefingOf(state: ClusterState, config: MigrationConfig): Briefing {
+/** Returns true if the run begins the outage of the cutover. */
+export function stopsServer(state: ClusterState, config: MigrationConfig): boolean {
+  const hasStopped = lastDone(valueOr(state.journal, []), "stop") !== undefined;
+  return dueStages(state, config).includes("cutover") && !state.path.keepsStore && !hasStopped;
+}
+
+/**
+ * Describes what the run will do, and words the confirmation question. Has no side effects.
+ * @param goal the last stage of the sitting. The stages up to it are described, too.
+ */
+export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = ofRun.stage): Briefing {
+  const config = { ...ofRun, stage: goal };
   if (config.rollback) {
     const { lines, question } = rollbackBriefing(state, config);
     return { lines: [...lines, ...rollbackValuesRow(state, config)], question };
   }
   const due = dueStages(state, config);
   const journal = valueOr(state.journal, []);
-  const stops = due.includes("cutover") && !state.path.keepsStore && lastDone(journal, "stop") === undefined;
+  const stops = stopsServer(state, ofRun);
+  const asksAgain = !stops && stopsServer(state, config);
   const cleans = config.cleanup !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
   const sentences = [
     ...due.map((stage) =>
@@ -74,9 +85,14 @@ export function briefingOf(state: ClusterState, config: MigrationConfig): Briefi
     ...briefingRow("Outage", describeOutage(due, state, config)),
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),
+    ...briefingRow(
+      "Your turn",
+      asksAgain ? "you are asked once more, before stage cutover stops the server" : undefined,
+    ),
   ];
   if (cleans && due.length === 0) return { lines, question: "Delete the old file storage of" };
-  return { lines, question: stops ? "Stop the server of" : `Run stage ${config.stage} on` };
+  const stages = goal === ofRun.stage ? `stage ${goal}` : `stages ${ofRun.stage} to ${goal}`;
+  return { lines, question: stops ? "Stop the server of" : `Run ${stages} on` };
 }
 
 function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefing {
@@ -234,7 +250,8 @@ function describeOutage(due: readonly Stage[], state: ClusterState, config: Migr
   if (due.includes("cutover") && !state.path.keepsStore && !servesOnRaft(state)) {
     if (lastDone(valueOr(state.journal, []), "stop") !== undefined)
       return "the outage has already begun, and this run ends it";
-    return `${estimatedOutage(state)}${people}`;
+    const restart = due.includes("verify") && config.replicas === 1;
+    return `${estimatedOutage(state)}${people}${restart ? "; and again while stage verify restarts the only node" : ""}`;
   }
   if (!due.includes("verify") && !due.includes("harden")) return "none";
   return config.replicas === 1

@@ -27,16 +27,22 @@ export interface Gate {
   readonly kube?: KubeClient;
 }
 
-/** Runs the diagnosis and all checks against a cluster state, and builds the report. Has no side effects. */
+/**
+ * Runs the diagnosis and all checks against a cluster state, and builds the report. Has no side effects.
+ * @param goal the last stage of the sitting, if further stages follow this run. Their checks then block, too.
+ */
 export function evaluate(
   result: ConfigResult,
   config: MigrationConfig,
   state: ClusterState,
   checks: readonly Check[] = allChecks,
+  goal?: Stage,
 ): Gate {
   const diagnosis = diagnose(state, config);
   const observed = observedStage(state);
-  const rows = judgeAll(checksFor(checks, requestedRollbackMode(config)), state, config, observed);
+  // A run that ends an outage is not held up for the stages after it.
+  const furthest = goal === undefined || isDown(state) ? config.stage : goal;
+  const rows = judgeAll(checksFor(checks, requestedRollbackMode(config)), state, config, observed, furthest);
   const findings = result.ok ? [] : result.findings;
   // An expired or unneeded waiver must not block a rollback, or a run that would end an outage.
   const isUnhealthy = isOnlyFinding(diagnosis, rows);
@@ -45,6 +51,7 @@ export function evaluate(
   const { takenAt, tookMs } = state;
   const report = {
     stage: config.rollback ? ("rollback" as const) : config.stage,
+    ...(goal !== undefined && { goal }),
     rollbackMode: requestedRollbackMode(config),
     observed,
     takenAt,
@@ -81,9 +88,10 @@ function judgeAll(
   state: ClusterState,
   config: MigrationConfig,
   observed: Stage | "none",
+  furthest: Stage,
 ): readonly Row[] {
   const judged = checks
-    .map((check) => judgeOne(check, state, config, observed))
+    .map((check) => judgeOne(check, state, { ...config, stage: furthest }, observed))
     .sort((a, b) => stageOrder(a.check) - stageOrder(b.check) || (a.check.id < b.check.id ? -1 : 1));
   return judged.map((row) => {
     const { unread, found, remedy } = row.judgement;

@@ -95,6 +95,20 @@ export function findingLines(report: Findings, { columns = Infinity, short = fal
   ];
 }
 
+/**
+ * Formats each finding that does not stop the run, in its short form. The key leaves out numbers, so that a
+ * warning about free space or an age stays the same warning from one preview to the next.
+ */
+export function warningsOf(report: Findings, columns: number): { key: string; lines: string[] }[] {
+  const printer: Printer = { place: report.place ?? ANY_PLACE, columns, short: true };
+  return shownRows(report)
+    .filter(({ outcome }) => outcome === "WARN" || outcome === "LATER")
+    .map((row) => ({
+      key: `${row.check.id} ${row.judgement.found.replace(/\d+/g, "")}`,
+      lines: rowFindings([row], printer),
+    }));
+}
+
 function skippedLine(count: number, noun: string, problems: number): string {
   const cause = problems > 1 ? "these problems" : "this problem";
   return `${amount(count, noun)} ${count === 1 ? "was" : "were"} skipped because of ${cause}.`;

@@ -5,9 +5,10 @@ import { kubeClient, type KubeClient } from "../cluster/kubeClient";
 import { grpcDebugWarning } from "../cluster/nodeEnvironment";
 import type { Row } from "./checks/check";
 import { evaluate, type Gate } from "./evaluate";
-import { observe, valueOr } from "./read/observed";
-import { bindPlan, boundPlanFile, noteRefusal, type Screen } from "./approval/boundPlan";
-import { briefingOf, readChanges } from "./briefing";
+import { valueOr } from "./read/observed";
+import { bindPlan, boundPlanFile, noteRefusal } from "./approval/boundPlan";
+import { screenOf } from "./approval/screen";
+import { sittingGoal } from "./approval/sittingGoal";
 import { readableConfig } from "../config/readableConfig";
 import { contextOf, located, withLiveAccess } from "./read/liveAccess";
 import { readRehearsal, readStackTarget } from "./read/readRehearsal";
@@ -15,8 +16,6 @@ import { blocks, formatReport, shortReport, STOPPED, VERBOSE, type GateReport } 
 import { readClusterState, type ClusterAccess } from "./read/clusterState";
 import { placeOf, statusOf } from "./status";
 import { targetLine } from "./statusText";
-
-const CHANGES_MS = 20_000;
 
 /**
  * The result of the preflight gate when nothing blocks the run. The cluster was reachable, so the client and
@@ -39,7 +38,9 @@ export async function passGate(result: ConfigResult, access?: ClusterAccess): Pr
   const status = statusOf(state, config, { stack: run.stack, context: contextOf(config, gate) });
   const report = { ...gate.report, status, place: placeOf(config, status), isUpdate: !run.preview };
   const isAsked = run.preview && boundPlanFile() !== undefined;
-  const screen = isAsked ? await screenOf({ ...gate, report }, targetLine(status)) : undefined;
+  const screen = isAsked
+    ? await screenOf({ ...gate, report }, readableConfig(result), targetLine(status))
+    : undefined;
   // If a server has stopped answering, nearly every fact differs from the preview. Report only that cause,
   // and not the list of differences.
   const isCause = !run.preview && blocks(report) && hasNoAnswers(report);
@@ -58,23 +59,6 @@ function hasNoAnswers({ unhealthy, rows }: GateReport): boolean {
 }
 
 /**
- * Builds the text that the `stage` command shows for this preview: the findings, the summary of what the
- * stage will do, and the confirmation question.
- */
-async function screenOf({ config, snapshot: state, report, kube }: Gate, target: string): Promise<Screen> {
-  const findings = shortReport(report);
-  if (blocks(report) || kube === undefined) return { findings, briefing: [] };
-  const changes = await observe("the changes", CHANGES_MS, () => readChanges(kube, state, config));
-  const { lines, question } = briefingOf(state, config);
-  const diff = changes.known ? changes.value : [`The changes cannot be shown: ${changes.why}`];
-  return {
-    findings,
-    briefing: [...diff, ...(diff.length > 0 ? [""] : []), ...lines],
-    question: `${question} ${target}?`,
-  };
-}
-
-/**
  * Reads the cluster and runs the checks. Problems are returned in the report and not thrown.
  * @param access replaces the cluster of the kubeconfig in tests
  */
@@ -82,7 +66,8 @@ export async function runGate(result: ConfigResult, access?: ClusterAccess): Pro
   const asked = readableConfig(result);
   const judge = async (used: ClusterAccess, kube: KubeClient | undefined): Promise<Gate> => {
     const config = await located(asked, used);
-    return { ...evaluate(result, config, await readClusterState(config, used)), ...(kube && { kube }) };
+    const state = await readClusterState(config, used);
+    return { ...evaluate(result, config, state, undefined, sittingGoal(config)), ...(kube && { kube }) };
   };
   if (access !== undefined) return judge(access, access.kube);
   const ofStack = { rehearsal: () => readRehearsal(asked.rehearsal), stackTarget: readStackTarget };

@@ -23,6 +23,8 @@ import {
  */
 export interface GateReport extends Findings {
   readonly stage: Stage | "rollback";
+  /** The last stage of the sitting. Present if further stages follow this run. */
+  readonly goal?: Stage;
   /** Present if `stage` is "rollback". */
   readonly rollbackMode?: RollbackMode | undefined;
   readonly observed: Stage | "none";
@@ -131,12 +133,13 @@ function headLines(report: GateReport, more = ""): string[] {
 
 /** Returns the last lines of the report, which give the command to run next. */
 function nextLines(report: GateReport): string[] {
-  const { status, stage, isUpdate, place = ANY_PLACE } = report;
+  const { status, stage, goal, isUpdate, place = ANY_PLACE } = report;
   if (status === undefined) return [];
   const advice = (text: string, command: Command): string[] =>
     adviceLines({ text, commands: [command] }, place);
   // If the config sets no stage, that is reported as a finding, and the fix of that finding sets the stage.
-  const again = stage === "rollback" ? rollback(report.rollbackMode ?? "keep-writes") : own("stage", stage);
+  const again =
+    stage === "rollback" ? rollback(report.rollbackMode ?? "keep-writes") : own("stage", goal ?? stage);
   if (blocks(report)) return advice('Fix the problems under "Fix these first", then run:', again);
   if (isUpdate === true) return advice("To see the status of the migration, now or later:", own("status"));
   const isDue = !status.stages.some((one) => one.stage === stage && one.state === "passed");
@@ -147,7 +150,8 @@ function nextLines(report: GateReport): string[] {
 
 function verdictLine(report: GateReport): string {
   const subject = report.stage === "rollback" ? "the rollback" : `stage ${report.stage}`;
-  if (!blocks(report)) return `Nothing stops ${subject}.`;
+  if (!blocks(report))
+    return `Nothing stops ${report.goal === undefined ? subject : `stages ${report.stage} to ${report.goal}`}.`;
   // With errors in the config, the stage may be a guess.
   const before = report.config.length === 0 ? ` before ${subject}` : "";
   return `Stopped${before}: ${amount(problemCount(report), "problem")}. Nothing was changed.`;

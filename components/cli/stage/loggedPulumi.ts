@@ -66,7 +66,7 @@ export class PulumiLog {
     const follow = lineFollower(reader, (line) => progress.handleEventLine(line));
     const timer = setInterval(() => (follow(), progress.tick()), FOLLOW_MS);
     // Pulumi's own Automation API also follows a run through --event-log.
-    const eventFlags = args[0] === "config" ? [] : ["--event-log", events];
+    const eventFlags = ["--event-log", events];
     try {
       const childEnv = { ...env, PULUMI_DEBUG_COMMANDS: "true", [STEP_EVENTS]: "1" };
       return await runPulumi([...args, ...eventFlags, "--color", "never"], childEnv, ["ignore", log, log]);

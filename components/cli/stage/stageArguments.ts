@@ -17,18 +17,21 @@ export interface StageArguments {
 export const USAGE =
   "npm run stage -- STACK STAGE [--yes | --json] [--verbose] [--undo-on-failure]\n" +
   "  (with the installed package: npx openbao-raft-migration stage STACK STAGE)\n" +
-  "  Previews a stage, asks for confirmation, and runs exactly what was previewed.\n" +
+  "  Runs each stage up to STAGE that has not passed, exactly as it was previewed,\n" +
+  "  and advances the config key stage. It asks at the start, and again before\n" +
+  "  the outage. Stages land and harden are commands of their own.\n" +
   "  STACK      the name of the Pulumi stack, such as prod\n" +
-  "  STAGE      the stage to run, which must match the config key stage:\n" +
+  "  STAGE      the last stage to run:\n" +
   `             ${STAGES.join(", ")}\n` +
-  "  --yes      does not ask for confirmation, and never changes the config key\n" +
-  "             stage; meant for CI, after a review\n" +
+  "  --yes      does not ask for confirmation; meant for CI, after a review\n" +
   "  --json     only previews, and prints the results of the checks as one line\n" +
   "             of JSON (use npm run -s stage to hide npm's own output)\n" +
   "  --verbose  shows Pulumi's own output, and lists every check\n" +
   "  --undo-on-failure\n" +
   "             if the cutover fails after the server has stopped and before it\n" +
-  "             is unsealed on Raft, rolls back at once, and loses no write";
+  "             is unsealed on Raft, rolls back at once, and loses no write\n" +
+  "  With --yes or --json, or without a terminal, the config key stage is never\n" +
+  "  changed, and STAGE must match it.";
 
 const FLAGS = ["--yes", "--json", "--verbose", "--undo-on-failure"];
 

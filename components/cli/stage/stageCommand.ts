@@ -15,8 +15,9 @@ import { liveStatus } from "../statusCommand";
 import { askUser, paintFor, print, printError, type Command } from "../terminal";
 import { PulumiLog, runPulumi } from "./loggedPulumi";
 import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
+import { runSitting } from "./sitting";
 import { parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
-import { runStage, type StageIo } from "./stageRun";
+import type { StageIo } from "./stageRun";
 
 const LOGS = ".pulumi-logs";
 /** How often a long step reports its progress if the output is not a terminal, as in CI. */
@@ -27,7 +28,7 @@ export const stageCommand: Command = {
   run(args) {
     const request = parseStageArguments(args);
     const all = { ...request, verbose: isVerbose(request.verbose) };
-    return runStage(all, createStageIo(all.stage, all));
+    return runSitting(all, createStageIo(all.stage, all));
   },
 };
 
@@ -53,13 +54,15 @@ export function createStageIo(
   const paint = paintFor(stream);
   let progress: Progress | undefined;
   let isInterrupted = false;
+  let hasNamedLog = false;
   const runOnScreen = (args: readonly string[], env: Readonly<Record<string, string>>) => {
     const interrupted = () => void (isInterrupted = true);
     process.once("SIGINT", interrupted);
     return runPulumi(args, env, ["ignore", stream.fd, 2]).finally(() => process.off("SIGINT", interrupted));
   };
   const runWithLog = async (args: readonly string[], env: Readonly<Record<string, string>>) => {
-    if (args[0] === "preview") show(`Checking the cluster. Pulumi's log: ${log.file}`);
+    if (!hasNamedLog) show(`Checking the cluster. Pulumi's log: ${log.file}`);
+    hasNamedLog = true;
     const interrupted = () => {
       isInterrupted = true;
       progress?.end("stopped");
@@ -71,8 +74,15 @@ export function createStageIo(
   };
   // A failure to print the status or to write the report is shown, but does not change the stage's result.
   const showFailureOnly = (work: () => Promise<void>) => work().catch((error: Error) => show(error.message));
+  const requestsRollback = () => (tryRead(() => stackConfig(folder, stack).rollback) ?? false) !== false;
+  const hasRolledBack = async () =>
+    requestsRollback() && isRolledBack(await liveJournal(folder, stack), stackConfig(folder, stack));
+  const configuredStage = () =>
+    STAGES.find((one) => one === tryRead(() => stackValues(folder, stack)["stage"]));
   return {
     folder,
+    hasTerminal: process.stdin.isTTY === true,
+    isInterrupted: () => isInterrupted,
     show,
     print,
     ask: (question) => askUser(question, { hidden: false }),
@@ -96,13 +106,16 @@ export function createStageIo(
         show(["", ...statusLines(status, paint), ...runEnding(history, afterUpdate)].join("\n"));
       }),
     writeReport: () => showFailureOnly(async () => show(await writeReport(folder, stack, folder))),
-    async isRolledBack() {
-      const config = tryRead(() => stackConfig(folder, stack));
-      return (
-        config !== undefined &&
-        config.rollback !== false &&
-        isRolledBack(await liveJournal(folder, stack), config)
-      );
+    requestsRollback,
+    isRolledBack: hasRolledBack,
+    async readPosition() {
+      const configured = configuredStage();
+      if (configured === undefined || tryRead(() => stackConfig(folder, stack)) === undefined)
+        return undefined;
+      const isBack = await hasRolledBack();
+      if (requestsRollback() && !isBack) return undefined;
+      const { stages, servers } = await liveStatus(folder, stack);
+      return { configured, isRolledBack: isBack, stages, servers };
     },
     isDownInCutover: async () =>
       !isInterrupted &&
@@ -116,7 +129,7 @@ export function createStageIo(
         `Nothing was done: --undo-on-failure only works if the config key carry is migrate, but it is ${carry}. Run the command without the flag.`,
       );
     },
-    configuredStage: () => STAGES.find((one) => one === tryRead(() => stackValues(folder, stack)["stage"])),
+    configuredStage,
   };
 }
 

@@ -1,11 +1,12 @@
 import { copyFileSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { BOUND_PLAN, readBoundPlan, type BoundPlan } from "../../gate/approval/boundPlan";
+import { BOUND_PLAN, readBoundPlan, type BoundPlan, type Screen } from "../../gate/approval/boundPlan";
+import { SITTING_GOAL } from "../../gate/approval/sittingGoal";
 import { VERBOSE } from "../../gate/report";
-import { configKey, reaches, STAGES, type Stage } from "../../config/configSchema";
+import { configKey, reaches, type Stage } from "../../config/configSchema";
 import { passphraseFor } from "../passphrase";
 import { stackFile } from "../stackFile";
-import { confirm } from "../terminal";
+import type { Status } from "../../gate/status";
 import type { StageArguments } from "./stageArguments";
 import { setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
 
@@ -13,6 +14,14 @@ import { setConfig as setConfigCommand, stackCommandLine } from "../../config/co
 export const PLANS = ".pulumi-plans";
 
 export const STAGE_EXIT = { done: 0, failed: 1, refused: 10 } as const;
+
+/** Where a migration stands before a sitting. */
+export interface Position extends Pick<Status, "stages" | "servers"> {
+  /** The config key `stage`. */
+  readonly configured: Stage;
+  /** True if the config still requests a rollback, and that rollback has finished. */
+  readonly isRolledBack: boolean;
+}
 
 /** Everything that a stage run needs from the terminal, Pulumi and the cluster. Tests pass a fake. */
 export interface StageIo {
@@ -31,6 +40,15 @@ export interface StageIo {
    * Returns the stage in the stack's config file, or undefined if no valid stage can be read from that file.
    */
   configuredStage(): Stage | undefined;
+  /**
+   * Reads where the migration stands. Returns undefined if the config names no stage or no server, or if it
+   * requests a rollback that has not finished.
+   */
+  readPosition(): Promise<Position | undefined>;
+  /** Returns true if the config key rollback is set. */
+  requestsRollback(): boolean;
+  /** Returns true if the user has pressed Ctrl-C while Pulumi ran. */
+  isInterrupted(): boolean;
   /** Returns true if the config still requests a rollback, and that rollback has finished. */
   isRolledBack(): Promise<boolean>;
   /**
@@ -52,10 +70,13 @@ export interface StageIo {
   /** Prints the machine-readable line of --json on standard output. */
   print(line: string): void;
   readonly folder: string;
+  /** True if a user can answer questions. */
+  readonly hasTerminal: boolean;
 }
 
 /**
- * Previews a stage, shows the preflight gate's findings, asks, and carries out exactly what was previewed.
+ * Previews the stage that the config names, shows the preflight gate's findings, asks, and carries out exactly
+ * what was previewed.
  * Pulumi refuses resource operations that are not in the saved plan, and the gate refuses if anything in the
  * cluster has changed (hazard F64).
  * @returns the exit code: 0 done, 1 failed, 10 refused
@@ -63,19 +84,16 @@ export interface StageIo {
  */
 export async function runStage(request: StageArguments, io: StageIo): Promise<number> {
   const { stack, stage, yes, json } = request;
-  const undoes = request.undoOnFailure === true && io.canUndoAlone();
-  if (request.undoOnFailure === true && !undoes) io.show(NO_UNDO);
+  const undoes = decideUndo(request, io);
   // After a rollback, the config key rollback is still set. The migration therefore only starts again when a
   // user runs this command interactively, which resets the key.
   const restartsAfterRollback = !yes && !json && (await io.isRolledBack());
   const configured = json || restartsAfterRollback ? undefined : io.configuredStage();
-  const isOtherStage = configured !== undefined && configured !== stage;
-  if (isOtherStage && !(await offerNextStage(request, configured, io))) {
+  if (configured !== undefined && configured !== stage) {
     io.show(stageMismatchMessage(request, configured));
     return STAGE_EXIT.refused;
   }
   const passphrase = await passphraseFor(stack, io);
-  if (isOtherStage && !(await setConfig(stack, { stage }, passphrase, io))) return STAGE_EXIT.failed;
   if (restartsAfterRollback) io.show("The migration was rolled back. This run starts it again.");
   return previewAndRun(
     {
@@ -83,14 +101,36 @@ export async function runStage(request: StageArguments, io: StageIo): Promise<nu
       name: stage,
       passphrase,
       ...(restartsAfterRollback && { settings: { stage, rollback: "false" } }),
-      ...(undoes && { extraBriefing: () => Promise.resolve(UNDO_LINES) }),
-      async after(isDone) {
-        if (isDone && reaches(stage, "land")) await io.writeReport();
-        if (!isDone && undoes) await undoFailedCutover(request, passphrase, io);
-      },
+      ...stageHooks(request, passphrase, undoes, io),
     },
     io,
   );
+}
+
+/**
+ * Returns true if a failed cutover is to be rolled back at once. Warns if --undo-on-failure cannot do that.
+ * @throws Error if the stack's migration method does not support the flag
+ */
+export function decideUndo({ undoOnFailure = false }: StageArguments, io: StageIo): boolean {
+  const undoes = undoOnFailure && io.canUndoAlone();
+  if (undoOnFailure && !undoes) io.show(NO_UNDO);
+  return undoes;
+}
+
+/** Returns what a stage adds to a run: the report from stage land on, and the rollback of --undo-on-failure. */
+export function stageHooks(
+  request: StageArguments,
+  passphrase: Env,
+  undoes: boolean,
+  io: StageIo,
+): Pick<Run, "extraBriefing" | "after"> {
+  return {
+    ...(undoes && { extraBriefing: () => Promise.resolve(UNDO_LINES) }),
+    async after(isDone) {
+      if (isDone && reaches(request.stage, "land")) await io.writeReport();
+      if (!isDone && undoes) await undoFailedCutover(request, passphrase, io);
+    },
+  };
 }
 
 const UNDO_LINES = ["  On failure  between the stop and the first unseal, a rollback starts at once"];
@@ -106,11 +146,11 @@ const NO_UNDO =
 async function undoFailedCutover({ stack }: StageArguments, passphrase: Env, io: StageIo): Promise<void> {
   if (!(await io.isDownInCutover())) return;
   io.show("\nThe cutover failed while the server is down. Rolling back now, because of --undo-on-failure.");
-  if (!(await setConfig(stack, { rollback: "keep-writes" }, passphrase, io))) return;
-  if ((await io.pulumi(updateArgs(stack), passphrase)) !== 0) io.showErrors();
+  if ((await io.pulumi(updateArgs(stack, { rollback: "keep-writes" }), passphrase)) !== 0) io.showErrors();
 }
 
 type Env = Readonly<Record<string, string>>;
+type Settings = Readonly<Record<string, string>>;
 
 /** One run of a stage or rollback, which consists of a preview, a confirmation and the update. */
 export interface Run extends Pick<StageArguments, "stack" | "yes" | "json" | "verbose"> {
@@ -118,12 +158,16 @@ export interface Run extends Pick<StageArguments, "stack" | "yes" | "json" | "ve
   readonly name: string;
   /** The run is refused unless the config names this stage. @default any stage */
   readonly stage?: Stage;
+  /** The last stage of the sitting that this run is part of. @default none */
+  readonly goal?: Stage;
+  /** True if the sitting has already run a stage. @default false */
+  readonly followsUpdate?: boolean;
   readonly passphrase: Env;
   /**
    * Config keys that the preview treats as set. They are written to the stack's file only after the user
    * confirms. @default none
    */
-  readonly settings?: Readonly<Record<string, string>>;
+  readonly settings?: Settings;
   /** Returns additional lines to show before the confirmation question. */
   extraBriefing?(): Promise<readonly string[]>;
   /** Is called after the user confirms, and before the update. */
@@ -132,11 +176,42 @@ export interface Run extends Pick<StageArguments, "stack" | "yes" | "json" | "ve
   after?(isDone: boolean): Promise<void>;
 }
 
+/** Decides what the user sees of a preview, and whether its update runs. */
+export interface Review {
+  findings(screen: Screen): readonly string[];
+  approve(run: Run, plan: BoundPlan): Promise<boolean>;
+}
+
+export interface Outcome {
+  /** The exit code. */
+  readonly code: number;
+  /** Present if the command should end with the status. */
+  readonly ending?: "after update" | "without update";
+}
+
 /**
- * Runs `pulumi preview`, asks for confirmation, and runs `pulumi up` with the saved plan.
+ * Runs `pulumi preview`, asks for confirmation, runs `pulumi up` with the saved plan, and shows the status.
  * @returns the exit code
  */
 export async function previewAndRun(run: Run, io: StageIo): Promise<number> {
+  const review: Review = {
+    findings: (screen) => screen.findings,
+    approve: (asked, plan) => askForApproval(asked, plan, io),
+  };
+  return showEnding(await previewAndUpdate(run, io, review), io);
+}
+
+/**
+ * Prints the last screen of a command.
+ * @returns the exit code
+ */
+export async function showEnding({ code, ending }: Outcome, io: StageIo): Promise<number> {
+  if (ending !== undefined) await io.showStatus(ending === "after update");
+  return code;
+}
+
+/** Runs `pulumi preview`, and then `pulumi up` with the saved plan if `review` approves it. */
+export async function previewAndUpdate(run: Run, io: StageIo, review: Review): Promise<Outcome> {
   const { stack, stage, json, settings = {} } = run;
   const base = join(io.folder, PLANS, `${stack.replaceAll("/", ".")}-${run.name}`);
   const [pulumiPlanFile, boundPlanFile, draftConfigFile] = [
@@ -147,14 +222,19 @@ export async function previewAndRun(run: Run, io: StageIo): Promise<number> {
   mkdirSync(join(io.folder, PLANS), { recursive: true, mode: 0o700 });
   const removePlanFiles = () =>
     [pulumiPlanFile, boundPlanFile, draftConfigFile].forEach((file) => rmSync(file, { force: true }));
-  const env = { [BOUND_PLAN]: boundPlanFile, ...(run.verbose && { [VERBOSE]: "1" }), ...run.passphrase };
+  const env = {
+    [BOUND_PLAN]: boundPlanFile,
+    ...(run.verbose && { [VERBOSE]: "1" }),
+    ...(run.goal && { [SITTING_GOAL]: run.goal }),
+    ...run.passphrase,
+  };
   // Remove the plan files that a killed run may have left, so that they are not mistaken for the result of
   // this preview.
   removePlanFiles();
   try {
-    const draftFlags = Object.keys(settings).length === 0 ? [] : ["--config-file", draftConfigFile];
+    const draftFlags =
+      Object.keys(settings).length === 0 ? [] : ["--config-file", draftConfigFile, ...configFlags(settings)];
     if (draftFlags.length > 0) copyFileSync(stackFile(io.folder, stack), draftConfigFile);
-    if (!(await setConfig(stack, settings, run.passphrase, io, draftFlags))) return STAGE_EXIT.failed;
     const previewArgs = [
       "preview",
       "--stack",
@@ -167,82 +247,71 @@ export async function previewAndRun(run: Run, io: StageIo): Promise<number> {
     const code = await io.pulumi([...previewArgs, ...draftFlags], env);
     const plan = readPlan(boundPlanFile);
     if (json && plan !== undefined) io.print(JSON.stringify(plan.report));
-    const findings = plan?.screen?.findings ?? [];
+    const findings = plan?.screen === undefined ? [] : review.findings(plan.screen);
     if (!json && !run.verbose && findings.length > 0) io.show(findings.join("\n"));
     if (plan === undefined || code !== 0) {
       // If the preflight gate blocked the run, its findings have already explained why.
-      if (plan?.screen === undefined || plan.screen.question !== undefined) {
-        io.showErrors();
-        io.show(`Nothing was done: the preview ended with exit code ${code}.`);
-        if (!json) await io.showStatus(false);
-      }
-      return plan === undefined ? STAGE_EXIT.failed : STAGE_EXIT.refused;
+      if (plan?.screen !== undefined && plan.screen.question === undefined)
+        return { code: STAGE_EXIT.refused };
+      io.showErrors();
+      const result = run.followsUpdate === true ? `Stage ${run.name} was not started` : "Nothing was done";
+      io.show(`${result}: the preview ended with exit code ${code}.`);
+      return {
+        code: plan === undefined ? STAGE_EXIT.failed : STAGE_EXIT.refused,
+        ...(!json && { ending: "without update" }),
+      };
     }
     if (stage !== undefined && plan.stage !== stage) {
       io.show(stageMismatchMessage({ stack, stage }, plan.stage));
-      return STAGE_EXIT.refused;
+      return { code: STAGE_EXIT.refused };
     }
-    if (json) return STAGE_EXIT.done;
-    if (!(await askForApproval(run, plan, io))) return STAGE_EXIT.refused;
+    if (json) return { code: STAGE_EXIT.done };
+    if (!(await review.approve(run, plan))) return { code: STAGE_EXIT.refused, ending: "without update" };
     await run.before?.();
-    if (!(await setConfig(stack, settings, run.passphrase, io))) return STAGE_EXIT.failed;
-    const isDone = (await io.pulumi([...updateArgs(stack), "--plan", pulumiPlanFile], env)) === 0;
+    const isDone = (await io.pulumi([...updateArgs(stack, settings), "--plan", pulumiPlanFile], env)) === 0;
     const refusal = isDone ? undefined : readPlan(boundPlanFile)?.refusal;
     if (refusal !== undefined) {
       if (!run.verbose)
         io.show(["", "The cluster was checked once more before the first change.", ...refusal].join("\n"));
-      return STAGE_EXIT.refused;
+      return { code: STAGE_EXIT.refused };
     }
     if (!isDone) io.showErrors();
     await run.after?.(isDone);
-    await io.showStatus(true);
-    return isDone ? STAGE_EXIT.done : STAGE_EXIT.failed;
+    return { code: isDone ? STAGE_EXIT.done : STAGE_EXIT.failed, ending: "after update" };
   } finally {
     // Remove the plan files, so that an approved plan cannot be used twice.
     removePlanFiles();
   }
 }
 
-async function askForApproval(run: Run, { screen, stage }: BoundPlan, io: StageIo): Promise<boolean> {
-  const { briefing = [], question = `Carry out stage ${stage} on stack ${run.stack}?` } = screen ?? {};
-  io.show(["", ...briefing, ...((await run.extraBriefing?.()) ?? [])].join("\n"));
+/** Shows the briefing, and returns true if the user types yes. */
+export async function askForApproval(run: Run, { screen, stage }: BoundPlan, io: StageIo): Promise<boolean> {
+  const {
+    changes = [],
+    briefing = [],
+    question = `Carry out stage ${stage} on stack ${run.stack}?`,
+  } = screen ?? {};
+  const extra = (await run.extraBriefing?.()) ?? [];
+  io.show(["", ...changes, ...(changes.length > 0 ? [""] : []), ...briefing, ...extra].join("\n"));
   const answer = run.yes ? "yes" : await io.ask(`${question} Type yes: `);
   if (answer?.trim() === "yes") return true;
-  io.show(
-    answer === undefined
-      ? "Nothing was done, because nobody answered. Without a terminal, add --yes to run without confirmation."
-      : "Nothing was done.",
-  );
-  await io.showStatus(false);
+  if (run.followsUpdate === true) io.show(`Stage ${stage} was not started.`);
+  else
+    io.show(
+      answer === undefined
+        ? "Nothing was done, because nobody answered. Without a terminal, add --yes to run without confirmation."
+        : "Nothing was done.",
+    );
   return false;
 }
 
-function updateArgs(stack: string): string[] {
-  return ["up", "--stack", stack, "--yes", "--skip-preview", "--non-interactive"];
+function updateArgs(stack: string, settings: Settings): string[] {
+  return ["up", "--stack", stack, "--yes", "--skip-preview", "--non-interactive", ...configFlags(settings)];
 }
 
-/**
- * Sets config keys with `pulumi config set`.
- * @param where flags that select a config file other than the stack's
- * @returns false if Pulumi failed; its error has then been printed
- */
-async function setConfig(
-  stack: string,
-  settings: Readonly<Record<string, string>>,
-  passphrase: Env,
-  io: StageIo,
-  where: readonly string[] = [],
-): Promise<boolean> {
-  for (const [key, value] of Object.entries(settings)) {
-    if (
-      (await io.pulumi(["config", "set", "--stack", stack, ...where, configKey(key), value], passphrase)) ===
-      0
-    )
-      continue;
-    io.showErrors();
-    return false;
-  }
-  return true;
+/** Returns the flags with which Pulumi saves config keys to the config file before it runs the program. */
+function configFlags(settings: Settings): string[] {
+  return Object.entries(settings).flatMap(([key, value]) => ["--config", `${configKey(key)}=${value}`]);
 }
 
 function readPlan(file: string): BoundPlan | undefined {
@@ -253,22 +322,7 @@ function readPlan(file: string): BoundPlan | undefined {
   }
 }
 
-/**
- * Offers to advance the config key stage by one stage. With --yes nothing is offered, because the config must
- * stay as it was reviewed.
- */
-async function offerNextStage(
-  { stack, stage, yes }: StageArguments,
-  configured: Stage,
-  io: StageIo,
-): Promise<boolean> {
-  if (yes || STAGES.indexOf(stage) !== STAGES.indexOf(configured) + 1) return false;
-  return confirm(`The config of stack ${stack} is at stage ${configured}. Set it to ${stage}?`, (text) =>
-    io.ask(text),
-  );
-}
-
-function stageMismatchMessage(
+export function stageMismatchMessage(
   { stack, stage }: Pick<StageArguments, "stack" | "stage">,
   configured: string,
 ): string {

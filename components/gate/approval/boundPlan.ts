@@ -22,9 +22,17 @@ const MAX_AGE_HOURS = 24;
 
 const screen = z.strictObject({
   findings: z.array(z.string()),
+  /** The warnings among the findings. A sitting recognises by its key a warning that it has shown. */
+  warnings: z.array(z.strictObject({ key: z.string(), lines: z.array(z.string()) })).optional(),
+  /** The changes to the Helm values and the server config. */
+  changes: z.array(z.string()).optional(),
   briefing: z.array(z.string()),
   /** The confirmation question. Absent if the preflight gate blocks the run. */
   question: z.string().optional(),
+  /** True if this run begins the outage of the cutover. */
+  stopsServer: z.boolean().optional(),
+  /** A hash of the target and of the config without its stage. A yes holds for later stages only while it stays the same. */
+  subject: z.string().optional(),
 });
 
 /** The text that the `stage` command shows in place of Pulumi's preview. */
@@ -89,7 +97,7 @@ export function bindPlan(
   const changes = changesSince(
     file,
     now,
-    way === undefined ? own("stage", gate.config.stage) : rollback(way),
+    way === undefined ? own("stage", gate.report.goal ?? gate.config.stage) : rollback(way),
   );
   // The preview is marked as used before the first change, so that it cannot be reused even if this run is
   // killed.

@@ -89,7 +89,8 @@ function describeEach<T extends { readonly name: string }>(
   );
 }
 
-function digest(value: unknown): string {
+/** Returns a short hash of a value. */
+export function digest(value: unknown): string {
   if (value === undefined) return "none";
   return createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, 16);
 }

@@ -1,6 +1,6 @@
 // Parts that the remedies of several checks share.
 import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../config/commands";
-import type { MigrationConfig, Stage } from "../../config/configSchema";
+import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { deliveryOf } from "../../release/deliveryOf";
 import { server0 } from "../progress";
@@ -15,8 +15,9 @@ export function applyValues(config: MigrationConfig): string {
   return deliveryOf(config).applyValues;
 }
 
+/** Returns the commands that run a stage. The `stage` command advances the config by itself, but does not set it back. */
 export function runStage(config: MigrationConfig, stage: Stage): RemedyPart[] {
-  return [...(config.stage === stage ? [] : [setConfig({ stage })]), own("stage", stage)];
+  return [...(reaches(stage, config.stage) ? [] : [setConfig({ stage })]), own("stage", stage)];
 }
 
 /** Returns the advice to run a single server, which avoids any problem that only affects followers. */

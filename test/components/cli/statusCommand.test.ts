@@ -36,10 +36,10 @@ async function statusIn(fixture: GateFixture, values: Record<string, unknown> = 
 }
 
 describe("npm run status", () => {
-  it("names the target and the first stage, and writes nothing", async () => {
+  it("names the target and the next command, and writes nothing", async () => {
     const fixture = standaloneFixture();
     const { lines, clients } = await statusIn(fixture, { stage: "network" });
-    assert.deepEqual([lines[0], lines.at(-1)], ["eu / openbao / openbao", "  npm run stage -- prod network"]);
+    assert.deepEqual([lines[0], lines.at(-1)], ["eu / openbao / openbao", "  npm run stage -- prod verify"]);
     assert.deepEqual([clients, fixture.kube.writes], [{ served: true }, []]);
     assert.deepEqual(
       fixture.kube.reads.filter((path) => path.includes("/secrets")),
@@ -47,14 +47,11 @@ describe("npm run status", () => {
     );
   });
 
-  it("moves the config on for the next stage", async () => {
+  it("names one command for all stages up to verify", async () => {
     const { next, wayBack } = await statusIn(withJournal(standaloneFixture(), UNTIL_BACKUP), {
       stage: "backup",
     });
-    assert.deepEqual(next.commands, [
-      "pulumi config set --stack prod --plaintext openbao-migration:stage cutover",
-      "npm run stage -- prod cutover",
-    ]);
+    assert.deepEqual(next.commands, ["npm run stage -- prod verify"]);
     assert.equal(wayBack, undefined);
   });
 
@@ -63,7 +60,7 @@ describe("npm run status", () => {
     assert.equal(lines[1], "OpenBao is NOT available, since 08:05:00 UTC (55 min): openbao-0 is sealed.");
     assert.equal(stages[2]?.state, "interrupted");
     assert.ok(lines.includes(UNSEAL));
-    assert.deepEqual(next.commands, ["npm run stage -- prod cutover"]);
+    assert.deepEqual(next.commands, ["npm run stage -- prod verify"]);
     assert.deepEqual(wayBack?.commands, ["npm run rollback -- prod"]);
   });
 
@@ -72,7 +69,7 @@ describe("npm run status", () => {
       statusIn(withJournal(standaloneFixture(), [...UNTIL_BACKUP, ["pause", "done"], ...more]), PEOPLE);
     const { text, stages, next } = await statusAfter(["stop", "act"], ["stop", "refused"]);
     assert.match(text, /cutover REFUSED/);
-    assert.deepEqual([stages[2]?.state, next.commands], ["refused", ["npm run stage -- prod cutover"]]);
+    assert.deepEqual([stages[2]?.state, next.commands], ["refused", ["npm run stage -- prod verify"]]);
     assert.match((await statusAfter(["stop", "refused"], ["stop", "act"])).text, /cutover INTERRUPTED/);
   });
 
@@ -158,7 +155,7 @@ describe("npm run status", () => {
       ["rollback-flux", "done"],
     ]);
     const { next } = await statusIn(fixture, { rollback: true });
-    assert.deepEqual(next.commands, ["npm run stage -- prod network"]);
+    assert.deepEqual(next.commands, ["npm run stage -- prod verify"]);
   });
 
   it("does not call a landed move complete while no client is served", async () => {

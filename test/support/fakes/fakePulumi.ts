@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { PLANS, type StageIo } from "../../../components/cli/stage/stageRun";
-import type { Stage } from "../../../components/config/configSchema";
+import { PLANS, type Position, type StageIo } from "../../../components/cli/stage/stageRun";
+import { MIGRATION_STAGES, type Stage } from "../../../components/config/configSchema";
 import { BOUND_PLAN, type Screen } from "../../../components/gate/approval/boundPlan";
 import { VERBOSE } from "../../../components/gate/report";
 import { tempFolder } from "../tempFolder";
@@ -29,13 +29,17 @@ export class FakePulumi implements StageIo {
 
   takenBack = false;
   down = false;
+  hasTerminal = true;
+  position: Position | undefined;
+  readPosition = () => Promise.resolve(this.position);
+  requestsRollback = () => false;
+  isInterrupted = () => false;
   isRolledBack = () => Promise.resolve(this.takenBack);
   isDownInCutover = () => Promise.resolve(this.down);
   canUndoAlone = () => true;
 
   pulumi(args: readonly string[], env: Readonly<Record<string, string>>): Promise<number> {
     this.calls.push([...args]);
-    if (args[0] === "config") return Promise.resolve(0);
     this.verbose.push(env[VERBOSE]);
     this.passphrases.push(env["PULUMI_CONFIG_PASSPHRASE"]);
     const bound = env[BOUND_PLAN] ?? "";
@@ -96,11 +100,14 @@ export class FakePulumi implements StageIo {
     return this.stageInFile;
   }
 
-  /** Each call in short: the verb, or the key that is set, in the stack's file or in a draft. */
+  /** Each call in short: the keys that it sets, in the stack's file or in a draft, and then its verb. */
   shortCalls(): string[] {
-    const set = (call: string[]) =>
-      `${call.includes("--config-file") ? "draft" : "set"} ${call.slice(-2).join("=").split(":")[1]}`;
-    return this.calls.map((call) => (call[0] === "config" ? set(call) : call[0]!));
+    return this.calls.flatMap((call) => [
+      ...call
+        .filter((_, at) => call[at - 1] === "--config")
+        .map((pair) => `${call.includes("--config-file") ? "draft" : "set"} ${pair.split(":")[1]}`),
+      call[0]!,
+    ]);
   }
 
   withStackFile(): this {
@@ -112,4 +119,14 @@ export class FakePulumi implements StageIo {
     const plans = join(this.folder, PLANS);
     return existsSync(plans) ? readdirSync(plans) : [];
   }
+}
+
+/** A migration whose config names `configured`, and whose first `passed` stages have passed. */
+export function positionAt(configured: Stage, passed: number): Position {
+  return {
+    configured,
+    isRolledBack: false,
+    stages: MIGRATION_STAGES.map((stage, at) => ({ stage, state: at < passed ? "passed" : "to do" })),
+    servers: [{ pod: "openbao-0", state: "active", storage: passed < 3 ? "file" : "raft" }],
+  };
 }

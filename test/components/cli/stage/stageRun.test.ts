@@ -134,24 +134,9 @@ describe("npm run stage", () => {
     assert.deepEqual([fixture.said, fixture.ends], [["a problem"], []]);
   });
 
-  it("offers to move a config on that is one stage behind", async () => {
-    fixture.stageInFile = "network";
-    assert.equal(await runStage(WANTED, fixture), 0);
-    assert.deepEqual(fixture.calls[0], [
-      "config",
-      "set",
-      "--stack",
-      "prod",
-      "openbao-migration:stage",
-      "backup",
-    ]);
-  });
-
-  it("never writes the config with --yes, on a no, or over more than one stage", async () => {
+  it("refuses a stage that the config does not name, and leaves the config as it is", async () => {
     fixture.stageInFile = "network";
     assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
-    assert.equal(await runStage({ ...WANTED, stage: "cutover" }, fixture), 10);
-    fixture.answer = "n";
     assert.equal(await runStage(WANTED, fixture), 10);
     assert.deepEqual(verbs(), []);
   });

@@ -1,0 +1,40 @@
+// Builds the text that the `stage` command shows in place of Pulumi's preview.
+import type { MigrationConfig } from "../../config/configSchema";
+import { briefingOf, readChanges, stopsServer } from "../briefing";
+import type { Gate } from "../evaluate";
+import { warningsOf } from "../findingLines";
+import { observe } from "../read/observed";
+import { blocks, shortReport } from "../report";
+import { COLUMNS, warningLines } from "../statusText";
+import type { Screen } from "./boundPlan";
+import { digest } from "./previewedState";
+
+const CHANGES_MS = 20_000;
+
+/**
+ * Returns the findings, the summary of what the run will do, and the confirmation question. In a sitting, the
+ * summary includes the stages that follow this run.
+ * @param asked the config as the user wrote it
+ * @param target the context, namespace and release
+ */
+export async function screenOf(gate: Gate, asked: MigrationConfig, target: string): Promise<Screen> {
+  const { config, snapshot: state, report, kube } = gate;
+  const findings = shortReport(report);
+  if (blocks(report) || kube === undefined) return { findings, briefing: [] };
+  const { goal = config.stage, diagnosis } = report;
+  const changes = await observe("the changes", CHANGES_MS, () =>
+    readChanges(kube, state, { ...config, stage: goal }),
+  );
+  const { lines, question } = briefingOf(state, config, goal);
+  const ofServer =
+    diagnosis.warning === undefined ? [] : [{ key: diagnosis.warning, lines: warningLines(diagnosis) }];
+  return {
+    findings,
+    warnings: [...ofServer, ...warningsOf(report, COLUMNS)],
+    changes: changes.known ? changes.value : [`The changes cannot be shown: ${changes.why}`],
+    briefing: [...lines],
+    question: `${question} ${target}?`,
+    stopsServer: stopsServer(state, config),
+    subject: digest([target, { ...asked, stage: undefined }]),
+  };
+}

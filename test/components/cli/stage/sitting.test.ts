@@ -1,0 +1,186 @@
+import assert from "node:assert/strict";
+import { runSitting } from "../../../../components/cli/stage/sitting";
+import type { StageArguments } from "../../../../components/cli/stage/stageArguments";
+import type { Stage } from "../../../../components/config/configSchema";
+import type { Screen } from "../../../../components/gate/approval/boundPlan";
+import { SITTING_GOAL } from "../../../../components/gate/approval/sittingGoal";
+import { FakePulumi, positionAt } from "../../../support/fakes/fakePulumi";
+
+const VERIFY: StageArguments = { stack: "prod", stage: "verify", yes: false, json: false, verbose: false };
+const ALL = ["network", "backup", "cutover", "replicas", "verify"];
+
+/** Pulumi with a config file that `--config` changes, and a screen for each stage. */
+class SittingPulumi extends FakePulumi {
+  override position = positionAt("network", 0);
+  readonly updated: string[] = [];
+  readonly goals: (string | undefined)[] = [];
+  screens: Partial<Record<Stage, Partial<Screen>>> = {};
+  answers: (string | undefined)[] = [];
+  fails: Stage | undefined;
+  override requestsRollback = () => this.shortCalls().includes("set rollback=keep-writes");
+
+  override pulumi(args: readonly string[], env: Readonly<Record<string, string>>): Promise<number> {
+    const set = /:stage=(\w+)/.exec(args.join(" "))?.[1] as Stage | undefined;
+    const stage = set ?? this.position.configured;
+    this.goals.push(env[SITTING_GOAL]);
+    this.configStage = stage;
+    this.screen = {
+      ...{ findings: [`findings of ${stage}`], changes: ["the changes"], briefing: [`briefing of ${stage}`] },
+      ...{ question: `${stage}?`, stopsServer: stage === "cutover", subject: "same" },
+      ...this.screens[stage],
+    };
+    this.previewCode = this.screen.question === undefined ? 255 : 0;
+    this.upCode = stage === this.fails && args.includes("--plan") ? 255 : 0;
+    if (args.includes("--plan")) this.updated.push(stage);
+    return super.pulumi(args, env);
+  }
+
+  override ask(question: string): Promise<string | undefined> {
+    this.answer = this.answers.length > 0 ? this.answers.shift() : "yes";
+    return super.ask(question);
+  }
+
+  text(): string {
+    return this.said.join("\n");
+  }
+}
+
+describe("a sitting", () => {
+  let io: SittingPulumi;
+  beforeEach(() => (io = new SittingPulumi().withStackFile()));
+  afterEach(() => assert.deepEqual(io.left(), []));
+
+  const CONTINUE = /The same command continues with it[^]*\n {2}npm run stage -- prod verify$/;
+
+  it("runs each stage with one preview and one update, asks twice, and ends with one status", async () => {
+    assert.equal(await runSitting(VERIFY, io), 0);
+    assert.deepEqual(io.shortCalls(), [
+      ...["preview", "up"],
+      ...ALL.slice(1).flatMap((stage) => [`draft stage=${stage}`, "preview", `set stage=${stage}`, "up"]),
+    ]);
+    assert.deepEqual(io.updated, ALL);
+    assert.deepEqual(io.goals, Array(10).fill("verify"));
+    assert.deepEqual(io.questions, ["network? Type yes: ", "cutover? Type yes: "]);
+    assert.deepEqual(io.ends, ["status"]);
+    assert.deepEqual(io.text().split(/\n+/), [
+      ...["findings of network", "the changes", "briefing of network"],
+      ...["Stage network (1 of 5)", "Stage backup (2 of 5)", "Stage cutover (3 of 5)", "briefing of cutover"],
+      ...["Stage replicas (4 of 5)", "Stage verify (5 of 5)"],
+    ]);
+  });
+
+  it("changes nothing after a no to the first question", async () => {
+    io.position = positionAt("network", 1);
+    io.answers = ["no"];
+    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.deepEqual(io.shortCalls(), ["draft stage=backup", "preview"]);
+    assert.equal(io.said.at(-1), "Nothing was done.");
+  });
+
+  for (const answer of ["no", undefined])
+    it(`leaves the config at stage backup if the answer before the outage is ${answer}`, async () => {
+      io.answers = ["yes", answer];
+      assert.equal(await runSitting(VERIFY, io), 10);
+      assert.deepEqual(io.shortCalls().slice(-4), [
+        "set stage=backup",
+        "up",
+        "draft stage=cutover",
+        "preview",
+      ]);
+      assert.match(io.text(), CONTINUE);
+      assert.doesNotMatch(io.text(), /Nothing was done/);
+      assert.deepEqual(io.ends, ["status"]);
+    });
+
+  it("continues after the stages that have passed, with one question if the cutover is next", async () => {
+    io.position = positionAt("backup", 2);
+    assert.equal(await runSitting(VERIFY, io), 0);
+    assert.deepEqual([io.updated, io.questions], [ALL.slice(2), ["cutover? Type yes: "]]);
+  });
+
+  it("stops at a stage that fails", async () => {
+    io.fails = "backup";
+    assert.equal(await runSitting(VERIFY, io), 1);
+    assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 2), ["errors", "status"]]);
+    assert.match(io.text(), CONTINUE);
+  });
+
+  it("shows all findings of a later preview that blocks", async () => {
+    io.screens = { replicas: { question: undefined } };
+    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 3), ["status"]]);
+    assert.match(io.text(), /findings of replicas\n\nStage replicas has not passed/);
+  });
+
+  it("starts no further stage after Ctrl-C, even if Pulumi has finished its update", async () => {
+    io.isInterrupted = () => io.updated.length > 0;
+    assert.equal(await runSitting(VERIFY, io), 1);
+    assert.deepEqual(io.shortCalls(), ["preview", "up"]);
+    assert.match(io.text(), CONTINUE);
+  });
+
+  it("shows a new warning once, and changes that differ from the approved ones", async () => {
+    const [old, late] = ["old", "late"].map((key) => ({ key, lines: [`- ${key}`] }));
+    io.screens = {
+      network: { warnings: [old!] },
+      cutover: { warnings: [old!, late!], changes: ["other changes"] },
+      verify: { warnings: [late!] },
+    };
+    await runSitting(VERIFY, io);
+    assert.deepEqual(io.text().match(/^- .*/gm), ["- late"]);
+    assert.match(io.text(), /other changes\n\nbriefing of cutover/);
+  });
+
+  it("asks again if the config or the cluster is no longer the approved one", async () => {
+    io.screens = { backup: { subject: "another" } };
+    io.answers = ["yes", "no"];
+    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.deepEqual(io.updated, ["network"]);
+    assert.match(io.text(), /findings of backup\n\nThe config or the Kubernetes context has changed/);
+  });
+
+  it("advances the config to stage land after the only question, and writes the report", async () => {
+    io.position = positionAt("verify", 5);
+    assert.equal(await runSitting({ ...VERIFY, stage: "land" }, io), 0);
+    assert.deepEqual(io.shortCalls(), ["draft stage=land", "preview", "set stage=land", "up"]);
+    assert.deepEqual([io.questions, io.ends], [["land? Type yes: "], ["report", "status"]]);
+  });
+
+  it("refuses stage land before it starts Pulumi, if that is too early", async () => {
+    assert.equal(await runSitting({ ...VERIFY, stage: "land" }, io), 10);
+    assert.deepEqual(io.calls, []);
+  });
+
+  it("starts again after a finished rollback", async () => {
+    io.position = { ...positionAt("verify", 0), isRolledBack: true };
+    assert.equal(await runSitting(VERIFY, io), 0);
+    assert.deepEqual(io.updated, ALL);
+    assert.deepEqual(io.shortCalls().slice(2, 6), [
+      "preview",
+      "set stage=network",
+      "set rollback=false",
+      "up",
+    ]);
+  });
+
+  it("rolls a failed cutover back with --undo-on-failure, and runs no later stage", async () => {
+    Object.assign(io, { fails: "cutover", down: true });
+    assert.equal(await runSitting({ ...VERIFY, undoOnFailure: true }, io), 1);
+    assert.deepEqual(io.shortCalls().slice(-4), [
+      "set stage=cutover",
+      "up",
+      "set rollback=keep-writes",
+      "up",
+    ]);
+    assert.doesNotMatch(io.text(), /The same command continues/);
+  });
+
+  it("never changes the config with --yes, with --json or without a terminal", async () => {
+    io.stageInFile = "network";
+    assert.equal(await runSitting({ ...VERIFY, yes: true }, io), 10);
+    assert.equal(await runSitting({ ...VERIFY, json: true }, io), 10);
+    io.hasTerminal = false;
+    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.deepEqual([io.shortCalls(), io.goals], [["preview"], [undefined]]);
+  });
+});

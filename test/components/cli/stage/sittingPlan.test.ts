@@ -1,0 +1,47 @@
+import assert from "node:assert/strict";
+import { planSitting } from "../../../../components/cli/stage/sittingPlan";
+import type { Position } from "../../../../components/cli/stage/stageRun";
+import type { Stage } from "../../../../components/config/configSchema";
+import { positionAt } from "../../../support/fakes/fakePulumi";
+
+function planned(stage: Stage, position: Position): string {
+  const plan = planSitting({ stack: "prod", stage }, position);
+  return "refusal" in plan ? plan.refusal.replace(/\s+/g, " ") : plan.stages.join(" ");
+}
+
+describe("the stages of a sitting", () => {
+  it("are those that have not passed, and always the requested one", () => {
+    assert.equal(planned("cutover", positionAt("network", 0)), "network backup cutover");
+    assert.equal(planned("verify", positionAt("cutover", 2)), "cutover replicas verify");
+    assert.equal(planned("verify", positionAt("verify", 5)), "verify");
+    assert.equal(planned("harden", positionAt("land", 6)), "harden");
+  });
+
+  it("begin before the configured stage only while the server is on file storage", () => {
+    assert.equal(planned("verify", positionAt("verify", 1)), "backup cutover replicas verify");
+    assert.equal(planned("verify", positionAt("verify", 3)), "verify");
+    const lostJournal = { ...positionAt("land", 0), servers: positionAt("land", 6).servers };
+    assert.equal(planned("land", lostJournal), "land");
+    assert.match(planned("verify", lostJournal), /the config of stack prod says "land"/);
+  });
+
+  it("never set the config back before a stage that has passed", () => {
+    assert.match(planned("network", positionAt("backup", 2)), /you asked for stage "network"/);
+    assert.match(planned("verify", positionAt("land", 6)), /you asked for stage "verify"/);
+  });
+
+  it("include neither land nor harden together with another stage, and name a command that runs", () => {
+    for (const position of [positionAt("network", 0), positionAt("verify", 4), positionAt("land", 3)]) {
+      for (const stage of ["land", "harden"] as const)
+        assert.match(planned(stage, position), /Run this first: npm run stage -- prod verify$/);
+      assert.match(planned("verify", position), /^[a-z ]*verify$/);
+    }
+    assert.match(planned("harden", positionAt("verify", 5)), /Run this first: npm run stage -- prod land$/);
+  });
+
+  it("begin with the configured stage if the journal cannot be read, and do not reach land", () => {
+    const unread = (configured: Stage) => ({ ...positionAt(configured, 0), stages: [] });
+    assert.equal(planned("verify", unread("cutover")), "cutover replicas verify");
+    assert.match(planned("land", unread("verify")), /the journal cannot be read.* npm run status -- prod$/);
+  });
+});
