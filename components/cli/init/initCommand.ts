@@ -112,8 +112,8 @@ export const initCommand: Command = {
       ? [
           ...advise("Next, rehearse the migration on a throw-away cluster:", own("rehearse")),
           ...advise(
-            "Then run the first stage. It shows a preview, and asks before it changes anything:",
-            own("stage", "network"),
+            "Then run all stages up to verify. The command asks before it changes anything, and again before the outage:",
+            own("stage", "verify"),
           ),
         ]
       : [
