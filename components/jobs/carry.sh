@@ -33,7 +33,7 @@
 #   backup's manifest. If the comparison then fails, all entries are hashed and compared again.
 # - Two differences are intended, and the expected manifest includes their SHA-256. Both come from the trial
 #   migration (trial.sh): its mount tables replace the original ones if TABLES=repaired, and its TLS keyring
-#   for Raft is added if core/_keyring is unchanged.
+#   for Raft is added if the store still has the key that decrypts it (can_decrypt_tls in migrate.sh).
 # - The manifests omit the locks and core/leader/, which describe a running server and are not data.
 # - The two database files in $KEEP/incoming are synced, and must equal those in $WORK byte for byte.
 # - The sizes and timestamps of the source files, in whole seconds, must be the same after the verification as
@@ -282,10 +282,11 @@ if [ "${TABLES:-}" = repaired ]; then
   replace_tables "$SOURCE/.openbao-raft-migration/tables"
 fi
 # Add the TLS keyring for Raft that the trial migration created, because a server that has to create one waits
-# for an election, which prolongs the outage. The keyring is encrypted with a key from core/_keyring, so it is
-# added only if that file is unchanged since the trial. Otherwise the server creates its own.
+# for an election, which prolongs the outage. The keyring is added only if the server is certain to be able to
+# decrypt it. Otherwise the server creates its own.
 keyrings=0
-if [ ! -e "$DATA/core/raft" ] && sums=$(tls_sums "$DATA") && [ "$sums" = "$(cat "$KEEP/raft-tls.sum" 2> /dev/null)" ]; then
+if [ ! -e "$DATA/core/raft" ] && can_decrypt_tls "$DATA"; then
+  tls_sum=$(awk 'NR == 1 { print $1 }' "$KEEP/raft-tls.sum")
   mkdir "$VIEW/core/raft"
   ln -s "$SOURCE/.openbao-raft-migration/raft-tls" "$VIEW/core/raft/_tls"
   keyrings=1
@@ -363,7 +364,7 @@ manifests_match() {
     (cd "$KEEP/tables" && find * -type f -exec sha256sum '{}' +) | sort - "$WORK/others" > "$WORK/expected"
   fi
   if [ "$keyrings" -eq 1 ]; then
-    printf '%s  core/raft/_tls\n' "${sums%% *}" | sort - "$WORK/expected" > "$WORK/more"
+    printf '%s  core/raft/_tls\n' "$tls_sum" | sort - "$WORK/expected" > "$WORK/more"
     mv "$WORK/more" "$WORK/expected"
   fi
   cmp -s "$WORK/expected" "$WORK/raft.manifest"

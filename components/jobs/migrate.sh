@@ -2,7 +2,7 @@
 # Functions for the scripts that run `bao operator migrate`. They build the view of the file storage that
 # migrate reads, run migrate, and classify its failures. They write only into the work folder.
 #
-# Marker files in $KEEP: it reads raft-tls (trial.sh), and writes none.
+# Marker files in $KEEP: it reads raft-tls and raft-tls.sum (trial.sh), and writes none.
 
 # The view is a folder of symbolic links to the entries of a file storage. migrate can write its lock there,
 # and entries can be omitted or replaced, without any write to the source. Links to the real file storage go
@@ -114,6 +114,31 @@ replace_tables() {
 # core/_keyring in folder $1, whose key encrypts it.
 tls_sums() {
   { sha256sum < "$KEEP/raft-tls" && sha256sum < "$1/core/_keyring"; } 2> /dev/null
+}
+
+# The number of leases that list_tls_witnesses prints at most. carry.sh hashes them during the outage.
+MOST_LEASE_WITNESSES=200
+
+# Prints the SHA-256 and path of the witnesses in folder $1. A witness is an entry that is encrypted with the
+# same key as the saved TLS keyring, and that a server must decrypt in order to start: the cluster's id, a
+# mount table, or the lease of a login. The first 16 characters of an entry's file contain its key's term.
+list_tls_witnesses() (
+  cd "$1" && term=$(cut -c1-16 "$KEEP/raft-tls") && [ "${#term}" -eq 16 ] || exit
+  {
+    grep -lF "$term" core/cluster/local/_info core/_mounts core/_auth core/_local-mounts core/_local-auth || true
+    find sys/expire/id/auth -type f -name '_*' ! -name '*.temp' -exec grep -lF "$term" '{}' + | tail -n "$MOST_LEASE_WITNESSES"
+  } | tr '\n' '\0' | xargs -0 -r sha256sum
+)
+
+# Succeeds if the saved TLS keyring is intact, and the file storage in folder $1 has the key that decrypts it.
+# A server cannot be unsealed with any other TLS keyring. The store has the key if core/_keyring or one of the
+# witnesses is unchanged since the trial. The term alone would not do: a store that was restored from an older
+# backup and rotated again has another key with the same term.
+can_decrypt_tls() {
+  now=$(tls_sums "$1") && [ -f "$KEEP/raft-tls.sum" ] || return 1
+  [ "$(awk 'NR == 1' "$KEEP/raft-tls.sum")" = "${now%%  *}  -" ] || return 1
+  [ "$(awk 'NR <= 2' "$KEEP/raft-tls.sum")" = "$now" ] ||
+    (cd "$1" && awk 'NR > 2' "$KEEP/raft-tls.sum" | sha256sum -c - 2> /dev/null | grep -q ': OK$')
 }
 
 # Runs `bao operator migrate` with the config $1 and the log file $2. It succeeds only if migrate prints its

@@ -16,7 +16,9 @@
 # Marker files in $KEEP that it writes for carry.sh. The entries in them are still encrypted:
 #   tables/                 The mount tables after the second start. They are saved only if a child namespace has its own.
 #   tables.replaced         The SHA-256 and path of the tables that those replace. It is written once tables/ is on the disk.
-#   raft-tls, raft-tls.sum  The TLS keyring that the server made for Raft, and the checksums that show whether it is usable.
+#   raft-tls                The TLS keyring that the server made for Raft.
+#   raft-tls.sum            The SHA-256 of raft-tls, of core/_keyring, and of each witness (migrate.sh). Earlier releases
+#                           wrote only the first two lines.
 # trial/ is removed at the end, or by the next run after a crash. The log never contains the name of an entry.
 set -eu
 # shellcheck source=prelude.sh
@@ -34,7 +36,7 @@ COPY=/openbao/source/.openbao-raft-migration/trial
 
 before_finish() { rm -rf "$KEEP/trial"; }
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort sync tail tr wc
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort sync tail tr wc xargs
 # shellcheck source=migrate.sh
 . /job/migrate.sh
 # shellcheck source=serve.sh
@@ -107,6 +109,6 @@ fi
 
 # Save Raft's TLS keyring, and the checksums with which carry.sh checks that it is still usable. Errors are
 # ignored, because the migration also works without the keyring.
-{ cp "$WORK/back/core/raft/_tls" "$KEEP/raft-tls" && tls_sums "$COPY" > "$KEEP/raft-tls.sum"; } 2> /dev/null || true
+{ cp "$WORK/back/core/raft/_tls" "$KEEP/raft-tls" && { tls_sums "$COPY" && list_tls_witnesses "$COPY"; } > "$KEEP/raft-tls.sum"; } 2> /dev/null || true
 mounts=$(hash_mount_tables "$COPY" | sha256sum | cut -d' ' -f1)
 finish "$EXIT_OK" "{\"copied\":$copied,\"mounts\":\"$mounts\",\"carrySeconds\":$((copied_at - started)),\"serveSeconds\":$((checked_at - copied_at)),\"tables\":$saved_tables}"

@@ -2,12 +2,10 @@ import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { migrateConfigs } from "../../components/jobs/migrateConfigs";
 import { repairMountTables } from "../../components/openbao/mountTables";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { mountsOfCopy } from "../../components/openbao/passiveEngines";
-import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScript";
 import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
@@ -70,17 +68,7 @@ describe("the trial with the real OpenBao", () => {
     assert.ok(Number(result["copied"]) > 0);
 
     const script = new JobScript("carry.sh", {}, repaired > 0 ? { TABLES: "repaired" } : {});
-    rmSync(script.data, { recursive: true });
-    cpSync(join(folder, "data"), script.data, { recursive: true });
-    const configs = Object.entries(migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES)).map(([name, text]) => [
-      name,
-      text.replaceAll("/scratch", join(script.dir, "work")),
-    ]);
-    const carried = script.run(
-      `exec ${options.bao} "$@"`,
-      Object.fromEntries(configs) as Record<string, string>,
-    );
-    assert.equal(carried.code, 0, carried.output.slice(-2000));
+    const carried = script.carriesCopyOf(join(folder, "data"), options.bao);
     assert.equal(carried.result["keyrings"], 1);
     const moved = new RealBao(script.dir);
     for (let start = 1; start <= 3; start++) {

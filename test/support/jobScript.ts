@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import {
   chmodSync,
+  cpSync,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -12,7 +13,9 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import assert from "node:assert/strict";
+import { migrateConfigs } from "../../components/jobs/migrateConfigs";
 import { carryJob } from "../../components/jobs/stepJobs";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
 import { tempFolder } from "./tempFolder";
 
 const JOBS = resolve(__dirname, "../../components/jobs");
@@ -158,6 +161,16 @@ export class JobScript {
     const done = this.run(...args);
     assert.equal(done.code, 0, done.output);
     return done;
+  }
+
+  /** Like `succeeds`, on a copy of the volume in folder `volume`, and with the real OpenBao at path `bao`. */
+  carriesCopyOf(volume: string, bao: string): ScriptRun {
+    rmSync(this.data, { recursive: true });
+    cpSync(volume, this.data, { recursive: true });
+    const configs = Object.entries(migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES)).map(
+      ([name, text]) => [name, text.replaceAll("/scratch", join(this.dir, "work"))] as const,
+    );
+    return this.succeeds(`exec ${bao} "$@"`, Object.fromEntries(configs));
   }
 
   private toolbox(names: readonly string[]): string {

@@ -6,12 +6,22 @@ import { COPYING_BAO, JobScript } from "../../../support/jobScript";
 
 const KEEP = ".openbao-raft-migration";
 
-/** A volume as the trial leaves it. */
-function tried(): JobScript {
+const REWRITTEN = '{"Value":"bmV3"}';
+const WITNESSES = ["core/_mounts", "sys/expire/id/auth/people/login/a b/_h1"];
+
+/** A volume as the trial leaves it. Earlier releases listed no witnesses. */
+function tried(witnesses: readonly string[] = []): JobScript {
   const script = new JobScript("carry.sh");
   script.put(`${KEEP}/raft-tls`, '{"Value":"dGxz"}');
-  const sumOf = (path: string) => `${createHash("sha256").update(script.read(path)).digest("hex")}  -\n`;
-  script.put(`${KEEP}/raft-tls.sum`, sumOf(`${KEEP}/raft-tls`) + sumOf("core/_keyring"));
+  for (const path of witnesses) script.put(path, '{"Value":"b2xk"}');
+  const sumOf = (path: string, name = "-") =>
+    `${createHash("sha256").update(script.read(path)).digest("hex")}  ${name}\n`;
+  const sums = [
+    sumOf(`${KEEP}/raft-tls`),
+    sumOf("core/_keyring"),
+    ...witnesses.map((one) => sumOf(one, one)),
+  ];
+  script.put(`${KEEP}/raft-tls.sum`, sums.join(""));
   return script;
 }
 
@@ -41,4 +51,37 @@ describe("carry.sh with Raft's TLS keyring of the trial", () => {
       const { entries, copied, keyrings } = script.succeeds(COPYING_BAO).result;
       assert.deepEqual([copied, keyrings], [entries, 0]);
     });
+
+  describe("after core/keyring was rewritten", () => {
+    let script: JobScript;
+    beforeEach(() => {
+      script = tried(WITNESSES);
+      script.put("core/_keyring", REWRITTEN);
+    });
+    const keyrings = () => script.succeeds(COPYING_BAO).result["keyrings"];
+
+    for (const changed of WITNESSES)
+      it(`carries it if only the witness ${changed} has changed`, () => {
+        script.put(changed, REWRITTEN);
+        assert.equal(keyrings(), 1);
+      });
+
+    it("leaves it out if each witness has changed or is gone, and names none of them", () => {
+      script.put(WITNESSES[0]!, REWRITTEN);
+      script.removeEntry(WITNESSES[1]!);
+      const { result, output } = script.succeeds(COPYING_BAO);
+      assert.equal(result["keyrings"], 0);
+      assert.doesNotMatch(output, /people/);
+    });
+
+    it("leaves it out if it is not the keyring for which the witnesses were listed", () => {
+      script.put(`${KEEP}/raft-tls`, REWRITTEN);
+      assert.equal(keyrings(), 0);
+    });
+
+    it("leaves it out if the list ends within the first witness", () => {
+      script.put(`${KEEP}/raft-tls.sum`, script.read(`${KEEP}/raft-tls.sum`).slice(0, 2 * 68 + 30));
+      assert.equal(keyrings(), 0);
+    });
+  });
 });
