@@ -31,26 +31,41 @@ import { kubectl } from "../../config/commands";
 const MAX_RESTARTS = 3;
 
 /**
- * Starts a follower if it is not running, and waits until it is an unsealed member of the cluster with all
- * data. It does not make the follower a voter.
+ * Starts a follower if it is not running.
+ * @returns true if an earlier step has added the follower, and it still runs on the same store
  */
-export async function bringUp(ctx: StepContext, ordinal: number): Promise<void> {
+export async function startFollower(ctx: StepContext, ordinal: number): Promise<boolean> {
   const pod = `${ctx.input.release}-${ordinal}`;
   const { statefulSet } = await readServerState(ctx);
   const isNew = (statefulSet.spec?.replicas ?? 0) <= ordinal;
   if (isNew) await start(ctx, pod, ordinal);
   else await startAgain(ctx, pod, statefulSet);
+  return !isNew && (await ctx.journal.done(`follower-${ordinal}`)) !== undefined;
+}
+
+/**
+ * Waits until a started follower is an unsealed member of the cluster with all data. It does not make the
+ * follower a voter.
+ * @param wasAddedBefore the result of `startFollower`
+ * @returns true if the follower has to pass a test restart before it becomes a voter
+ */
+export async function joinFollower(
+  ctx: StepContext,
+  ordinal: number,
+  wasAddedBefore: boolean,
+): Promise<boolean> {
+  const pod = `${ctx.input.release}-${ordinal}`;
   await untilRunning(ctx, pod);
-  const wasAddedBefore = !isNew && (await ctx.journal.done(`follower-${ordinal}`)) !== undefined;
   if (!wasAddedBefore) await makeLogFolders(ctx, pod, ordinal);
   await joinPod(ctx, pod);
   await assertSameCluster(ctx, pod);
-  const isMarkedNonVoter = await withholdVote(ctx, pod);
-  if (wasAddedBefore) return;
-  await catchUp(ctx, pod);
-  if (isMarkedNonVoter && runsOwnCode(statefulSet) && (await readUnsealMethod(ctx)) !== "people")
-    await tryRestart(ctx, pod);
-  else await replaceIfUnsealedTwice(ctx, pod);
+  const needsRestart =
+    (await withholdVote(ctx, pod)) &&
+    runsOwnCode((await readServerState(ctx)).statefulSet) &&
+    (await readUnsealMethod(ctx)) !== "people";
+  if (needsRestart || !wasAddedBefore) await catchUp(ctx, pod);
+  if (!needsRestart && !wasAddedBefore) await replaceIfUnsealedTwice(ctx, pod);
+  return needsRestart;
 }
 
 async function start(ctx: StepContext, pod: string, ordinal: number): Promise<void> {
@@ -110,12 +125,17 @@ function runsOwnCode({ spec }: V1StatefulSet): boolean {
 }
 
 /**
- * Restarts a follower once before it becomes a voter, because a voter that cannot start a second time could
- * later cost the quorum. The restart also repairs a server that was unsealed twice (see doubleUnseal.ts).
+ * Begins the test restart of a follower, and returns when its old pod is gone. A follower is restarted before
+ * it becomes a voter, because a voter that cannot start a second time could later cost the quorum. The restart
+ * also repairs a server that was unsealed twice (see doubleUnseal.ts).
  */
-async function tryRestart(ctx: StepContext, pod: string): Promise<void> {
+export async function beginTestRestart(ctx: StepContext, pod: string): Promise<void> {
   ctx.log(`${pod} has joined. Before it becomes a voter, it is restarted once to check that it starts again`);
   await replace(ctx, pod);
+}
+
+/** Waits until a follower is unsealed again after `beginTestRestart`. */
+export async function finishTestRestart(ctx: StepContext, pod: string): Promise<void> {
   await untilRunning(ctx, pod);
   if (!(await joinPod(ctx, pod))) return;
   ctx.log(

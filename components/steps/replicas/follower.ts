@@ -1,11 +1,12 @@
 // Before: the pods with lower ordinals have joined the cluster.
-// After: the pod with this ordinal has joined the same cluster, is unsealed, has caught up with the leader,
-// and has stayed up for 20 s. A pod with a hook, a sidecar or an init container is also restarted once, which
-// takes longer if its hook waits. If the ordinal is even, this pod and all lower ones are voters. If a
-// follower fails, the followers that are not voters yet are removed again.
+// After: the pod with this ordinal has joined the same cluster, is unsealed, and has caught up with the leader.
+// If the ordinal is even, this pod and the previous one have stayed up, and all pods up to this one are voters.
+// Before they vote, pods with a hook, a sidecar or an init container are restarted once, which takes longer if
+// the hook waits. If a follower fails, the followers that are not voters yet are removed again.
 import type { V1PersistentVolumeClaim, V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError, podEventsHint } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
+import type { PodIdentities } from "../../cluster/stepFacts";
 import { docsPath, kubectl, bao as baoCommand } from "../../config/commands";
 import { remedyOf, withRemedy } from "../../config/remedy";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
@@ -19,8 +20,9 @@ import { StuckFollower } from "../../server/stuckFollower";
 import { readUnsealMethod } from "../../server/unseal/unseal";
 import { WRONG_KEY } from "../../server/unseal/giveKey";
 import { activePod, readServerState, podNames } from "../../server/serverState";
-import { bringUp } from "./bringUp";
-import { assertSameCluster, untilSteady } from "./probation";
+import { podUids } from "../../server/serverPods";
+import { bringUpInPairs, endsPair } from "./pair";
+import { assertSameCluster, untilHealthy, untilSteady } from "./probation";
 import { isScaledByUser, removeNonVoters } from "./takeOut";
 import {
   controlsVotes,
@@ -41,6 +43,8 @@ declare module "../../cluster/stepFacts" {
         voter: string | true;
         member: string;
         clusterId: string;
+        /** The pods that run since a test restart. */
+        restartedPods: PodIdentities;
       };
     };
   }
@@ -57,7 +61,7 @@ const VOTER_SECONDS = 120;
  */
 const OWN_FAULTS = ["F42", "I28", WRONG_KEY];
 
-export const follower: Step<`follower-${number}`> = {
+export const follower: Step<`follower-${number}`, PodIdentities> = {
   id: "follower",
   needsPause: true,
 
@@ -93,19 +97,21 @@ export const follower: Step<`follower-${number}`> = {
     return { state: "todo", observed: { replicas } };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<PodIdentities> {
     const { ordinal } = target(ctx);
-    await addFollowers(ctx);
+    const restarted = await addFollowers(ctx);
+    const restartedPods = [...(await podUids(ctx))].filter(([pod]) => restarted.includes(pod));
     const raft = await readMembership(ctx);
     if (endsPair(ordinal) && raft !== undefined)
       await clearNonVoterMarks(ctx, raft, followersUpTo(ctx, ordinal));
+    return Object.fromEntries(restartedPods);
   },
 
-  async verify(ctx): Promise<Facts<`follower-${number}`>> {
+  async verify(ctx, restartedPods): Promise<Facts<`follower-${number}`>> {
     const { pod, ordinal } = target(ctx);
     if (endsPair(ordinal)) await untilVoters(ctx, followersUpTo(ctx, ordinal));
     const clusterId = await assertSameCluster(ctx, pod);
-    return endsPair(ordinal) ? { voter: pod, clusterId } : { member: pod, clusterId };
+    return endsPair(ordinal) ? { voter: pod, clusterId, restartedPods } : { member: pod, clusterId };
   },
 };
 
@@ -113,8 +119,9 @@ export const follower: Step<`follower-${number}`> = {
  * Brings up this step's follower, and any lower follower that is not a voter yet. If one of them fails,
  * removes the non-voters again.
  * @param mayRetry whether a follower that is stuck with an incomplete store is added a second time
+ * @returns the pods that have passed a test restart
  */
-async function addFollowers(ctx: StepContext, mayRetry = true): Promise<void> {
+async function addFollowers(ctx: StepContext, mayRetry = true): Promise<readonly string[]> {
   const { pod, ordinal } = target(ctx);
   const { statefulSet } = await readServerState(ctx);
   await unsealVoters(ctx, podNames(statefulSet), ordinal);
@@ -122,22 +129,22 @@ async function addFollowers(ctx: StepContext, mayRetry = true): Promise<void> {
   const ordinals = toBringUp(ctx, statefulSet, before, ordinal);
   const pods = ordinals.map((one) => podOf(ctx, one));
   const newcomers = pods.filter((one) => !hasVote(before, one));
-  if (before !== undefined && newcomers.length > 0 && !(await controlsVotes(before))) {
+  const holdsVotes = before !== undefined && newcomers.length > 0 && (await controlsVotes(before));
+  if (before !== undefined && newcomers.length > 0 && !holdsVotes) {
     ctx.log(
       `OpenBao will make ${pod} a voter ten seconds after it has joined, even if it then crashes. To prevent that, autopilot must be on, and the token needs "update" on ${VOTE_PATHS.join(", ")}`,
     );
   }
-  const stuck = await withLeaderOnly(ctx, async () => {
+  const outcome = await withLeaderOnly(ctx, async () => {
     let currentPod = pod;
     try {
-      await whileMarkingNewMembers(ctx, async () => {
-        for (const one of ordinals) {
-          currentPod = podOf(ctx, one);
-          await bringUp(ctx, one);
-        }
-        if (newcomers.length > 0) await untilSteady(ctx, newcomers);
+      return await whileMarkingNewMembers(ctx, async () => {
+        const { uptimes, restarted } = await bringUpInPairs(ctx, ordinals, (one) => (currentPod = one));
+        // The first follower of a pair gets no vote in its own step, and serves its probation in the next.
+        if (holdsVotes && !endsPair(ordinal)) await untilHealthy(ctx, newcomers);
+        else if (newcomers.length > 0) await untilSteady(ctx, newcomers, uptimes);
+        return restarted;
       });
-      return undefined;
     } catch (error) {
       if (!(await hasFailed(ctx, currentPod, error))) throw error;
       const failure = await removeFollowersAndExplain(ctx, error as Error, pods);
@@ -145,18 +152,13 @@ async function addFollowers(ctx: StepContext, mayRetry = true): Promise<void> {
       throw failure;
     }
   });
-  if (stuck === undefined) return;
-  ctx.log(`${stuck.why}. It was removed from the cluster, and now joins again with an empty store`);
-  await addFollowers(ctx, false);
+  if (!(outcome instanceof StuckFollower)) return outcome;
+  ctx.log(`${outcome.why}. It was removed from the cluster, and now joins again with an empty store`);
+  return addFollowers(ctx, false);
 }
 
 async function isRemoved(ctx: StepContext, pod: string): Promise<boolean> {
   return !podNames((await readServerState(ctx)).statefulSet).includes(pod);
-}
-
-/** Returns true if this follower makes the number of nodes odd again. Followers become voters in pairs. */
-function endsPair(ordinal: number): boolean {
-  return ordinal % 2 === 0;
 }
 
 /**

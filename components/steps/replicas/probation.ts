@@ -1,6 +1,6 @@
 // The checks that a follower must pass before it becomes a voter: it belongs to this cluster, has the
 // leader's log, and stays up.
-import type { V1Pod } from "@kubernetes/client-node";
+import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
 import { peerOf, sealStatusIfUp } from "../../openbao/openBaoStatus";
@@ -8,15 +8,28 @@ import { memberHealth } from "../../openbao/raftVotes";
 import { logProgress, Refused, type StepContext } from "../../run/step";
 import { untilCaughtUp } from "../../server/catchUp";
 import { describePodTrouble, untilServer } from "../../server/crashLog";
-import { waitForUnsealedStatus, serverRestartCount, serverRuns } from "../../server/serverState";
+import {
+  readServerState,
+  waitForUnsealedStatus,
+  serverRestartCount,
+  serverRuns,
+} from "../../server/serverState";
 import { readMembership } from "./votes";
 
-/**
- * How long a follower must stay up. This is longer than the chart's liveness probe needs to kill a server,
- * and longer than autopilot's stabilisation time of ten seconds.
- */
+/** How long a follower must stay up. This is longer than the chart's liveness probe needs to kill a server. */
 const STAY_SECONDS = 20;
-const POLL_MS = 1000;
+/**
+ * How long the leader must have reported every follower as healthy. This is autopilot's stabilisation time,
+ * so autopilot then promotes both followers of a pair in the same round.
+ */
+const HEALTHY_SECONDS = 10;
+const POLL_MS = 500;
+
+/** A server process, and the time (`performance.now()`) at which it was first seen unsealed. */
+export interface Uptime {
+  readonly identity: string | undefined;
+  readonly since: number;
+}
 
 /**
  * Checks that a pod has the same cluster id as the first server, and returns that id.
@@ -42,23 +55,61 @@ export async function catchUp(ctx: StepContext, pod: string): Promise<void> {
   await untilCaughtUp(ctx, [pod], () => assertStillUp(ctx, pod, initialIdentity));
 }
 
+/** Starts to count the time for which an unsealed follower stays up. */
+export async function readUptime(ctx: StepContext, pod: string): Promise<Uptime> {
+  return { identity: await readProcessIdentity(ctx, pod), since: performance.now() };
+}
+
 /**
- * Waits until unsealed followers have stayed up for `STAY_SECONDS`, and the leader reports them as healthy.
+ * Waits until the leader reports unsealed followers as healthy.
  * @throws Refused if one of them stops or is sealed in the meantime (F42)
  * @throws KubeError with reason Timeout
  */
-export async function untilSteady(ctx: StepContext, pods: readonly string[]): Promise<void> {
-  const { podTimeoutSeconds } = ctx.input;
-  const seconds = Math.min(STAY_SECONDS, podTimeoutSeconds / 4);
-  const initialIdentity = await Promise.all(pods.map((pod) => readProcessIdentity(ctx, pod)));
-  const end = performance.now() + seconds * 1000;
-  const poll = async () => {
-    for (const [at, pod] of pods.entries()) await assertStillUp(ctx, pod, initialIdentity[at]);
-    if (performance.now() < end) return { seen: "up so far" };
+export async function untilHealthy(ctx: StepContext, pods: readonly string[]): Promise<void> {
+  const identities = await Promise.all(pods.map((pod) => readProcessIdentity(ctx, pod)));
+  const what = `${pods.join(" and ")} to keep up with the leader`;
+  await untilServer(ctx, pods.at(-1)!, what, ctx.input.podTimeoutSeconds, async () => {
+    for (const [at, pod] of pods.entries()) await assertStillUp(ctx, pod, identities[at]);
     const reason = await whyCannotVote(ctx, pods);
     return reason === undefined ? { value: true } : { seen: reason };
+  });
+}
+
+/**
+ * Waits until unsealed followers have stayed up for `STAY_SECONDS`, and the leader has reported them as
+ * healthy for `HEALTHY_SECONDS`. The last of several followers needs only the latter, because the others form
+ * a quorum without it, unless the pods have a probe that can kill a container.
+ * @param earlier the uptimes that have been counted so far. One counts only if the same process still runs
+ * @throws Refused if one of them stops or is sealed in the meantime (F42)
+ * @throws KubeError with reason Timeout
+ */
+export async function untilSteady(
+  ctx: StepContext,
+  pods: readonly string[],
+  earlier: ReadonlyMap<string, Uptime>,
+): Promise<void> {
+  const { podTimeoutSeconds } = ctx.input;
+  const seconds = Math.min(STAY_SECONDS, podTimeoutSeconds / 4);
+  const healthyMs = (seconds / STAY_SECONDS) * HEALTHY_SECONDS * 1000;
+  const uptimes = await Promise.all(
+    pods.map(async (pod) => {
+      const [before, now] = [earlier.get(pod), await readUptime(ctx, pod)];
+      return before !== undefined && before.identity === now.identity ? before : now;
+    }),
+  );
+  const needsAll = pods.length === 1 || hasKillingProbe((await readServerState(ctx)).statefulSet);
+  const counted = needsAll ? uptimes : uptimes.slice(0, -1);
+  const end = Math.max(...counted.map(({ since }) => since)) + seconds * 1000;
+  let healthySince: number | undefined;
+  const poll = async () => {
+    for (const [at, pod] of pods.entries()) await assertStillUp(ctx, pod, uptimes[at]?.identity);
+    const reason = await whyCannotVote(ctx, pods);
+    const now = performance.now();
+    healthySince = reason === undefined ? (healthySince ?? now) : undefined;
+    const isSteady = healthySince !== undefined && now >= Math.max(end, healthySince + healthyMs);
+    return isSteady ? { value: true } : { seen: reason ?? "up so far" };
   };
-  const what = `${pods.join(" and ")} to stay up for ${seconds} s`;
+  const what = `${pods.join(" and ")} to stay up and healthy`;
   logProgress(ctx, `waiting for ${what}`);
   await untilServer(
     ctx,
@@ -66,7 +117,14 @@ export async function untilSteady(ctx: StepContext, pods: readonly string[]): Pr
     what,
     seconds + podTimeoutSeconds,
     poll,
-    Math.min(POLL_MS, seconds * 250),
+    Math.min(POLL_MS, seconds * 125),
+  );
+}
+
+function hasKillingProbe({ spec }: V1StatefulSet): boolean {
+  const { containers = [], initContainers = [] } = spec?.template.spec ?? {};
+  return [...containers, ...initContainers].some(
+    (one) => (one.livenessProbe ?? one.startupProbe) !== undefined,
   );
 }
 

@@ -25,9 +25,11 @@ function withStuckFollower(): FollowerFixture {
 describe("a follower that is unsealed before it has the leader's data (F42)", () => {
   it("is not restarted until it has applied the leader's index", async () => {
     const raft = withLongLog();
-    await raft.run("follower-1", Infinity, { podTimeoutSeconds: 8 });
-    assert.equal(raft.fixture.servers["openbao-1"]?.applied, LEADER_INDEX);
-    assert.match(raft.said.join("\n"), /is restarted once/);
+    for (const step of ["follower-1", "follower-2"]) await raft.run(step, Infinity, { podTimeoutSeconds: 8 });
+    for (const pod of ["openbao-1", "openbao-2"]) {
+      assert.equal(raft.fixture.servers[pod]?.applied, LEADER_INDEX);
+      assert.match(raft.said.join("\n"), new RegExp(`${pod} has joined.* is restarted once`));
+    }
     assert.doesNotMatch(raft.said.join("\n"), /joins again/);
   });
 

@@ -27,10 +27,9 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     assert.deepEqual(raft.voterCounts, [1, 3]);
   });
 
-  const words: Record<FollowerFault, RegExp> = {
+  const words: Partial<Record<FollowerFault, RegExp>> = {
     "ends after joining": /openbao-1 joined, but did not stay up\. .*exit code 2.*its last words \[F42\]$/,
     "never starts": /openbao-1 was restarted 3 times\. .*its last words \[F42\]$/,
-    "fails at a restart": /openbao-1 was restarted 3 times\. .*its last words \[F42\]$/,
     "initialises itself": /something has initialised openbao-1 before it could join.*\[I28\]$/,
   };
   for (const [fault, says] of Object.entries(words) as [FollowerFault, RegExp][])
@@ -42,6 +41,18 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
       assert.match(error.message, says);
       assertAlone(raft);
       await assertGoesOn(raft, "follower-1", "follower-2");
+    });
+
+  for (const pod of ["openbao-1", "openbao-2"])
+    it(`if ${pod} fails at its test restart, neither follower becomes a voter`, async () => {
+      const raft = new FollowerFixture();
+      raft.faults.set(pod, "fails at a restart");
+      await raft.run("follower-1");
+      const error = await rejection(raft.run("follower-2"));
+      assert.match(error.message, /openbao-1 and openbao-2 had no vote yet, and were removed/);
+      assert.match(error.message, new RegExp(`${pod} was restarted 3 times\\. .*its last words \\[F42\\]$`));
+      assertAlone(raft);
+      await assertGoesOn(raft, "follower-2");
     });
 
   it("a hook that fails is named by its event", async () => {
