@@ -1,3 +1,4 @@
+import type { V1PodSpec } from "@kubernetes/client-node";
 import { listAt, numberAt, textAt } from "./fields";
 
 /**
@@ -40,4 +41,16 @@ export function serverToken(pod: unknown): "readable" | "unreadable" | "none" {
       ? [...containers, ...listAt(pod, "initContainers")].every(isRoot)
       : group !== IMAGE_USER.runAsGroup;
   return isUnreadable ? "unreadable" : "readable";
+}
+
+/**
+ * Returns true if a server pod has a postStart hook, a sidecar or an init container. These may unseal the
+ * server, and may behave differently on a volume with data than on an empty one.
+ */
+export function runsOwnCode(spec: V1PodSpec | undefined): boolean {
+  const { containers = [], initContainers = [] } = spec ?? {};
+  return (
+    containers.length + initContainers.length > 1 ||
+    serverContainer(containers)?.lifecycle?.postStart !== undefined
+  );
 }

@@ -1,3 +1,7 @@
+import type { V1Pod } from "@kubernetes/client-node";
+import type { KubeObject } from "../cluster/kubeObject";
+import { podsPath } from "../cluster/paths";
+import { runsOwnCode } from "../cluster/serverContainer";
 import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
 import { unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod";
 import { Refused, type StepContext } from "../run/step";
@@ -16,7 +20,7 @@ const NO_ANSWER = "no answer";
 /**
  * Waits until a node has joined the Raft cluster, and unseals it unless its postStart hook does.
  * @param hookSeconds how long to wait for the hook to unseal the node. Pass 0 for a single node, where
- * sending the key twice is harmless. @default 10
+ * sending the key twice is harmless. @default 10, or 0 if the pod has nothing that could unseal it
  * @returns true if this program sent the unseal key to the node
  * @throws StuckFollower, or KubeError with reason Timeout
  */
@@ -44,14 +48,22 @@ async function joinAndUnseal(ctx: StepContext, pod: string, hookSeconds?: number
   const isGivenKey = unsealMethodOf(ctx.input.unseal, joined) === "secret";
   // Do not wait for the postStart hook during a seal migration, because a hook does not unseal with the
   // migrate option.
-  if (isGivenKey && joined.migrating !== true && (await isUnsealedByHook(ctx, pod, hookSeconds)))
-    return false;
+  if (isGivenKey && joined.migrating !== true) {
+    const seconds = hookSeconds ?? ((await mayUnsealItself(ctx, pod)) ? undefined : 0);
+    if (await isUnsealedByHook(ctx, pod, seconds)) return false;
+  }
   // A wrong key would hang a follower that has a pending Raft join challenge. This sends the tested key,
   // which has just unsealed the leader.
   await ensureUnsealed(ctx, pod, joined, { againAfter: JOINING_SECONDS }).catch(async (error: unknown) => {
     throw await withLogLine(ctx, pod, error, /failed to send answer to raft leader/);
   });
   return isGivenKey;
+}
+
+/** Reads the pod itself and not its template, because a webhook may have injected a sidecar. */
+async function mayUnsealItself({ kube, input }: StepContext, name: string): Promise<boolean> {
+  const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${name}`);
+  return pod === undefined || runsOwnCode(pod.spec);
 }
 
 /**

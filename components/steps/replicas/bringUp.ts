@@ -1,7 +1,7 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
-import { serverContainer } from "../../cluster/serverContainer";
+import { runsOwnCode } from "../../cluster/serverContainer";
 import { Refused, type StepContext } from "../../run/step";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { assertNotStuck, explainingStuck } from "../../server/stuckFollower";
@@ -61,7 +61,7 @@ export async function joinFollower(
   await assertSameCluster(ctx, pod);
   const needsRestart =
     (await withholdVote(ctx, pod)) &&
-    runsOwnCode((await readServerState(ctx)).statefulSet) &&
+    runsOwnCode((await readServerState(ctx)).statefulSet.spec?.template.spec) &&
     (await readUnsealMethod(ctx)) !== "people";
   if (needsRestart || !wasAddedBefore) await catchUp(ctx, pod);
   if (!needsRestart && !wasAddedBefore) await replaceIfUnsealedTwice(ctx, pod);
@@ -110,18 +110,6 @@ async function untilRunning(ctx: StepContext, pod: string): Promise<void> {
   await assertNotStuck(ctx, pod);
   const trouble = (await describePodTrouble(ctx, pod)) ?? "Kubernetes reports no reason";
   throw new Refused(`${pod} was restarted ${serverRestartCount(observedPod)} times. ${trouble}`, "F42");
-}
-
-/**
- * Returns true if the pods have a postStart hook, a sidecar or an init container. These may behave
- * differently on a volume with data than on an empty one.
- */
-function runsOwnCode({ spec }: V1StatefulSet): boolean {
-  const { containers = [], initContainers = [] } = spec?.template.spec ?? {};
-  return (
-    containers.length + initContainers.length > 1 ||
-    serverContainer(containers)?.lifecycle?.postStart !== undefined
-  );
 }
 
 /**
