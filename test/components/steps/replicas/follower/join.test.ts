@@ -134,7 +134,7 @@ describe("a voter that was restarted while followers join (F1): of two voters on
     const { seal } = server;
     server.seal = { ...seal, sealed: true, cluster_id: undefined };
     setTimeout(() => (server.seal = seal), 300);
-    assert.equal((await follower.verify(fixture.context))["clusterId"], seal["cluster_id"]);
+    assert.equal((await follower.verify(fixture.context, {}))["clusterId"], seal["cluster_id"]);
   });
 
   it("it gets its key before one more node comes", async () =>
