@@ -4,6 +4,7 @@
 import { basename, dirname } from "node:path";
 import { configKey } from "./configSchema";
 import { PROJECT_ROOT } from "./projectRoot";
+import { PASSPHRASE_FILE_VARIABLE, passphrasePath, usesSavedPassphrase } from "./savedPassphrase";
 import type { RollbackMode } from "./wayBack";
 
 const PACKAGE = "openbao-raft-migration";
@@ -112,7 +113,10 @@ export function pipe(...commands: readonly Command[]): Command {
 /** Formats a command as one line that can be pasted into a POSIX shell. */
 export function commandLine(command: Command, place: Place): string {
   if (command.tool === "pipe") return command.commands.map((one) => commandLine(one, place)).join(" | ");
-  return buildArgv(command, place).map(quoteForShell).join(" ");
+  const line = buildArgv(command, place).map(quoteForShell).join(" ");
+  // Setting or removing a config key in plain text needs no passphrase, but Pulumi's other commands may.
+  if (command.tool !== "pulumi" || !usesSavedPassphrase(process.cwd(), place.stack, process.env)) return line;
+  return `${PASSPHRASE_FILE_VARIABLE}=${quoteForShell(passphrasePath(place.stack))} ${line}`;
 }
 
 /**

@@ -1,11 +1,11 @@
 import { existsSync, writeFileSync } from "node:fs";
-import { homedir } from "node:os";
-import { basename, join, resolve } from "node:path";
-import { clean } from "../../cluster/text";
-import { own, type Command as UserCommand } from "../../config/commands";
+import { basename, join } from "node:path";
+import { amount, clean } from "../../cluster/text";
+import { own, removeConfig, setConfig, type Command as UserCommand } from "../../config/commands";
 import { configKey, type MigrationConfig } from "../../config/configSchema";
 import { parseConfig } from "../../config/readConfig";
 import { commandsOf } from "../../config/remedy";
+import type { Advice } from "../../gate/advice";
 import { findServers, type FoundServer } from "../../gate/read/findServers";
 import { topKey } from "../../config/readableConfig";
 import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
@@ -16,7 +16,10 @@ import { readTokenFile } from "../../openbao/keys/tokenFile";
 import { stackFile, stackName } from "../stackFile";
 import { askUser, parseArguments, print, type Command } from "../terminal";
 import { discover, type Discovered } from "./discover";
-import { isUnused, writeProjectFiles, createStack, PROJECT_FILES } from "./project";
+import { createStack } from "./createStack";
+import { assertEnoughShares, inspectKeyFile } from "./keyFileFlag";
+import type { InitTerminal } from "./newPassphrase";
+import { absolutePath, isUnused, writeProjectFiles, PROJECT_FILES } from "./project";
 import { stackText, chooseUnsealMethod, type Answers } from "./stackText";
 import { deliveryOf } from "../../release/deliveryOf";
 
@@ -28,11 +31,16 @@ const USAGE = `npm run init -- [options]
   --context NAME     the kubeconfig context; default: the current context
   --namespace NAME   OpenBao's namespace; default: search all namespaces
   --release NAME     the StatefulSet or Helm release, if there are several
-  --token-file FILE  a file with an OpenBao token, if no Secret contains one
+  --key-file FILE    a file with the output of bao operator init, or with the
+                     key shares; the program then unseals the servers itself
+  --token-file FILE  a file with an OpenBao token, if neither a Secret nor the
+                     key file contains one
   --unseal WHO       who provides the unseal key shares: secret (a Kubernetes
                      Secret) or people (key holders type them)
   --backend URL      where Pulumi stores its state if it is not logged in yet;
                      "local" means on this machine
+  --save-passphrase  generates the stack's passphrase, and saves it in a file
+                     that Git ignores, so that no command asks for it
   --stack NAME       the name of the Pulumi stack; default: prod`;
 
 const TEXT = { type: "string" } as const;
@@ -40,11 +48,13 @@ const FLAGS = {
   context: TEXT,
   namespace: TEXT,
   release: TEXT,
+  "key-file": TEXT,
   "token-file": TEXT,
   unseal: TEXT,
   backend: TEXT,
   stack: TEXT,
 };
+const SWITCHES = { "save-passphrase": { type: "boolean" } } as const;
 type Flags = { readonly [Name in keyof typeof FLAGS]?: string };
 
 const SEARCH_MS = 5_000;
@@ -59,7 +69,7 @@ const ask = (question: string) => askUser(question, { hidden: false });
 export const initCommand: Command = {
   usage: USAGE,
   async run(args) {
-    const { values: flags, positionals } = parseArguments(args, FLAGS, USAGE);
+    const { values: flags, positionals } = parseArguments(args, { ...FLAGS, ...SWITCHES }, USAGE);
     const stack = stackName([flags.stack ?? "prod", ...positionals], USAGE);
     const folder = process.cwd();
     const { config, given } = validateFlags(flags);
@@ -82,6 +92,7 @@ export const initCommand: Command = {
       );
       return 0;
     }
+    assertEnoughShares(found, given);
     const { diagnosis } = found;
     const place = placeOf(found, { stack, context: found.context });
     const isHealthy = diagnosis.state === "available";
@@ -99,7 +110,11 @@ export const initCommand: Command = {
     // A script that calls init without options creates the stack itself.
     const remainingCommands =
       process.stdin.isTTY || args.length > 0
-        ? await createStack(stack, flags.backend)
+        ? await createStack(
+            stack,
+            { backend: flags.backend, savePassphrase: flags["save-passphrase"] === true },
+            terminalFor(folder),
+          )
         : [`pulumi stack init ${stack}`];
     const stackAdvice =
       remainingCommands.length === 0
@@ -123,16 +138,28 @@ export const initCommand: Command = {
             ? []
             : advise("To check the server again:", own("status"))),
         ];
-    print(["", ...stackAdvice, ...next].join("\n"));
+    print(["", ...stackAdvice, ...adviceLines(keyFileHint(found, given), place), ...next].join("\n"));
     return 0;
   },
 };
 
+function terminalFor(folder: string): InitTerminal {
+  const askHidden = (question: string) => askUser(question, { hidden: true });
+  return { folder, isInteractive: process.stdin.isTTY, askHidden, show: print };
+}
+
 /**
- * Validates the flags against the config schema, and checks that the token file is readable.
+ * Validates the flags against the config schema, and checks that the token file and the key file are readable.
  * @throws Error that lists the flags with invalid values
  */
-function validateFlags({ context, namespace, release, unseal, "token-file": file }: Flags): {
+function validateFlags({
+  context,
+  namespace,
+  release,
+  unseal,
+  "token-file": file,
+  "key-file": keys,
+}: Flags): {
   config: MigrationConfig;
   given: Answers;
 } {
@@ -149,9 +176,18 @@ function validateFlags({ context, namespace, release, unseal, "token-file": file
   const tokenFile = file === undefined ? undefined : resolveTokenFile(file);
   if (file !== undefined && tokenFile === undefined)
     throw new Error(`Nothing was written. --token-file: ${NO_TOKEN_FILE}`);
+  if (keys !== undefined && unseal === "people")
+    throw new Error(
+      "Nothing was written: with --key-file the program unseals the servers, and with --unseal people key holders do. Leave out one of the two.",
+    );
+  const keyFile = keys === undefined ? undefined : inspectKeyFile(keys);
   return {
     config: result.config,
-    given: { ...(unseal && { unseal: result.config.unseal }), ...(tokenFile && { tokenFile }) },
+    given: {
+      ...(unseal && { unseal: result.config.unseal }),
+      ...(tokenFile && { tokenFile }),
+      ...(keyFile && { keyFile }),
+    },
   };
 }
 
@@ -159,7 +195,7 @@ function validateFlags({ context, namespace, release, unseal, "token-file": file
  * Returns the absolute path of the file that the user typed, or undefined if no token can be read from it.
  */
 function resolveTokenFile(typed: string): string | undefined {
-  const file = resolve(typed.replace(/^~(?=\/)/, homedir()));
+  const file = absolutePath(typed);
   try {
     readTokenFile(file);
     return file;
@@ -219,12 +255,18 @@ function describeServer(found: Discovered, given: Answers): string[] {
     Server: server.filter(Boolean).join(", "),
     Unsealed: {
       itself: `by auto-unseal (${seal?.type ?? autoUnseal})`,
-      secret: `with the keys in ${keySecret === undefined ? "a Secret that was not found" : `Secret ${keySecret.name}`}`,
+      secret: given.keyFile
+        ? `by this program, with ${amount(given.keyFile.shares, "key share")} in ${given.keyFile.path}`
+        : `with the keys in ${keySecret === undefined ? "a Secret that was not found" : `Secret ${keySecret.name}`}`,
       people: `by key holders${seal ? `, ${seal.threshold} of ${seal.shares} key shares` : ""}${given.unseal ? "" : ", because no Secret seems to contain the key shares"}`,
     }[chooseUnsealMethod(found, given)],
     Token:
       given.tokenFile ??
-      (keySecret?.rootToken === undefined ? "not found in any Secret" : `in Secret ${keySecret.name}`),
+      (keySecret?.rootToken === undefined
+        ? given.keyFile?.hasRootToken
+          ? "the root token in the key file"
+          : "not found in any Secret"
+        : `in Secret ${keySecret.name}`),
   };
   return [
     `Found ${clean(context)} / ${serverName(found)}`,
@@ -232,9 +274,18 @@ function describeServer(found: Discovered, given: Answers): string[] {
   ];
 }
 
+/** Mentions the key file if key holders would be asked only because no Secret has the key shares. */
+function keyFileHint(found: Discovered, given: Answers): Advice | undefined {
+  if (given.unseal !== undefined || chooseUnsealMethod(found, given) !== "people") return undefined;
+  return {
+    text: "If you have the key shares in a file, nobody has to type them. The option --key-file FILE of init sets that up. To switch this stack to a key file:",
+    commands: [removeConfig("unseal"), setConfig({ keyFile: "FILE" })],
+  };
+}
+
 async function askForTokenFile({ keySecret }: Discovered, given: Answers): Promise<Answers> {
-  if (given.tokenFile !== undefined || keySecret?.rootToken !== undefined || !process.stdin.isTTY)
-    return given;
+  const hasToken = given.tokenFile !== undefined || given.keyFile?.hasRootToken === true;
+  if (hasToken || keySecret?.rootToken !== undefined || !process.stdin.isTTY) return given;
   print(
     [
       "",

@@ -20,15 +20,24 @@ export const BACKUP_FILES = { file: "openbao-backup.tar.gz", snapshotFile: "open
  */
 export const REHEARSAL_STACK = ["organization", PROJECT, "dev"].join("/");
 
+/** What `init` knows about the key file. It keeps none of the file's keys. */
+export interface KeyFileAnswer {
+  readonly path: string;
+  /** How many key shares the file has. */
+  readonly shares: number;
+  readonly hasRootToken: boolean;
+}
+
 /** The settings that the user provides, because they cannot be detected in the cluster. */
 export interface Answers {
   readonly tokenFile?: string;
+  readonly keyFile?: KeyFileAnswer;
   readonly unseal?: "secret" | "people";
 }
 
 /**
  * Chooses the unseal method: auto-unseal if the server uses it. Otherwise the user's answer counts. Without
- * an answer, the keys in a Secret are used if there are enough of them, and key holders if there are not.
+ * an answer, the key file is used, or the keys in a Secret if there are enough of them, or else key holders.
  */
 export function chooseUnsealMethod(
   { seal, autoUnseal, keySecret }: Discovered,
@@ -37,7 +46,7 @@ export function chooseUnsealMethod(
   const keys = keySecret?.unsealKeys ?? [];
   const isInitOutput = keys.length === 1 && keys[0] === keySecret?.rootToken;
   const inSecret = isInitOutput || keys.length >= Math.max(1, seal?.threshold ?? 1);
-  const method = answers.unseal ?? (inSecret ? "secret" : "people");
+  const method = answers.unseal ?? (inSecret || answers.keyFile !== undefined ? "secret" : "people");
   if (seal !== undefined) return unsealMethodOf(method, seal);
   return autoUnseal === undefined ? method : "itself";
 }
@@ -46,7 +55,8 @@ export function chooseUnsealMethod(
 export function stackText(found: Discovered, answers: Answers): string {
   const { context, namespace, release, delivery, storage, tls, seal, keySecret } = found;
   const unseal = chooseUnsealMethod(found, answers);
-  const keys = unseal === "secret" ? (keySecret?.unsealKeys ?? []) : [];
+  const { keyFile } = answers;
+  const keys = unseal === "secret" && keyFile === undefined ? (keySecret?.unsealKeys ?? []) : [];
   const rootToken = answers.tokenFile === undefined ? keySecret?.rootToken : undefined;
   const secret = {
     name: keySecret?.name,
@@ -98,6 +108,13 @@ export function stackText(found: Discovered, answers: Answers): string {
           unseal,
         )
       : []),
+    ...(keyFile === undefined
+      ? []
+      : entry(
+          `The file on this machine with the key shares${keyFile.hasRootToken ? " and the root token" : ""}. It is never copied.`,
+          "keyFile",
+          keyFile.path,
+        )),
     ...(keys.length > 0 || rootToken !== undefined
       ? entry(
           "The Secret with the unseal key or the root token, guessed from the names of its keys.",
@@ -105,7 +122,7 @@ export function stackText(found: Discovered, answers: Answers): string {
           secret,
         )
       : []),
-    ...(rootToken === undefined
+    ...(answers.tokenFile !== undefined || (rootToken === undefined && keyFile?.hasRootToken !== true)
       ? entry(
           `A file on this machine that contains an OpenBao token (${docsPath("security.md#the-token")}).`,
           "tokenFile",

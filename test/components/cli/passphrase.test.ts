@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
-import { rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { passphraseFor } from "../../../components/cli/passphrase";
+import { passphrasePath } from "../../../components/config/savedPassphrase";
 import type { StageArguments } from "../../../components/cli/stage/stageArguments";
 import { runStage } from "../../../components/cli/stage/stageRun";
 import { FakePulumi } from "../../support/fakes/fakePulumi";
@@ -52,5 +54,52 @@ describe("the passphrase of npm run stage", () => {
       /Nothing was done.*\n +export PULUMI_CONFIG_PASSPHRASE_FILE=FILE/,
     );
     assert.deepEqual(fixture.calls, []);
+  });
+});
+
+describe("the passphrase of a stack that Pulumi has created", () => {
+  /** Pulumi 3.259.0 wrote this for the passphrase "correct horse". */
+  const SALT = "v1:WFb/yIu4J70=:v1:DaDxaBAbvTkGK90w:NApHR1q4NAEIrBY8NfBqcZeSZEp3kw==";
+  let terminal: FakePulumi;
+  beforeEach(() => {
+    terminal = new FakePulumi();
+    writeFileSync(join(terminal.folder, "Pulumi.prod.yaml"), `encryptionsalt: ${SALT}\r\nconfig: {}\n`);
+  });
+  function save(passphrase: string): string {
+    const file = join(terminal.folder, passphrasePath("prod"));
+    mkdirSync(dirname(file));
+    writeFileSync(file, `${passphrase}\n`);
+    return file;
+  }
+
+  it("is accepted if it is right", async () =>
+    assert.deepEqual(await passphraseFor("prod", terminal, {}), {
+      PULUMI_CONFIG_PASSPHRASE: "correct horse",
+    }));
+
+  it("is refused after one question if it is wrong, and is not repeated", async () => {
+    terminal.typed = "CANARY";
+    await assert.rejects(
+      passphraseFor("prod", terminal, {}),
+      ({ message }: Error) =>
+        /^Nothing was done: that is not the passphrase of stack prod/.test(message) &&
+        !message.includes("CANARY"),
+    );
+    assert.equal(terminal.asked, 1);
+  });
+
+  it("is not asked for if init has saved it, and an exported one wins", async () => {
+    const file = save("correct horse");
+    assert.deepEqual(await passphraseFor("org/project/prod", terminal, {}), {
+      PULUMI_CONFIG_PASSPHRASE_FILE: file,
+    });
+    for (const env of [{ PULUMI_CONFIG_PASSPHRASE: "" }, { PULUMI_CONFIG_PASSPHRASE_FILE: "other" }])
+      assert.deepEqual(await passphraseFor("prod", terminal, env), {});
+    assert.equal(terminal.asked, 0);
+  });
+
+  it("names the saved file if that has another passphrase", async () => {
+    save("an earlier one");
+    await assert.rejects(passphraseFor("prod", terminal, {}), /\.pulumi-passphrases\/prod does not contain/);
   });
 });

@@ -51,6 +51,15 @@ describe("the config that init writes", () => {
     assert.equal((await configFor(byKustomize)).delivery, "external");
   });
 
+  it("has the key file in place of key holders, and a token file only if one was given", async () => {
+    const keyFile = { path: "/home/me/init: #1.json", shares: 5, hasRootToken: true };
+    const fixture = standaloneFixture();
+    fixture.kube.drop(SECRET);
+    const config = await configFor(fixture, { keyFile });
+    assert.deepEqual([config.keyFile, config.unseal, config.tokenFile], [keyFile.path, "secret", undefined]);
+    assert.equal((await configFor(fixture, { keyFile, tokenFile: "/t" })).tokenFile, "/t");
+  });
+
   it("has Flux and the key Secret", async () => {
     const { context, namespace, release, delivery, unseal, keySecret } = await configFor(standaloneFixture());
     assert.deepEqual(

@@ -1,0 +1,108 @@
+// Creates the Pulumi stack for the `init` command.
+import { execFile } from "node:child_process";
+import { existsSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { at } from "../../cluster/fields";
+import { pulumi, stackCommandLine } from "../../config/commands";
+import { passphrasePath, usesSavedPassphrase } from "../../config/savedPassphrase";
+import { runPulumi } from "../stage/loggedPulumi";
+import { confirm } from "../terminal";
+import { chooseNewPassphrase, savedPassphraseLines, type InitTerminal } from "./newPassphrase";
+
+export interface StackOptions {
+  readonly backend: string | undefined;
+  readonly savePassphrase: boolean;
+}
+
+const WHOAMI_MS = 30_000;
+
+/**
+ * Logs in to a Pulumi backend if necessary, and creates the stack.
+ * @returns the commands that the user still has to run; empty if the stack was created
+ */
+export async function createStack(
+  stack: string,
+  options: StackOptions,
+  terminal: InitTerminal,
+): Promise<string[]> {
+  const { folder } = terminal;
+  const isLoggedIn = await logIn(options.backend, terminal);
+  const file = join(folder, passphrasePath(stack));
+  const wasSaved = existsSync(file);
+  const stackInit = (): string =>
+    usesSavedPassphrase(folder, stack, process.env)
+      ? stackCommandLine(pulumi("stack", "init"), stack)
+      : `pulumi stack init ${stack}`;
+  if (!isLoggedIn) {
+    if (options.savePassphrase) await chooseNewPassphrase(stack, true, terminal);
+    showSavedPassphrase(stack, terminal);
+    return ["pulumi login --local", stackInit()];
+  }
+  const isCloud = await isPulumiCloud();
+  if (isCloud && options.savePassphrase)
+    terminal.show("A stack in Pulumi Cloud needs no passphrase, so --save-passphrase is ignored.");
+  const passphrase = isCloud ? {} : await chooseNewPassphrase(stack, options.savePassphrase, terminal);
+  if (passphrase === undefined) {
+    terminal.show(
+      "The stack needs a passphrase, and none was given. With --save-passphrase, init generates one.",
+    );
+    return [stackInit()];
+  }
+  if ((await runPulumi(["stack", "init", stack], passphrase, "inherit")) !== 0) {
+    // The stack may exist already, with a passphrase that the new file would hide.
+    if (!wasSaved) rmSync(file, { force: true });
+    return [stackInit()];
+  }
+  showSavedPassphrase(stack, terminal);
+  return [];
+}
+
+function showSavedPassphrase(stack: string, terminal: InitTerminal): void {
+  if (usesSavedPassphrase(terminal.folder, stack, process.env))
+    terminal.show(savedPassphraseLines(stack).join("\n"));
+}
+
+/** @returns true if Pulumi is logged in to a backend afterwards */
+async function logIn(backend: string | undefined, terminal: InitTerminal): Promise<boolean> {
+  const whoami = await runPulumi(["whoami", "--non-interactive"], {}, "ignore").catch(() => undefined);
+  if (whoami === undefined) {
+    terminal.show(
+      "There is no pulumi command on your PATH. Install it: https://www.pulumi.com/docs/install/",
+    );
+    return false;
+  }
+  if (whoami === 0) {
+    if (backend !== undefined)
+      terminal.show(
+        "Pulumi is already logged in, so --backend is ignored. To see the current backend, run pulumi whoami -v.",
+      );
+    return true;
+  }
+  const url =
+    backend ??
+    ((await confirm("Pulumi is not logged in. Store its state (the record of the steps) in ~/.pulumi?"))
+      ? "local"
+      : undefined);
+  if (url === undefined) {
+    terminal.show(
+      "To use another Pulumi backend, replace --local in the command below with the backend's URL.",
+    );
+    return false;
+  }
+  // Without --non-interactive, Pulumi would show a menu of its own after the login.
+  const login = ["login", "--non-interactive", ...(url === "local" ? ["--local"] : ["--", url])];
+  return (await runPulumi(login, {}, "inherit")) === 0;
+}
+
+/** Returns true if the backend is Pulumi Cloud, which encrypts a stack's secrets with keys of its own. */
+async function isPulumiCloud(): Promise<boolean> {
+  try {
+    const args = ["whoami", "--json", "--non-interactive"];
+    const { stdout } = await promisify(execFile)("pulumi", args, { timeout: WHOAMI_MS });
+    return /^https?:/.test(String(at(JSON.parse(stdout), "url")));
+  } catch {
+    // A passphrase that the backend does not need does no harm.
+    return false;
+  }
+}

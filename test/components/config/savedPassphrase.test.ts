@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { pulumi, setConfig, stackCommandLine } from "../../../components/config/commands";
+import { passphrasePath } from "../../../components/config/savedPassphrase";
+import { keepEnvironment } from "../../support/keptEnvironment";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("a printed Pulumi command, if init has saved the passphrase", () => {
+  keepEnvironment("PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE");
+  const before = process.cwd();
+  beforeEach(() => {
+    delete process.env["PULUMI_CONFIG_PASSPHRASE"];
+    delete process.env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+    process.chdir(tempFolder("project"));
+    mkdirSync(dirname(passphrasePath("prod")));
+    writeFileSync(passphrasePath("prod"), "x");
+  });
+  afterEach(() => process.chdir(before));
+  const destroy = (stack = "prod") => stackCommandLine(pulumi("destroy"), stack);
+
+  it("names the file, also inside the stage command, which has set the variable", () => {
+    const expected = "PULUMI_CONFIG_PASSPHRASE_FILE=.pulumi-passphrases/prod pulumi destroy --stack prod";
+    assert.equal(destroy(), expected);
+    process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = resolve(passphrasePath("prod"));
+    assert.equal(destroy(), expected);
+  });
+
+  it("is unchanged for another stack, for a config key, and if another passphrase is exported", () => {
+    assert.match(destroy("other"), /^pulumi /);
+    assert.match(stackCommandLine(setConfig({ stage: "land" }), "prod"), /^pulumi /);
+    process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = "other";
+    assert.match(destroy(), /^pulumi /);
+  });
+});
