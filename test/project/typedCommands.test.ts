@@ -8,8 +8,9 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 const NO_ADVICE: Readonly<Record<string, RegExp>> = {
   // What is typed before a stack exists.
   "cli/init/initCommand.ts": /pulumi stack init /,
-  "cli/init/project.ts": /^pulumi stack init $/,
-  // The name of a format that the key Secret may have.
+  "cli/init/createStack.ts": /^pulumi stack init $/,
+  // The name of a format that the key Secret or the key file may have.
+  "cli/init/keyFileFlag.ts": /the output of bao operator init,/,
   "gate/checks/keyChecks.ts": /bao operator init printed$/,
   "gate/checks/tokenChecks.ts": /bao operator init printed$/,
   // The shell script of a probe pod.

@@ -19,7 +19,7 @@ export interface InitTerminal extends Terminal {
 }
 
 const PURPOSE =
-  "Pulumi needs a passphrase for each stack, to encrypt secrets in the stack's config and state. This program stores no OpenBao key or token there.";
+  "Pulumi needs a passphrase to encrypt the stack's state. Here it only protects a copy of your server's config. The stack holds no unseal key and no root token.";
 const CHOICE =
   "Press Enter to save a random passphrase in this folder, so that no command asks for it. Or type your own, which each stage and rollback asks for once.";
 
@@ -61,7 +61,7 @@ export function savedPassphraseLines(stack: string): string[] {
   const path = passphrasePath(stack);
   return [
     ...prose(
-      `The passphrase is in ${path}. Only you can read that file, and Git ignores it. If you run pulumi preview or pulumi up yourself, first type:`,
+      `The passphrase is in ${path}. Only you can read that file, and Git ignores it. Only if you run a preview or an update with Pulumi directly, first type:`,
     ),
     `  export ${PASSPHRASE_FILE_VARIABLE}=${quoteForShell(path)}`,
   ];

@@ -1,0 +1,60 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { createStack } from "../../components/cli/init/createStack";
+import type { InitTerminal } from "../../components/cli/init/newPassphrase";
+import { passphraseFor } from "../../components/cli/passphrase";
+import { pulumi, setConfig, stackCommandLine, type Command } from "../../components/config/commands";
+import { passphrasePath } from "../../components/config/savedPassphrase";
+import { pulumiEnv } from "../../rehearsal/tools/tools";
+import { tempFolder } from "../support/tempFolder";
+
+describe("the stack that init creates with the real Pulumi", () => {
+  const [folderBefore, envBefore] = [process.cwd(), process.env];
+  const OPTIONS = { backend: undefined, savePassphrase: false };
+  beforeEach(() => {
+    const inherited = Object.entries(envBefore).filter(([name]) => !name.startsWith("PULUMI_"));
+    const backend = `file://${tempFolder("state")}`;
+    process.env = { ...Object.fromEntries(inherited), ...pulumiEnv(), PULUMI_BACKEND_URL: backend };
+    process.chdir(tempFolder("project"));
+    writeFileSync("Pulumi.yaml", "name: openbao-migration\nruntime: nodejs\n");
+  });
+  afterEach(() => {
+    process.env = envBefore;
+    process.chdir(folderBefore);
+  });
+
+  function typing(typed: string): InitTerminal {
+    const askHidden = () => Promise.resolve(typed);
+    return { folder: process.cwd(), isInteractive: true, show: () => undefined, askHidden };
+  }
+  const runAsPrinted = (command: Command) =>
+    spawnSync("sh", { input: stackCommandLine(command, "prod"), env: process.env, encoding: "utf8" });
+
+  it("needs no passphrase after Enter, and the printed commands work", async () => {
+    assert.deepEqual(await createStack("prod", OPTIONS, typing("")), []);
+    assert.deepEqual(Object.keys(await passphraseFor("prod", typing("wrong"))), [
+      "PULUMI_CONFIG_PASSPHRASE_FILE",
+    ]);
+    const waiver = setConfig({ "waivers[0].check": "a", "waivers[0].reason": "b" });
+    for (const command of [waiver, pulumi("config", "set", "--secret", "a", "b")]) {
+      const { status, stderr } = runAsPrinted(command);
+      assert.equal(status, 0, stderr);
+    }
+  });
+
+  it("accepts only the passphrase that was typed", async () => {
+    assert.deepEqual(await createStack("prod", OPTIONS, typing(" pässword ")), []);
+    assert.deepEqual(await passphraseFor("prod", typing(" pässword ")), {
+      PULUMI_CONFIG_PASSPHRASE: " pässword ",
+    });
+    await assert.rejects(passphraseFor("prod", typing("pässword")), /not the passphrase/);
+  });
+
+  it("saves no passphrase for a stack that exists already", async () => {
+    await createStack("prod", OPTIONS, typing("first"));
+    rmSync("Pulumi.prod.yaml");
+    assert.deepEqual(await createStack("prod", OPTIONS, typing("")), ["pulumi stack init prod"]);
+    assert.equal(existsSync(passphrasePath("prod")), false);
+  });
+});
