@@ -86,6 +86,6 @@ function bundler(): Bundler {
   return createRequire(require.resolve("tsx"))("esbuild") as Bundler;
 }
 
-function quoted(word: string): string {
+export function quoted(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }

@@ -10,6 +10,7 @@ import {
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { installStandIn, STAND_IN_MARK, isStandInInstalled } from "./commandStandIn";
+import { installHostLauncher, isHostLauncherCurrent, languageHost } from "./hostLauncher";
 import { locate, pulumiHome, toolPath } from "./locate";
 import { partOf, type ToolPart } from "./toolList";
 
@@ -23,6 +24,7 @@ export type CommandPlugin = "real" | "stand-in" | "missing";
 export function linkPlugins(): void {
   const kubernetes = partOf("pulumi-resource-kubernetes");
   link(toolPath("pulumi-resource-kubernetes"), pluginPath(kubernetes));
+  installHostLauncher();
   const command = partOf("pulumi-resource-command");
   const { found } = locate(command);
   const real = found?.from === "user's plugins" ? found.paths["pulumi-resource-command"] : undefined;
@@ -45,7 +47,7 @@ export function commandPlugin(): CommandPlugin {
 export function arePluginsLinked(): boolean {
   const kubernetes = partOf("pulumi-resource-kubernetes");
   const wanted = locate(kubernetes).found?.paths["pulumi-resource-kubernetes"];
-  if (!wanted || linkTarget(pluginPath(kubernetes)) !== wanted) return false;
+  if (!wanted || linkTarget(pluginPath(kubernetes)) !== wanted || !isHostLauncherCurrent()) return false;
   const command = partOf("pulumi-resource-command");
   const real = locate(command).found;
   if (real?.from === "user's plugins")
@@ -58,7 +60,7 @@ export function arePluginsLinked(): boolean {
  * @throws when the CLI or the language host is not there yet.
  */
 export function pulumiEnv(): NodeJS.ProcessEnv {
-  const dirs = [toolPath("pulumi"), toolPath("pulumi-language-nodejs"), process.execPath].map(dirname);
+  const dirs = [toolPath("pulumi"), languageHost(), process.execPath].map(dirname);
   return {
     PATH: [...new Set(dirs), process.env["PATH"] ?? ""].join(delimiter),
     PULUMI_HOME: pulumiHome(),

@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import {
+  installHostLauncher,
+  isHostLauncherCurrent,
+  languageHost,
+} from "../../../rehearsal/tools/hostLauncher";
+import { partDir } from "../../../rehearsal/tools/locate";
+import { partOf } from "../../../rehearsal/tools/toolList";
+import { keepEnvironment } from "../../support/keptEnvironment";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("the launcher of the language host that this project builds", () => {
+  keepEnvironment("XDG_CACHE_HOME", "PATH");
+
+  it("turns TypeScript off only for a project that says so", () => {
+    const [cache, { PATH }] = [tempFolder("it's"), process.env];
+    Object.assign(process.env, { XDG_CACHE_HOME: cache, PATH: cache });
+    const folder = partDir(partOf("pulumi-language-nodejs"));
+    const host = join(folder, "pulumi-language-nodejs");
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(host, '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
+    assert.deepEqual([isHostLauncherCurrent(), languageHost()], [false, host]);
+    installHostLauncher();
+    const argsIn = (cwd: string) =>
+      execFileSync(languageHost(), ["address"], { cwd, env: { PATH }, encoding: "utf8" });
+    writeFileSync(join(cache, "Pulumi.yaml"), "runtime: nodejs\n");
+    assert.deepEqual([argsIn(PROJECT_ROOT), argsIn(cache)], ["-typescript=false address\n", "address\n"]);
+  });
+});
