@@ -74,14 +74,26 @@ finish_with_log() {
   finish "$1" "{\"problem\":\"$2\",\"start\":$3,\"said\":\"$(print_log_problems "$log" 5 | tr '\n' ';')\"}"
 }
 
+# Prints the line of the server's log that tells whether the server was last unsealed or sealed.
+last_seal_line() { grep -E 'core: (vault is unsealed|marked as sealed)' "$log" | tail -n 1; }
+
+# Waits for a second, or only until the server has been unsealed or sealed since $seal was read.
+wait_for_seal_change() {
+  for _ in 1 2 3 4 5; do
+    # Not every sleep accepts a fraction.
+    sleep 0.2 2> /dev/null || { sleep 1; return; }
+    [ "$(last_seal_line)" = "$seal" ] || return 0
+  done
+}
+
 # Runs the server with /job/start-$1.hcl until the program has unsealed it and sealed it again.
 serve() {
   log=$WORK/server-$1.log
   start_server "$1"
   trap 'kill "$server" 2> /dev/null' TERM
   echo "@start $1"
-  unsealed=no idle=0 seal_failure_seconds=0
-  while sleep 1; do
+  unsealed=no idle=0 seal_failure_seconds=0 seal=''
+  while wait_for_seal_change; do
     if ! kill -0 "$server" 2> /dev/null; then
       wait "$server" || [ "$?" -ne "$STATUS_KILLED" ] || finish "$EXIT_SERVER_FAILED" "{\"problem\":\"server-ended\",\"start\":$1,\"why\":\"killed\"}"
       grep -Eqi '^Error (parsing|configuring) seal' "$log" || finish_with_log "$EXIT_SERVER_FAILED" server-ended "$1"
@@ -98,7 +110,7 @@ serve() {
     # Read the seal state from the server's log instead of running `bao status`, which answers late while a
     # request hangs. Its connection would also reset the idle timer below, which ends this script when the
     # migration program has died and no longer connects to the server.
-    seal=$(grep -E 'core: (vault is unsealed|marked as sealed)' "$log" | tail -n 1)
+    seal=$(last_seal_line)
     if [ "$unsealed" = no ] && [ "${seal##* }" = unsealed ]; then
       unsealed=yes
       echo "@open $1"
