@@ -19,6 +19,8 @@ import { removeEvents, STEP_EVENTS } from "../../run/stepEvents";
 type Env = Readonly<Record<string, string>>;
 
 const FOLLOW_MS = 200;
+/** A migration is not the time to update Pulumi, so it need not ask for a newer version. The rehearsal does the same. */
+const DEFAULT_ENV: Env = { PULUMI_SKIP_UPDATE_CHECK: "true" };
 
 /**
  * Runs the `pulumi` command, and waits until it exits.
@@ -27,7 +29,7 @@ const FOLLOW_MS = 200;
  */
 export function runPulumi(args: readonly string[], env: Env, stdio: StdioOptions): Promise<number> {
   return new Promise((resolve, reject) => {
-    const child = spawn("pulumi", [...args], { env: { ...process.env, ...env }, stdio });
+    const child = spawn("pulumi", [...args], { env: { ...DEFAULT_ENV, ...process.env, ...env }, stdio });
     // Ctrl-C reaches both processes. Pulumi ends the current step, and this process ignores the signal and
     // waits for Pulumi.
     const wait = () => undefined;
