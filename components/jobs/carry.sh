@@ -305,24 +305,51 @@ temp=$(grep '[.]temp$' "$WORK/stamps" | filter_crash_leftovers "$DATA" | wc -l)
 total=$(grep -c '^[0-9]' "$WORK/stamps")
 echo "@total $total"
 
-# The program reads the lines "@total" and "@copied" from the log, to show the progress.
-(while sleep 3 > /dev/null 2>&1; do echo "@copied $(grep -c 'copied key' "$WORK/forth.log" || true)"; done) &
+# Prints the number of copied entries in the part of migrate's log that is on standard input.
+count_copied() {
+  grep -cF 'copied key' || true
+}
+
+# The program reads the lines "@total" and "@copied" from the log, to show the progress. migrate's log stays
+# open, so that each round reads only its new lines.
+(
+  copied=0
+  while sleep 3 > /dev/null 2>&1; do
+    copied=$((copied + $(count_copied)))
+    echo "@copied $copied"
+  done < "$WORK/forth.log"
+) &
 progress_pid=$!
 ok=yes
 wait "$migrate_pid" || ok=no
 kill "$progress_pid" 2> /dev/null || true
-copied=$(grep -c 'copied key' "$WORK/forth.log" || true)
-[ "$ok" = yes ] || finish "$EXIT_COPY_TO_RAFT_FAILED" "{\"problem\":\"migrate-failed\",\"copied\":$copied,\"total\":$total,\"why\":\"$(why_not_copied)\"}"
+[ "$ok" = yes ] || finish "$EXIT_COPY_TO_RAFT_FAILED" "{\"problem\":\"migrate-failed\",\"copied\":$(count_copied < "$WORK/forth.log"),\"total\":$total,\"why\":\"$(why_not_copied)\"}"
 copySeconds=$(($(date +%s) - started))
-echo "@copied $copied"
 
 # --- 3. Verify the copy ---
-# Copy the Raft store back into files, and hash the source meanwhile. This copy leaves a CPU core idle for the
-# hashing, and the copy to Raft does not.
-write_source_manifest "$WORK/source.manifest" &
-hash_pid=$!
-run_migrate /job/back.hcl "$WORK/back.log" || finish "$EXIT_COPY_TO_FILES_FAILED" "{\"problem\":\"proof-failed\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
-wait "$hash_pid" || true
+# Writes the manifest that the entries on Raft must have to $WORK/expected. That is the manifest of the file
+# storage, with the mount tables and the TLS keyring of the trial migration if they were used.
+write_expected_manifest() {
+  {
+    if [ "${TABLES:-}" = repaired ]; then
+      awk 'FILENAME == ARGV[1] { replaced[$0]; next } !($0 in replaced)' "$KEEP/tables.replaced" "$WORK/source.manifest"
+      # shellcheck disable=SC2035 # The only names are core and namespaces, and the manifest's paths have no "./".
+      (cd "$KEEP/tables" && find * -type f -exec sha256sum '{}' +)
+    else
+      cat "$WORK/source.manifest"
+    fi
+    [ "$keyrings" -eq 0 ] || printf '%s  core/raft/_tls\n' "$tls_sum"
+  } | sort > "$WORK/expected"
+}
+
+# Copy the Raft store back into files. This copy leaves a CPU core idle, and the copy to Raft does not, so the
+# work on the source is done meanwhile. If that work fails, the manifests differ below.
+run_migrate /job/back.hcl "$WORK/back.log" &
+back_pid=$!
+copied=$(count_copied < "$WORK/forth.log")
+echo "@copied $copied"
+{ write_source_manifest "$WORK/source.manifest" && write_expected_manifest; } || true
+wait "$back_pid" || finish "$EXIT_COPY_TO_FILES_FAILED" "{\"problem\":\"proof-failed\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
 wait "$flush_pid"
 
 COPY_STATUS_NO_SPACE=1
@@ -338,12 +365,7 @@ copy_store_to_volume() {
     cmp -s "$WORK/raft/raft/raft.db" "$KEEP/incoming/raft/raft.db" &&
     sha256sum < "$KEEP/incoming/vault.db" > "$WORK/vault.sum" || return "$COPY_STATUS_DIFFERS"
 }
-(
-  copy_store_to_volume || exit
-  # Record the source's sizes and timestamps a second time. A write that came after an entry was hashed shows
-  # in neither manifest (hazard F22).
-  write_timestamps "$WORK/stamps.now" || true
-) &
+copy_store_to_volume &
 volume_copy_pid=$!
 
 # Removes incoming/, and ends the script with exit code $1 and JSON result $2. A rejected Raft store must not
@@ -354,32 +376,29 @@ discard_and_finish() {
   finish "$1" "$2"
 }
 
-# Succeeds if the manifest of the entries on Raft equals the expected manifest. That is the manifest of the
-# file storage, with the mount tables and the TLS keyring of the trial migration if they were used.
+# Succeeds if the manifest of the entries on Raft equals the expected manifest. A mismatch may come from a wrong
+# hash in the backup's manifest, so it then hashes every source entry, and compares again.
 manifests_match() {
-  cp "$WORK/source.manifest" "$WORK/expected"
-  if [ "${TABLES:-}" = repaired ]; then
-    awk 'FILENAME == ARGV[1] { replaced[$0]; next } !($0 in replaced)' "$KEEP/tables.replaced" "$WORK/source.manifest" > "$WORK/others"
-    # shellcheck disable=SC2035 # The only names are core and namespaces, and the manifest's paths have no "./".
-    (cd "$KEEP/tables" && find * -type f -exec sha256sum '{}' +) | sort - "$WORK/others" > "$WORK/expected"
-  fi
-  if [ "$keyrings" -eq 1 ]; then
-    printf '%s  core/raft/_tls\n' "$tls_sum" | sort - "$WORK/expected" > "$WORK/more"
-    mv "$WORK/more" "$WORK/expected"
-  fi
-  cmp -s "$WORK/expected" "$WORK/raft.manifest"
+  ! cmp -s "$WORK/expected" "$WORK/raft.manifest" || return 0
+  write_manifest "$DATA" "$WORK/source.manifest" || fail_manifest
+  write_expected_manifest && cmp -s "$WORK/expected" "$WORK/raft.manifest"
 }
-# A mismatch may come from a wrong hash in the backup's manifest. So hash every source entry before the final
-# comparison.
-write_manifest "$WORK/back" "$WORK/raft.manifest" && { manifests_match || write_manifest "$DATA" "$WORK/source.manifest"; } ||
+
+fail_manifest() {
   discard_and_finish "$EXIT_MANIFEST_FAILED" "{\"problem\":\"manifest-failed\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
+}
+
+write_manifest "$WORK/back" "$WORK/raft.manifest" || fail_manifest
+if ! manifests_match; then
+  discard_and_finish "$EXIT_MANIFESTS_DIFFER" "{\"problem\":\"manifests-differ\",\"source\":$(wc -l < "$WORK/source.manifest"),\"raft\":$(wc -l < "$WORK/raft.manifest")}"
+fi
 # Two empty manifests would be equal, too, so require an entry that every initialised storage has.
 grep -q '  core/_keyring$' "$WORK/source.manifest" || discard_and_finish "$EXIT_MANIFEST_WITHOUT_KEYRING" '{"problem":"manifest-without-keyring"}'
 count=$(wc -l < "$WORK/source.manifest")
 digest=$(sha256sum < "$WORK/source.manifest" | cut -d' ' -f1)
-if ! manifests_match; then
-  discard_and_finish "$EXIT_MANIFESTS_DIFFER" "{\"problem\":\"manifests-differ\",\"source\":$count,\"raft\":$(wc -l < "$WORK/raft.manifest")}"
-fi
+# Record the source's sizes and timestamps a second time. A write that came after an entry was hashed shows in
+# neither manifest (hazard F22).
+write_timestamps "$WORK/stamps.now" || true
 
 volume_copy_status=0
 wait "$volume_copy_pid" || volume_copy_status=$?

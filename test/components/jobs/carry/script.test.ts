@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
 import { FENCE } from "../../../../components/jobs/stepJobs";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../../../components/run/entrySize";
-import { CANCELED, COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { CANCELED, COPYING_BAO, JobScript, REAL } from "../../../support/jobScript";
 
 /** Waits until the file storage is hashed. */
 const HASHED = "for _ in $(seq 100); do [ -f $WORK/source.manifest ] && break; sleep 0.05; done";
@@ -31,6 +31,17 @@ describe("carry.sh", () => {
       script.put(`logical/m1/${"long-name".repeat(16)}/_${n}`, `{"Value":"${n}"}`);
     const run = script.succeeds(COPYING_BAO);
     assert.equal(run.result["entries"], 1505);
+  });
+
+  it("reports its progress as the sum of what migrate has logged so far", () => {
+    const slow = `case "$*" in *forth.hcl*) for round in 1 2; do echo 'copied key' >&2
+      until [ -f $WORK/round$round ]; do ${REAL} sleep 0.05; done; done ;; esac`;
+    // The progress loop sleeps until migrate has logged a further line, and lets migrate go on at its next sleep.
+    const sleep = `${REAL}; echo >> $WORK/sleeps; round=$(wc -l < $WORK/sleeps); : > $WORK/round$((round - 1))
+      [ $round -le 2 ] || exit 1
+      until [ "$(wc -l < $WORK/forth.log)" -ge $round ]; do sleep 0.05; done`;
+    const { output } = script.succeeds(slow + COPYING_BAO, {}, { fakes: { sleep } });
+    assert.deepEqual(output.match(/@copied \d+/g), ["@copied 1", "@copied 2", "@copied 7"]);
   });
 
   it("gives the same result when it runs twice, and copies nothing again", () => {
