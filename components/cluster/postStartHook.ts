@@ -48,3 +48,51 @@ function loopIterations(text: string): number | undefined {
   const found = counted?.[1] ?? counted?.[2] ?? counted?.[3];
   return found === undefined ? undefined : Number(found);
 }
+
+/** The seconds by which a postStart hook delays the clients of a server that is unsealed as soon as it answers. */
+export type HookDelay = number | "unknown";
+
+/** A longer script is not parsed. */
+const LONGEST_SCRIPT = 20_000;
+const SHELL = /(?:^|\/)(?:ba|a|da)?sh$/;
+/** A command that runs code which is not in the hook's own text, or that runs in the background. */
+const HIDDEN_WORK =
+  /\.sh\b|\b(?:eval|source|(?:ba|a|da)?sh|python3?)\s|(?:^|[;&|(]|\b(?:then|do|exec))[ \t]*\.{0,2}\/|(?:^|[;&|])[ \t]*\.\s|(?<![&>])&(?![&>])|\(\)/m;
+const SLEEP = /\bsleep\b(?:[ \t]+"?(\d*\.?\d+)(s|m)?"?(?=[ \t]*(?:[;&|)#]|$)))?/gm;
+const LOOP = /\b(?:while|until|for)\b[\s\S]*?\bdone\b/g;
+const POLL = /\b(?:bao|vault|curl|wget|nc)\b/;
+
+/**
+ * Estimates by how long a container's postStart hook prolongs an outage. The kubelet reports the pod's
+ * address only after the hook has ended, so until then no Service leads to the server. Each sleep counts once,
+ * also in a loop that polls the server: the first poll comes before the server listens, and the second finds
+ * it unsealed. The result is "unknown" for every hook that is not a plain shell script of that kind.
+ */
+export function hookDelay(container: unknown): HookDelay {
+  const hook = at(container, "lifecycle", "postStart");
+  if (hook === undefined) return 0;
+  const own = at(hook, "sleep", "seconds");
+  if (typeof own === "number") return own;
+  const script = scriptOf(textsAt(hook, "exec", "command"));
+  if (script === undefined || HIDDEN_WORK.test(script)) return "unknown";
+  if (script.match(LOOP)?.some(mayRepeatSleep) === true) return "unknown";
+  const pauses = [...script.matchAll(SLEEP)].map(([, time, unit]) => Number(time) * (unit === "m" ? 60 : 1));
+  const seconds = pauses.reduce((sum, one) => sum + one, 0);
+  return Number.isFinite(seconds) ? seconds : "unknown";
+}
+
+/** Returns the shell script of a hook's command without its comment lines, if the command contains it. */
+function scriptOf([program = "", ...args]: readonly string[]): string | undefined {
+  if (/(?:^|\/)sleep$/.test(program)) return ["sleep", ...args].join(" ");
+  const [flags = "", script] = args;
+  if (!SHELL.test(program) || !/^-[a-z]*c$/.test(flags) || script === undefined) return undefined;
+  return script.length > LONGEST_SCRIPT ? undefined : script.replace(/^[ \t]*#.*$/gm, "");
+}
+
+/** Returns true if a loop sleeps, and is not known to end as soon as the server answers. */
+function mayRepeatSleep(loop: string): boolean {
+  if (!/\bsleep\b/.test(loop)) return false;
+  const [head = ""] = loop.split(/\bdo\b/);
+  if (!head.startsWith("for") && POLL.test(head)) return false;
+  return !(POLL.test(loop) && /\b(?:break|exit)\b/.test(loop));
+}

@@ -1,5 +1,5 @@
 import { at, booleanAt, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
-import { hookView, type HookView } from "./postStartHook";
+import { hookDelay, hookView, type HookDelay, type HookView } from "./postStartHook";
 import { restartControllers } from "./restartMarkers";
 import { selectorMatchesLabels } from "./selector";
 import { serverContainer, serverToken } from "./serverContainer";
@@ -48,6 +48,8 @@ export interface StatefulSetView {
   readonly livenessPath?: string;
   /** The server container's postStart hook. It is set only if the hook sleeps. */
   readonly hook?: HookView;
+  /** By how many seconds the postStart hook prolongs an outage. It is 0 without a hook. */
+  readonly hookDelay: HookDelay;
   /**
    * The topology keys in which two server pods cannot share a value. They come from required pod
    * anti-affinity, and from the use of a host port.
@@ -139,6 +141,7 @@ export function statefulSetView(object: unknown): StatefulSetView {
     readiness: probeKind(probe),
     readinessPath: textAt(probe, "httpGet", "path"),
     hook: hookView(server),
+    hookDelay: hookDelay(server),
     hasLiveness: at(server, "livenessProbe") !== undefined,
     livenessPath: textAt(server, "livenessProbe", "httpGet", "path"),
     spreadKeys: listAt(pod, "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")

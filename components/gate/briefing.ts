@@ -15,7 +15,7 @@ import { readRelease } from "../release/releaseReader";
 import { raftLayer } from "../release/values/raftLayer";
 import { raftTarget, sourceConfig } from "../release/values/raftTarget";
 import { largestFile } from "../run/entrySize";
-import { expectedOutageSeconds } from "../run/expectedOutage";
+import { describeExpectedOutage } from "../run/expectedOutage";
 import { formatAge, rollbackState } from "../run/rollbackState";
 import type { ClusterState } from "./read/clusterState";
 import type { ArgoView } from "./read/readArgo";
@@ -201,11 +201,12 @@ export function briefingRow(name: string, text: string | undefined): string[] {
  * Describes the expected length of the outage. The estimate uses the number of storage entries that stage
  * backup counted, which may be days old, because no newer count exists.
  */
-function estimatedOutage({ journal, path }: ClusterState): string {
+function estimatedOutage({ journal, path, statefulSet }: ClusterState): string {
   const copy = path.fromFileStorage ? lastDone(valueOr(journal, []), "file-copy") : undefined;
   const entries = copy?.observed.entries;
   if (entries === undefined) return "from when the server stops until the data is on Raft";
-  return `about ${expectedOutageSeconds(entries)} s on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} entries`;
+  const hook = valueOr(statefulSet, undefined)?.hookDelay;
+  return `${describeExpectedOutage(entries, hook)} on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} entries`;
 }
 
 function describeAction(stage: Stage, state: ClusterState, config: MigrationConfig): string {

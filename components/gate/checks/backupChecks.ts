@@ -1,5 +1,5 @@
 import { lastDone } from "../../cluster/journal";
-import { expectedOutageSeconds } from "../../run/expectedOutage";
+import { describeExpectedOutage, expectedOutageSeconds } from "../../run/expectedOutage";
 import {
   fail,
   failIfAny,
@@ -12,6 +12,7 @@ import {
   type Judgement,
 } from "./check";
 import { timeOf } from "../../cluster/fields";
+import { valueOr } from "../read/observed";
 import { amount, clean } from "../../cluster/text";
 import { FINAL_SNAPSHOT } from "../../jobs/stepJobs";
 import type { ClosedNamespace } from "../../openbao/namespaces";
@@ -201,7 +202,8 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "the number of entries in the file storage, as step file-copy counted them",
+    observe:
+      "the number of entries in the file storage, as step file-copy counted them, and the sleeps of the server's postStart hook",
     judge: (state) => {
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
       if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
@@ -211,8 +213,9 @@ export const backupChecks: readonly Check[] = [
         const copy = lastDone(entries, "file-copy");
         const count = Number(copy?.observed.entries);
         if (!(count > 0)) return notApplicable("stage backup has not counted the entries yet");
-        const seconds = expectedOutageSeconds(count);
-        const found = `an outage of about ${seconds} s for ${count} entries, on a local disk`;
+        const hook = valueOr(state.statefulSet, undefined)?.hookDelay;
+        const seconds = expectedOutageSeconds(count, hook);
+        const found = `an outage of ${describeExpectedOutage(count, hook)} for ${count} entries, on a local disk`;
         return seconds <= OUTAGE_SECONDS ? pass(found, expected) : fail(found, expected);
       });
     },

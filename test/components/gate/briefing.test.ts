@@ -4,6 +4,7 @@ import {
   configOf,
   raftFixture,
   standaloneFixture,
+  STATEFUL_SET,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
 import {
@@ -19,6 +20,7 @@ import {
   withJournal,
   withShares,
 } from "../../support/fixtures/movedStates";
+import { hooked } from "./checks/planted/raftHazards";
 
 async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
   const config = configOf(values);
@@ -42,6 +44,17 @@ describe("what stage says before its question", () => {
         " Rollback possible until stage land, and keeps every write Stop the server of",
     );
   });
+
+  for (const [script, outage] of [
+    ["until bao status; do sleep 5; done", "12 s (including 5 s in which your postStart hook sleeps)"],
+    ["/scripts/unseal.sh", "7 s (plus the time of your postStart hook)"],
+  ] as const)
+    it(`counts the postStart hook "${script}" in the outage`, async () => {
+      const fixture = beforeCutover();
+      fixture.patch(STATEFUL_SET, hooked(script));
+      const text = await briefed(fixture, { stage: "cutover" });
+      assert.ok(text.includes(`Outage about ${outage} on a local disk`), text);
+    });
 
   it("names the new nodes, the restarts and the key shares after the replica count was raised", async () => {
     const grown = (from: number, replicas: number) =>

@@ -3,7 +3,7 @@ import { template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
 /** The server's container with a postStart hook, else as it is. */
-const hooked = (script: string) =>
+export const hooked = (script: string) =>
   template({
     containers: [
       {

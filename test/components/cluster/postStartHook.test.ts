@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "yaml";
+import { textsAt } from "../../../components/cluster/fields";
+import { hookDelay } from "../../../components/cluster/postStartHook";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { unsealOnce } from "../../../rehearsal/source/sealValues";
+
+const RELEASE = "rehearsal/source/platform/k8s/bases/infrastructure/controllers/openbao/helm-release.yaml";
+
+const delayOf = (postStart: object) => hookDelay({ lifecycle: { postStart } });
+const ofCommand = (...command: readonly string[]) => delayOf({ exec: { command } });
+const ofScript = (script: string) => ofCommand("/bin/sh", "-c", script);
+
+describe("the delay of the clients by a postStart hook", () => {
+  it("is 0 without a hook", () => assert.equal(hookDelay({}), 0));
+
+  it("is one round of the rehearsal's hook, which could sleep for 24 rounds", () => {
+    const release: unknown = parse(readFileSync(join(PROJECT_ROOT, RELEASE), "utf8"));
+    assert.equal(ofCommand(...textsAt(release, "spec", "values", "server", "postStart")), 5);
+  });
+
+  it("is the time of a sleep action or a sleep command", () =>
+    assert.deepEqual([delayOf({ sleep: { seconds: 7 } }), ofCommand("/bin/sleep", "3")], [7, 3]));
+
+  for (const [script, seconds] of [
+    ["bao operator unseal >/dev/null 2>&1", 0],
+    ["# sleep 60\nsleep 10 && bao operator unseal; sleep 1m", 70],
+    [unsealOnce(0.1), 0.1],
+    [`sleep 5\n${unsealOnce(1)}`, 6],
+    ["for try in 1 2 3; do bao status && break; sleep 2s; done", 2],
+  ] as const)
+    it(`is ${seconds} s for ${JSON.stringify(script.slice(0, 50))}`, () =>
+      assert.equal(ofScript(script), seconds));
+
+  for (const script of [
+    'sleep 1; sleep "$WAIT"',
+    "sleep 1h",
+    "sleep 1 2",
+    "sleep 2; /openbao/userconfig/unseal",
+    "sleep 2; sh unseal",
+    ". scripts/unseal",
+    "(sleep 30; bao operator unseal) &",
+    "pause() { sleep 1; }; pause; pause",
+    "for key in a b c; do bao operator unseal; sleep 2; done",
+    'while [ "$n" -lt 24 ]; do sleep 5; done',
+    "for ".repeat(100_000),
+    "for do ".repeat(2_800) + "sleep $x",
+  ])
+    it(`is unknown for ${JSON.stringify(script.slice(0, 50))}`, () =>
+      assert.equal(ofScript(script), "unknown"));
+
+  it("is unknown for a script in a file, and for an HTTP request", () =>
+    assert.deepEqual(
+      [ofCommand("/bin/sh", "/scripts/unseal"), ofCommand("/scripts/unseal"), delayOf({ httpGet: {} })],
+      ["unknown", "unknown", "unknown"],
+    ));
+});
