@@ -50,7 +50,9 @@ export function plannedRounds(settings: RoundSettings, journal: readonly Journal
     add("backup", "trial", 2, "the trial's test server is restarted, to prove that the copy opens again");
   }
   if (!path.keepsStore) add("cutover", "unseal-0", first, `${first} starts on Raft. ${OUTAGE}`);
-  for (let ordinal = 1; ordinal < replicas; ordinal++) {
+  const before = entriesBeforeGrowth(journal, replicas);
+  const nodes = lastDone(before, "apply-replicas")?.observed.peers?.length ?? 1;
+  for (let ordinal = nodes; ordinal < replicas; ordinal++) {
     const pod = `${release}-${ordinal}`;
     add(
       "replicas",
@@ -68,7 +70,6 @@ export function plannedRounds(settings: RoundSettings, journal: readonly Journal
       1,
       "a test server restores the new snapshot, to prove that the backup works",
     );
-  const before = entriesBeforeGrowth(journal, replicas);
   return rounds.filter(({ step }) => !isOver(step, before, replicas));
 }
 
