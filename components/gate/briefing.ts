@@ -222,7 +222,7 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
   const restarts =
     restarted === undefined ? "compares the content on the new leader" : `restarts ${restarted} once`;
   if (stage === "verify" && repeatsForMoreNodes(stage, journal, replicas))
-    return restarted === undefined ? "tests a failover" : `tests a failover, and ${restarts}`;
+    return `tests a failover, and ${restarts}`;
   const added = replicas - (recordedNodeCount(journal) ?? 1);
   const keeps = deliveryInfo(config).userAppliesValues
     ? "verifies the objects that your tool has applied"

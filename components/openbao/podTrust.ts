@@ -24,7 +24,7 @@ export function podTrust(
   // Other pods, such as the temporary server of step final-snapshot, listen only on loopback and have no
   // certificate.
   if (!new RegExp(`^${release}-\\d+$`).test(pod)) return undefined;
-  const servername = tls.serverName ?? `${pod}.${release}-internal`;
+  const servername = expectedServerName(release, tls, pod);
   let ca: Promise<string> | undefined;
   return async () => {
     // Read the CA once for all connections. A failed read is not cached, so the next connection tries again.
@@ -36,6 +36,11 @@ export function podTrust(
       throw error;
     }
   };
+}
+
+/** Returns the host name that the certificate of a server pod must be valid for. */
+export function expectedServerName(release: string, { serverName }: TlsConfig, pod: string): string {
+  return serverName ?? `${pod}.${release}-internal`;
 }
 
 /** Thrown when the configured CA Secret has no certificate under the configured key. */

@@ -15,6 +15,12 @@ import { docsPath } from "../config/commands";
 export const STEP_INPUT = "OPENBAO_MIGRATION_STEP";
 
 /**
+ * The environment variable that is "1" if key holders unseal and stage verify has a snapshot drill. Their rounds depend on
+ * that. It is not part of the JSON, whose text must stay the same for the stacks of older releases.
+ */
+export const SNAPSHOT_DRILL = "OPENBAO_MIGRATION_SNAPSHOT_DRILL";
+
+/**
  * The id of the preflight gate's check that the API server would admit the server's next pod. Step stop
  * repeats that check.
  */
@@ -139,7 +145,7 @@ const schema = z.strictObject({
 });
 
 /** A step's input after parsing, with the defaults filled in. */
-export type StepInput = z.output<typeof schema>;
+export type StepInput = z.output<typeof schema> & { hasSnapshotDrill?: boolean };
 /** The input as the stack stores it. If a value changes, the step runs again. */
 export type WrittenInput = z.input<typeof schema>;
 
@@ -162,5 +168,8 @@ export function readStepInput(environment: NodeJS.ProcessEnv): StepInput {
       `${STEP_INPUT} is not set; a step reads its input from this environment variable, as JSON (see ${docsPath("steps.md")})`,
     );
   }
-  return schema.parse(JSON.parse(text));
+  return {
+    ...schema.parse(JSON.parse(text)),
+    ...(environment[SNAPSHOT_DRILL] === "1" && { hasSnapshotDrill: true }),
+  };
 }

@@ -1,6 +1,7 @@
 // The rounds in which key holders unseal a server during a migration. The briefing counts them, the requests to the key
 // holders are numbered by them, and step restart-nodes restarts the nodes that they name.
 import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
+import type { Facts } from "../cluster/stepFacts";
 import type { Stage } from "../config/configSchema";
 import type { DataPath } from "../config/dataPath";
 
@@ -93,9 +94,10 @@ export function plannedRestarts(settings: RoundSettings, journal: readonly Journ
   // Without a trial migration, nothing else tests a second start. With one node, nothing tests a second server.
   if (!path.fromFileStorage || replicas === 1)
     return Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
-  const wasRestarted = lastDone(entriesBeforeGrowth(journal, replicas), "restart-nodes") !== undefined;
+  // A cluster that grows from one node has had its drill, and the first server's config may now name the new nodes.
+  const hasGrown = lastDone(entriesBeforeGrowth(journal, replicas), "restart-nodes") !== undefined;
   // A round that no snapshot drill needs goes to the only node whose Raft store was not written by Raft itself.
-  return hasSnapshotDrill === true || wasRestarted ? [] : [`${release}-0`];
+  return hasSnapshotDrill === true && !hasGrown ? [] : [`${release}-0`];
 }
 
 /** Why stage verify leaves out restarts if key holders unseal. The screen, the journal and the report state it. */
@@ -103,13 +105,13 @@ export const WHY_NOT_RESTARTED =
   "Each restart would need the key holders again, and would repeat what other steps prove: the trial migration has opened the migrated store twice, each server has started from the current pod template and config, and after the failover test another node has loaded the whole store, which is then compared";
 
 /** Returns true if the restarts were recorded for a single node, and must be reconsidered for `replicas` nodes. */
-export function hasGrownSinceRestart(journal: readonly JournalEntry[], replicas: number): boolean {
-  const done = lastDone(journal, "restart-nodes")?.observed;
+export function hasGrownSinceRestart(done: Facts<"restart-nodes"> | undefined, replicas: number): boolean {
   return replicas > 1 && (done?.nodes ?? done?.restarted) === 1;
 }
 
 function isOver(step: string, journal: readonly JournalEntry[], replicas: number): boolean {
-  if (step === "restart-nodes" && hasGrownSinceRestart(journal, replicas)) return false;
+  if (step === "restart-nodes" && hasGrownSinceRestart(lastDone(journal, step)?.observed, replicas))
+    return false;
   return journal.some(isEntryOf(step, "done", "found"));
 }
 

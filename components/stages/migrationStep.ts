@@ -2,7 +2,7 @@ import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { existsSync } from "node:fs";
 import type { StepRecord } from "../run/stepRecord";
-import { STEP_INPUT, type WrittenInput } from "../run/stepInput";
+import { SNAPSHOT_DRILL, STEP_INPUT, type WrittenInput } from "../run/stepInput";
 import { stepDigest } from "./stepDigest";
 import { STEP_STACK } from "../run/stepOutput";
 
@@ -41,6 +41,8 @@ export interface MigrationStepArgs {
    * @default false
    */
   readonly keepsInput?: boolean;
+  /** True if key holders unseal and stage verify has a snapshot drill. @default false */
+  readonly hasSnapshotDrill?: boolean;
 }
 
 /** The Pulumi resource for one step. This is the only place that creates a command.local.Command. */
@@ -61,6 +63,7 @@ export class MigrationStep extends pulumi.ComponentResource {
         environment: {
           [STEP_INPUT]: JSON.stringify(args.input),
           [STEP_STACK]: pulumi.getStack(),
+          ...(args.hasSnapshotDrill === true && { [SNAPSHOT_DRILL]: "1" }),
           // This digest makes the preview show when the step's code, or code that it loads, has changed.
           OPENBAO_MIGRATION_SCRIPT_SHA256: stepDigest(args.record.script),
         },

@@ -46,13 +46,15 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
     keepsInput: readonly string[] = [],
   ): MigrationStep[] {
     const steps: MigrationStep[] = [];
+    const hasSnapshotDrill =
+      this.config.unseal === "people" && this.config.backup?.snapshotFile !== undefined;
     for (const record of this.plan) {
       if (record.id === until) break;
       if (this.resources.has(record.id)) continue;
       const input = { ...stepInput(record.id, this.config, this.stage), ...extra[record.id] };
       const step = new MigrationStep(
         `${this.stageName}-${record.id}`,
-        { record, input, ...(keepsInput.includes(record.id) && { keepsInput: true }) },
+        { record, input, hasSnapshotDrill, ...(keepsInput.includes(record.id) && { keepsInput: true }) },
         { parent: this, dependsOn: record.after.map((id) => this.resource(id)) },
       );
       this.resources.set(record.id, step);

@@ -2,14 +2,28 @@ import { isEntryOf } from "../cluster/journal";
 import type { PodIdentities } from "../cluster/stepFacts";
 import type { Facts, Step, StepContext, Observation } from "../run/step";
 import { untilAllHealthy, rollingRestart } from "../server/restartInTurn";
-import { podUids } from "../server/serverPods";
+import { outdatedPods } from "../server/outdatedPods";
+import { hasGrownSinceRestart } from "../run/unsealRounds";
+import { podUids, restartedPods } from "../server/serverPods";
 
 type RestartStep = "restart-nodes" | "restart-sealed";
 
-/** Creates a step that restarts every server pod once, one after the other. */
+/** A decision to restart only some pods. Pods with outdated settings are restarted in any case. */
+export interface FewerRestarts {
+  readonly pods: readonly string[];
+  /** Why a restart of the other pods would prove nothing new. */
+  readonly why: string;
+}
+
+interface RestartOptions extends Pick<Step, "needsPause"> {
+  /** Decides whether restarts are left out. @default every pod is restarted */
+  readonly fewer?: (ctx: StepContext) => Promise<FewerRestarts | undefined>;
+}
+
+/** Creates a step that restarts the server pods once, one after the other. */
 export function restartStep(
   id: RestartStep,
-  { needsPause = false }: Pick<Step, "needsPause"> = {},
+  { needsPause = false, fewer }: RestartOptions = {},
 ): Step<RestartStep, Facts<RestartStep>> {
   return {
     id,
@@ -18,24 +32,52 @@ export function restartStep(
     async observe(ctx): Promise<Observation<RestartStep>> {
       const done = await ctx.journal.done(id);
       // If the step restarted a single node and followers were added since, it has to run again.
-      const hasGrown = done?.observed.restarted === 1 && ctx.input.replicas > 1;
+      const hasGrown = hasGrownSinceRestart(done?.observed, ctx.input.replicas);
       if (done !== undefined && !hasGrown) return { state: "done", observed: done.observed };
       return { state: "todo", observed: { pods: Object.fromEntries(await podUids(ctx)) } };
     },
 
     async act(ctx): Promise<Facts<RestartStep>> {
       const first = await firstPods(ctx, id);
-      return rollingRestart(ctx, (now) =>
-        [...now].filter(([pod, uid]) => first[pod] === uid).map(([pod]) => pod),
-      );
+      const unchanged = (now: ReadonlyMap<string, string>): string[] =>
+        [...now].filter(([pod, uid]) => first[pod] === uid).map(([pod]) => pod);
+      const only = await fewer?.(ctx);
+      return only === undefined ? rollingRestart(ctx, unchanged) : restartOnly(ctx, only, first);
     },
 
-    async verify(ctx, outage): Promise<Facts<RestartStep>> {
+    async verify(ctx, facts): Promise<Facts<RestartStep>> {
       const pods = await podUids(ctx);
       await untilAllHealthy(ctx, pods.size);
-      return { restarted: pods.size, ...outage };
+      return { restarted: pods.size, ...facts };
     },
   };
+}
+
+/**
+ * Restarts the chosen pods and the outdated ones, and says why the others keep running.
+ * @param first the pods as the step's first attempt found them
+ */
+async function restartOnly(
+  ctx: StepContext,
+  { pods, why }: FewerRestarts,
+  first: PodIdentities,
+): Promise<Facts<RestartStep>> {
+  for (const pod of await outdatedPods(ctx))
+    ctx.log(
+      `${pod} has to be restarted, because the pod template or the server config has changed since it started`,
+    );
+  await rollingRestart(ctx, async (now) => {
+    const outdated = await outdatedPods(ctx);
+    return [...now].flatMap(([pod, uid]) =>
+      outdated.includes(pod) || (pods.includes(pod) && first[pod] === uid) ? pod : [],
+    );
+  });
+  const now = await podUids(ctx);
+  const restarted = restartedPods(new Map(Object.entries(first)), now);
+  const kept = [...now.keys()].filter((pod) => !restarted.includes(pod));
+  if (kept.length === 0) return {};
+  ctx.log(`not restarted: ${kept.join(", ")}. ${why}`);
+  return { restarted: restarted.length, nodes: now.size, whyNotRestarted: why };
 }
 
 /**

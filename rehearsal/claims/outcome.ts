@@ -303,7 +303,7 @@ function describeSeal({
 }
 
 /**
- * Checks that each server reports the same seal as the source server. Every server has restarted since the
+ * Checks that each server reports the same seal as the source server. Every server has started on Raft since the
  * migration, so the reported seal is the one that unsealed it.
  */
 function sealClaim(seals: readonly string[], { kind, ...counts }: SourceSeal): Claim {

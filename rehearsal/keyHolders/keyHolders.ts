@@ -12,11 +12,13 @@ import { runInPodTerminal } from "./podTerminal";
 const COMMAND =
   /kubectl(?: [-\w./:=@]+)* exec -it ([-\w.]+) -c [-\w.]+ -- bao operator unseal(?: -[-\w]+(?:=[-\w./:]+)?)*/;
 /**
- * Matches a request for which no key share has been entered yet. The run repeats the command after each
- * share, but the key holders must start only on this first request.
+ * Matches the number of key shares that a server has received. The run repeats the command after each share,
+ * but the key holders must start only on the first request.
  */
-const NO_SHARES_YET = /\b0 of \d+ key shares received\b/;
-const SHARES = /\b\d+ of \d+ key shares received\b/;
+const SHARES = /\b(\d+) of \d+ key shares received\b/g;
+const ROUND = /\b[Uu]nseal (round(?: \d+ of \d+)?)/g;
+/** How much of the output before a command is searched for its request, in characters. */
+const REQUEST_LENGTH = 2000;
 /** Part of the prompt that `bao` shows for a key share, which it reads only from a terminal. */
 const PROMPT = "will be hidden";
 /** Matches the heading under which Pulumi repeats all messages at the end of a run. */
@@ -49,12 +51,14 @@ export interface KeyHolderOptions extends Required<Omit<KeysOutside, "recovery">
 export class KeyHolders {
   /** File with the OpenBao token of the user who runs the program, in the format that `bao login` writes. */
   readonly tokenFile: string;
+  /** The round that each answered request has named: "round 2 of 6", or "round" if it had no number. */
+  readonly rounds: string[] = [];
   private readonly homes: readonly string[];
   private readonly busy = new Set<string>();
   private partialLine = "";
   private isInDiagnostics = false;
-  /** True if the last request said that no key share is in. Its command follows on the next line. */
-  private begins = false;
+  /** The latest output as one line, because a request may be wrapped. Its command follows on the next line. */
+  private request = "";
   private calls = 0;
   private hasTypedWrongShare = false;
   private isOneAway = false;
@@ -79,12 +83,16 @@ export class KeyHolders {
     for (const line of lines) {
       if (DIAGNOSTICS_HEADING.test(line) || RUN_HEADING.test(line))
         this.isInDiagnostics = DIAGNOSTICS_HEADING.test(line);
-      if (SHARES.test(line)) this.begins = NO_SHARES_YET.test(line);
+      this.request = `${this.request} ${line.trim()}`.slice(-REQUEST_LENGTH);
       const [command, pod = ""] = (!this.isInDiagnostics && COMMAND.exec(line)) || [];
       if (command === undefined || this.busy.has(pod)) continue;
-      if (!this.begins && (this.isOneAway || !this.unfinished.has(pod))) continue;
+      const begins = lastMatch(this.request, SHARES) === "0";
+      if (!begins && (this.isOneAway || !this.unfinished.has(pod))) continue;
       this.busy.add(pod);
-      void this.unseal(command, pod, this.begins)
+      const round = lastMatch(this.request, ROUND) ?? "round";
+      // A request is repeated within its round after a wrong key share.
+      if (round !== this.rounds.at(-1)) this.rounds.push(round);
+      void this.unseal(command, pod, begins)
         .catch((error: unknown) =>
           this.options.log(`the simulated key holders could not unseal ${pod}: ${String(error)}`),
         )
@@ -140,6 +148,11 @@ export class KeyHolders {
       `the simulated key holders entered ${typed} key shares for ${pod}${typesWrongShare ? ", the first of them wrong" : ""}`,
     );
   }
+}
+
+/** Returns the first group of the last match of a global pattern. */
+function lastMatch(text: string, pattern: RegExp): string | undefined {
+  return [...text.matchAll(pattern)].at(-1)?.[1];
 }
 
 /**

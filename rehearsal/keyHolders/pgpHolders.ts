@@ -10,7 +10,7 @@ import { ensureTools, toolPath } from "../tools/tools";
  * Matches the command that a run prints for key holders to verify a new key share. It accepts no character
  * that a shell would expand inside the double quotes.
  */
-const COMMAND = /kubectl(?: [-\w./:=@]+)* -- sh -c "[-\w ;:'()]+ bao operator rotate-keys -verify[-\w ]*"/;
+const COMMAND = /kubectl(?: [-\w./:=@]+)* -- sh -c "[-\w ;:'()]+ bao operator rotate-keys -verify[-\w =./]*"/;
 const NO_SHARES_YET = /\b0 of \d+ key shares received\b/;
 
 export interface HolderSecrets {

@@ -6,6 +6,7 @@ import { loseStore, saveSourceSnapshot } from "./restore";
 import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages";
 import { ArgoCdReview } from "../claims/argoCdReview";
 import type { Claim } from "../claims/claim";
+import { roundsClaim } from "../claims/roundsClaim";
 import { failCutover } from "./failedCutover";
 import { rehearseHarden } from "./harden";
 import { observeOutcome } from "../claims/outcome";
@@ -41,7 +42,12 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   if (hardened.failed !== undefined) return await reportFailure(run, hardened.failed, load);
 
   const recovery = [...outside.recovery, ...hardened.keys];
+  const isStraight =
+    !options.kill && !options.failedCutover && options.rollback === undefined && !options.way;
   const moreClaims = [
+    ...(run.keyHolders !== undefined && isStraight
+      ? [roundsClaim(run.keyHolders.rounds, options.replicas)]
+      : []),
     ...(wayBack?.claims ?? []),
     ...undoClaims,
     ...(expectsNoFailedRequests(options) ? [unnoticedClaim(load, stages)] : []),

@@ -267,6 +267,8 @@ function describeVerification(entry: JournalEntry): string | undefined {
     return `${formatCount(carry.entries)} entries are identical on Raft and in file storage; SHA-256 of their list: ${carry.manifest}`;
   if (restore) return `restored the snapshot with SHA-256 ${restore.sha256}`;
   if (drill?.to !== undefined) return `${drill.to} took over from ${drill.from} in ${drill.seconds} s`;
+  if (restart?.whyNotRestarted !== undefined)
+    return `servers restarted and unsealed: ${formatCount(restart.restarted)} of ${formatCount(restart.nodes)}. ${restart.whyNotRestarted}`;
   if (restart) return `servers restarted and unsealed: ${formatCount(restart.restarted)}`;
   const copiedBack = lastDone(entries, "rollback-swap")?.observed.kept;
   if (copiedBack !== undefined)

@@ -5,6 +5,7 @@ import { kubectl, type Command } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { requestedRollbackMode } from "../../config/wayBack";
+import { tlsOptions } from "../../openbao/tlsOptions";
 import { rollbackState, currentRollbackMode } from "../../run/rollbackState";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
@@ -13,10 +14,9 @@ export function showLog(pod: string, run: "current" | "previous"): Command {
   return kubectl(["logs", pod, "--tail=50", ...(run === "previous" ? ["--previous"] : [])]);
 }
 
-export function unsealCommand(pod: string, { tls }: MigrationConfig): Command {
-  // The command connects to the loopback address inside the pod, and few certificates are valid for that
-  // address.
-  const trust = tls === undefined ? [] : ["-tls-skip-verify"];
+export function unsealCommand(pod: string, config: MigrationConfig): Command {
+  // The pod may not exist yet, so the CA file is taken from the config. The check join-ca tests that it is mounted.
+  const trust = tlsOptions(config, pod, config.tls?.caFile);
   return kubectl(["exec", "-it", pod, "--", "bao", "operator", "unseal", ...trust]);
 }
 

@@ -1,6 +1,6 @@
 // Waits for the key holders to unseal a server. Their key shares never pass through this program: it only
 // prints the command that they must run, and polls the server's seal status.
-import type { V1Pod } from "@kubernetes/client-node";
+import type { V1Pod, V1PodSpec } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
 import { serverContainer } from "../../cluster/serverContainer";
@@ -8,6 +8,8 @@ import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
 import { untilServer } from "../crashLog";
 import { isUnsealedByHook } from "./doubleUnseal";
+import { roundOfRequest } from "./roundOfRequest";
+import { mountedCaFile, tlsOptions } from "../../openbao/tlsOptions";
 import { kubectl, keyHolderKubectl, type Command, quoteForShell } from "../../config/commands";
 import { adviseOnTimeout } from "../../run/until";
 import { formatShareCount } from "../../run/stepEvents";
@@ -46,18 +48,13 @@ export async function untilKeyHoldersUnseal(
   pod: string,
   copy?: ServerInJob,
 ): Promise<void> {
-  const own = copy === undefined ? await readServerContainerSpec(ctx, pod) : undefined;
-  if (own?.lifecycle?.postStart !== undefined && (await isUnsealedByHook(ctx, pod))) return;
+  const spec = copy === undefined ? await readPodSpec(ctx, pod) : undefined;
+  const hasHook = serverContainer(spec?.containers)?.lifecycle?.postStart !== undefined;
+  if (hasHook && (await isUnsealedByHook(ctx, pod))) return;
   const seconds = ctx.input.unsealTimeoutSeconds;
-  const command = keyHolderCommand(ctx, pod, ["operator", "unseal"], copy ?? { container: own?.name });
-  const end = Date.now() + seconds * 1000;
-  const purpose = copy === undefined ? "" : "The server to unseal is a test server with a copy of the data. ";
-  const reporter = new ProgressReporter(
-    ctx,
-    pod,
-    () => `${purpose}${keyHolderInstructions(ctx, end)}`,
-    command,
-  );
+  const request = keyHolderRequest(ctx, pod, ["operator", "unseal"], copy ? { copy } : { spec });
+  const round = await roundOfRequest(ctx, pod, copy !== undefined);
+  const reporter = new ProgressReporter(ctx, pod, round.heading, request, Date.now() + seconds * 1000);
   const what = `the key holders to unseal ${pod}`;
   const poll = async () => {
     const status = await sealStatusIfUp(ctx.bao(pod));
@@ -70,43 +67,60 @@ export async function untilKeyHoldersUnseal(
     ]),
   );
   ctx.log(`${pod} is unsealed`);
+  await round.complete();
 }
 
-/**
- * Returns the instructions that are printed above the command for the key holders.
- * @param end when the wait times out, in milliseconds since 1970
- */
-export function keyHolderInstructions({ kube }: StepContext, end: number): string {
-  const where = kube.config.getCurrentCluster()?.server;
-  const cluster = where === undefined ? "this cluster" : `this cluster (${new URL(where).host})`;
-  const left = Math.max(1, Math.round((end - Date.now()) / 60_000));
-  return `This run waits for another ${left} min. Everybody who has a key share types this command, on any machine, with ${cluster} as the current context:`;
+/** What the key holders are asked to type. */
+export interface KeyHolderRequest {
+  readonly command: Command;
+  /**
+   * Returns the instructions that are printed above the command.
+   * @param end when the wait times out, in milliseconds since 1970
+   */
+  instructions(end: number): string;
 }
 
-/**
- * Returns the kubectl command with which a key holder runs `bao` with `args` in a server's container.
- * @param server the container; the address, if the server is a test server; and whether the command must
- * prompt for a token
- */
-export function keyHolderCommand(
-  { input: { tls } }: StepContext,
+interface RequestOptions {
+  /** The spec of the pod, if it belongs to the StatefulSet. */
+  readonly spec?: V1PodSpec | undefined;
+  /** The test server, if the pod belongs to a Job. It listens only on loopback, and without TLS. */
+  readonly copy?: ServerInJob;
+  /** True if the command must prompt for a token. */
+  readonly asksToken?: boolean;
+}
+
+/** Returns the request to run `bao` with `args` in the container of a server. */
+export function keyHolderRequest(
+  { input, kube }: StepContext,
   pod: string,
   args: readonly string[],
-  { container = "openbao", address, asksToken = false }: Partial<ServerInJob> & { asksToken?: boolean },
-): Command {
-  // Skip TLS verification, because the command connects over loopback, and few certificates are valid for
-  // that address.
-  const trust = tls === undefined ? [] : ["-tls-skip-verify"];
-  const bao = ["bao", ...args, ...(address === undefined ? trust : [`-address=${address}`])];
-  return keyHolderKubectl([
-    "exec",
-    "-it",
-    pod,
-    "-c",
-    container,
-    "--",
-    ...(asksToken ? withTokenPrompt(bao) : bao),
-  ]);
+  { spec, copy, asksToken = false }: RequestOptions,
+): KeyHolderRequest {
+  const tls = copy === undefined ? input.tls : undefined;
+  const caFile = tls && mountedCaFile(spec, tls);
+  const bao = ["bao", ...args, ...(copy ? [`-address=${copy.address}`] : tlsOptions(input, pod, caFile))];
+  const container = copy?.container ?? serverContainer(spec?.containers)?.name ?? "openbao";
+  const unverified =
+    tls !== undefined && caFile === undefined
+      ? `The command does not verify the server's certificate, because the pod does not mount the CA of Secret ${tls.caSecret}. It connects only to loopback inside the pod. `
+      : "";
+  return {
+    command: keyHolderKubectl([
+      "exec",
+      "-it",
+      pod,
+      "-c",
+      container,
+      "--",
+      ...(asksToken ? withTokenPrompt(bao) : bao),
+    ]),
+    instructions(end: number): string {
+      const where = kube.config.getCurrentCluster()?.server;
+      const cluster = where === undefined ? "this cluster" : `this cluster (${new URL(where).host})`;
+      const left = Math.max(1, Math.round((end - Date.now()) / 60_000));
+      return `${unverified}This run waits for another ${left} min. Everybody who has a key share types this command, on any machine, with ${cluster} as the current context:`;
+    },
+  };
 }
 
 /**
@@ -129,8 +143,9 @@ class ProgressReporter {
   constructor(
     private readonly ctx: StepContext,
     private readonly pod: string,
-    private readonly howTo: () => string,
-    private readonly command: Command,
+    private readonly heading: string,
+    private readonly request: KeyHolderRequest,
+    private readonly end: number,
   ) {}
 
   /** Logs the progress if it has changed, and returns a description of it for the timeout message. */
@@ -153,8 +168,8 @@ class ProgressReporter {
       : "";
     this.reportedProgress = progress;
     this.ctx.log(
-      `${this.pod} is sealed and is waiting for the key holders: ${seen}. ${wrong}${this.howTo()}`,
-      [this.command],
+      `${this.heading} ${this.pod} is sealed and is waiting for the key holders: ${seen}. ${wrong}${this.request.instructions(this.end)}`,
+      [this.request.command],
       { type: "key-shares", ...request, wasReset: isReset },
     );
     return seen;
@@ -180,8 +195,7 @@ class ProgressReporter {
   }
 }
 
-/** Reads the spec of the server container of a pod of the StatefulSet. */
-export async function readServerContainerSpec({ kube, input }: StepContext, pod: string) {
-  const object = await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${pod}`);
-  return serverContainer(object?.spec?.containers);
+/** Reads the spec of a pod of the StatefulSet. */
+export async function readPodSpec({ kube, input }: StepContext, pod: string): Promise<V1PodSpec | undefined> {
+  return (await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${pod}`))?.spec;
 }

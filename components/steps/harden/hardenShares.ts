@@ -11,11 +11,7 @@ import { allowChecks, endChecks, newCheckToken } from "../../openbao/keys/shareC
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { untilServer } from "../../server/crashLog";
 import { requireLeader } from "../../server/leader";
-import {
-  readServerContainerSpec,
-  keyHolderCommand,
-  keyHolderInstructions,
-} from "../../server/unseal/keyHolders";
+import { keyHolderRequest, readPodSpec } from "../../server/unseal/keyHolders";
 import { leaderPod } from "../../server/serverState";
 import { renewInventory } from "./hardenInventory";
 import { readShareFile, writeShares } from "./shareFile";
@@ -128,9 +124,8 @@ async function waitForVerification(
   rootToken: string,
   end: number,
 ): Promise<void> {
-  const container = (await readServerContainerSpec(ctx, leader))?.name;
-  const command = keyHolderCommand(ctx, leader, ["operator", "rotate-keys", "-verify"], {
-    container,
+  const verification = keyHolderRequest(ctx, leader, ["operator", "rotate-keys", "-verify"], {
+    spec: await readPodSpec(ctx, leader),
     asksToken: true,
   });
   const pods = [...(await podUids(ctx)).keys()];
@@ -145,8 +140,8 @@ async function waitForVerification(
       : "";
     lastReported = now;
     ctx.log(
-      `waiting for the key holders to verify the new key: ${seen}. ${wrong}${keyHolderInstructions(ctx, end)}`,
-      [command],
+      `waiting for the key holders to verify the new key: ${seen}. ${wrong}${verification.instructions(end)}`,
+      [verification.command],
       {
         type: "key-shares",
         ...request,

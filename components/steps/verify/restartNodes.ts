@@ -1,7 +1,13 @@
 // Before: all nodes are voters, and each has started once on its Raft store.
 // After: each node has been restarted, one at a time and the leader last. This reveals problems that appear
-// only on a restart, while a rollback is still possible.
-import { restartStep } from "../restartStep";
+// only on a restart, while a rollback is still possible. If key holders unseal several nodes after a trial
+// migration, the step restarts only the pods with an outdated pod template or config, and the first server unless the
+// snapshot drill needs the last round. The journal then records why the other nodes were not restarted.
+import { isEntryOf } from "../../cluster/journal";
+import type { StepContext } from "../../run/step";
+import { plannedRestarts, WHY_NOT_RESTARTED } from "../../run/unsealRounds";
+import { readUnsealMethod } from "../../server/unseal/unseal";
+import { restartStep, type FewerRestarts } from "../restartStep";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -9,4 +15,15 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const restartNodes = restartStep("restart-nodes", { needsPause: true });
+export const restartNodes = restartStep("restart-nodes", { needsPause: true, fewer: spareKeyHolders });
+
+/** Limits the restarts if each of them needs the key holders, and the journal has the proofs that replace them. */
+async function spareKeyHolders(ctx: StepContext): Promise<FewerRestarts | undefined> {
+  if ((await readUnsealMethod(ctx)) !== "people") return undefined;
+  const entries = await ctx.journal.entries();
+  const pods = plannedRestarts(ctx.input, entries);
+  const wasTried = entries.some(isEntryOf(["trial", "trial-cutover"], "done"));
+  const hasFailedOver = entries.findLast(isEntryOf("failover-drill", "done"))?.observed.to !== undefined;
+  if (pods.length === ctx.input.replicas || !wasTried || !hasFailedOver) return undefined;
+  return { pods, why: WHY_NOT_RESTARTED };
+}

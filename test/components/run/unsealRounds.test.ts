@@ -68,7 +68,8 @@ describe("the rounds of the key holders", () => {
       done("follower-2"),
       done("apply-replicas", { peers: [{}, {}, {}] }),
     ];
-    for (const journal of [one, grown]) assert.deepEqual(ids({}, journal), ["follower-1.1", "follower-2.2"]);
+    for (const journal of [one, grown])
+      assert.deepEqual(ids({}, journal), ["follower-1.1", "follower-2.2", "restart-nodes.0"]);
     assert.equal(ids({ path: DATA_PATHS.none }, grown).length, 5);
   });
 });

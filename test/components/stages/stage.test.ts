@@ -8,7 +8,7 @@ import { CutoverStage } from "../../../components/stages/cutoverStage";
 import { ReplicasStage } from "../../../components/stages/replicasStage";
 import { VerifyStage } from "../../../components/stages/verifyStage";
 import { LandStage } from "../../../components/stages/landStage";
-import { STEP_INPUT } from "../../../components/run/stepInput";
+import { readStepInput, STEP_INPUT } from "../../../components/run/stepInput";
 import { type Recorded, recordResources } from "../../support/recordResources";
 import { STEP_STACK } from "../../../components/run/stepOutput";
 
@@ -64,6 +64,25 @@ function waitsFor(seen: readonly Recorded[], one: Recorded): Set<string> {
   }
   return found;
 }
+
+describe("the steps of a migration with key holders", () => {
+  it("learn of the snapshot drill without a change of their JSON input", async () => {
+    const environmentOf = async (backup: object): Promise<Record<string, string>> => {
+      const held = configSchema.parse({ stage: "verify", unseal: "people", backup });
+      const seen = await recordResources(true, () => void new BackupStage("backup", { config: held }));
+      return commands(seen).find(({ name }) => name === "backup-trial")!.inputs["environment"] as Record<
+        string,
+        string
+      >;
+    };
+    const [without, drilled] = [await environmentOf({}), await environmentOf({ snapshotFile: "a.snap" })];
+    assert.equal(drilled[STEP_INPUT], without[STEP_INPUT]);
+    assert.deepEqual(
+      [without, drilled].map((one) => readStepInput(one).hasSnapshotDrill),
+      [undefined, true],
+    );
+  });
+});
 
 for (const preview of [true, false]) {
   describe(`the stages, as resources (${preview ? "preview" : "update"})`, () => {

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { runPhases } from "../../../components/steps/runStep";
 import { restartNodes } from "../../../components/steps/verify/restartNodes";
-import { StepFixture, PODS, oneNode } from "../../support/fixtures/stepContext";
+import { WHY_NOT_RESTARTED } from "../../../components/run/unsealRounds";
+import { StepFixture, PODS, oneNode, SERVER_LABELS, type Input } from "../../support/fixtures/stepContext";
 import { type FakePeer, fakeServer, intercepted } from "../../support/fakes/fakeOpenBao";
 
 const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
@@ -69,6 +70,85 @@ describe("the restart of each node", () => {
     const fence = { ...context.lease, assertHeld: () => Promise.reject(lost) };
     await assert.rejects(Promise.resolve(restartNodes.act({ ...context, lease: fence })), lost);
     assert.deepEqual(removed, []);
+  });
+});
+
+describe("the restarts if key holders unseal", () => {
+  const step = { ...restartNodes, needsPause: false };
+  const STARTED = "2026-01-01T10:00:00Z";
+
+  /** Three current pods after a trial and a failover to openbao-1. A pod that is removed comes back up to date. */
+  async function held(input: Input, proofs = ["trial", "failover-drill"]) {
+    const { fixture, removed, context } = cluster();
+    const put = (pod: string, revision: string, creationTimestamp = STARTED): void => {
+      const labels = { ...SERVER_LABELS, "controller-revision-hash": revision };
+      const metadata = {
+        name: pod,
+        namespace: "openbao",
+        uid: `${pod}-${revision}-${creationTimestamp}`,
+        labels,
+        creationTimestamp,
+      };
+      fixture.kube.put(`${PODS}/${pod}`, { metadata, spec: {}, status: { phase: "Running" } });
+    };
+    for (const pod of NAMES) {
+      put(pod, "rev-1");
+      fixture.servers[pod]!.isLeader = pod === "openbao-1";
+      fixture.kube.answer("remove", `${PODS}/${pod}`, () => {
+        removed.push(pod);
+        put(pod, "rev-1", "2026-01-01T12:00:00Z");
+        return {};
+      });
+    }
+    for (const proof of proofs) await fixture.done(proof, { to: "openbao-1" });
+    const changeConfig = (time: string): void => {
+      const metadata = { managedFields: [{ time, fieldsV1: { "f:data": {} } }] };
+      fixture.kube.put("/api/v1/namespaces/openbao/configmaps/openbao-config", { metadata });
+    };
+    changeConfig(STARTED);
+    const ctx = { ...context, input: { ...context.input, unseal: "people" as const, ...input } };
+    return { fixture, removed, put, changeConfig, ctx };
+  }
+
+  it("are left out with a snapshot drill, and the screen and the journal say why", async () => {
+    const { fixture, removed, ctx } = await held({ hasSnapshotDrill: true });
+    const { observed } = await runPhases(step, ctx);
+    assert.deepEqual(
+      [removed, observed],
+      [[], { restarted: 0, nodes: 3, whyNotRestarted: WHY_NOT_RESTARTED }],
+    );
+    assert.ok(fixture.said.includes(`not restarted: ${NAMES.join(", ")}. ${WHY_NOT_RESTARTED}`));
+  });
+
+  it("are one of the first server without a drill, which a second run does not take for a single node", async () => {
+    const { removed, ctx } = await held({});
+    assert.equal((await runPhases(step, ctx)).observed["restarted"], 1);
+    assert.equal((await runPhases(step, ctx)).result, "already-done");
+    assert.deepEqual(removed, ["openbao-0"]);
+  });
+
+  it("include a pod of an older revision", async () => {
+    const { fixture, removed, put, ctx } = await held({ hasSnapshotDrill: true });
+    put("openbao-2", "rev-0");
+    assert.equal((await runPhases(step, ctx)).observed["restarted"], 1);
+    assert.deepEqual(removed, ["openbao-2"]);
+    assert.match(fixture.said[0]!, /^openbao-2 has to be restarted/);
+  });
+
+  it("include a pod that is older than the server config", async () => {
+    const { removed, put, changeConfig, ctx } = await held({ hasSnapshotDrill: true });
+    changeConfig("2026-01-01T10:30:00Z");
+    for (const pod of NAMES.slice(1)) put(pod, "rev-1", "2026-01-01T11:00:00Z");
+    await runPhases(step, ctx);
+    assert.deepEqual(removed, ["openbao-0"]);
+  });
+
+  it("are all made if the journal lacks the trial or the failover that would replace them", async () => {
+    for (const proof of ["trial", "failover-drill"]) {
+      const { fixture, ctx } = await held({ hasSnapshotDrill: true }, [proof]);
+      for (const pod of NAMES) fixture.servers[pod]!.isLeader = pod === "openbao-0";
+      assert.deepEqual((await runPhases(step, ctx)).observed, { restarted: 3 });
+    }
   });
 });
 

@@ -88,6 +88,17 @@ describe("people who hold the key shares of a rehearsed source", () => {
     assert.equal(statSync(some.tokenFile).mode & 0o777, 0o600);
   });
 
+  it("read a request that is wrapped, note its round, and keep the TLS options", async () => {
+    const some = holders();
+    const command =
+      "kubectl -n openbao exec -it openbao-1 -c openbao -- bao operator unseal -ca-cert=/tls/ca.crt -tls-server-name=openbao-1.openbao-internal";
+    some.onOutput(
+      `  Unseal round 4\n  of 6: it joins. It is waiting: 0 of 3 key\n  shares received.\n    ${command}\n`,
+    );
+    await settled(1);
+    assert.deepEqual([some.rounds, typed[0]!.command], [["round 4 of 6"], command]);
+  });
+
   it("give a wrong key share first for openbao-0, once, and begin again when it was noticed", async () => {
     answer = (all) =>
       ["Sealed true", "Sealed true", "Error unsealing", "Sealed true", "Sealed true"][all.length - 1] ??

@@ -50,6 +50,14 @@ describe("the report of a move", () => {
     assert.match(html, /Compared 1,204 entries: 0 lost\.<\/strong><\/p>\n<\/main>/);
   });
 
+  it("says how many servers were restarted, and why the others were not", async () => {
+    const restarts = { restarted: 0, nodes: 3, whyNotRestarted: "The trial proves it" };
+    const { markdown } = await reportOf(
+      withJournal(landed(), [...UNTIL_LAND, ["restart-nodes", "done", restarts]]),
+    );
+    assert.ok(markdown.includes("| servers restarted and unsealed: 0 of 3. The trial proves it |"), markdown);
+  });
+
   it("lists the ids of the entries whose loss was accepted", async () => {
     const { markdown } = await reportOf(landed(), { inventory: { accepted: ["aB3dE6gH", "12345678"] } });
     assert.ok(markdown.includes("| inventory.accepted | aB3dE6gH, 12345678 |"), markdown);

@@ -1,17 +1,38 @@
 import assert from "node:assert/strict";
-import { keyHolderCommand } from "../../../../components/server/unseal/keyHolders";
+import { keyHolderRequest } from "../../../../components/server/unseal/keyHolders";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { commandLine } from "../../../../components/config/commands";
 import { PLACE } from "../../../support/printed";
 
+const UNSEAL = ["operator", "unseal"];
+const WITH_CA = {
+  containers: [{ name: "openbao", volumeMounts: [{ name: "tls", mountPath: "/tls" }] }],
+  volumes: [{ name: "tls", secret: { secretName: "ca" } }],
+};
+
 describe("the command that people type", () => {
-  it("asks for a token itself, and trusts the server's own certificate within the quotes", () => {
-    const { context } = new StepFixture("harden-shares");
-    const ctx = { ...context, input: { ...context.input, tls: { caSecret: "ca", caKey: "ca.crt" } } };
+  const ctx = new StepFixture("harden-shares").with({ tls: { caSecret: "ca", caKey: "ca.crt" } });
+
+  it("asks for a token itself, and verifies the server's certificate within the quotes", () => {
     const words = ["operator", "rotate-keys", "-verify"];
+    const request = keyHolderRequest(ctx, "openbao-1", words, { spec: WITH_CA, asksToken: true });
     assert.equal(
-      commandLine(keyHolderCommand(ctx, "openbao-1", words, { asksToken: true }), PLACE),
-      `kubectl -n openbao exec -it openbao-1 -c openbao -- sh -c "stty -echo; echo 'Token (will be hidden):'; read BAO_TOKEN; export BAO_TOKEN; bao operator rotate-keys -verify -tls-skip-verify"`,
+      commandLine(request.command, PLACE),
+      `kubectl -n openbao exec -it openbao-1 -c openbao -- sh -c "stty -echo; echo 'Token (will be hidden):'; read BAO_TOKEN; export BAO_TOKEN; bao operator rotate-keys -verify -ca-cert=/tls/ca.crt -tls-server-name=openbao-1.openbao-internal"`,
     );
+    assert.match(request.instructions(Date.now()), /^This run waits/);
+  });
+
+  it("says that it does not verify the certificate if the pod lacks the CA", () => {
+    const request = keyHolderRequest(ctx, "openbao-1", UNSEAL, { spec: { containers: [] } });
+    assert.match(commandLine(request.command, PLACE), / unseal -tls-skip-verify$/);
+    assert.match(request.instructions(Date.now()), /^The command does not verify .* Secret ca\./);
+  });
+
+  it("has no TLS option for a test server", () => {
+    const copy = { container: "step", address: "http://127.0.0.1:8200" };
+    const request = keyHolderRequest(ctx, "trial-x", UNSEAL, { copy });
+    assert.match(commandLine(request.command, PLACE), /-c step -- bao operator unseal -address=http:\S+$/);
+    assert.match(request.instructions(Date.now()), /^This run waits/);
   });
 });

@@ -133,7 +133,7 @@ describe("key shares that people hold", () => {
     });
     assert.match(
       said[0]!,
-      /^openbao-0 is sealed .*0 of 2 key shares.*\n {2}kubectl -n openbao exec -it openbao-0 -c openbao -- bao operator unseal$/,
+      /^Unseal round 3 of 6: .* openbao-0 is sealed .*0 of 2 key shares.*\n {2}kubectl -n openbao exec -it openbao-0 -c openbao -- bao operator unseal$/,
     );
     assert.match(said[1]!, /1 of 2 key shares received/);
     assert.equal(said.length, 3, said.join("\n"));

@@ -1,0 +1,98 @@
+// Names the round that a request to the key holders belongs to. A request gets the number of a planned round only until
+// the key holders have completed that round. The journal's entries do not show that if a step fails afterwards, so an
+// annotation of the journal's ConfigMap records each completed round.
+import { currentEntries, isEntryOf, JOURNAL_NAME, ONE_NODE_END, ROLLBACK_END } from "../../cluster/journal";
+import { KubeError } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import type { StepContext } from "../../run/step";
+import { plannedRounds, remainingRounds, restartPurpose, type UnsealRound } from "../../run/unsealRounds";
+
+const ANNOTATION_PREFIX = "openbao-raft-migration/round.";
+const ADDITIONAL = "Additional unseal round";
+const ROLLBACK_TRIAL_STARTS = [
+  "opens a copy of the Raft store",
+  "opens the copy on file storage for the first time",
+  "is restarted, to prove that the copy opens again on file storage",
+];
+
+/** How often each test server has been unsealed. The pod of a test server does not outlive its step's process. */
+const testServerUnseals = new Map<string, number>();
+
+export interface RequestedRound {
+  /** The first sentence of the request, such as "Unseal round 2 of 6: ...". */
+  readonly heading: string;
+  /** Records that the key holders have unsealed the server. */
+  complete(): Promise<void>;
+}
+
+/** Returns the round in which the key holders are about to unseal the server in `pod`. */
+export async function roundOfRequest(
+  ctx: StepContext,
+  pod: string,
+  isTestServer: boolean,
+): Promise<RequestedRound> {
+  const { input, kube } = ctx;
+  const path = `/api/v1/namespaces/${input.namespace}/configmaps/${JOURNAL_NAME}`;
+  const [run, journalMap] = await Promise.all([ctx.journal.run(), kube.find<KubeObject>(path)]);
+  const history = run?.entries ?? [];
+  const entries = currentEntries(history);
+  const start = isTestServer ? (testServerUnseals.get(pod) ?? 0) + 1 : undefined;
+  // The rounds begin again after a rollback, and with another number of nodes.
+  const rolledBack = history.findLast(isEntryOf([ROLLBACK_END, ONE_NODE_END], "done"))?.time ?? "never";
+  const attempt = `replicas ${input.replicas}, rolled back ${rolledBack}`;
+  const round = remainingRounds(input, entries).find(
+    (one) =>
+      isAskedBy(input.step, one) &&
+      one.target === (start ?? pod) &&
+      journalMap?.metadata?.annotations?.[`${ANNOTATION_PREFIX}${one.id}`] !== attempt,
+  );
+  const planned = plannedRounds(input, entries).map(({ id }) => id);
+  return {
+    heading:
+      round === undefined
+        ? unnumberedHeading(ctx, pod, start)
+        : `Unseal round ${planned.indexOf(round.id) + 1} of ${planned.length}: ${round.purpose}.`,
+    async complete(): Promise<void> {
+      if (start !== undefined) testServerUnseals.set(pod, start);
+      if (round === undefined) return;
+      const annotations = { [`${ANNOTATION_PREFIX}${round.id}`]: attempt };
+      // The record only affects the words of a later request, so a failure to write it must not fail the step.
+      await kube.mergePatch(path, { metadata: { annotations } }).catch((error: unknown) => {
+        if (!(error instanceof KubeError)) throw error;
+      });
+    },
+  };
+}
+
+/** Returns true if `step` is a step that asks for the round. The step of one follower may bring up the others, too. */
+function isAskedBy(step: string, round: UnsealRound): boolean {
+  return step === round.step || (round.stage === "replicas" && step.startsWith("follower-"));
+}
+
+/**
+ * Says what a round is for that is not among the planned rounds of the migration.
+ * @param start the number of the test server's start, or undefined for a server of the StatefulSet
+ */
+function unnumberedHeading({ input: { step, replicas } }: StepContext, pod: string, start?: number): string {
+  if (step.startsWith("rollback-"))
+    return `Unseal round of the rollback: ${rollbackPurpose(step, pod, start)}.`;
+  if (step === "restart-sealed")
+    return `Unseal round of stage harden: ${pod} is restarted, to prove that the new key shares unseal it.`;
+  if (step === "snapshot-command")
+    return `Unseal round of the snapshot command: a test server ${start === 1 ? "restores the new snapshot" : "is restarted on the restored snapshot"}.`;
+  if (start === undefined)
+    return step === "restart-nodes"
+      ? `${ADDITIONAL}: ${restartPurpose(pod, replicas)}.`
+      : `${ADDITIONAL}: ${pod} was restarted or sealed outside the planned rounds.`;
+  return step === "snapshot-drill"
+    ? `${ADDITIONAL}: the restore of the snapshot on a test server is repeated.`
+    : `${ADDITIONAL}: the trial is repeated on a new copy of the store, and this is start ${start} of its test server.`;
+}
+
+function rollbackPurpose(step: string, pod: string, start: number | undefined): string {
+  if (start !== undefined)
+    return `a test server ${ROLLBACK_TRIAL_STARTS[start - 1] ?? "opens a copy of the store"}`;
+  if (step === "rollback-unseal")
+    return `${pod} starts on file storage. OpenBao is unavailable until it is unsealed`;
+  return `${pod} has started on Raft again`;
+}
