@@ -89,7 +89,11 @@ describe("the restarts if key holders unseal", () => {
         labels,
         creationTimestamp,
       };
-      fixture.kube.put(`${PODS}/${pod}`, { metadata, spec: {}, status: { phase: "Running" } });
+      fixture.kube.put(`${PODS}/${pod}`, {
+        metadata,
+        spec: { nodeName: "node-1" },
+        status: { phase: "Running" },
+      });
     };
     for (const pod of NAMES) {
       put(pod, "rev-1");
