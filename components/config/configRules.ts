@@ -290,6 +290,64 @@ export const SEAL_RULES = [
   ),
 ];
 
+/** The rules for the config key `keyFile`, whose key shares must never get into the cluster. */
+export const KEY_FILE_RULES = [
+  rule(["keyFile", "unseal"], ({ keyFile, unseal }) =>
+    keyFile === undefined || unseal === "secret"
+      ? []
+      : [
+          finding(
+            "unseal",
+            '"people", but keyFile is set too',
+            "only one of the two, because the program unseals the servers itself with the key file",
+            [
+              "To unseal with the key file, remove this key:",
+              removeConfig("unseal"),
+              "To let key holders unseal, remove the other one:",
+              removeConfig("keyFile"),
+            ],
+          ),
+        ],
+  ),
+  rule(["keyFile", "carry"], ({ keyFile, carry }) =>
+    keyFile === undefined || !DATA_PATHS[carry].startsEmpty
+      ? []
+      : [
+          finding(
+            "keyFile",
+            `a value, but carry is ${carry}`,
+            `no value, because the migration method ${carry} creates a new storage, and keeps its keys in the key Secret`,
+            [
+              "Put the key shares into the key Secret, and remove this key. The migration methods migrate and none work with a key file.",
+              removeConfig("keyFile"),
+            ],
+          ),
+        ],
+  ),
+  rule(["keyFile", "git"], ({ keyFile, git }) =>
+    keyFile === undefined || git?.keySecret === undefined
+      ? []
+      : [
+          finding(
+            "git.keySecret",
+            "a value, but keyFile is set",
+            "no value, because the key shares of the key file are not copied to Git",
+          ),
+        ],
+  ),
+  rule(["keyFile", "harden"], ({ keyFile, harden }) =>
+    keyFile === undefined || (harden?.seal ?? harden?.shares ?? harden?.rootToken) === undefined
+      ? []
+      : [
+          finding(
+            "harden",
+            "a value, but keyFile is set",
+            `no value, because stage harden only replaces keys that are in the key Secret. ${docsPath("seals.md#key-shares-in-a-file")} explains what to do instead`,
+          ),
+        ],
+  ),
+];
+
 /**
  * The validation rules for the config of the optional stage harden, which replaces the stored unseal key and
  * can revoke the root token.

@@ -4,6 +4,7 @@ import {
   DELIVERY_RULES,
   ROLLBACK_AND_CLEANUP_RULES,
   SEAL_RULES,
+  KEY_FILE_RULES,
   TALOS_RULE,
   HARDEN_RULES,
 } from "./configRules";
@@ -32,6 +33,7 @@ const RULES = [
   ...CARRY_RULES,
   ...DELIVERY_RULES,
   ...SEAL_RULES,
+  ...KEY_FILE_RULES,
   ...HARDEN_RULES,
 ];
 

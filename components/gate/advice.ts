@@ -12,6 +12,7 @@ import { repeatsForMoreNodes } from "./growth";
 import { valueOr } from "./read/observed";
 import type { StatusFacts } from "./read/readStatusFacts";
 import { unsealMethodIn } from "./seal";
+import { describeKeyFile } from "../openbao/keys/keyFile";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
 export interface Advice {
@@ -55,7 +56,7 @@ export function pendingManualAction(
   const [first] = sealed;
   return (
     first && {
-      text: `${sharesNeeded(first)}. Each key holder types:`,
+      text: `${sharesNeeded(first)}. ${config.keyFile === undefined ? "Each key holder types:" : `Type this once for each share, and paste the share from ${describeKeyFile(config.keyFile)}:`}`,
       commands: sealed.map(({ pod }) => unsealCommand(pod, config)),
     }
   );

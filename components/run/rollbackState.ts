@@ -205,10 +205,10 @@ export function formatAge(time: string | undefined, now: Date): string {
 
 /**
  * The message for a key Secret whose key has changed, which is checked before a rollback stops the server. It
- * follows the Secret's name.
+ * follows the name of the key Secret or the key file.
  */
 export const OTHER_KEY =
-  "contains an unseal key that differs from the key of the file storage. Save a copy of the current key, because Raft needs it, and then put the file storage's key into the Secret. Nothing was stopped";
+  "contains an unseal key that differs from the key of the file storage. Save a copy of the current key, because Raft needs it, and then put the file storage's key in its place. Nothing was stopped";
 
 /**
  * Returns the reason why a migration on this migration method cannot be rolled back, or undefined if it can.

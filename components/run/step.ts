@@ -91,7 +91,7 @@ export interface StepContext {
    */
   keys(): Promise<UnsealKey>;
   /**
-   * Returns the OpenBao token that the program uses, from the key Secret or from the config's `tokenFile`.
+   * Returns the OpenBao token that the program uses, from `tokenFile`, the key Secret or `keyFile`.
    */
   token(): Promise<string>;
   /**

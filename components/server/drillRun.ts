@@ -18,6 +18,7 @@ import {
   type Copy,
   type RunningCopy,
 } from "./shutInCopy";
+import { keyPlace, keyPlaceNoun } from "../openbao/keys/keySource";
 
 /**
  * How long to wait for a restore to take effect after the server has responded to it with an error, in
@@ -90,7 +91,7 @@ function unsealCopy(ctx: StepContext, { pod }: RunningCopy, port: number): Promi
   return unsealTestServer(ctx, pod, () => ctx.keys(), port).catch((error: unknown) => {
     if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
     throw new Refused(
-      `the key in Secret "${ctx.input.keySecret.name}" does not unseal the restored snapshot, so it will not unseal a real server after a restart either. Put the correct unseal key into that Secret`,
+      `the key in ${keyPlace(ctx.input)} does not unseal the restored snapshot, so it will not unseal a real server after a restart either. Put the correct unseal key into that ${keyPlaceNoun(ctx.input)}`,
       "F29",
     );
   });

@@ -14,6 +14,7 @@ import { assertNotStuck, explainingStuck } from "./stuckFollower";
 import { kubectl } from "../config/commands";
 import { adviseOnTimeout } from "../run/until";
 import type { Remedy } from "../config/remedy";
+import { keyPlace } from "../openbao/keys/keySource";
 
 const NO_ANSWER = "no answer";
 
@@ -80,15 +81,11 @@ function joinFailurePattern({ input }: StepContext): RegExp {
  * Returns the remedy for a joining node that does not respond and does not use auto-unseal: it may have
  * received a wrong key.
  */
-function wrongKeyRemedy(
-  { input: { keySecret } }: StepContext,
-  pod: string,
-  unsealMethod: UnsealMethod,
-): Remedy {
+function wrongKeyRemedy({ input }: StepContext, pod: string, unsealMethod: UnsealMethod): Remedy {
   return [
     "If the node got a wrong key while it joined, it answers only after a restart.",
     unsealMethod === "secret"
-      ? `Put the correct unseal key into Secret "${keySecret.name}", and then restart the node:`
+      ? `Put the correct unseal key into ${keyPlace(input)}, and then restart the node:`
       : "Restart the node:",
     kubectl(["delete", "pod", pod]),
   ];

@@ -34,9 +34,11 @@ export class BackupStage extends MigrationStage {
 
 /**
  * Returns the resourceVersion of the key Secret that the preflight gate read. As part of a step's input, it
- * makes the key test run again when the Secret changes (F26).
+ * makes the key test run again when the Secret changes (F26). With a key file, it returns the time of that
+ * file's last change instead.
  */
 export function keySecretVersion(snapshot: ClusterState): { readonly keySecretVersion?: string } {
-  const version = valueOr(snapshot.keySecret, undefined)?.resourceVersion;
+  const { keyFile, resourceVersion } = valueOr(snapshot.keySecret, undefined) ?? {};
+  const version = keyFile !== undefined && keyFile.fault === undefined ? keyFile.version : resourceVersion;
   return version === undefined ? {} : { keySecretVersion: version };
 }

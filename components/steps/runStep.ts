@@ -5,8 +5,6 @@ import { loadKubeConfig, kubeClient, KubeError, type KubeClient } from "../clust
 import { armFailpoint } from "../cluster/failpoint";
 import { Journal, isEntryOf } from "../cluster/journal";
 import { reportLine } from "../cluster/text";
-import { readRootToken, readUnsealKey } from "../openbao/keys/keySecret";
-import { readTokenFile } from "../openbao/keys/tokenFile";
 import { LeaseHeld, runIdentity, withLease, type OwnedLease } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
 import { openBaoInPod } from "../openbao/openBaoStatus";
@@ -22,6 +20,7 @@ import { remedyOf } from "../config/remedy";
 import { messageText, STEP_STACK, StepOutput } from "../run/stepOutput";
 import { MESSAGE, STEP_EVENTS } from "../run/stepEvents";
 import { repeatOutageNotice, withdrawOutageNotice } from "../run/outageNotice";
+import { readKeys, readToken } from "../openbao/keys/keySource";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
 
@@ -215,11 +214,8 @@ function createContext(
       pods.set(pod, client);
       return client;
     },
-    keys: () => readUnsealKey(kube, input.namespace, input.keySecret),
-    token: async () =>
-      input.tokenFile === undefined
-        ? readRootToken(kube, input.namespace, input.keySecret)
-        : readTokenFile(input.tokenFile),
+    keys: () => readKeys(kube, input),
+    token: () => readToken(kube, input),
     log: (message, remedy = [], kind = MESSAGE) =>
       output.message(input.step, kind, messageText(message, remedy, place)),
   };

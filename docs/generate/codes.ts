@@ -100,11 +100,11 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F24: [
     "The unseal key does not unseal this store, there are too few key shares, or the auto-unseal key cannot be reached.",
-    "Put the correct key into the key Secret and list all required shares in `keySecret.unsealKey`, or set `unseal: people`. With auto-unseal, make sure that the server can reach its key.",
+    "Put the correct key into the key Secret and list all required shares in `keySecret.unsealKey`, or set `unseal: people`. With `keyFile`, correct that file. With auto-unseal, make sure that the server can reach its key.",
   ],
   F25: [
-    "The key Secret is missing or empty, or contains a placeholder.",
-    "Set `keySecret` to the Secret that contains the real keys. If key holders have the key shares, set `unseal: people` and `tokenFile`.",
+    "The key Secret or the key file is missing or empty, or contains a placeholder.",
+    "Set `keySecret` to the Secret that contains the real keys, or `keyFile` to a file that contains them. If key holders have the key shares, set `unseal: people` and `tokenFile`.",
   ],
   F26: [
     "Somebody changed the key Secret during the migration.",

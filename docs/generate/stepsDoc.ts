@@ -48,7 +48,7 @@ OPENBAO_MIGRATION_STEP='{"step":"services","namespace":"openbao","release":"open
   node components/steps/launch.mjs services
 \`\`\`
 
-The last argument is the name of the step's file. Add \`context\`, \`delivery\`, \`path\`, \`tls\`, \`unseal\` and \`tokenFile\` if your config has
+The last argument is the name of the step's file. Add \`context\`, \`delivery\`, \`path\`, \`tls\`, \`unseal\`, \`keyFile\` and \`tokenFile\` if your config has
 them. \`stop\` and \`carry\` also need \`maxEntryBytes\`, and \`land-git\` needs \`git\` and \`performanceMultiplier\`.
 `.split("\n");
 

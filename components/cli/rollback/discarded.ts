@@ -12,11 +12,10 @@ import type { Inventory } from "../../openbao/inventory/entries";
 import { takeInventory } from "../../openbao/inventory/inventory";
 import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
 import { judgeEntry } from "../../openbao/inventory/judgeEntry";
-import { readRootToken } from "../../openbao/keys/keySecret";
-import { readTokenFile } from "../../openbao/keys/tokenFile";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { readStatus } from "../statusCommand";
+import { readToken } from "../../openbao/keys/keySource";
 
 /** The folder in the project that receives the snapshot and the names. Git ignores it. */
 const FOLDER = "discarded";
@@ -137,9 +136,7 @@ function withLeader<T>(
     if (kube === undefined || onRaft.length === 0) return undefined;
     const leader = onRaft.find(({ state }) => state === "active");
     if (leader === undefined) throw new Error("no server is the Raft leader");
-    const { namespace, keySecret, tokenFile } = config;
-    const token =
-      tokenFile === undefined ? await readRootToken(kube, namespace, keySecret) : readTokenFile(tokenFile);
+    const token = await readToken(kube, config);
     return work({ kube, bao: access.openBao(leader.pod), token });
   });
 }

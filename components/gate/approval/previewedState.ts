@@ -29,6 +29,9 @@ export function previewedState({ snapshot: state, config, report, observed }: Ga
     "key Secret": describeObserved(state.keySecret, (one) =>
       one.present ? `version ${one.version}` : "absent",
     ),
+    ...(config.keyFile !== undefined && {
+      "key file": describeObserved(state.keySecret, ({ keyFile }) => digest(keyFile)),
+    }),
     "network policies": describeObserved(state.policies, digest),
     "Cilium policies": describeObserved(state.ciliumPolicies, digest),
     journal: describeObserved(state.journal, (entries) => `${entries.length} entries`),

@@ -24,6 +24,7 @@ import { keyWriters } from "./keyWriters";
 import { docsPath, setConfig } from "../../config/commands";
 import { askToSet } from "../../config/remedy";
 import { runStage } from "./remedyParts";
+import { keyPlaceNoun } from "../../openbao/keys/keySource";
 
 /**
  * Checks the format of the Secret with the unseal key and the root token. Whether the key really unseals this
@@ -66,7 +67,11 @@ export const keyChecks: readonly Check[] = [
       `Put the missing keys into the Secret ${config.keySecret.name}, or put the names of its existing keys into the config keys keySecret.unsealKey and keySecret.rootToken. If another Secret contains them, name that Secret.`,
       ...askToSet("keySecret.name", "the name of that Secret"),
       ...(state === undefined || unsealMethodIn(state, config) === "secret"
-        ? ["If key holders have the key shares, set this instead:", setConfig({ unseal: "people" })]
+        ? [
+            "If key holders have the key shares, set this instead:",
+            setConfig({ unseal: "people" }),
+            ...askToSet("keyFile", "the path of a file with the key shares, if you have them all"),
+          ]
         : []),
       ...(config.tokenFile === undefined
         ? askToSet("tokenFile", "the path of a file with the token, if it is not in a Secret")
@@ -87,7 +92,8 @@ export const keyChecks: readonly Check[] = [
       const one = several ? "key shares" : "one key";
       const expected = `${one} of 16 to 64 bytes as hex or base64, without a second layer of base64, or everything that bao operator init printed`;
       if (newKeysAreDue(state)) return notApplicable(NEW_KEYS);
-      if (unsealMethodIn(state, config) !== "secret") return notApplicable(NOT_USED);
+      if (unsealMethodIn(state, config) !== "secret" || config.keyFile !== undefined)
+        return notApplicable(NOT_USED);
       return judgeKeySecret(state, expected, ({ unsealKeys, sharesProblem }) => {
         const shapes = Object.entries(unsealKeys);
         if (shapes.some(([, { present }]) => !present)) return notApplicable(NO_SECRET);
@@ -126,6 +132,7 @@ export const keyChecks: readonly Check[] = [
       const seal = server0(state)?.seal;
       if (seal !== undefined && unsealMethodIn(state, config) !== "secret")
         return judgeExternalUnseal(state, seal);
+      if (config.keyFile !== undefined) return notApplicable("check key-file counts the key shares");
       if (seal === undefined) return unread("the first server did not answer", expected);
       // The key shares in the Secret can only be counted if each of its keys can be parsed.
       if (shapes.some((shape) => !shape.present || shapeProblem(shape) !== undefined))
@@ -149,11 +156,11 @@ export const keyChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["F24", "F26"],
-      loss: "the server is stopped, and the key in the Secret cannot unseal it again",
+      loss: "the server is stopped, and the stored key cannot unseal it again",
     },
     severity: "block",
     waivable: false,
-    observe: "whether the key Secret still contains the key that step key-proof tested",
+    observe: "whether the key Secret or the key file still contains the key that step key-proof tested",
     judge: (state, config) => {
       const expected = "the same unseal key that step key-proof tested on this store";
       if (isDataMigrated(state)) return notApplicable("the key has already unsealed the store on Raft");
@@ -169,13 +176,17 @@ export const keyChecks: readonly Check[] = [
         // Passing here is safe, because step stop checks again and refuses to stop the server with an
         // untested key.
         if (proof === undefined) return notApplicable("stage backup has not tested the key yet");
+        if (hasKeyFileFault(state)) return notApplicable(NO_KEY_FILE);
         return proof.sameKey
           ? pass(`tested at ${proof.provenAt}`, expected)
-          : fail(`the key in the Secret has changed since it was tested at ${proof.provenAt}`, expected);
+          : fail(
+              `the key in the ${keyPlaceNoun(config)} has changed since it was tested at ${proof.provenAt}`,
+              expected,
+            );
       });
     },
     remedy: (config) => [
-      `Put the tested key back into the Secret. ${describeKeyCopy(config.keySecret.name)} If the new key is the right one, let stage backup test it:`,
+      `Put the tested key back into the ${config.keyFile === undefined ? `Secret. ${describeKeyCopy(config.keySecret.name)}` : "key file."} If the new key is the right one, let stage backup test it:`,
       ...runStage(config, "backup"),
     ],
     source: "docs/codes.md F24, F26",
@@ -220,7 +231,7 @@ export const keyChecks: readonly Check[] = [
       const seal = server0(state)?.seal;
       if (!isDataMigrated(state) || seal === undefined)
         return notApplicable("this is reported after the migration");
-      if (unsealMethodIn(state, config) !== "secret")
+      if (unsealMethodIn(state, config) !== "secret" || config.keyFile !== undefined)
         return pass(`${seal.type}, threshold ${seal.threshold}`, expected);
       const storedShares = seal.threshold === 1 ? "one share" : `${seal.threshold} key shares`;
       return fail(
@@ -234,9 +245,10 @@ export const keyChecks: readonly Check[] = [
 
 const NOT_USED = "the program does not use the key Secret";
 
-/** Returns the names of the keys in the key Secret that this program reads. */
+/** Returns the names of the keys in the key Secret that this program needs. */
 function keysUsed(state: ClusterState, config: MigrationConfig): string[] {
-  const { keySecret, tokenFile } = config;
+  const { keySecret, keyFile, tokenFile } = config;
+  if (keyFile !== undefined) return [];
   return [
     ...(unsealMethodIn(state, config) === "secret" ? shareNames(keySecret) : []),
     ...(tokenFile === undefined ? [keySecret.rootToken] : []),
@@ -292,6 +304,7 @@ function keyProblem(shape: KeyShape): string | undefined {
  * The reason that checks give for skipping a missing key, so that only check key-secret-present reports it.
  */
 export const NO_SECRET = "the key is missing (see check key-secret-present)";
+export const NO_KEY_FILE = "the key file is not usable (see check key-file)";
 export const NEW_KEYS = "step init will store the new keys in the key Secret";
 
 /**
@@ -302,6 +315,11 @@ export const NEW_KEYS = "step init will store the new keys in the key Secret";
 export function newKeysAreDue({ path, journal }: ClusterState): boolean {
   const entries = valueOr(journal, []);
   return path.makesNewKeys && entries.some(isEntryOf("init", "act")) && !lastDone(entries, "init");
+}
+
+/** Returns true if the config names a key file, and that file has no usable key. */
+export function hasKeyFileFault({ keySecret }: ClusterState): boolean {
+  return valueOr(keySecret, undefined)?.keyFile?.fault !== undefined;
 }
 
 export function judgeKeySecret(

@@ -30,6 +30,8 @@ import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
 import { docsPath, kubectl, rollback, setConfig } from "../../config/commands";
 import { writePolicy } from "./remedyParts";
 import { deliveryOf } from "../../release/deliveryOf";
+import { keyPlaceNoun } from "../../openbao/keys/keySource";
+import { hasKeyFileFault, NO_KEY_FILE } from "./keyChecks";
 
 /**
  * Checks the preconditions of a rollback. The first check is the exception: it blocks the migration while a
@@ -236,25 +238,29 @@ export const rollbackChecks: readonly Check[] = [
     rollbackModes: ["discard-writes"],
     hazard: {
       ids: ["F24", "F26"],
-      loss: "the Raft servers are stopped, and the key in the Secret cannot unseal the file storage",
+      loss: "the Raft servers are stopped, and the stored key cannot unseal the file storage",
     },
     severity: "block",
     waivable: false,
-    observe: "whether the key Secret still contains the key that step key-proof tested",
-    judge: (state) => {
+    observe: "whether the key Secret or the key file still contains the key that step key-proof tested",
+    judge: (state, config) => {
       const expected = "the unseal key that step key-proof tested on the file storage";
       if (!isDataMigrated(state)) return notApplicable("no server runs on Raft");
       if (!state.path.fromFileStorage)
         return notApplicable("step rollback-key tests the old keys before the servers are stopped");
       return judgeObserved(state.keyProof, expected, (proof) => {
         if (proof === undefined) return notApplicable("no key has been tested");
+        if (hasKeyFileFault(state)) return notApplicable(NO_KEY_FILE);
         return proof.sameKey
           ? pass(`tested at ${proof.provenAt}`, expected)
-          : fail("the unseal key in the Secret is not the key that unseals the file storage", expected);
+          : fail(
+              `the unseal key in the ${keyPlaceNoun(config)} is not the key that unseals the file storage`,
+              expected,
+            );
       });
     },
-    remedy:
-      "Keep a copy of the present unseal key, because Raft needs it. Then put the key from before the cutover into the Secret. A rekey on Raft did not change the key of the file storage.",
+    remedy: (config) =>
+      `Keep a copy of the present unseal key, because Raft needs it. Then put the key from before the cutover into the ${keyPlaceNoun(config)}. A rekey on Raft did not change the key of the file storage.`,
     source: "docs/codes.md F24, F26",
   },
   {

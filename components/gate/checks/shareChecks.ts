@@ -1,16 +1,79 @@
-import { unsealMethodIn, sharesWereDistributed } from "../seal";
+import { sealOf, unsealMethodIn, sharesWereDistributed } from "../seal";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "./check";
-import { removeConfig } from "../../config/commands";
+import { docsPath, removeConfig } from "../../config/commands";
+import { hasKeyFileFault, NO_KEY_FILE } from "./keyChecks";
+import { amount } from "../../cluster/text";
+import { askToSet } from "../../config/remedy";
+import { describeKeyFile } from "../../openbao/keys/keyFile";
+import type { SealStatus } from "../../openbao/openBaoStatus";
+
+const NOT_USED = "the program does not unseal with a key file";
 
 const NO_SHARES = "the config key harden.shares is not set";
 
 const SHARES_HANDED_OUT = "the key holders already have the key shares";
 
 /**
- * Checks that stage harden can hand out key shares to key holders. These checks run from the first preview
- * on, because key holders need time to send their PGP keys.
+ * Checks the key shares that are outside the cluster: those in the key file, and those that stage harden
+ * hands out to key holders. The latter are checked from the first preview on, because key holders need time
+ * to send their PGP keys.
  */
 export const shareChecks: readonly Check[] = [
+  {
+    id: "key-file",
+    stage: "every",
+    hazard: { ids: ["F24", "F25"], loss: "after the server restarts, the program cannot unseal it" },
+    severity: "block",
+    waivable: false,
+    alsoRollback: true,
+    blocksOtherChecks: true,
+    observe:
+      "the format and number of the key shares in the key file, and whether they fit together. No value is reported",
+    judge: (state, config) => {
+      const expected =
+        "a file with the whole output of this server's initialisation, or with enough of its key shares";
+      if (config.keyFile === undefined || unsealMethodIn(state, config) !== "secret")
+        return notApplicable(NOT_USED);
+      const place = describeKeyFile(config.keyFile);
+      return judgeObserved(state.keySecret, expected, ({ keyFile }) => {
+        if (keyFile === undefined) return notApplicable(NOT_USED);
+        if (keyFile.fault !== undefined) return fail(keyFile.fault, expected);
+        const found = `${place} has ${amount(keyFile.count, "key share")}`;
+        const seal = sealOf(state);
+        // A rollback to the old file storage needs that store's shares, whose number differs after a rekey.
+        if (seal?.initialized !== true || config.rollback === true) return pass(found, expected);
+        const problem = problemOfCount(keyFile, seal);
+        return problem === undefined ? pass(found, expected) : fail(`${found}, but ${problem}`, expected);
+      });
+    },
+    remedy: [
+      "Put into the file what OpenBao printed at its initialisation, or the key shares, one on each line. After a rekey, only the new shares are valid. Only you should be able to read the file.",
+      ...askToSet("keyFile", "the path of the right file, if it is elsewhere"),
+    ],
+    source: "docs/codes.md F24, F25",
+  },
+  {
+    id: "key-file-restart",
+    stage: "every",
+    hazard: {
+      ids: ["F24"],
+      loss: "a server that restarts, for example when its node is drained, stays sealed until somebody unseals it",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "whether the key shares are only in the key file",
+    judge: (state, config) => {
+      const expected = "somebody who can unseal a server after each restart, also after the migration";
+      if (config.keyFile === undefined || unsealMethodIn(state, config) !== "secret")
+        return notApplicable(NOT_USED);
+      if (hasKeyFileFault(state)) return notApplicable(NO_KEY_FILE);
+      return fail(
+        "the servers will not unseal themselves after a restart: the program unseals them with the key file only while it runs, and does not put the key shares into the cluster",
+        expected,
+      );
+    },
+    remedy: `Nothing has to change for the migration. Keep the key file safe, and unseal each server that restarts later. The command status shows how (${docsPath("seals.md#key-shares-in-a-file")}).`,
+  },
   {
     id: "share-pgp-keys",
     stage: "every",
@@ -59,3 +122,22 @@ export const shareChecks: readonly Check[] = [
     ],
   },
 ];
+
+/**
+ * Returns why the shares in the key file cannot be those of a server with this seal, or undefined if they can.
+ * Whether they decrypt its store is tested later, by step key-proof.
+ */
+function problemOfCount(
+  { count, hasSpareShare }: { readonly count: number; readonly hasSpareShare: boolean },
+  { shares, threshold }: SealStatus,
+): string | undefined {
+  if (count < threshold) return `the server needs ${threshold}`;
+  if (count > shares) return `the server has only ${shares}, so the file belongs to another server`;
+  if (count === threshold)
+    return hasSpareShare
+      ? `they have a lower threshold than the server's ${threshold}, so the file belongs to another server`
+      : undefined;
+  return hasSpareShare
+    ? undefined
+    : `they do not fit together with the server's threshold of ${threshold}: one is mistyped, or belongs to another key`;
+}

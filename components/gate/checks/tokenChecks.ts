@@ -7,7 +7,15 @@ import type { ClusterState } from "../read/clusterState";
 import { cutoverIsUnderWay, isDataMigrated, isDone, observedStage, replicasAreUnderWay } from "../progress";
 import { unsealMethodIn } from "../seal";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "./check";
-import { NEW_KEYS, NO_SECRET, newKeysAreDue, shapeProblem, judgeKeySecret } from "./keyChecks";
+import {
+  NEW_KEYS,
+  NO_KEY_FILE,
+  NO_SECRET,
+  hasKeyFileFault,
+  newKeysAreDue,
+  shapeProblem,
+  judgeKeySecret,
+} from "./keyChecks";
 import type { Snippet } from "../../config/remedy";
 import { docsPath } from "../../config/commands";
 import { askToSet } from "../../config/remedy";
@@ -32,23 +40,32 @@ export const tokenChecks: readonly Check[] = [
         "a token as OpenBao printed it, without an extra layer of base64, or everything that bao operator init printed";
       if (newKeysAreDue(state)) return notApplicable(NEW_KEYS);
       return judgeKeySecret(state, expected, ({ rootToken, unsealKeys }) => {
+        if (
+          !rootToken.present &&
+          config.tokenFile === undefined &&
+          hasKeyFileFault(state) &&
+          unsealMethodIn(state, config) === "secret"
+        )
+          return notApplicable(NO_KEY_FILE);
         // If a token file is missing, `fault` names that file. A key that is missing from the Secret has no
         // `fault`.
         if (!rootToken.present)
           return rootToken.fault === undefined ? notApplicable(NO_SECRET) : fail(rootToken.fault, expected);
         const fault = shapeProblem(rootToken);
         const sharesSecretWithKey =
-          unsealMethodIn(state, config) === "secret" && config.tokenFile === undefined;
+          unsealMethodIn(state, config) === "secret" && (config.tokenFile ?? config.keyFile) === undefined;
         const key = sharesSecretWithKey ? unsealKeys[config.keySecret.rootToken] : undefined;
         if (key !== undefined && shapeProblem(key) !== undefined)
           return notApplicable("check unseal-key-shape reports the same unreadable value");
         return fault === undefined ? pass("a token", expected) : fail(`the token ${fault}`, expected);
       });
     },
-    remedy: ({ keySecret, tokenFile }) =>
+    remedy: ({ keySecret, keyFile, tokenFile }) =>
       tokenFile === undefined
         ? [
-            `Store the token as plain text in the key ${keySecret.rootToken} of the Secret ${keySecret.name}. Or keep it in a file on this machine.`,
+            keyFile === undefined
+              ? `Store the token as plain text in the key ${keySecret.rootToken} of the Secret ${keySecret.name}. Or keep it in a file on this machine.`
+              : "Let the config key keyFile name a file with everything that OpenBao printed at its initialisation. Or keep a token in a file of its own.",
             ...askToSet("tokenFile", "the path of that file"),
           ]
         : `Store the token as plain text in the file ${tokenFile}.`,
@@ -85,8 +102,13 @@ export const tokenChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: (config) => [
-      `Put a valid token into ${tokenPlace(config)} (${docsPath("security.md#the-token")}). It needs at least the policy that this command writes, and harden.shares needs a root token:`,
+    remedy: (config, _now, state) => [
+      ...(usesKeyFileToken(config, state)
+        ? [
+            "The token comes from the key file. If OpenBao does not know it, it was revoked, or the file belongs to another server.",
+          ]
+        : []),
+      `Put a valid token into ${tokenPlace(config, state)} (${docsPath("security.md#the-token")}). It needs at least the policy that this command writes, and harden.shares needs a root token:`,
       writePolicy(),
       'A token without the policy "default" also needs this rule:',
       ruleFor("sys/capabilities-self", "update"),
@@ -122,8 +144,8 @@ export const tokenChecks: readonly Check[] = [
         return ttl < needed ? fail(left, expected) : pass(left, expected);
       });
     },
-    remedy: (config, now) => [
-      `Put a token with a longer TTL into ${tokenPlace(config)}. To look up its own TTL, it needs this rule in one of its policies:`,
+    remedy: (config, now, state) => [
+      `Put a token with a longer TTL into ${tokenPlace(config, state)}. To look up its own TTL, it needs this rule in one of its policies:`,
       ruleFor("auth/token/lookup-self", "read"),
       "If you know that the token lasts long enough, waive this check:",
       waive("token-lifetime", "The token lasts long enough", config, now),
@@ -137,7 +159,15 @@ function ruleFor(path: string, capability: string): Snippet {
   return { snippet: [`path "${path}" { capabilities = ["${capability}"] }`] };
 }
 
-function tokenPlace({ keySecret, tokenFile }: MigrationConfig): string {
+function usesKeyFileToken({ keyFile, tokenFile }: MigrationConfig, state: ClusterState | undefined): boolean {
+  const isInSecret = state !== undefined && valueOr(state.keySecret, undefined)?.hasToken === true;
+  return keyFile !== undefined && tokenFile === undefined && !isInSecret;
+}
+
+function tokenPlace(config: MigrationConfig, state: ClusterState | undefined): string {
+  if (usesKeyFileToken(config, state))
+    return "a file of its own, and name that file in the config key tokenFile";
+  const { keySecret, tokenFile } = config;
   return tokenFile === undefined ? `the Secret ${keySecret.name}` : `the file ${tokenFile}`;
 }
 

@@ -9,6 +9,7 @@ import { tlsOptions } from "../../openbao/tlsOptions";
 import { rollbackState, currentRollbackMode } from "../../run/rollbackState";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import { describeKeyFile } from "../../openbao/keys/keyFile";
 
 export function showLog(pod: string, run: "current" | "previous"): Command {
   return kubectl(["logs", pod, "--tail=50", ...(run === "previous" ? ["--previous"] : [])]);
@@ -56,7 +57,7 @@ export function sharesNeeded({ given, needed }: SealedServer): string {
   return `${amount(left, given > 0 ? "more key share" : "key share")} ${left === 1 ? "is" : "are"} needed`;
 }
 
-/** @param hasKeyHolders false if the key Secret has the unseal key */
+/** @param hasKeyHolders false if the key Secret or the key file has the unseal key */
 export function unsealByHand(
   servers: readonly SealedServer[],
   config: MigrationConfig,
@@ -64,8 +65,10 @@ export function unsealByHand(
 ): RemedyPart[] {
   const [first] = servers;
   if (first === undefined) return [];
+  const place =
+    config.keyFile === undefined ? `Secret ${config.keySecret.name}` : describeKeyFile(config.keyFile);
   const who = hasKeyHolders
     ? "Each key holder types:"
-    : `The stack's config says that Secret ${config.keySecret.name} has the key. This command asks for one share:`;
+    : `The stack's config says that ${place} has the key. This command asks for one share:`;
   return [`${sharesNeeded(first)}. ${who}`, ...servers.map(({ pod }) => unsealCommand(pod, config))];
 }

@@ -11,6 +11,8 @@ import {
   tokenInText,
   unsealKeyOf,
 } from "../../openbao/keys/keySecret";
+import { readKeyFile } from "../../openbao/keys/keyFile";
+import { keyFileView, type KeyFileView } from "../../openbao/keys/keyFileView";
 import { storedKeys } from "../../openbao/keys/storedKeys";
 import { keyBytes } from "../../openbao/keys/shamir";
 import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod";
@@ -48,8 +50,8 @@ export interface KeySecretView {
   /** True if the Secret itself contains a token, regardless of the config key `tokenFile`. */
   readonly hasToken: boolean;
   /**
-   * The format of the root token. The token comes from `tokenFile` if the config sets that, and otherwise
-   * from the Secret.
+   * The format of the root token. The token comes from `tokenFile` if the config sets that, or else from
+   * the Secret, or else from `keyFile`.
    */
   readonly rootToken: KeyShape;
   /**
@@ -59,20 +61,22 @@ export interface KeySecretView {
   readonly owner?: string;
   /** The kind and name of the Secret's first owner reference, such as "SealedSecret openbao-unseal". */
   readonly ownedBy?: string;
+  /** Set if the config key `keyFile` names a file, which then has the unseal key instead of the Secret. */
+  readonly keyFile?: KeyFileView;
 }
 
 const ABSENT: KeyShape = { present: false, doubleBase64: false, decodedBytes: 0, count: 1 };
 
-type Settings = Pick<MigrationConfig, "keySecret" | "unseal">;
+type Settings = Pick<MigrationConfig, "keySecret" | "keyFile" | "unseal">;
 
 /**
  * Describes the key Secret without exposing its values.
- * @param token the token from `tokenFile`, or the reason why it cannot be read. By default the Secret's token
- * is used.
+ * @param token the token from a file, or the reason why it cannot be read. By default the Secret's token is
+ * used.
  */
 export function keySecretView(
   object: unknown,
-  { keySecret }: Pick<Settings, "keySecret">,
+  { keySecret, keyFile }: Pick<Settings, "keySecret" | "keyFile">,
   token?: { readonly text: string } | { readonly fault: string },
 ): KeySecretView {
   const shapes = shareNames(keySecret).map((name) => [name, keyShape(secretText(object, name))] as const);
@@ -100,6 +104,7 @@ export function keySecretView(
       : [],
     owner: labelsAt(object, "metadata", "labels")["kustomize.toolkit.fluxcd.io/name"],
     ...(reference !== undefined && { ownedBy: `${textAt(reference, "kind")} ${textAt(reference, "name")}` }),
+    ...(keyFile !== undefined && { keyFile: keyFileView(keyFile) }),
   };
 }
 
@@ -114,18 +119,19 @@ export interface KeyProofView {
 }
 
 /**
- * Compares the Secret's unseal key with the key that step key-proof last verified. Returns only the result,
- * never the key. Returns undefined if the journal records no verification.
+ * Compares the unseal key in the Secret or the key file with the key that step key-proof last verified.
+ * Returns only the result, never the key. Returns undefined if the journal records no verification.
  */
 export function keyProofView(
   secret: unknown,
-  { keySecret, unseal }: Settings,
+  { keySecret, keyFile, unseal }: Settings,
   journal: readonly JournalEntry[],
 ): KeyProofView | undefined {
   const proof = newestProof(journal);
   if (typeof proof?.observed.store !== "string") return undefined;
   const { time, observed } = proof;
-  const { unsealKey } = keyIn(secret, keySecret);
+  const { unsealKey } =
+    keyFile === undefined ? keyIn(secret, keySecret) : (unlessNoKey(() => readKeyFile(keyFile)) ?? {});
   return { provenAt: time, sameKey: isProvenMethod(observed, unseal) ?? isProvenKey(observed, unsealKey) };
 }
 

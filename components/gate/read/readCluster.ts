@@ -50,7 +50,8 @@ export function readNamespaced(reader: Reader) {
     what: string,
     read: (kube: KubeClient) => Promise<readonly T[]>,
   ) => (valueOr(await named, {}) === undefined ? reader.read(what, read) : known<readonly T[]>([]));
-  const needsSecret = reader.config.tokenFile === undefined || reader.config.unseal === "secret";
+  const { keyFile, tokenFile, unseal } = reader.config;
+  const needsSecret = keyFile === undefined && (tokenFile === undefined || unseal === "secret");
 
   const space = find(`namespace ${namespace}`, core);
   const releaseObject = reader.read("the release", (kube) => findRelease(kube, reader.config));
@@ -104,7 +105,7 @@ export function readNamespaced(reader: Reader) {
       async (kube) => likelyKeySecrets(await listSecretNames(kube, namespace)),
     ),
     keySecret: then(secretObject, (object) =>
-      keySecretView(object, reader.config, tokenInFile(reader.config)),
+      keySecretView(object, reader.config, tokenInFile(reader.config, object)),
     ),
     services: then(list("the Services", `${core}/services`), (items) => items.map(serviceView)),
     activeEndpoints: readActiveEndpoints(reader),

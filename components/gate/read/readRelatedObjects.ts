@@ -192,8 +192,10 @@ function wantedSealView(config: MigrationConfig): WantedSealView {
 }
 
 async function readCopies(reader: Reader, live: KubeObject | undefined) {
-  const { git, keySecret } = reader.config;
+  const { git, keySecret, keyFile } = reader.config;
   if (git === undefined) return known(undefined);
+  // With a key file, there may be no key Secret to compare a copy with.
+  if (keyFile !== undefined && live === undefined) return known([]);
   const { checkout } = git;
   return observe("the Secrets in the Git checkout", reader.timeoutMs, () =>
     readKeyCopies({

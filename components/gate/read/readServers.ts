@@ -11,6 +11,7 @@ import { known, notKnown, observe, valueOr, type Observed } from "./observed";
 import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
 import type { PodView } from "../../cluster/readWorkload";
 import type { Reader } from "./reader";
+import { requireKeyFileToken } from "../../openbao/keys/keySource";
 
 /**
  * The status that one server reported, or the reason why it did not answer. `silence` is the kind of failure,
@@ -111,15 +112,18 @@ async function readOne(
 }
 
 /**
- * Reads the token from the config's `tokenFile`, or returns the reason why it cannot be read. Returns
- * undefined if the config sets no `tokenFile`.
+ * Reads the token from the config's `tokenFile`, or from `keyFile` if the key Secret has no token, or returns
+ * the reason why it cannot be read. Returns undefined if the token has to come from the key Secret.
  */
-export function tokenInFile({
-  tokenFile,
-}: Reader["config"]): { readonly text: string } | { readonly fault: string } | undefined {
-  if (tokenFile === undefined) return undefined;
+export function tokenInFile(
+  { keySecret, keyFile, tokenFile }: Reader["config"],
+  secret: unknown,
+): { readonly text: string } | { readonly fault: string } | undefined {
   try {
-    return { text: readTokenFile(tokenFile) };
+    if (tokenFile !== undefined) return { text: readTokenFile(tokenFile) };
+    if (keyFile === undefined || unlessNoKey(() => rootTokenOf(keySecret, secret)) !== undefined)
+      return undefined;
+    return { text: requireKeyFileToken(keyFile) };
   } catch (error) {
     if (error instanceof NoKey) return { fault: error.message };
     throw error;
@@ -132,8 +136,8 @@ async function activeWithToken(
   secretObject: Promise<Observed<KubeObject | undefined>>,
   openBao: (pod: string) => OpenBao,
 ): Promise<Observed<{ readonly bao: OpenBao; readonly token: string }>> {
-  const own = tokenInFile(reader.config);
   const secret = await secretObject;
+  const own = tokenInFile(reader.config, valueOr(secret, undefined));
   if (own === undefined && !secret.known) return notKnown(`the key Secret is not known (${secret.why})`);
   if (own !== undefined && "fault" in own) return notKnown(own.fault);
   const token =

@@ -6,9 +6,9 @@ import type { SealStatus } from "../openBaoStatus";
 import { keyFingerprint } from "./proveKey";
 
 /**
- * Who unseals a server. With "secret", this program uses the key or key shares in the key Secret. With
- * "people", key holders submit their own shares. With "itself", the server uses auto-unseal. The journal
- * stores the method in the field `opener`.
+ * Who unseals a server. With "secret", this program uses the key or key shares in the key Secret or the
+ * key file. With "people", key holders submit their own shares. With "itself", the server uses auto-unseal.
+ * The journal stores the method in the field `opener`.
  */
 export type UnsealMethod = "secret" | "people" | "itself";
 

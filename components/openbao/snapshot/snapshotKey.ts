@@ -28,7 +28,7 @@ export function assertKeyDecryptsSnapshot(
   }
   if (raw === undefined || !decryptsToSums(sealed, raw, facts.sums)) {
     throw new SnapshotProblem(
-      "the stored unseal key does not decrypt it: the snapshot is from another cluster, or the store was rekeyed since. Put the key that was valid then into the key Secret, or take another snapshot",
+      "the stored unseal key does not decrypt it: the snapshot is from another cluster, or the store was rekeyed since. Put the key that was valid then into the key Secret or the key file, or take another snapshot",
       "F29",
     );
   }

@@ -3,6 +3,7 @@ import type { OpenBao } from "../../openbao/openBaoClient";
 import { sealStatusIfUp, unseal, UnexpectedReply } from "../../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../../run/step";
 import { untilServer } from "../crashLog";
+import { keyPlaceNoun } from "../../openbao/keys/keySource";
 
 /**
  * How long this program keeps trying to unseal a server with the key from the key Secret. A server can be
@@ -68,7 +69,7 @@ export async function unsealPod(
     if (status?.sealed === false) return { value: true };
     if (wrong && ++rejected === MAX_REJECTIONS) {
       throw new Refused(
-        `the key in the key Secret does not unseal ${pod} (${lastError}). Nothing is lost, because a wrong key changes nothing on the volume. Put the correct unseal key into the key Secret`,
+        `the key in the key ${keyPlaceNoun(ctx.input)} does not unseal ${pod} (${lastError}). Nothing is lost, because a wrong key changes nothing on the volume. Put the correct unseal key into the key ${keyPlaceNoun(ctx.input)}`,
         WRONG_KEY,
       );
     }

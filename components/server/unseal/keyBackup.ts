@@ -7,13 +7,16 @@ import { keyBackupName, isCopied, backUpKeySecret, putBack } from "../../openbao
 import { withInitRefusals } from "../emptyStore";
 import { stageName } from "../../run/rollbackState";
 import { Refused, type StepContext } from "../../run/step";
+import { keyPlace } from "../../openbao/keys/keySource";
 
 /**
- * Copies the key Secret to an immutable backup Secret.
- * @returns the name of the backup, for the journal, or undefined if the key Secret contains no key
+ * Copies the key Secret to an immutable backup Secret. With a key file, nothing is copied: its key shares
+ * must not get into the cluster, and the key Secret is not the place of the tested key.
+ * @returns the name of the backup, for the journal, or undefined if there is no key to copy
  */
 export async function backUpKeys(ctx: StepContext): Promise<string | undefined> {
-  const { namespace, keySecret, path } = ctx.input;
+  const { namespace, keySecret, keyFile, path } = ctx.input;
+  if (keyFile !== undefined) return undefined;
   const name = path.makesNewKeys ? await reseedBackupName(ctx) : undefined;
   await ctx.lease.assertHeld();
   const backup = await withInitRefusals(ctx, () => backUpKeySecret(ctx.kube, namespace, keySecret, name));
@@ -38,7 +41,7 @@ export async function backUpTestedKeys(ctx: StepContext, unsealKey: string): Pro
   const name = await backUpKeys(ctx);
   if ((await ctx.keys()).unsealKey === unsealKey) return name;
   throw new Refused(
-    `Secret "${ctx.input.keySecret.name}" was changed while its key was being tested. Find out who changed it`,
+    `${keyPlace(ctx.input)} was changed while its key was being tested. Find out who changed it`,
     "F26",
   );
 }

@@ -16,6 +16,7 @@ import { recordedSnapshot } from "../snapshotFile";
 import { keyProofJob } from "../../jobs/stepJobs";
 import { bao as baoCommand } from "../../config/commands";
 import { partsOf, type Remedy } from "../../config/remedy";
+import { keyPlace, keyPlaceNoun } from "../../openbao/keys/keySource";
 
 /**
  * The maximum size of the encoded keyring and stored keys, in characters. A keyring grows by about 200
@@ -144,21 +145,23 @@ export async function provenKey(
     // Treat a missing key like a changed key. A deployment from Git may have overwritten the key with a
     // placeholder.
     if (!(error instanceof NoKey)) throw error;
+    if (ctx.input.keyFile !== undefined)
+      throw new Refused(error.message, "F25", ["Put the file back, or correct the config key keyFile."]);
   }
   const { keySecret } = ctx.input;
   // In a migration that restores a snapshot, the name of the backup Secret is in the journal entry of step
   // set-aside.
   const copy = proof.keyCopy ?? (await ctx.journal.done("set-aside"))?.observed.keyCopy;
   const restore =
-    typeof copy === "string"
+    typeof copy === "string" && ctx.input.keyFile === undefined
       ? ["Put the tested key back, from its backup copy:", putBack(keySecret, copy)]
       : ["Put the tested key back."];
   throw new Refused(
-    `somebody has changed the unseal key in Secret "${keySecret.name}" since it was tested, so it may not unseal this store`,
+    `somebody has changed the unseal key in ${keyPlace(ctx.input)} since it was tested, so it may not unseal this store`,
     "F26",
     [
       ...restore,
-      "If the store was rekeyed since then, leave the Secret as it is, and do this instead.",
+      `If the store was rekeyed since then, leave the ${keyPlaceNoun(ctx.input)} as it is, and do this instead.`,
       ...partsOf(rekeyed),
     ],
   );

@@ -1,5 +1,5 @@
-// Unseals a sealed server with whichever unseal method applies: the key Secret, the key holders or
-// auto-unseal (see openbao/keys/unsealMethod.ts).
+// Unseals a sealed server with whichever unseal method applies: the key Secret or key file, the key
+// holders or auto-unseal (see openbao/keys/unsealMethod.ts).
 import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
 import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus";
 import type { UnsealKey } from "../../openbao/keys/keySecret";
@@ -11,6 +11,7 @@ import { sendUnsealKey, unsealPod } from "./giveKey";
 import { setConfig } from "../../config/commands";
 import { adviseOnTimeout } from "../../run/until";
 import type { Remedy } from "../../config/remedy";
+import { keyPlace } from "../../openbao/keys/keySource";
 
 /** What a server logs every five seconds while its auto-unseal fails. */
 const AUTO_UNSEAL_FAILED = /failed to unseal core|error unsealing core/;
@@ -44,7 +45,7 @@ export async function ensureUnsealed(
       return untilKeyHoldersUnseal(ctx, pod);
     case "secret":
       return unsealPod(ctx, pod, {
-        key: requireEnoughShares(pod, status, await key()),
+        key: requireEnoughShares(ctx, pod, status, await key()),
         againAfter,
         ...(status.migrating && { migrate: true }),
       });
@@ -65,7 +66,7 @@ export async function unsealInJob(
   const unsealMethod = unsealMethodOf(ctx.input.unseal, status);
   if (unsealMethod === "people") await untilKeyHoldersUnseal(ctx, pod, server);
   if (unsealMethod === "secret")
-    await sendUnsealKey(ctx.bao(pod), requireEnoughShares(pod, status, await key()));
+    await sendUnsealKey(ctx.bao(pod), requireEnoughShares(ctx, pod, status, await key()));
 }
 
 /**
@@ -92,11 +93,22 @@ export async function readUnsealMethod(ctx: StepContext): Promise<UnsealMethod> 
 
 /**
  * Returns `key` if it has enough key shares for the server's threshold.
- * @throws Refused if the key Secret has too few key shares
+ * @throws Refused if the key Secret or the key file has too few key shares
  */
-function requireEnoughShares(pod: string, { threshold }: SealStatus, key: UnsealKey): UnsealKey {
+function requireEnoughShares(
+  ctx: StepContext,
+  pod: string,
+  { threshold }: SealStatus,
+  key: UnsealKey,
+): UnsealKey {
   const { length } = key.shares ?? [key.unsealKey];
   if (length >= threshold) return key;
+  if (ctx.input.keyFile !== undefined)
+    throw new Refused(
+      `${pod} needs ${threshold} key shares, but ${keyPlace(ctx.input)} has ${length}`,
+      "F24",
+      ["Add the missing key shares to that file."],
+    );
   throw new Refused(
     `${pod} needs ${threshold} key shares, but the config names ${length} in the key Secret`,
     "F24",

@@ -3,7 +3,7 @@
 // After: the journal records that the unseal key in the key Secret decrypts this store's keyring, and names
 // an immutable copy of that Secret. The keyring is decrypted in the memory of the step's process. With key
 // holders or auto-unseal, the journal records the unseal method instead, and the trial migration tests the
-// unsealing.
+// unsealing. A key from the key file is tested in the same way, but is not copied.
 import { shareNames, type UnsealKey } from "../../openbao/keys/keySecret";
 import { unsealMethodOf } from "../../openbao/keys/unsealMethod";
 import { keyFingerprint, proveKey, storeDigest, type SealedEntries } from "../../openbao/keys/proveKey";
@@ -19,6 +19,7 @@ import {
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import type { OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts";
+import { keyPlace, keyPlaceNoun } from "../../openbao/keys/keySource";
 
 interface KeyProofFacts extends OnNode, ProvenKey, TestedStore {
   largest: number;
@@ -84,10 +85,12 @@ async function testAndCopyKey(
   entries: SealedEntries,
   { store, threshold }: { readonly store: string; readonly threshold: number },
 ): Promise<Facts<"key-proof">> {
-  const { name } = ctx.input.keySecret;
+  const place = keyPlace(ctx.input);
   if (shares.length < threshold) {
     throw new Refused(
-      `this store needs ${threshold} key shares, but the config names ${shares.length} in Secret "${name}". Name more of them in openbao-migration:keySecret.unsealKey, or set openbao-migration:unseal to people`,
+      ctx.input.keyFile === undefined
+        ? `this store needs ${threshold} key shares, but the config names ${shares.length} in ${place}. Name more of them in openbao-migration:keySecret.unsealKey, or set openbao-migration:unseal to people`
+        : `this store needs ${threshold} key shares, but ${place} has ${shares.length}. Add the missing key shares to that file`,
       "F24",
     );
   }
@@ -103,10 +106,10 @@ async function testAndCopyKey(
       wrongName === "" ? `together, the key shares in "${names.join('", "')}"` : `key "${wrongName}"`;
     const fix =
       proof.reason === "wrong-key"
-        ? `put the unseal key of this store into that Secret. Do not restart ${ctx.input.release}-0 before that, because you could not unseal it`
+        ? `put the unseal key of this store into that ${keyPlaceNoun(ctx.input)}. Do not restart ${ctx.input.release}-0 before that, because you could not unseal it`
         : "this program does not know how this version of OpenBao stores its keys";
     throw new Refused(
-      `${what} of Secret "${name}" ${wrongName === "" ? "do" : "does"} not unseal this store: ${proof.why}. To fix it: ${fix}`,
+      `${what} of ${place} ${wrongName === "" ? "do" : "does"} not unseal this store: ${proof.why}. To fix it: ${fix}`,
       "F24",
     );
   }

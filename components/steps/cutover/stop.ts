@@ -32,6 +32,7 @@ import { isBlockedByGuard } from "../../server/volumeGuard";
 import { readServerState, scale, type ServerState } from "../../server/serverState";
 import { loadStep } from "../loadStep";
 import { announceOutage } from "../../run/outageNotice";
+import { keyPlace } from "../../openbao/keys/keySource";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -95,7 +96,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       return {
         state: "refuse",
         hazard: "F72",
-        why: `the key in Secret "${ctx.input.keySecret.name}" was not tested on this store, so it may not unseal the server after the restart. Stage backup tests the key, and has to run first`,
+        why: `the key in ${keyPlace(ctx.input)} was not tested on this store, so it may not unseal the server after the restart. Stage backup tests the key, and has to run first`,
         remedy: FORGET_STEPS,
       };
     }

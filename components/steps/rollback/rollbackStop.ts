@@ -21,6 +21,7 @@ import { loadStep } from "../loadStep";
 import { rollbackOutageSteps } from "../../run/plan";
 import { setConfig } from "../../config/commands";
 import { announceOutage } from "../../run/outageNotice";
+import { keyPlace } from "../../openbao/keys/keySource";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -74,7 +75,7 @@ export const rollbackStop: Step<"rollback-stop"> = {
       ctx.input.way === undefined &&
       (await hasProvenKey(ctx)) === false
     ) {
-      return { state: "refuse", hazard: "F24", why: `Secret "${ctx.input.keySecret.name}" ${OTHER_KEY}` };
+      return { state: "refuse", hazard: "F24", why: `${keyPlace(ctx.input)} ${OTHER_KEY}` };
     }
     return {
       state: "todo",

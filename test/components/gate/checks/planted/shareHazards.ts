@@ -1,9 +1,25 @@
+import { UNSEAL_KEY } from "../../../../support/fixtures/gateFixture";
+import { keyFileWith } from "../../../../support/fixtures/keyFiles";
 import { PGP } from "../../../../support/pgp";
 import type { PlantedHazard } from "./plantedHazard";
 
 const shares = { pgpKeys: [PGP.alice, PGP.bob], needed: 2, file: "key-shares.txt" };
 
 export const shareHazards: readonly PlantedHazard[] = [
+  {
+    check: "key-file",
+    title: "a key file that does not exist",
+    config: { keyFile: "no-such-key-file.txt" },
+    plant: () => undefined,
+    found: /no-such-key-file.txt" does not exist/,
+  },
+  {
+    check: "key-file-restart",
+    title: "an unseal key that is only in a key file",
+    config: { keyFile: keyFileWith(UNSEAL_KEY) },
+    plant: () => undefined,
+    found: /will not unseal themselves after a restart/,
+  },
   {
     check: "share-pgp-keys",
     title: "a PGP key that has expired",

@@ -1,0 +1,60 @@
+// Decides where the unseal key and the token are read from: the key Secret, or files on this machine.
+import type { KubeClient } from "../../cluster/kubeClient";
+import { describeKeyFile, readKeyFile, readKeyFileToken } from "./keyFile";
+import { NoKey, readRootToken, readUnsealKey, type KeySecretRef, type UnsealKey } from "./keySecret";
+import { readTokenFile } from "./tokenFile";
+
+/** The part of the config, or of a step's input, that says where the keys are. */
+export interface KeySource {
+  readonly namespace: string;
+  readonly keySecret: KeySecretRef;
+  readonly keyFile?: string | undefined;
+  readonly tokenFile?: string | undefined;
+}
+
+/**
+ * Reads the unseal key from the key file if there is one, and otherwise from the key Secret.
+ * @throws NoKey
+ */
+export async function readKeys(kube: KubeClient, source: KeySource): Promise<UnsealKey> {
+  if (source.keyFile === undefined) return await readUnsealKey(kube, source.namespace, source.keySecret);
+  const { unsealKey, shares, names } = readKeyFile(source.keyFile);
+  return { unsealKey, shares, names };
+}
+
+/**
+ * Reads the token from `tokenFile`, or else from the key Secret, or else from the key file. The key file
+ * comes last, because the initial root token in it is often revoked.
+ * @throws NoKey
+ */
+export async function readToken(kube: KubeClient, source: KeySource): Promise<string> {
+  if (source.tokenFile !== undefined) return readTokenFile(source.tokenFile);
+  try {
+    return await readRootToken(kube, source.namespace, source.keySecret);
+  } catch (error) {
+    if (!(error instanceof NoKey) || source.keyFile === undefined) throw error;
+    return requireKeyFileToken(source.keyFile);
+  }
+}
+
+/**
+ * Reads the token from the key file, when neither `tokenFile` nor the key Secret provides one.
+ * @throws NoKey
+ */
+export function requireKeyFileToken(keyFile: string): string {
+  const token = readKeyFileToken(keyFile);
+  if (token !== undefined) return token;
+  throw new NoKey(
+    `${describeKeyFile(keyFile)} contains no root token, and the config key tokenFile is not set`,
+  );
+}
+
+/** Names the place of the unseal key for a message, such as `Secret "openbao-unseal"`. */
+export function keyPlace({ keySecret, keyFile }: Pick<KeySource, "keySecret" | "keyFile">): string {
+  return keyFile === undefined ? `Secret "${keySecret.name}"` : describeKeyFile(keyFile);
+}
+
+/** Returns the word for the place of the unseal key, for phrases such as "that Secret" and "the key file". */
+export function keyPlaceNoun({ keyFile }: Pick<KeySource, "keyFile">): "Secret" | "file" {
+  return keyFile === undefined ? "Secret" : "file";
+}

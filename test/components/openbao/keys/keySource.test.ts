@@ -1,0 +1,89 @@
+import assert from "node:assert/strict";
+import { readJournal } from "../../../../components/cluster/journal";
+import { readKeys, readToken } from "../../../../components/openbao/keys/keySource";
+import type { StepContext } from "../../../../components/run/step";
+import { waitForSealStatus } from "../../../../components/server/serverState";
+import { provenKey } from "../../../../components/server/unseal/provenKey";
+import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
+import { keyProof } from "../../../../components/steps/backup/keyProof";
+import { runPhases } from "../../../../components/steps/runStep";
+import { keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
+import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles";
+import { sealedStore } from "../../../support/fixtures/sealedStore";
+import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
+import { KEY_SECRET, STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
+import { provesKeys } from "../../../support/keyProofJobs";
+import { refuses } from "../../../support/refuses";
+
+const TOKEN = "s.0123456789abcdefghijklmn";
+
+function withKeyFile(
+  fixture: StepFixture,
+  keyFile = keyFileWith(initOutput(keyShares(), TOKEN)),
+): StepContext {
+  const ctx = fixture.with({ keyFile });
+  return { ...ctx, keys: () => readKeys(ctx.kube, ctx.input) };
+}
+
+async function unseal(ctx: StepContext, server: SharedServer): Promise<void> {
+  const own = { ...ctx, bao: () => server };
+  await ensureUnsealed(own, "openbao-0", await waitForSealStatus(own, "openbao-0"));
+}
+
+describe("steps with a key file", () => {
+  it("take the token from tokenFile, then from the key Secret, then from the key file", async () => {
+    const fixture = new StepFixture("key-proof");
+    const { kube, input } = withKeyFile(fixture);
+    assert.equal(await readToken(kube, input), TOKEN);
+    await assert.rejects(
+      readToken(kube, { ...input, keyFile: keyFileWith(STEP_KEY) }),
+      /contains no root token/,
+    );
+    fixture.kube.put(KEY_SECRET, keySecretOf("0d".repeat(32), "in-secret"));
+    assert.equal(await readToken(kube, input), "in-secret");
+    assert.equal(await readToken(kube, { ...input, tokenFile: keyFileWith("in-file") }), "in-file");
+    assert.equal((await readKeys(kube, input)).unsealKey, STEP_KEY);
+  });
+
+  it("send the server as many shares as it needs", async () => {
+    const server = new SharedServer();
+    await unseal(withKeyFile(new StepFixture("unseal-0")), server);
+    assert.deepEqual([server.sealed, server.given], [false, keyShares().slice(0, 2)]);
+  });
+
+  it("send none if the file has too few", async () => {
+    const server = new SharedServer();
+    const ctx = withKeyFile(new StepFixture("unseal-0"), keyFileWith(keyShares()[0]!));
+    const { message } = await refuses(unseal(ctx, server), "F24");
+    assert.match(message, /needs 2 key shares, but the key file ".*" has 1/);
+    assert.deepEqual(server.given, []);
+  });
+
+  it("prove the key without copying any key into the cluster, and notice when the file changes", async () => {
+    const fixture = new StepFixture("key-proof");
+    fixture.kube.put(KEY_SECRET, keySecretOf("0d".repeat(32), "in-secret"));
+    provesKeys(fixture, sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") }));
+    const written: string[] = [];
+    fixture.kube.onWrite(({ path }) => void written.push(path));
+    const { observed } = await runPhases(keyProof, withKeyFile(fixture));
+    assert.match(String(observed["fingerprint"]), /^[0-9a-f]{32}$/);
+    assert.equal(observed["keyCopy"], undefined);
+    assert.ok(written.length > 0 && !written.some((path) => path.includes("/secrets")), written.join());
+    const said = JSON.stringify([await readJournal(fixture.kube, "openbao"), fixture.said]);
+    assert.ok(![STEP_KEY, TOKEN, ...keyShares()].some((key) => said.includes(key)));
+
+    const other = withKeyFile(fixture, keyFileWith(keyShares("0d".repeat(32)).join("\n")));
+    assert.match((await refuses(provenKey(other), "F26")).message, /changed the unseal key in the key file/);
+    assert.match(
+      (await refuses(provenKey(withKeyFile(fixture, `${keyFileWith("")}.gone`)), "F25")).message,
+      /does not exist/,
+    );
+  });
+
+  it("refuse the shares of another store before anything is stopped", async () => {
+    const fixture = new StepFixture("key-proof");
+    provesKeys(fixture, sealedStore());
+    const { message } = await refuses(runPhases(keyProof, withKeyFile(fixture)), "F24");
+    assert.match(message, /of the key file ".*" do not unseal this store.*into that file/);
+  });
+});
