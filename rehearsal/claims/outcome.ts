@@ -265,7 +265,7 @@ function dataPathClaim(outcome: Outcome, carry: RehearsalOptions["carry"], { kin
   const taken = recordedFacts(outcome, path.finalSnapshot ? "final-snapshot" : "snapshot");
   const digest = String(taken.sha256).slice(0, 12);
   const proved = taken.keyProved === true;
-  if (path.keepsStore && kind !== "shamir") {
+  if (path.keepsStore && kind !== "shamir" && kind !== "file") {
     return {
       claim: "the backup is a complete snapshot",
       holds: Number(taken.stateBytes) > 0,
@@ -307,7 +307,7 @@ function describeSeal({
  * migration, so the reported seal is the one that unsealed it.
  */
 function sealClaim(seals: readonly string[], { kind, ...counts }: SourceSeal): Claim {
-  const source = describeSeal({ type: kind === "people" ? "shamir" : kind, ...counts });
+  const source = describeSeal({ type: kind === "people" || kind === "file" ? "shamir" : kind, ...counts });
   return {
     claim: "each server has the same seal as the source server",
     holds: seals.every((one) => one === source),

@@ -159,7 +159,7 @@ function lastMatch(text: string, pattern: RegExp): string | undefined {
  * The folder of the key holders' home directories. It contains tokens and an administrator's credentials, so
  * it is outside the run folders, which must contain no key.
  */
-const HOMES = () => cacheDir("people");
+export const HOMES = () => cacheDir("people");
 
 /** Removes the key holders' home directories from this machine. */
 export function removeKeyHolderHomes(): void {
@@ -175,7 +175,7 @@ export function createKeyHolders(
   seal: SourceSeal,
   log: (line: string) => void,
 ): KeyHolders | undefined {
-  if (token === undefined) return undefined;
+  if (token === undefined || seal.kind !== "people") return undefined;
   removeKeyHolderHomes();
   const kubeconfig = process.env["KUBECONFIG"] ?? "";
   return new KeyHolders({ shares, token, seal, folder: HOMES(), kubeconfig, log, type: chooseTypist() });

@@ -170,11 +170,12 @@ function likeSeal(production: Production): {
   // Stage harden can be rehearsed only if the keys start in a Secret and its Helm values need no merge.
   const hardens =
     config.harden !== undefined && !rehearsesWithArgoCd(config) && !dataPath(config).makesNewKeys;
-  const kind = config.unseal === "people" && !hardens ? "people" : "shamir";
+  const kind =
+    config.keyFile !== undefined ? "file" : config.unseal === "people" && !hardens ? "people" : "shamir";
   const same = dataPath(config).makesNewKeys
     ? undefined
     : parseSeal(`${kind}:${status?.shares}/${status?.threshold}`);
-  const seal = same ?? parseSeal(kind === "people" ? "people:5/3" : "shamir:1/1")!;
+  const seal = same ?? parseSeal(kind === "shamir" ? "shamir:1/1" : `${kind}:5/3`)!;
   const shares = config.harden?.shares;
   const harden = shares === undefined ? "static" : `shares:${shares.pgpKeys.length}/${shares.needed}`;
   return {

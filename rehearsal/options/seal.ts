@@ -3,10 +3,10 @@ import { KEY_SECRET } from "../objects/names";
 /** How the source server is unsealed. */
 export interface SourceSeal {
   /**
-   * With "shamir", the key shares are in the key Secret. With "people", only key holders have them. "static"
-   * and "transit" are auto-unseal.
+   * With "shamir", the key shares are in the key Secret. With "people", only key holders have them. With
+   * "file", they are only in a file on this machine. "static" and "transit" are auto-unseal.
    */
-  readonly kind: "shamir" | "people" | "static" | "transit";
+  readonly kind: "shamir" | "people" | "file" | "static" | "transit";
   /** Number of key shares. With auto-unseal, this is the number of recovery key shares. */
   readonly shares: number;
   readonly threshold: number;
@@ -17,7 +17,7 @@ export const ONE_KEY: SourceSeal = { kind: "shamir", shares: 1, threshold: 1 };
 
 /** Describes the valid values of `--seal`, for error messages. */
 export const SEALS =
-  "static, transit, shamir:SHARES/THRESHOLD or people:SHARES/THRESHOLD, such as shamir:5/3";
+  "static, transit, shamir:SHARES/THRESHOLD, people:SHARES/THRESHOLD or file:SHARES/THRESHOLD, such as shamir:5/3";
 
 /** The most key shares that the config key `keySecret.unsealKey` accepts. */
 const MOST_SHARES = 20;
@@ -25,8 +25,8 @@ const MOST_SHARES = 20;
 /** Parses the value of `--seal`. Returns undefined if the text describes no valid seal. */
 export function parseSeal(text: string): SourceSeal | undefined {
   if (text === "static" || text === "transit") return { kind: text, shares: 5, threshold: 3 };
-  const [, kind, ...counts] = /^(shamir|people):(\d{1,2})\/(\d{1,2})$/.exec(text) ?? [];
-  if (kind !== "shamir" && kind !== "people") return undefined;
+  const [, kind, ...counts] = /^(shamir|people|file):(\d{1,2})\/(\d{1,2})$/.exec(text) ?? [];
+  if (kind !== "shamir" && kind !== "people" && kind !== "file") return undefined;
   const [shares = 0, threshold = 0] = counts.map(Number);
   // OpenBao does not allow a threshold of 1 with more than one share.
   const possible = shares === 1 ? threshold === 1 : threshold > 1 && threshold <= shares;
@@ -66,7 +66,9 @@ export type Hardening = SourceSeal & { readonly kind: "people" | "static" | "tra
  */
 export function parseHardening(text: string): Hardening | undefined {
   const seal = /^(?:people|shamir)/.test(text) ? undefined : parseSeal(text.replace(/^shares:/, "people:"));
-  return seal === undefined || seal.kind === "shamir" ? undefined : { ...seal, kind: seal.kind };
+  return seal === undefined || seal.kind === "shamir" || seal.kind === "file"
+    ? undefined
+    : { ...seal, kind: seal.kind };
 }
 
 /** Formats a seal as a value of `--seal`. */
@@ -77,6 +79,11 @@ export function sealText({ kind, shares, threshold }: SourceSeal): string {
 /** Returns true for auto-unseal, where a starting server needs no key shares. */
 export function isAutoUnseal({ kind }: Pick<SourceSeal, "kind">): boolean {
   return kind === "static" || kind === "transit";
+}
+
+/** Returns true if no Secret has the key shares or the program's token. */
+export function hasKeysOutside({ kind }: Pick<SourceSeal, "kind">): boolean {
+  return kind === "people" || kind === "file";
 }
 
 /** Returns the field names in the key Secret, one for each key share. */

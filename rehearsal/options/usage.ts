@@ -24,7 +24,8 @@ export const USAGE = `npm run rehearse -- [options]
   --lost          with --carry restore-file: delete the source's data before the migration begins
   --random-ids    the source on Raft has random node ids, the chart's default (server.ha.raft.setNodeId: false)
   --seal SEAL     how the source is unsealed: shamir:5/3 (5 key shares in its Secret, 3 are needed; default shamir:1/1),
-                  people:5/3 (no Secret has the shares: simulated key holders enter them), static or transit
+                  people:5/3 (no Secret has the shares: simulated key holders enter them), file:5/3 (only the
+                  file of the config key keyFile has them), static or transit
   --hook H        the source's postStart unseal hook: once (default); retry, which delays each follower by two minutes;
                   or none
   --token T       the program's OpenBao token: policy (default), created by the commands in docs/openbao-policy.hcl; or

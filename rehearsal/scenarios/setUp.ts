@@ -22,6 +22,7 @@ import { startExternalSecrets } from "../standins/externalSecrets/start";
 import { acceptAlerts } from "../standins/prometheusOperator/alerts";
 import type { SourceContent } from "../source/content";
 import type { AfterMigration } from "../claims/claimsAfterMove";
+import { writeKeyFile } from "../keyHolders/keyFile";
 
 /** The cluster, options and tools of a rehearsal, before the source server is installed. */
 export interface Prepared {
@@ -106,6 +107,7 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
       ...(await stackConfig(options, runDir, checkout, externalSecrets, log)),
       ...like?.derived.config,
       ...(keyHolders !== undefined && { tokenFile: keyHolders.tokenFile }),
+      ...(seal.kind === "file" && { keyFile: writeKeyFile(outside) }),
     },
     log,
     onOutput: (chunk) => (keyHolders ?? pgpHolders)?.onOutput(chunk),

@@ -2,7 +2,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
 import { KEY_SECRET } from "../objects/names";
-import { isAutoUnseal, shareKeys, type SourceSeal } from "../options/seal";
+import { hasKeysOutside, isAutoUnseal, shareKeys, type SourceSeal } from "../options/seal";
 import { OWNED_LABEL, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { waitUntilActive } from "./sourceServer";
 
@@ -19,11 +19,11 @@ export interface InitReply {
 }
 
 /**
- * Initialises and unseals the source server. Its keys are stored in the key Secret, unless key holders keep
- * them.
+ * Initialises and unseals the source server. Its keys are stored in the key Secret, unless key holders or a
+ * key file keep them.
  */
 export async function initialise(kube: KubeClient, bao: OpenBao, seal: SourceSeal): Promise<InitReply> {
-  const storesKeysInSecret = seal.kind !== "people";
+  const storesKeysInSecret = !hasKeysOutside(seal);
   // OpenBao returns the keys only once, so first check with a dry run that the Secret for them is writable.
   if (storesKeysInSecret)
     await kube.mergePatch(KEYS_PATH, { metadata: { labels: { [OWNED_LABEL]: "true" } } }, { dryRun: "All" });

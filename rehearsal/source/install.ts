@@ -20,7 +20,7 @@ import {
   removeNamespaces,
   SOURCE_NAMESPACE,
 } from "../objects/namespaces";
-import { ONE_KEY, sealText, hookOf } from "../options/seal";
+import { hasKeysOutside, ONE_KEY, sealText, hookOf } from "../options/seal";
 import { STAND_IN_CHARTS } from "./sourceChart";
 import { sealSecrets } from "./sourceSecrets";
 import { type ApplyChart, helmApplier, waitForPodReady, waitForServerAnswer } from "./sourceServer";
@@ -77,7 +77,7 @@ export interface SourceOptions extends SourceVariant, Partial<SourceContent> {
 
 /** The keys of the source server that are not stored in any Secret of the cluster. */
 export interface KeysOutside {
-  /** The Shamir unseal key shares, if key holders keep them. */
+  /** The Shamir unseal key shares, if key holders or a key file keep them. */
   readonly shares: readonly string[];
   /** The recovery key shares, if the server uses auto-unseal. */
   readonly recovery: readonly string[];
@@ -95,7 +95,7 @@ export interface KeysOutside {
 export async function installSource(options: SourceOptions): Promise<KeysOutside> {
   const { keys = 1000, seed = "1", namespaces = NAMESPACES, overLimit = false, log, madeBy } = options;
   const { apply = helmApplier(STAND_IN_CHARTS), seal = ONE_KEY, names = PLATFORM_NAMES } = options;
-  const isWithKeyHolders = seal.kind === "people";
+  const areKeysOutside = hasKeysOutside(seal);
   const kube = options.kube ?? kubeClient(loadKubeConfig());
   const content = [
     `seed ${seed}, ${keys} keys, ${namespaces} namespaces`,
@@ -105,9 +105,9 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
     ...(madeBy === undefined ? [] : [`made by ${madeBy}`]),
   ].join(", ");
   const namespace = await refuseForeign(kube, SOURCE_NAMESPACE);
-  // A source server with key holders cannot be reused, because its key shares existed only in the memory of
-  // the earlier run.
-  if (!isWithKeyHolders && namespace?.metadata?.annotations?.[CONTENT_ANNOTATION] === content) {
+  // A source server whose key shares are in no Secret cannot be reused, because only the earlier run knew
+  // them.
+  if (!areKeysOutside && namespace?.metadata?.annotations?.[CONTENT_ANNOTATION] === content) {
     log(`the source server already exists (${content}), and is reused`);
     return { shares: [], recovery: [] };
   }
@@ -143,7 +143,7 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
   try {
     given = await initialise(kube, bao, seal);
     log(
-      `initialised and unsealed; ${isWithKeyHolders ? "the key holders have the key shares" : `its keys are in Secret ${KEY_SECRET.name}`}`,
+      `initialised and unsealed; ${areKeysOutside ? `${seal.kind === "file" ? "a file on this machine has" : "the key holders have"} the key shares` : `its keys are in Secret ${KEY_SECRET.name}`}`,
     );
     const root = baoSession(bao, given.rootToken);
     await loadContent(root, all, log);
@@ -161,7 +161,7 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
   } finally {
     bao.close();
   }
-  if (!isWithKeyHolders) await kube.mergePatch(KEYS_PATH, { stringData: { [KEY_SECRET.rootToken]: token } });
+  if (!areKeysOutside) await kube.mergePatch(KEYS_PATH, { stringData: { [KEY_SECRET.rootToken]: token } });
   if (madeBy !== undefined) {
     const shares = hookOf(options) === "none" ? given.shares.slice(0, seal.threshold) : [];
     await upgradeSource(kube, { reach, apply, variant: options, content: all, shares, log });
@@ -172,9 +172,9 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
   });
   log(`the source server is ready: ${content}`);
   return {
-    shares: isWithKeyHolders ? given.shares : [],
+    shares: areKeysOutside ? given.shares : [],
     recovery: given.recovery,
-    ...(isWithKeyHolders && { token }),
+    ...(areKeysOutside && { token }),
   };
 }
 

@@ -24,7 +24,7 @@ export async function sealSecrets(
   seal: SourceSeal,
   openbao: string | undefined,
 ): Promise<TextSecret[]> {
-  if (seal.kind === "people") return [];
+  if (seal.kind === "people" || seal.kind === "file") return [];
   const names = [...shareKeys(seal), KEY_SECRET.rootToken];
   const empty = Object.fromEntries(names.map((name) => [name, PLACEHOLDER]));
   const keys = secret(SOURCE_NAMESPACE, KEY_SECRET.name, empty);

@@ -10,6 +10,12 @@ provesWay(
 );
 
 provesWay(
+  "of a source whose key shares are in a local file, rolled back from stage replicas (hazards F24, F67)",
+  "--keys 20 --seal file:5/3 --rollback replicas",
+  [SAME_SEAL, "the rollback lost nothing that the file storage had"],
+);
+
+provesWay(
   "of a source that a second OpenBao unseals, rolled back from stage replicas (hazards F24, F67, F68)",
   "--keys 100 --seal transit --rollback replicas",
   [SAME_SEAL, "the rollback lost nothing that the file storage had"],

@@ -86,7 +86,7 @@ export function movePathOf(values: {
       `--carry ${carry} with --rollback: only a move from file storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
     );
   const seal = values.seal === undefined ? undefined : parseSeal(values.seal);
-  if (values.seal !== undefined && (seal === undefined || seal.kind === "people"))
+  if (values.seal !== undefined && (seal === undefined || seal.kind === "people" || seal.kind === "file"))
     throw new Error(
       `--seal ${JSON.stringify(values.seal)}: expected static, transit or shamir:SHARES/THRESHOLD, such as --seal transit; nobody types key shares here`,
     );

@@ -2,12 +2,14 @@ import type { KubeClient } from "../../../components/cluster/kubeClient";
 import type { Claim } from "../claim";
 import type { KeysOutside } from "../../source/install";
 import { leakedPlaces } from "./leakedPlaces";
+import { secretsWith, spellingsOf } from "./outsideKeys";
 
 /**
  * The last check of every rehearsal: no secret appears in the run's folder, in Pulumi's logs, in the API
  * server's audit log, or in any object that can be read without permission to read Secrets.
  * @param throwAway true if the rehearsal built the cluster itself, and can therefore read its audit log
- * @param outside further keys to search for, which are not stored in any Secret
+ * @param outside further keys to search for, which are not stored in any Secret. The key shares and the
+ * token are searched for in the Secrets of OpenBao's namespace, too
  */
 export async function leakClaim(
   kube: KubeClient,
@@ -15,8 +17,11 @@ export async function leakClaim(
   throwAway: boolean,
   { shares, recovery, token }: KeysOutside = { shares: [], recovery: [] },
 ): Promise<Claim> {
-  const outside = [...shares, ...recovery, ...(token === undefined ? [] : [token])];
-  const places = await leakedPlaces({ kube, runDir, throwAway, outside });
+  const inNoSecret = [...spellingsOf(shares), ...(token === undefined ? [] : [token])];
+  const places = [
+    ...(await leakedPlaces({ kube, runDir, throwAway, outside: [...inNoSecret, ...recovery] })),
+    ...(await secretsWith(kube, inNoSecret)),
+  ];
   return {
     claim: `no key, token or value leaked (run folder, ${throwAway ? "audit log, " : ""}objects)`,
     holds: places.length === 0,

@@ -165,6 +165,7 @@ describe("a source like production", () => {
       "--seal static",
     ],
     ["a silent server with people", { seal: null, config: { unseal: "people" } }, "--seal people:5/3"],
+    ["a key file", { config: { keyFile: "init.txt" } }, "--seal file:5/3"],
     [
       "a short hook",
       { server: { lifecycle: { postStart: { exec: { command: ["sleep 5; unseal"] } } } } },

@@ -23,7 +23,7 @@ function serverWith(seal: string, variant: SourceVariant = {}): Server {
 
 describe("the seal of a rehearsed source", () => {
   it("is one that OpenBao can have", () => {
-    const texts = ["shamir:1/1", "shamir:5/3", "people:20/2", "static", "transit"];
+    const texts = ["shamir:1/1", "shamir:5/3", "people:20/2", "file:5/3", "static", "transit"];
     assert.deepEqual(
       texts.map((text) => sealText(parseSeal(text)!)),
       texts,
@@ -47,7 +47,7 @@ describe("the seal of a rehearsed source", () => {
   it("leaves no hook and no key in the pod where people or the server itself open it, or where none is wanted", () => {
     const without = [
       serverWith("shamir:1/1", { hook: "none" }),
-      ...["people:5/3", "static"].map((one) => serverWith(one)),
+      ...["people:5/3", "file:5/3", "static"].map((one) => serverWith(one)),
     ];
     for (const { postStart, volumes, volumeMounts } of without) {
       assert.equal(postStart, undefined);
@@ -64,7 +64,7 @@ describe("the seal of a rehearsed source", () => {
   });
 
   it("is told to the program in keys that its config takes", async () => {
-    for (const seal of ["shamir:1/1", "shamir:5/3", "people:5/3", "static", "transit"]) {
+    for (const seal of ["shamir:1/1", "shamir:5/3", "people:5/3", "file:5/3", "static", "transit"]) {
       const options = parseOptions(["--seal", seal]);
       const config = await stackConfig(options, "/run", "/run/platform", [], () => undefined);
       const read = parseConfig({ stage: "network", ...config });

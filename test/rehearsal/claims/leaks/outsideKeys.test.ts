@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { readKeyFile } from "../../../../components/openbao/keys/keyFile";
+import { secretsWith, spellingsOf } from "../../../../rehearsal/claims/leaks/outsideKeys";
+import { writeKeyFile } from "../../../../rehearsal/keyHolders/keyFile";
+import { keyShares } from "../../../support/fixtures/sharedSeal";
+import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
+import { tempFolder } from "../../../support/tempFolder";
+
+describe("the search for the keys of a rehearsal's key file", () => {
+  it("finds a share, the combined key and a copy of the file in Secrets", async () => {
+    const shares = keyShares().map((share) => Buffer.from(share, "hex").toString("base64"));
+    const token = "s.0123456789abcdefghijklmn";
+    const file = writeKeyFile({ shares, recovery: [], token }, tempFolder("rehearsed-keys"));
+    const read = readKeyFile(file);
+    assert.deepEqual([read.shares, read.rootToken], [shares, token]);
+
+    const { kube } = new StepFixture("key-proof");
+    const texts = { copy: readFileSync(file, "utf8"), hex: keyShares()[1]!, key: STEP_KEY, other: "nothing" };
+    for (const [name, text] of Object.entries(texts))
+      kube.put(`/api/v1/namespaces/openbao/secrets/${name}`, {
+        data: { a: Buffer.from(text).toString("base64") },
+      });
+    assert.deepEqual((await secretsWith(kube, spellingsOf(shares))).sort(), [
+      "secrets/copy",
+      "secrets/hex",
+      "secrets/key",
+    ]);
+  });
+});
