@@ -24,7 +24,7 @@ import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
 import { pulumiEnv } from "../../rehearsal/tools/tools";
 import { evidence } from "../support/fixtures/evidenceBuilder";
 import { configOf, standaloneFixture } from "../support/fixtures/gateFixture";
-import { removeConfig, setConfig, stackCommandLine } from "../../components/config/commands";
+import { quoteForShell, removeConfig, setConfig, stackCommandLine } from "../../components/config/commands";
 
 const CHECKOUT = resolve(__dirname, "../..");
 const LAUNCHER = join(CHECKOUT, "components/cli/launch.cjs");
@@ -106,9 +106,23 @@ class TwoStacks {
     return this.start(process.execPath, [LAUNCHER, "stage", ...args], { [VERBOSE]: "" }).ended;
   }
 
+  /** The same in a terminal, which `script` provides. Each question gets the next answer. */
+  stageInTerminal(answers: string[], ...args: string[]) {
+    const line = [process.execPath, LAUNCHER, "stage", ...args].map(quoteForShell).join(" ");
+    const { child, ended } = this.start("script", ["-qec", line, "/dev/null"], { [VERBOSE]: "" });
+    let unanswered = "";
+    child.stdout.on("data", (chunk: Buffer) => {
+      unanswered += chunk.toString();
+      if (!unanswered.includes("Type yes: ")) return;
+      unanswered = "";
+      child.stdin.write(`${answers.shift() ?? "no"}\r`);
+    });
+    return ended;
+  }
+
   private start(file: string, args: readonly string[], more: Readonly<Record<string, string>> = {}) {
     const env = { ...this.env, ...more };
-    const child = spawn(file, args, { cwd: this.dir, env, stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn(file, args, { cwd: this.dir, env });
     let [stdout, stderr] = ["", ""];
     child.stdout.on("data", (chunk: Buffer) => (stdout += chunk.toString()));
     child.stderr.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
@@ -232,6 +246,21 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
       readFileSync(join(stacks.dir, log), "utf8"),
       /\$ pulumi preview [^]*\$ pulumi up [^]*error: /,
     );
+  });
+
+  it("a sitting advances the config only after a yes, and asks again before the outage", async () => {
+    const expires = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
+    const waivers = [{ check: "rehearsal-evidence", reason: "a contract test", expires }];
+    stacks.configure({ stage: "network", waivers });
+    const run = await stacks.stageInTerminal(["yes", "no"], "prod", "verify");
+    assert.equal(run.code, 10, run.text);
+    assert.match(
+      run.text,
+      /Run stages network to verify on [^]*Stage backup \(2 of 5\)[^]*Stop the server of [^]*Stage cutover was not started/,
+    );
+    assert.match(readFileSync(join(stacks.dir, "Pulumi.prod.yaml"), "utf8"), /:stage: backup$/m);
+    // The tests after this one need a step that has not run.
+    assert.equal((await stacks.pulumi(["destroy", "--stack", "prod", "--yes", "--skip-preview"])).code, 0);
   });
 
   it("npm run stage asks, and without an answer does nothing; with --yes it carries the plan out, also after a killed update", async () => {

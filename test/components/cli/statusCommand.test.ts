@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readStatus } from "../../../components/cli/statusCommand";
@@ -222,6 +223,12 @@ describe("npm run status", () => {
     it("ends with 1 and says so in its JSON where there is no cluster", () => {
       const run = status("config:\n  openbao-migration:stage: backup\n", "prod", "--json");
       assert.deepEqual([run.status, JSON.parse(run.stdout).clients.served], [1, null]);
+    });
+
+    it("ends without an error if the reader of its output has gone", async () => {
+      const child = spawn(process.execPath, [join(PROJECT_ROOT, "package/cli.cjs"), "status", "--help"]);
+      child.stdout.destroy();
+      assert.deepEqual(await once(child, "exit"), [0, null]);
     });
 
     it("looks at no other server in place of one that the file does not name clearly", () => {
