@@ -1,13 +1,15 @@
 // Before: all nodes are voters, and each has started once on its Raft store.
 // After: each node has been restarted, one at a time and the leader last. This reveals problems that appear
-// only on a restart, while a rollback is still possible. If key holders unseal several nodes after a trial
-// migration, the step restarts only the pods with an outdated pod template or config, and the first server unless the
-// snapshot drill needs the last round. The journal then records why the other nodes were not restarted.
+// only on a restart, while a rollback is still possible. A follower that stage replicas has already restarted is
+// left out. If key holders unseal several nodes after a trial migration, the step restarts only the first server,
+// and not even that if the snapshot drill needs the last round. A pod with an outdated pod template or config is
+// always restarted. The journal records why the other nodes were not restarted.
 import { isEntryOf } from "../../cluster/journal";
 import type { StepContext } from "../../run/step";
 import { plannedRestarts, WHY_NOT_RESTARTED } from "../../run/unsealRounds";
 import { readUnsealMethod } from "../../server/unseal/unseal";
 import { restartStep, type FewerRestarts } from "../restartStep";
+import { spareRestartedFollowers } from "./restartedFollowers";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -15,7 +17,10 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const restartNodes = restartStep("restart-nodes", { needsPause: true, fewer: spareKeyHolders });
+export const restartNodes = restartStep("restart-nodes", {
+  needsPause: true,
+  fewer: async (ctx) => (await spareKeyHolders(ctx)) ?? spareRestartedFollowers(ctx),
+});
 
 /** Limits the restarts if each of them needs the key holders, and the journal has the proofs that replace them. */
 async function spareKeyHolders(ctx: StepContext): Promise<FewerRestarts | undefined> {

@@ -2,7 +2,14 @@ import assert from "node:assert/strict";
 import { runPhases } from "../../../components/steps/runStep";
 import { restartNodes } from "../../../components/steps/verify/restartNodes";
 import { WHY_NOT_RESTARTED } from "../../../components/run/unsealRounds";
-import { StepFixture, PODS, oneNode, SERVER_LABELS, type Input } from "../../support/fixtures/stepContext";
+import {
+  StepFixture,
+  PODS,
+  oneNode,
+  SERVER_LABELS,
+  STATEFUL_SET,
+  type Input,
+} from "../../support/fixtures/stepContext";
 import { type FakePeer, fakeServer, intercepted } from "../../support/fakes/fakeOpenBao";
 
 const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
@@ -70,6 +77,36 @@ describe("the restart of each node", () => {
     const fence = { ...context.lease, assertHeld: () => Promise.reject(lost) };
     await assert.rejects(Promise.resolve(restartNodes.act({ ...context, lease: fence })), lost);
     assert.deepEqual(removed, []);
+  });
+});
+
+describe("the restart of followers that stage replicas has restarted", () => {
+  const step = { ...restartNodes, needsPause: false };
+
+  /** Three current pods after a failover to openbao-2. Step follower-2 has recorded these test restarts. */
+  async function afterTestRestarts(restartedPods: Record<string, string>) {
+    const { fixture, removed, context } = cluster();
+    for (const pod of NAMES) fixture.servers[pod]!.isLeader = pod === "openbao-2";
+    // The pods of this fixture have no revision, so the StatefulSet must have none either.
+    fixture.kube.patch(STATEFUL_SET, { status: { updateRevision: null } });
+    await fixture.done("follower-2", { restartedPods });
+    return { fixture, removed, context };
+  }
+  const BOTH = { "openbao-1": "openbao-1-1/0", "openbao-2": "openbao-2-1/0" };
+
+  it("is not repeated, so the leader does not change again, and the journal says why", async () => {
+    const { fixture, removed, context } = await afterTestRestarts(BOTH);
+    const { observed } = await runPhases(step, context);
+    assert.deepEqual([removed, fixture.servers["openbao-2"]!.isLeader], [["openbao-0"], true]);
+    assert.deepEqual([observed["restarted"], observed["nodes"]], [1, 3]);
+    assert.match(String(observed["whyNotRestarted"]), /^Stage replicas has already restarted/);
+    assert.equal((await runPhases(step, context)).result, "already-done");
+  });
+
+  it("is repeated for a follower whose pod is no longer the tested one", async () => {
+    const { removed, context } = await afterTestRestarts({ ...BOTH, "openbao-1": "an-earlier-pod/0" });
+    await runPhases(step, context);
+    assert.deepEqual(removed, ["openbao-0", "openbao-1"]);
   });
 });
 
