@@ -138,7 +138,8 @@ export const initCommand: Command = {
             ? []
             : advise("To check the server again:", own("status"))),
         ];
-    print(["", ...stackAdvice, ...adviceLines(keyFileHint(found, given), place), ...next].join("\n"));
+    const hint = adviceLines(keyFileHint(found, given), place);
+    print(["", ...stackAdvice, ...hint, ...(hint.length > 0 ? [""] : []), ...next].join("\n"));
     return 0;
   },
 };
