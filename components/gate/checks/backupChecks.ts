@@ -16,7 +16,6 @@ import { valueOr } from "../read/observed";
 import { amount, clean } from "../../cluster/text";
 import { FINAL_SNAPSHOT } from "../../jobs/stepJobs";
 import type { ClosedNamespace } from "../../openbao/namespaces";
-import { valueOr } from "../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, server0 } from "../progress";
 import type { ClusterState } from "../read/clusterState";
 import { bao, docsPath, kubectl, removeConfig } from "../../config/commands";
