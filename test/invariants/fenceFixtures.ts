@@ -26,6 +26,7 @@ import {
   SECRETS,
   raftValues,
 } from "../support/fixtures/stepContext";
+import { follower } from "../../components/steps/replicas/follower";
 import { FollowerFixture } from "../support/fixtures/followerFixture";
 import { annotated, moved, noServer, OLD_VALUES } from "../support/fixtures/rollbackFixture";
 import { VotersFixture } from "../support/fixtures/votersFixture";
@@ -224,7 +225,7 @@ export function fenceFixtures(step: string, path: Path): FenceFixture[] {
     ...(path.fromFileStorage && BY_HELM.includes(step) ? HELM.map((one) => byHelm(step, one)) : []),
     ...(path.fromFileStorage && step in BY_ARGO_CD ? [byArgoCd(step)] : []),
     ...(step === "final-snapshot" ? [copied()] : []),
-    ...(step === "follower-1" ? [failing()] : []),
+    ...(step === "follower-2" ? [failing()] : []),
     ...(step === "rollback-one-voter" ? [ledByFollower()] : []),
     ...(step === "rollback-swap" ? [notCarriedBack()] : []),
   ];
@@ -248,14 +249,15 @@ function notCarriedBack(): FenceFixture {
   };
 }
 
-/** The follower's vote is held back, and it is taken out again. */
+/** The first follower fails its test restart, in the step of the second. Both are removed again. */
 function failing(): FenceFixture {
   return {
     name: "a follower fails",
-    make() {
+    async make() {
       const raft = new FollowerFixture();
       raft.faults.set("openbao-1", "fails at a restart");
-      return Promise.resolve({ context: raft.context("follower-1") });
+      await follower.act(raft.context("follower-1"));
+      return { context: raft.context("follower-2") };
     },
   };
 }
