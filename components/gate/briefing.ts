@@ -287,7 +287,8 @@ function describeUnsealRounds(
   if (count(left) === 0) return undefined;
   const seal = sealOf(state);
   const each = seal?.threshold ? `, each with ${seal.threshold} of ${seal.shares} shares` : "";
-  return `${amount(count(due), "unseal round")} in this run, ${count(left)} in total until stage land${each}`;
+  const total = count(left) > count(due) ? `, ${count(left)} in total until stage land` : "";
+  return `${amount(count(due), "unseal round")} in this run${total}${each}`;
 }
 
 function describeRollback({ path }: ClusterState, { stage }: MigrationConfig): string {
