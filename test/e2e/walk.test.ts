@@ -175,22 +175,15 @@ describe("the walk of docs/migrating.md", () => {
     );
     const answers: readonly (readonly [RegExp, string])[] = [
       [/Token: $/, keys.root_token],
-      [/Passphrase of stack prod: $/, "walk"],
+      [/\(or Enter\): $/, ""],
       [/\[Y\/n\] $/, "y"],
       [/Type yes: $/, "yes"],
     ];
-    // Pulumi draws each of its questions several times.
-    const ofPulumi = ["Enter your passphrase", "Re-enter your passphrase"];
-    const toPulumi = (line: string) => {
-      if (ofPulumi[0] === undefined || !line.includes(ofPulumi[0])) return undefined;
-      ofPulumi.shift();
-      return "walk";
-    };
     let keyHolders: Promise<unknown> = Promise.resolve();
     shown = await atTerminal(
       "bash walk.sh",
       { ...env, CHART, CHECKOUT: PROJECT_ROOT },
-      (line) => answers.find(([question]) => question.test(line))?.[1] ?? toPulumi(line),
+      (line) => answers.find(([question]) => question.test(line))?.[1],
       (line) => {
         const [, command] = UNSEAL.exec(line) ?? [];
         if (command === undefined) return;
@@ -210,7 +203,7 @@ describe("the walk of docs/migrating.md", () => {
   it("has no command that fails, but the first preview", () => {
     assert.deepEqual(
       shown.match(/^EXIT .*/gm),
-      ["EXIT 10: npx openbao-raft-migration stage prod network"],
+      ["EXIT 10: npx openbao-raft-migration stage prod verify"],
       shown,
     );
   });
@@ -230,8 +223,8 @@ describe("the walk of docs/migrating.md", () => {
     assert.ok(steady(shown).includes(question), question);
   });
 
-  it("asks the key holders nine times, and shows no key share and no token", () => {
-    assert.equal(rounds, 9);
+  it("asks the key holders six times, and shows no key share and no token", () => {
+    assert.equal(rounds, 6);
     assert.ok([...keys.unseal_keys_b64, keys.root_token].every((secret) => !shown.includes(secret)));
   });
 
