@@ -20,6 +20,7 @@ import type { ClusterState } from "../read/clusterState";
 import { amount } from "../../cluster/text";
 import { setConfig } from "../../config/commands";
 import { askToSet } from "../../config/remedy";
+import { deliveryOf } from "../../release/deliveryOf";
 import { applyValues, restartServer, stayWithOneNode, showQuotas } from "./remedyParts";
 
 /**
@@ -38,16 +39,21 @@ export const raftStartChecks: readonly Check[] = [
     waivable: true,
     observe:
       "server.service in the Helm values, and whether the ResourceQuotas allow the Services that the chart adds",
-    judge: (state, { release }) => {
+    judge: (state, config) => {
       const expected =
         "an enabled Service for the leader, no fixed cluster IP, and enough quota for the Services that the chart adds";
       if (isOnRaft(state)) return notApplicable("the release is on Raft already");
-      if (hasValuesAheadOfStop(state))
-        return judgeObserved(state.services, expected, (services) =>
-          services.some(({ name }) => name === `${release}-active`)
-            ? pass(`Service ${release}-active exists`, expected)
-            : fail(`the values for Raft are applied, but there is no Service ${release}-active`, expected),
-        );
+      if (hasValuesAheadOfStop(state)) {
+        const service = `Service ${config.release}-active`;
+        const exists = valueOr(state.services, []).some(({ name }) => name === `${config.release}-active`);
+        if (exists) return pass(`${service} exists`, expected);
+        // If this program applies the values, a run may have died before they were rendered. The next run
+        // applies them again, so it only matters whether that can succeed.
+        if (deliveryOf(config).userAppliesValues)
+          return judgeObserved(state.services, expected, () =>
+            fail(`the values for Raft are applied, but there is no ${service}`, expected),
+          );
+      }
       return judgeExisting(state.release, "the release", expected, ({ addedServices }) => {
         const { count, type, clusterIp, active } = addedServices;
         if (!active)

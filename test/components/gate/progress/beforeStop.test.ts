@@ -77,6 +77,26 @@ describe("the checks of a run that continues a cutover before the stop", () => {
     ]);
   });
 
+  for (const suspend of [true, false])
+    it(`do not block after a run died with values that Flux has not rendered (suspend: ${suspend})`, async () => {
+      const fixture = withJournal(openPolicy(standaloneFixture()), [
+        ...UNTIL_BACKUP,
+        ["pause", "done"],
+        ["stop", "act"],
+      ]);
+      const ha = { enabled: true, replicas: 1, raft: { enabled: true, setNodeId: true } };
+      fixture.patch(RELEASE, {
+        metadata: { annotations: { [PAUSED_ANNOTATION]: "me" } },
+        spec: { suspend, values: { server: { standalone: { enabled: false }, ha } } },
+      });
+      const { report } = await fixture.gate(configOf({ stage: "cutover" }));
+      const failed = report.rows.filter(({ outcome }) => outcome === "FAIL");
+      assert.deepEqual(
+        failed.map(({ check }) => check.id),
+        [],
+      );
+    });
+
   it("find what has changed during the wait for the merge", async () => {
     assert.equal((await gateRow(withoutRetain(merged()), "reclaim-policy", EXTERNAL)).outcome, "FAIL");
   });
