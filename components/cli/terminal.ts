@@ -1,5 +1,6 @@
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { parseArgs, styleText, type ParseArgsConfig } from "node:util";
 import type { Paint } from "../gate/statusText";
 
@@ -80,6 +81,18 @@ export function askUser(
       reader.close();
     });
   });
+}
+
+/** Discards what the user has typed while nothing was asked, so that it cannot answer the next question. */
+export async function discardTypedAhead({ input }: Streams = TERMINAL): Promise<void> {
+  if (!input.isTTY) return;
+  // Terminal mode also delivers a line that has no Enter yet. Ctrl-C then arrives as a key, not as a signal.
+  const reader = createInterface({ input, terminal: true, historySize: 0 });
+  reader.once("SIGINT", () => process.kill(process.pid, "SIGINT"));
+  // The event loop reads the pending input between these two turns.
+  await nextTurn();
+  await nextTurn();
+  reader.close();
 }
 
 /** Asks a yes-or-no question whose default is yes. Returns false if nobody answers. */

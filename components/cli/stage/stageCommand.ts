@@ -12,7 +12,7 @@ import { runEnding } from "../report/lastComparison";
 import { writeReport } from "../report/reportCommand";
 import { stackConfig, stackValues } from "../stackFile";
 import { liveStatus } from "../statusCommand";
-import { askUser, paintFor, print, printError, type Command } from "../terminal";
+import { askUser, discardTypedAhead, paintFor, print, printError, type Command } from "../terminal";
 import { PulumiLog, runPulumi } from "./loggedPulumi";
 import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
 import { runSitting } from "./sitting";
@@ -86,6 +86,7 @@ export function createStageIo(
     show,
     print,
     ask: (question) => askUser(question, { hidden: false }),
+    discardTypedAhead,
     askHidden: (question) => askUser(question, { hidden: true }),
     pulumi: (args, env) => (isQuiet ? runWithLog : runOnScreen)(args, env),
     showErrors() {

@@ -63,6 +63,8 @@ export interface StageIo {
   canUndoAlone(): boolean;
   /** Asks the user a question. Returns undefined if nobody answers. */
   ask(question: string): Promise<string | undefined>;
+  /** Discards what the user has typed since the last question. */
+  discardTypedAhead(): Promise<void>;
   /** Asks the user for a secret, without showing what is typed. */
   askHidden(question: string): Promise<string | undefined>;
   /** Prints text for the user. */
@@ -293,6 +295,8 @@ export async function askForApproval(run: Run, { screen, stage }: BoundPlan, io:
   } = screen ?? {};
   const extra = (await run.extraBriefing?.()) ?? [];
   io.show(["", ...changes, ...(changes.length > 0 ? [""] : []), ...briefing, ...extra].join("\n"));
+  // A key that was pressed during an earlier stage must neither start the outage nor decline it.
+  if (run.followsUpdate === true) await io.discardTypedAhead();
   const answer = run.yes ? "yes" : await io.ask(`${question} Type yes: `);
   if (answer?.trim() === "yes") return true;
   if (run.followsUpdate === true) io.show(`Stage ${stage} was not started.`);

@@ -64,6 +64,10 @@ export class FakePulumi implements StageIo {
     return Promise.resolve(this.previewCode);
   }
 
+  discardTypedAhead(): Promise<void> {
+    return Promise.resolve();
+  }
+
   ask(question: string): Promise<string | undefined> {
     this.questions.push(question);
     return Promise.resolve(this.answer);

@@ -14,6 +14,7 @@ class SittingPulumi extends FakePulumi {
   override position = positionAt("network", 0);
   readonly updated: string[] = [];
   readonly goals: (string | undefined)[] = [];
+  readonly discardedAfter: (string | undefined)[] = [];
   screens: Partial<Record<Stage, Partial<Screen>>> = {};
   answers: (string | undefined)[] = [];
   fails: Stage | undefined;
@@ -38,6 +39,11 @@ class SittingPulumi extends FakePulumi {
   override ask(question: string): Promise<string | undefined> {
     this.answer = this.answers.length > 0 ? this.answers.shift() : "yes";
     return super.ask(question);
+  }
+
+  override discardTypedAhead(): Promise<void> {
+    this.discardedAfter.push(this.updated.at(-1));
+    return super.discardTypedAhead();
   }
 
   text(): string {
@@ -67,6 +73,11 @@ describe("a sitting", () => {
       ...["Stage network (1 of 5)", "Stage backup (2 of 5)", "Stage cutover (3 of 5)", "briefing of cutover"],
       ...["Stage replicas (4 of 5)", "Stage verify (5 of 5)"],
     ]);
+  });
+
+  it("discards what was typed during the earlier stages, before it asks about the outage", async () => {
+    await runSitting(VERIFY, io);
+    assert.deepEqual(io.discardedAfter, ["backup"]);
   });
 
   it("changes nothing after a no to the first question", async () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
-import { askUser } from "../../../../components/cli/terminal";
+import { askUser, discardTypedAhead } from "../../../../components/cli/terminal";
 import { parseStageArguments, type StageArguments } from "../../../../components/cli/stage/stageArguments";
 import { PLANS, runStage } from "../../../../components/cli/stage/stageRun";
 import { FakePulumi } from "../../../support/fakes/fakePulumi";
@@ -179,6 +179,15 @@ describe("a question on the terminal", () => {
     const open = await ask(false, "yes\r");
     assert.deepEqual([open.answer, open.shown.includes("yes")], ["yes", true]);
     assert.deepEqual(await ask(true, "secret\r"), { answer: "secret", shown: "Question: \n" });
+  });
+
+  it("is not answered by discarded lines, nor by the beginning of one", async () => {
+    const terminal = streams(true);
+    terminal.input.write("yes\r\rye");
+    await discardTypedAhead(terminal);
+    const answer = askUser("Question: ", { hidden: false }, terminal);
+    terminal.input.write("no\r");
+    assert.equal(await answer, "no");
   });
 
   it("has no answer after Ctrl-C, Ctrl-D, or without a terminal", async () => {
