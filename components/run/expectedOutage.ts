@@ -3,7 +3,7 @@ import type { HookDelay } from "../cluster/postStartHook";
 /** The seconds that it takes to stop, start and unseal the server, regardless of the size of the store. */
 const BASE_SECONDS = 5;
 /** The number of entries that are copied, compared and written to the volume per second. */
-const ENTRIES_A_SECOND = 3_300;
+const ENTRIES_A_SECOND = 4_000;
 
 /**
  * Estimates for how many seconds clients cannot write during the cutover of a file storage with this number

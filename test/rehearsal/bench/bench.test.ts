@@ -20,7 +20,7 @@ describe("npm run bench", () => {
     };
     assert.equal(
       benchTable([row]).split("\n").at(-1),
-      "| 10000 | 24000 | 31.2 | 2000 | 25.0 | 12 | over 24000 | 0.80 | 0.22 | 3000 | 33.0 | 40.0 |",
+      "| 10000 | 24000 | 31.2 | 2000 | 25.0 | 11 | over 24000 | 0.80 | 0.22 | 3000 | 33.0 | 40.0 |",
     );
   });
 
@@ -71,9 +71,9 @@ describe("npm run bench", () => {
 
   it("expects within a quarter what was measured at each size of docs/performance.md", () => {
     const measured = [
-      [6_280, 5.7],
-      [24_433, 10.8],
-      [205_267, 65.2],
+      [5_499, 5.9],
+      [23_960, 10.0],
+      [200_948, 46.1],
     ] as const;
     for (const [entries, seconds] of measured)
       assert.ok(Math.abs(expectedOutageSeconds(entries) / seconds - 1) < 0.25, `${entries} entries`);
