@@ -1,3 +1,4 @@
+import { programVersion } from "../config/programVersion";
 import { initCommand } from "./init/initCommand";
 import { reportCommand } from "./report/reportCommand";
 import { rollbackCommand } from "./rollback/rollbackCommand";
@@ -23,7 +24,7 @@ const USAGE = `npx openbao-raft-migration COMMAND   (in a checkout: npm run COMM
   snapshot STACK FILE saves a Raft snapshot, and verifies it by a test restore
   report STACK        writes a report of the migration, for a change ticket
   rehearse [options]  tries the whole migration on a throw-away cluster
-COMMAND --help lists a command's options.`;
+COMMAND --help lists a command's options, and --version prints the version.`;
 
 /** A reader such as `head` may close the pipe early. That must not end a run in the middle of a stage. */
 function ignoreClosedPipe(error: NodeJS.ErrnoException): void {
@@ -36,6 +37,7 @@ export async function main([verb = "", ...args]: readonly string[]): Promise<voi
   const command = Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
   try {
     if (verb === "--help") return print(USAGE);
+    if (verb === "--version") return print(programVersion());
     if (command === undefined)
       throw new Error(`Expected a command, but found "${[verb, ...args].join(" ")}".\n${USAGE}`);
     if (args.includes("--help")) return print(command.usage);

@@ -1,3 +1,4 @@
+import { programVersion } from "../config/programVersion";
 import { retryTransient, KubeError, type KubeClient } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import type { Facts, StepId } from "./stepFacts";
@@ -28,6 +29,8 @@ export interface JournalEntry<S extends string = string> {
   readonly beat: Beat;
   /** The SHA-256 of the program that wrote the entry. */
   readonly program?: string;
+  /** The version of that program. Releases before 1.0.0 did not record it. */
+  readonly programVersion?: string;
   /** What the step recorded, such as counts, digests and names of objects. */
   readonly observed: Facts<S>;
 }
@@ -90,7 +93,7 @@ export class Journal {
     private readonly program?: string,
   ) {}
 
-  async append(entry: Omit<JournalEntry, "time" | "holder" | "program">): Promise<void> {
+  async append(entry: Omit<JournalEntry, "time" | "holder" | "program" | "programVersion">): Promise<void> {
     const observed = Object.fromEntries(
       Object.entries(entry.observed).map(([key, value]) => [
         key,
@@ -101,6 +104,7 @@ export class Journal {
       time: await this.nextTime(),
       holder: this.holder,
       ...(this.program !== undefined && { program: this.program }),
+      programVersion: programVersion(),
       ...entry,
       observed,
     };

@@ -4,6 +4,7 @@ import { isEntryOf, type JournalEntry } from "../cluster/journal";
 import { clean } from "../cluster/text";
 import { commandLine, type Place } from "../config/commands";
 import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
+import { programVersion } from "../config/programVersion";
 import { remedyText } from "../config/remedy";
 import { planSteps } from "../run/plan";
 import { rollbackState } from "../run/rollbackState";
@@ -119,6 +120,7 @@ export function statusJson(status: Status): string {
     advice && { ...advice, commands: advice.commands.map((command) => commandLine(command, place)) };
   return JSON.stringify({
     ...status,
+    programVersion: programVersion(),
     diagnosis: diagnosisJson(diagnosis, place),
     waitsFor: printed(waitsFor),
     rehearsal: printed(rehearsal),

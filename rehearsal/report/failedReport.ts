@@ -1,4 +1,5 @@
 import { cpus, totalmem } from "node:os";
+import { programVersion } from "../../components/config/programVersion";
 import { availability, longestOutage, summarise, type LoadLog } from "../load/loadLog";
 import type { SourceParts } from "../source/sourceParts";
 import type { StageFailed, StageRun } from "../pulumi/runStages";
@@ -122,6 +123,7 @@ export function runFacts(
     notChecked: omittedClaims(options),
     hasPlannedOutages: hasPlannedOutages(options),
     versions: {
+      "openbao-raft-migration": programVersion(),
       openbao: openbao.version,
       ...(madeBy !== undefined && { "the OpenBao that made the store": madeBy.version }),
       chart: chart.version,

@@ -2,6 +2,7 @@
 // of journal entries, because they may contain the name of a secret. It uses counts, digests and times.
 import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
 import type { MigrationConfig } from "../../config/configSchema";
+import { programVersion } from "../../config/programVersion";
 import type { Status } from "../../gate/status";
 import { targetLine } from "../../gate/statusText";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
@@ -76,7 +77,7 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
       ...(rollbacks.length === 0 ? [] : [rollbackTable(rollbacks)]),
       {
         title: "Servers",
-        about: `As of ${formatTime(status.takenAt)} UTC.`,
+        about: `As of ${formatTime(status.takenAt)} UTC, read by openbao-raft-migration ${programVersion()}.`,
         head: ["Pod", "Storage", "State", "Seal", "OpenBao"],
         rows: status.servers.map(({ pod, storage = "", state, seal = "", version = "" }) => [
           pod,
@@ -158,13 +159,14 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
       },
       {
         title: "Journal",
-        head: ["Time (UTC)", "Step", "What", "By"],
+        head: ["Time (UTC)", "Step", "What", "By", "Program version"],
         long: true,
         rows: history.map((entry) => [
           formatTime(entry.time),
           entry.step,
           BEAT_LABELS[entry.beat] ?? "",
           formatAuthor(entry),
+          entry.programVersion ?? "before 1.0.0",
         ]),
       },
     ],

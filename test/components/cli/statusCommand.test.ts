@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readStatus } from "../../../components/cli/statusCommand";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { programVersion } from "../../../components/config/programVersion";
 import { statusJson } from "../../../components/gate/status";
 import { statusLines } from "../../../components/gate/statusText";
 import {
@@ -46,6 +47,10 @@ describe("npm run status", () => {
       fixture.kube.reads.filter((path) => path.includes("/secrets")),
       [],
     );
+  });
+
+  it("has the program's version in its JSON", async () => {
+    assert.equal((await statusIn(standaloneFixture())).programVersion, programVersion());
   });
 
   it("names one command for all stages up to verify", async () => {

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { Journal, JOURNAL_NAME, readJournal, isEntryOf, lastDone } from "../../../components/cluster/journal";
 import { KubeError } from "../../../components/cluster/kubeClient";
+import { programVersion } from "../../../components/config/programVersion";
 import { FakeKube } from "../../support/fakes/fakeKube";
 import { StepFixture } from "../../support/fixtures/stepContext";
 
@@ -55,6 +56,15 @@ describe("the journal", () => {
     assert.deepEqual([done?.holder, done?.observed], ["ann", { n: 2 }]);
     assert.ok(Math.abs(Date.now() - Date.parse(done?.time ?? "")) < 60_000);
     assert.equal(await journal.done("flip"), undefined);
+  });
+
+  it("records the program's version, and continues a journal whose entries have none", async () => {
+    const old = { time: "2026-01-01T00:00:00.000Z", holder: "bob", step: "stop", beat: "done", observed: {} };
+    const data = { "2026-01-01T000000.000Z.0.stop.done": JSON.stringify(old) };
+    kube.put(PATH, { metadata: { name: JOURNAL_NAME }, data });
+    await journalOf(kube).append({ step: "carry", beat: "done", observed: {} });
+    const [first, second] = await readJournal(kube, "openbao");
+    assert.deepEqual([first, second?.programVersion], [old, programVersion()]);
   });
 
   it("puts an entry after those of a runner whose clock is ahead: the newest done is the last written (F60)", async () => {

@@ -3,6 +3,7 @@ import { renderHtml, renderMarkdown } from "../../../../components/cli/report/do
 import { buildMigrationReport } from "../../../../components/cli/report/moveReport";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { readJournal } from "../../../../components/cluster/journal";
+import { programVersion } from "../../../../components/config/programVersion";
 import {
   configOf,
   raftFixture,
@@ -40,6 +41,17 @@ describe("the report of a move", () => {
       "| Secret | 2 |  |",
     ])
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
+  });
+
+  it("names the version that wrote it, and the version that wrote each journal entry", async () => {
+    const fixture = landed();
+    const config = configOf({ stage: "land", context: "eu" });
+    const status = await readStatus(config, fixture.access, "prod");
+    const [old] = await readJournal(fixture.kube, "openbao");
+    const history = [old!, { ...old!, programVersion: "1.2.3" }];
+    const markdown = renderMarkdown(buildMigrationReport({ status, config, history, leftovers: [] }));
+    assert.ok(markdown.includes(`read by openbao-raft-migration ${programVersion()}.`), markdown);
+    assert.match(markdown, /\| me \| before 1\.0\.0 \|\n.*\| me \| 1\.2\.3 \|\n/);
   });
 
   it("ends with the counts of the last comparison, in Markdown and in HTML", async () => {

@@ -1,0 +1,17 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { tempFolder } from "../support/tempFolder";
+
+const read = (file: string): string => readFileSync(join(PROJECT_ROOT, file), "utf8");
+const { version } = JSON.parse(read("package.json")) as { version: string };
+
+describe("the version in package.json", () => {
+  it("is what --version prints, in any folder", () => {
+    const words = [join(PROJECT_ROOT, "package/cli.cjs"), "--version"];
+    const run = spawnSync(process.execPath, words, { cwd: tempFolder("version"), encoding: "utf8" });
+    assert.deepEqual([run.status, run.stdout], [0, `${version}\n`], run.stderr);
+  });
+});
