@@ -117,7 +117,7 @@ function checkCommand({ words, folder, isForCheckout }: PrintedCommand): void {
     assert.ok(isForCheckout, "an installed project has no npm scripts");
     checkScript(first === "run" ? rest : [first, ...rest]);
   } else if (program === "npx" && first in bin) {
-    if (rest[0] !== "COMMAND") checkSubcommand(rest[0] ?? "", rest.slice(1));
+    if (!["COMMAND", "--version"].includes(rest[0] ?? "")) checkSubcommand(rest[0] ?? "", rest.slice(1));
   } else if (program === "npx") {
     assert.ok(
       isForCheckout && existsSync(join(PROJECT_ROOT, "node_modules/.bin", first)),

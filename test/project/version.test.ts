@@ -14,4 +14,10 @@ describe("the version in package.json", () => {
     const run = spawnSync(process.execPath, words, { cwd: tempFolder("version"), encoding: "utf8" });
     assert.deepEqual([run.status, run.stdout], [0, `${version}\n`], run.stderr);
   });
+
+  it("is the newest release in the changelog, where each release has a number of its own", () => {
+    const releases = read("CHANGELOG.md").match(/(?<=^## )\d\S*/gm) ?? [];
+    assert.equal(releases[0], version);
+    assert.deepEqual(releases, [...new Set(releases)]);
+  });
 });
