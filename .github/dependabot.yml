@@ -11,6 +11,9 @@ updates:
       # An update of these also needs the plugins' versions in rehearsal/tools/toolList.ts.
       pulumi:
         patterns: ["@pulumi/*"]
+      production:
+        dependency-type: production
+        update-types: [minor, patch]
       development:
         dependency-type: development
         update-types: [minor, patch]
