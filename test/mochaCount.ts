@@ -15,6 +15,16 @@ export function countOf(output: string, code: number): Count {
   };
 }
 
+/** Whether mocha came to its end. */
+export function hasSummary(output: string): boolean {
+  return /^\s*\d+ passing/m.test(output);
+}
+
+/** Whether mocha has listed a failed test, which it does long before its summary. */
+export function showsFailure(output: string): boolean {
+  return /^ {2,}\d+\) /m.test(output);
+}
+
 /** The count of a part that is left out, from mocha's dry run. A test file that does not load is still a failure. */
 export function leftOut({ passed, failed, skipped }: Count): Count {
   return { passed: 0, failed, skipped: passed + skipped };
