@@ -18,7 +18,7 @@ const UNTYPED_FACTS = {
 };
 
 export default tseslint.config(
-  { ignores: ["node_modules/**", "rehearsal/tools/go/**"] },
+  { ignores: ["node_modules/**", "dist/**", "rehearsal/tools/go/**"] },
   ...tseslint.configs.recommended,
   {
     files: ["**/*.ts"],

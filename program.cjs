@@ -4,4 +4,4 @@
 Error.prepareStackTrace = undefined;
 require("./components/run/deferSdkParts.cjs").deferSdkParts();
 
-module.exports = require("./components/run/bundle.cjs").loadBundle("program", "./index");
+module.exports = require("./components/run/loadPart.cjs").loadPart("program");

@@ -1,12 +1,14 @@
 #!/usr/bin/env node
 // The executable of the installed package. Each command does the same as the npm script of that name in a
 // checkout.
-const { runMain } = require("node:module");
-const { join } = require("node:path");
+const { isInstalled, loadPart } = require("../components/run/loadPart.cjs");
 
-const [command, ...rest] = process.argv.slice(2);
-if (command === "rehearse") {
-  require("tsx/cjs");
-  process.argv = [process.execPath, join(__dirname, "../rehearsal/rehearse.ts"), ...rest];
-  runMain();
+if (process.argv[2] === "rehearse") {
+  process.argv.splice(2, 1);
+  if (isInstalled) loadPart("rehearse");
+  else {
+    // In a checkout's bundle, the rehearsal would not find the files next to its sources.
+    require("tsx/cjs");
+    require("../rehearsal/rehearse.ts");
+  }
 } else require("../components/cli/launch.cjs");

@@ -1,9 +1,6 @@
 // The package's exports for a user's own Pulumi program. index.d.ts documents them.
-const { loadBundle } = require("../components/run/bundle.cjs");
+const { loadPart } = require("../components/run/loadPart.cjs");
 
-const { migrate, OpenBaoAlerts, RaftCiliumPolicy, RaftNetworkPolicy } = loadBundle(
-  "library",
-  "./package/library",
-);
+const { migrate, OpenBaoAlerts, RaftCiliumPolicy, RaftNetworkPolicy } = loadPart("library");
 
 module.exports = { migrate, OpenBaoAlerts, RaftCiliumPolicy, RaftNetworkPolicy };

@@ -33,9 +33,13 @@ if (major < 20 || (major === 20 && minor < 19)) {
   process.exitCode = 1;
 } else if (!isInstalled()) {
   console.error("Installing npm packages (npm ci) ...");
-  const result = spawnSync("npm", ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"], {
+  // These two options override the settings that an outer npm command, such as `npm pack --dry-run`, passes on.
+  const complete = ["--include=dev", "--dry-run=false"];
+  const quiet = ["--no-audit", "--no-fund", "--loglevel=error"];
+  const result = spawnSync("npm", ["ci", "--ignore-scripts", ...complete, ...quiet], {
     cwd: root,
-    stdio: "inherit",
+    // The standard output of `npm pack` must contain only the name of the packed file.
+    stdio: ["inherit", process.stderr, "inherit"],
   });
   process.exitCode = result.status ?? 1;
 }

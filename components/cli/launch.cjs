@@ -1,2 +1,2 @@
-// Starts a CLI command from a single bundled file of the sources, so that `status` starts quickly.
-void require("../run/bundle.cjs").loadBundle("cli", "./components/cli/main").main(process.argv.slice(2));
+// Starts a CLI command.
+void require("../run/loadPart.cjs").loadPart("cli").main(process.argv.slice(2));

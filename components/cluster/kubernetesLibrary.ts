@@ -1,6 +1,6 @@
-import * as library from "@kubernetes/client-node";
 import type { RequestOptions } from "node:https";
 import { impersonationHeaders } from "./impersonation";
+import * as library from "./kubernetesExports";
 
 /** The `cluster` section of a kubeconfig, exactly as it is in the file. */
 export interface WrittenCluster extends Record<string, unknown> {
@@ -33,4 +33,4 @@ export class KubeConfig extends library.KubeConfig {
   }
 }
 
-export { findHomeDir, PortForward } from "@kubernetes/client-node";
+export { findHomeDir, PortForward } from "./kubernetesExports";

@@ -3,8 +3,7 @@ import { dirname, join } from "node:path";
 
 /**
  * The project's folder: the nearest folder above this file that contains a Pulumi.yaml. Going up a fixed
- * number of levels would not work, because the steps also run from a bundle that launch.mjs builds in another
- * location.
+ * number of levels would not work, because this code also runs from a bundle in another location.
  */
 export const PROJECT_ROOT = findProjectRoot(__dirname);
 

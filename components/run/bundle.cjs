@@ -1,6 +1,6 @@
-// Bundles the program's TypeScript sources into one JavaScript file, and caches that file until a source
-// changes. Loading hundreds of modules from their sources takes more than a second, which would delay every
-// preview and every step that runs during the outage.
+// In a checkout, bundles the program's TypeScript sources into one JavaScript file, and caches that file until
+// a source changes. Loading hundreds of modules from their sources takes more than a second, which would delay
+// every preview and every step that runs during the outage. An installed package never loads this file.
 const { createHash } = require("node:crypto");
 const {
   existsSync,
@@ -17,12 +17,11 @@ const { basename, dirname, join, parse } = require("node:path");
 const { Script } = require("node:vm");
 
 const root = join(__dirname, "../..");
-const isPackage = basename(dirname(root)) === "node_modules";
 /**
- * The lock file that lists all installed packages: this project's own in a checkout, or npm's lock file in
- * node_modules if the program is installed as a package.
+ * The Kubernetes library includes a URL parser for old versions of Node, with a table of 260 kB. Node's own
+ * parser replaces it.
  */
-const locks = isPackage ? ["../.package-lock.json"] : ["package-lock.json"];
+const ALIASES = { "whatwg-url": "node:url" };
 const sha256 = (content) => createHash("sha256").update(content).digest("hex");
 const DIGEST_LENGTH = 64;
 
@@ -31,10 +30,9 @@ const DIGEST_LENGTH = 64;
  * node_modules is not writable.
  */
 function cacheFolders() {
-  const modules = isPackage ? dirname(root) : join(root, "node_modules");
   const userCache = process.env.XDG_CACHE_HOME || join(homedir(), ".cache");
   return [
-    join(modules, ".cache/openbao-raft-migration"),
+    join(root, "node_modules/.cache/openbao-raft-migration"),
     join(userCache, "openbao-raft-migration/programs", sha256(root).slice(0, 16)),
   ];
 }
@@ -56,8 +54,7 @@ let sourcesDigest;
 function digestSources() {
   if (sourcesDigest !== undefined) return sourcesDigest;
   const hash = createHash("sha256");
-  const present = locks.filter((lock) => existsSync(join(root, lock)));
-  const top = [...present, "package.json", "index.ts", "config.ts"].map((source) => join(root, source));
+  const top = ["package-lock.json", "package.json", "index.ts", "config.ts"].map((file) => join(root, file));
   for (const source of [...top, ...listSources("components")]) {
     hash.update(`${source}\0`).update(readFileSync(source)).update("\0");
   }
@@ -82,17 +79,16 @@ function cachedFile(name, ending, settings, makeText) {
 }
 
 /** Runs esbuild on the module text `contents`, and returns the text of the bundle. */
-function buildBundleText({ contents, resolveDir, external }) {
+function buildBundleText(contents) {
   const from = JSON.stringify(join(root, "package.json"));
   const { outputFiles } = require("esbuild").buildSync({
-    stdin: { contents, resolveDir: join(root, resolveDir) },
+    stdin: { contents, resolveDir: root },
     bundle: true,
     platform: "node",
     target: "node20",
-    external,
-    // The Kubernetes library includes a URL parser for old versions of Node, with a table of 260 kB. Node's
-    // own parser replaces it.
-    alias: { "whatwg-url": "node:url" },
+    // Pulumi itself loads these packages, and the program must share their state.
+    external: ["@pulumi/*"],
+    alias: ALIASES,
     // node_modules may be a symbolic link, so the bundle cannot find the project from its own location.
     // `__dirname` is fixed to the folder of the sources.
     define: { __dirname: JSON.stringify(join(root, "components")) },
@@ -124,17 +120,6 @@ function writeCacheFile(folder, file, content) {
     if (other.startsWith(`${kind}-`) && !other.startsWith(parse(file).name))
       rmSync(join(folder, other), { force: true });
   return join(folder, file);
-}
-
-/**
- * Returns the path of the cached bundle `name`, and builds it if it is missing. Its entry point is the module
- * text `contents`, whose imports are resolved from `resolveDir`, a folder of the project.
- * @param external packages that are not bundled, because other code must share their state
- * @throws Error if the bundle cannot be built. The caller can then run the sources directly.
- */
-function bundle({ name, contents, resolveDir, external = [] }) {
-  const settings = { contents, resolveDir, external };
-  return cachedFile(name, "cjs", settings, () => buildBundleText(settings));
 }
 
 /**
@@ -185,7 +170,7 @@ function readCompiledCode(file) {
 }
 
 /**
- * Loads a file from `bundle` as `require` would, but caches V8's compiled code next to the file, so that it
+ * Loads a bundle as `require` would, but caches V8's compiled code next to the file, so that it
  * is compiled only once.
  */
 function run(file) {
@@ -214,7 +199,7 @@ function loadBundle(name, path) {
   const contents = `module.exports = require(${JSON.stringify(path)});`;
   let file;
   try {
-    file = bundle({ name, contents, resolveDir: ".", external: ["@pulumi/*"] });
+    file = cachedFile(name, "cjs", contents, () => buildBundleText(contents));
   } catch (error) {
     process.stderr.write(
       `the program could not be bundled, so it runs from its source files, which is slower: ${error.message}\n`,
@@ -225,4 +210,4 @@ function loadBundle(name, path) {
   return run(file);
 }
 
-module.exports = { loadBundle, bundle, run, stepImports };
+module.exports = { ALIASES, loadBundle, stepImports };

@@ -8,8 +8,8 @@ import { scriptsRunInside } from "../run/plan";
 /** The files that each source file imports. All paths are relative to the project's folder. */
 type Imports = Readonly<Record<string, readonly string[]>>;
 
-/** Loaded at run time, because bundle.cjs finds the project from its own location and must not be bundled itself. */
-const bundler = createRequire(join(PROJECT_ROOT, "package.json"))("./components/run/bundle.cjs") as {
+/** Loaded at run time, because loadPart.cjs finds the project from its own location and must not be bundled itself. */
+const loader = createRequire(join(PROJECT_ROOT, "package.json"))("./components/run/loadPart.cjs") as {
   stepImports(project: string): Imports;
 };
 
@@ -74,7 +74,7 @@ export class StepSources {
     const text = readFileSync(file, "utf8");
     const hash = createHash("sha256");
     if (!file.endsWith(".ts")) return { sha256: hash.update(text).digest("hex"), loads: [] };
-    this.imports ??= bundler.stepImports(this.root);
+    this.imports ??= loader.stepImports(this.root);
     const imported = this.imports[relative(this.root, file).replaceAll(sep, "/")];
     if (imported === undefined)
       throw new Error(`esbuild did not report the imports of ${file}; this is a bug`);

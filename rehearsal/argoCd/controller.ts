@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { connect, isIPv4, Socket } from "node:net";
-import { delimiter, dirname, join } from "node:path";
+import { delimiter, dirname } from "node:path";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { plainEnvironment, tryRun, type Log } from "../cluster/run";
@@ -13,6 +13,7 @@ import { ignoreStatus } from "../objects/requests";
 import { ArgoCdStandIn, DEFINITIONS_FOLDER } from "../standins/argoCd/argoCd";
 import { installCrds } from "../standins/crds/installCrds";
 import { executablesOnPath, locate } from "../tools/locate";
+import { nodeArguments } from "../tools/ownPrograms";
 import { argoCdBinaries, partOf } from "../tools/toolList";
 import { ensureTools, toolPath } from "../tools/tools";
 import type { ProcessSettings } from "./processes";
@@ -129,7 +130,7 @@ async function startProcesses(
   mkdirSync(logFolder, { recursive: true, mode: 0o700 });
   const [argocd, redis] = [toolPath("argocd"), toolPath("redis-server")];
   const settings: ProcessSettings = { argocd, redis, namespace, apiServer, logFolder };
-  const program = [process.execPath, "--import", "tsx", join(__dirname, "processes.ts")];
+  const program = [process.execPath, ...nodeArguments("argoCd/processes")];
   const PATH = [dirname(toolPath("helm")), plainEnvironment()["PATH"], process.env["PATH"]].join(delimiter);
   const child = spawn("unshare", [...UNSHARE, ...program, JSON.stringify(settings)], {
     // Node.js resolves tsx from the working directory.

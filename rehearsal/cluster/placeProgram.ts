@@ -3,30 +3,19 @@ import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { buildSync } from "esbuild";
 import { nameOf } from "../../components/cluster/fields";
 import { KubeError, type KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { LOAD_NAMESPACE, programParts, scriptObject } from "../objects/clientObjects";
 import { cacheDir } from "../tools/cache";
+import { scriptText, type OwnScript } from "../tools/ownPrograms";
 
 const CONFIG_MAPS = `/api/v1/namespaces/${LOAD_NAMESPACE}/configmaps`;
 const BUILD_SECONDS = 300;
 
-/** Bundles the TypeScript program whose entry point is `main` into a single JavaScript text. */
-export function bundleScript(main: string): string {
-  const options = { bundle: true, platform: "node", target: "node20" } as const;
-  return (
-    buildSync({ ...options, entryPoints: [main], write: false, logLevel: "error" }).outputFiles[0]?.text ?? ""
-  );
-}
-
-/**
- * Bundles a TypeScript program and stores it in a ConfigMap in the client namespace, where a pod made with
- * `scriptSpec` can run it.
- */
-export async function placeScript(kube: KubeClient, main: string, name: string): Promise<void> {
-  await createOrReplace(kube, scriptObject(name, bundleScript(main)));
+/** Stores a program in a ConfigMap in the client namespace, where a pod made with `scriptSpec` can run it. */
+export async function placeScript(kube: KubeClient, program: OwnScript, name: string): Promise<void> {
+  await createOrReplace(kube, scriptObject(name, scriptText(program)));
 }
 
 /**

@@ -5,6 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { clusterDir, kubeconfigPath, nodeLayouts, volumesDir } from "./layout";
 import type { ProcessSpec } from "./processes";
 import { cacheDir } from "../tools/cache";
+import { nodeArguments, sourceOf } from "../tools/ownPrograms";
 import { commandOf } from "../tools/processTable";
 
 const PROJECT = join(__dirname, "..", "..");
@@ -32,19 +33,17 @@ export function standInSpecs(): ProcessSpec[] {
   ];
 }
 
-/** Returns the path of the entry point of the stand-in in the folder `name`. */
-export function standInEntryPoint(name: string): string {
-  return join(PROJECT, "rehearsal", "standins", name, "main.ts");
-}
-
-function standInSpec(name: string, environment: Record<string, string>): ProcessSpec {
-  const main = standInEntryPoint(name);
+function standInSpec(
+  name: "localPathProvisioner" | "networkPolicy",
+  environment: Record<string, string>,
+): ProcessSpec {
+  const program = `standins/${name}/main` as const;
   return {
     name,
-    argv: [process.execPath, "--import", "tsx", main],
+    argv: [process.execPath, ...nodeArguments(program)],
     cwd: PROJECT,
     environment: { ...environment, KUBECONFIG: kubeconfigPath(), REHEARSAL_READY_FILE: readyFile(name) },
-    inputs: sourceFiles(main).map((file) => readFileSync(file, "utf8")),
+    inputs: sourceFiles(sourceOf(program)).map((file) => readFileSync(file, "utf8")),
   };
 }
 
@@ -99,7 +98,7 @@ export async function stopHelmController(stateDir = cacheDir("cluster", "helm-co
 function isOurs(pid: number): boolean {
   const child = startedControllers.get(pid);
   if (child !== undefined) return child.exitCode === null && child.signalCode === null;
-  return commandOf(pid).includes(standInEntryPoint("helmController"));
+  return commandOf(pid).includes(nodeArguments("standins/helmController/main").at(-1)!);
 }
 
 export async function until(condition: () => boolean, boundMs: number): Promise<boolean> {

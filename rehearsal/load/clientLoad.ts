@@ -74,7 +74,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   };
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
   await removeLoad(kube);
-  await placeScript(kube, join(__dirname, "client", "main.ts"), LOAD_SCRIPT);
+  await placeScript(kube, "load/client/main", LOAD_SCRIPT);
   await kube.create(PODS, clientPod(settings));
   await kube.waitFor<Pod>(PODS, LOAD_POD, (seen) => hasStarted(seen), {
     what: `pod ${LOAD_POD} in ${LOAD_NAMESPACE} to run`,

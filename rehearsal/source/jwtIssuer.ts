@@ -1,5 +1,4 @@
 import { generateKeyPairSync, sign } from "node:crypto";
-import { join } from "node:path";
 import { numberAt } from "../../components/cluster/fields";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
@@ -64,7 +63,7 @@ export function newIssuer(url: string): Issuer {
 export async function startIssuer(kube: KubeClient): Promise<{ issuer: Issuer; ca: TextSecret }> {
   const issuer = newIssuer(`https://${HOST}`);
   const certificate = await newCertificate(NAME, [`DNS:${HOST}`]);
-  await placeScript(kube, join(__dirname, `${NAME}.ts`), NAME);
+  await placeScript(kube, "source/issuer", NAME);
   for (const [collection, object] of objects(issuer, certificate)) await kube.create(collection, object);
   return { issuer, ca: secret(SOURCE_NAMESPACE, CA_SECRET, { "ca.crt": certificate["ca.crt"] }) };
 }

@@ -9,8 +9,8 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
+import { scriptText } from "./ownPrograms";
 
 const SOURCES = resolve(__dirname, "..", "standins", "commandPlugin");
 const BUNDLE = /^stand-in-[0-9a-f]{16}\.cjs$/;
@@ -38,13 +38,7 @@ export function installStandIn(launcherPath: string): void {
   const bundle = join(folder, bundleName());
   if (!existsSync(bundle)) {
     const fresh = `${bundle}.${process.pid}`;
-    bundler().buildSync({
-      entryPoints: [join(SOURCES, "main.ts")],
-      outfile: fresh,
-      bundle: true,
-      platform: "node",
-      logLevel: "error",
-    });
+    writeFileSync(fresh, scriptText("standins/commandPlugin/main"));
     renameSync(fresh, bundle);
   }
   const fresh = `${launcherPath}.${process.pid}`;
@@ -75,15 +69,6 @@ function bundleName(): string {
     if (entry.endsWith(".ts")) hash.update(`\0${entry}\0`).update(readFileSync(join(SOURCES, entry)));
   }
   return `stand-in-${hash.digest("hex").slice(0, 16)}.cjs`;
-}
-
-interface Bundler {
-  buildSync(options: Readonly<Record<string, unknown>>): unknown;
-}
-
-/** Loads esbuild, resolving it through tsx, which has it as a dependency. */
-function bundler(): Bundler {
-  return createRequire(require.resolve("tsx"))("esbuild") as Bundler;
 }
 
 export function quoted(word: string): string {

@@ -1,9 +1,22 @@
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { programDigest, digestOfProgram } from "../../components/run/evidence/programDigest";
+import { installedVersions, type LockedPackages } from "../../package/build/pins";
 import type * as described from "../../package/index";
 import type * as library from "../../package/library";
+import { PROCESSES, SCRIPTS } from "../../rehearsal/tools/ownPrograms";
 import { deadLinks } from "../support/deadLinks";
 import { NOT_REACHED, Outside } from "./outside";
 
@@ -25,6 +38,28 @@ export = async () => {
 };
 `;
 
+/** Returns NAME@VERSION of each package in a lock file, other than this package and its devDependencies. */
+function versionsIn(lockFile: string): string[] {
+  const { packages } = JSON.parse(readFileSync(lockFile, "utf8")) as { packages: LockedPackages };
+  const others = installedVersions(packages).filter(([name]) => name !== NAME);
+  return [...new Set(others.map(([name, version]) => `${name}@${version}`))].sort();
+}
+
+function assertLockedVersions(project: string): void {
+  // npm records in this file what it has really installed.
+  const installed = versionsIn(join(project, "node_modules/.package-lock.json"));
+  assert.deepEqual(installed, versionsIn(join(PROJECT_ROOT, "package-lock.json")));
+}
+
+/** Returns the contents of the built files of the package in `project`, by their paths. */
+function builtFiles(project: string): Map<string, string> {
+  const dist = join(project, "node_modules", NAME, "dist");
+  const files = readdirSync(dist, { recursive: true, encoding: "utf8" }).filter((file) =>
+    /\.\w+$/.test(file),
+  );
+  return new Map(files.map((file) => [file, readFileSync(join(dist, file), "utf8")]));
+}
+
 describe("the package, away from its checkout", () => {
   const outside = new Outside();
   const user = outside.at("user");
@@ -33,11 +68,32 @@ describe("the package, away from its checkout", () => {
 
   before(() => {
     repository = outside.repository();
-    const file = outside.must(repository, "npm", "pack", "--silent", "--pack-destination=..").trim();
+    // As after a fresh clone, the repository has no node_modules yet. The first line is the standard output.
+    const [file] = outside.must(repository, "npm", "pack", "--silent", "--pack-destination=..").split("\n");
     mkdirSync(user);
     outside.must(user, "npm", "install", `../${file}`);
   });
   after(() => outside.remove());
+
+  it("installs the locked version of every package, and no compiler", () => {
+    assertLockedVersions(user);
+    assert.deepEqual(
+      ["esbuild", "tsx", "typescript"].filter((name) => existsSync(join(user, "node_modules", name))),
+      [],
+    );
+  });
+
+  it("has readable built files that name their sources, and no path of the machine that built them", () => {
+    const files = builtFiles(user);
+    assert.match(files.get("steps.cjs")!, /^\/\/ components\/openbao\/keys\/keySource\.ts$/m);
+    assert.match(files.get("steps.cjs")!, /^function findStep\(script\) \{$/m);
+    assert.doesNotMatch(files.get("steps.cjs")!, /^\/\/ node_modules\//m);
+    assert.match(files.get("LICENSES.txt")!, /^==== ws \d+\.\d+\.\d+ \(MIT\)\n\nCopyright/m);
+    assert.deepEqual(
+      [...files].filter(([, text]) => text.includes(outside.dir)).map(([file]) => file),
+      [],
+    );
+  });
 
   it("makes a project by init, whose preview gives the gate's report", () => {
     outside.must(user, "npx", NAME, "init");
@@ -67,16 +123,31 @@ describe("the package, away from its checkout", () => {
     assert.match(outside.run(user, "npx", NAME, "rehearse", "--keys", "1").text, /^--keys "1": expected/m);
   });
 
+  it("has each program of the rehearsal, and every module that its built files load", () => {
+    const programs = [...builtFiles(user).keys()].filter((file) => file.startsWith("rehearsal/"));
+    assert.equal(programs.length, PROCESSES.length + SCRIPTS.length);
+    for (const [file, text] of builtFiles(user)) {
+      if (file.startsWith("libraries/") || !file.endsWith(".cjs")) continue;
+      const load = createRequire(join(installed, "dist", file));
+      for (const [, path] of text.matchAll(/^var import_\w+ = (?:__toESM\()?require\("([^"]+)"\)/gm))
+        assert.doesNotThrow(() => load.resolve(path!), `${file} requires ${path}`);
+    }
+  });
+
   it("makes the rehearsal's stack of the installed program", () => {
     mkdirSync(outside.at("run/state"), { recursive: true });
     const [runDir, kubeconfig] = [outside.at("run"), outside.at("kubeconfig")].map((path) =>
       JSON.stringify(path),
     );
-    const program = `const { PulumiStack } = require("./node_modules/${NAME}/rehearsal/pulumi/pulumiStack");
+    // dist/rehearse.cjs exports nothing, so the test compiles the class from the installed sources. It needs yaml and zod.
+    const program = `require("node:module").Module._initPaths((process.env.NODE_PATH = ${JSON.stringify(join(PROJECT_ROOT, "node_modules"))}));
+      delete process.env.NODE_PATH;
+      require("tsx/cjs");
+      const { PulumiStack } = require("./node_modules/${NAME}/rehearsal/pulumi/pulumiStack");
       const stack = new PulumiStack({ runDir: ${runDir}, kubeconfig: ${kubeconfig}, config: {}, log() {} });
       stack.select("network").then(() => stack.preview()).then(({ output }) => console.log(output));`;
     writeFileSync(join(user, "rehearsed.cjs"), program);
-    assert.match(outside.must(user, "node", "--import", "tsx", "rehearsed.cjs"), NOT_REACHED);
+    assert.match(outside.must(user, "node", "rehearsed.cjs"), NOT_REACHED);
   });
 
   it("is imported by a program of the user's own, with types", () => {
@@ -91,17 +162,37 @@ describe("the package, away from its checkout", () => {
     outside.previewStops(own);
   });
 
-  it("is the same program when it comes from Git, or as a template of pulumi new", () => {
-    assert.equal(digestOfProgram(installed), programDigest());
-    outside.must(user, "npm", "install", `git+file://${repository}`);
-    assert.equal(digestOfProgram(installed), programDigest());
-    const project = outside.at("new");
+  it("has written no code into a cache", () => {
+    assert.equal(existsSync(join(user, "node_modules/.cache")), false);
+  });
+
+  it("has the same program, built files and versions when it comes from Git", () => {
+    const fromGit = outside.at("from-git");
+    mkdirSync(fromGit);
+    outside.must(fromGit, "npm", "install", `git+file://${repository}`);
+    assertLockedVersions(fromGit);
+    for (const project of [user, fromGit])
+      assert.equal(digestOfProgram(join(project, "node_modules", NAME)), programDigest());
+    const [packed, cloned] = [builtFiles(user), builtFiles(fromGit)];
+    assert.deepEqual([...cloned.keys()].sort(), [...packed.keys()].sort());
+    for (const [file, text] of packed) assert.ok(cloned.get(file) === text, `${file} differs`);
+  });
+
+  it("is the same program as a template of pulumi new", () => {
+    const [template, project] = [outside.at("template"), outside.at("new")];
+    outside.must(user, "git", "clone", repository, template);
     const answers = ["--yes", "--generate-only", "--name=another", `--dir=${project}`];
-    outside.must(user, "pulumi", "new", repository, ...answers);
+    outside.must(user, "pulumi", "new", template, ...answers);
     assert.equal(digestOfProgram(project), programDigest());
-    // What `npm install` would bring there; Pulumi wants the compiler where it finds a tsconfig.json.
-    symlinkSync(TYPESCRIPT, join(user, "node_modules/typescript"));
-    symlinkSync(join(user, "node_modules"), join(project, "node_modules"));
+    // These are the packages that `npm install` would bring there.
+    symlinkSync(join(repository, "node_modules"), join(project, "node_modules"));
     outside.previewStops(project);
+  });
+
+  it("says what to do if it was packed without its build", () => {
+    rmSync(join(installed, "dist"), { recursive: true });
+    const { code, text } = outside.run(user, "npx", NAME, "--help");
+    assert.equal(code, 1);
+    assert.match(text, /has no file dist\/cli\.cjs.*Pack it again with --ignore-scripts=false/);
   });
 });

@@ -40,10 +40,10 @@ const files = filesIn(".");
 const sources = new Set(files.filter((file) => /\.(ts|mjs|cjs)$/.test(file)));
 const imports = new Map([...sources].map((file) => [file, importsOf(file)]));
 
-/** By their paths from the project's root, without hidden files and installed packages. */
+/** By their paths from the project's root, without hidden files, built files and installed packages. */
 function filesIn(folder: string): string[] {
   return readdirSync(join(PROJECT_ROOT, folder), { withFileTypes: true })
-    .filter(({ name }) => !name.startsWith(".") && name !== "node_modules")
+    .filter(({ name }) => !name.startsWith(".") && name !== "node_modules" && name !== "dist")
     .flatMap((entry) => (entry.isDirectory() ? filesIn(join(folder, entry.name)) : join(folder, entry.name)));
 }
 

@@ -22,6 +22,10 @@ describe("the packages that npm ci installs", () => {
     );
   });
 
+  it("name no registry", () => {
+    assert.doesNotMatch(text, /"resolved":/);
+  });
+
   it("run no install script but these: look at what a new one does before it comes in here", () => {
     assert.deepEqual(
       named((one) => one.hasInstallScript === true),

@@ -24,11 +24,15 @@ export function digestOfProgram(root: string): string {
   for (const file of ["program.cjs", "index.ts", "config.ts", ...files.sort()]) {
     hash.update(`${file}\0${sha256(readFileSync(join(root, file)))}\n`);
   }
-  const { version, dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
+  const { version, dependencies, devDependencies } = JSON.parse(
+    readFileSync(join(root, "package.json"), "utf8"),
+  ) as {
     version?: unknown;
     dependencies?: unknown;
+    // These include the libraries that are built into the package.
+    devDependencies?: unknown;
   };
-  return hash.update(JSON.stringify({ version, dependencies })).digest("hex");
+  return hash.update(JSON.stringify({ version, dependencies, devDependencies })).digest("hex");
 }
 
 function sha256(bytes: Buffer): string {

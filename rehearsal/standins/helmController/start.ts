@@ -2,7 +2,8 @@ import { spawn } from "node:child_process";
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cacheDir } from "../../tools/cache";
-import { startedControllers, stopHelmController, until, standInEntryPoint } from "../../cluster/standIns";
+import { startedControllers, stopHelmController, until } from "../../cluster/standIns";
+import { nodeArguments } from "../../tools/ownPrograms";
 
 export interface HelmControllerOptions {
   /** Path of the helm binary. */
@@ -40,7 +41,7 @@ export async function startHelmController(
   const logFile = join(stateDir, "log");
   rmSync(readyFile, { force: true });
   const log = openSync(logFile, "w", 0o600);
-  const child = spawn(process.execPath, ["--import", "tsx", standInEntryPoint("helmController")], {
+  const child = spawn(process.execPath, nodeArguments("standins/helmController/main"), {
     // Node.js resolves tsx from the working directory, so use this folder rather than the caller's.
     cwd: __dirname,
     detached: true,

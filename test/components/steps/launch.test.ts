@@ -123,7 +123,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     assert.match(stdout, /is missing in this test/);
     assert.match(
       stderr,
-      /^the steps could not be bundled, so this step runs from its source files, which is slower: /,
+      /^the program could not be bundled, so it runs from its source files, which is slower: /,
     );
     writeFileSync(join(project, "index.ts"), 'export = "from its sources" satisfies string;');
     const program = node("--print", 'require("./program.cjs")');

@@ -6,7 +6,7 @@ import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { bundleScript } from "../../../rehearsal/cluster/placeProgram";
+import { scriptText } from "../../../rehearsal/tools/ownPrograms";
 import { Caller } from "../../../rehearsal/load/client/caller";
 import { withRetries } from "../../../rehearsal/load/client/retries";
 import { acknowledgedSequences, parseLoadLog } from "../../../rehearsal/load/loadLog";
@@ -84,7 +84,7 @@ describe("the writing client", () => {
   it("is one file without the mark of a secret, whose log has each write that it counts, and each lost one", async function () {
     this.timeout(60_000);
     const folder = tempFolder("client");
-    const script = bundleScript(join(__dirname, "../../../rehearsal/load/client/main.ts"));
+    const script = scriptText("load/client/main");
     assert.ok(!script.includes(CANARY));
     writeFileSync(join(folder, "main.cjs"), script);
     writeFileSync(join(folder, "token"), "example\n");

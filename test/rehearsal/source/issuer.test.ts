@@ -7,7 +7,7 @@ import { request } from "node:https";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { bundleScript } from "../../../rehearsal/cluster/placeProgram";
+import { scriptText } from "../../../rehearsal/tools/ownPrograms";
 import { newCertificate } from "../../../rehearsal/source/sourceTls";
 import { tempFolder } from "../../support/tempFolder";
 
@@ -16,7 +16,7 @@ describe("the server that a source calls outside itself", () => {
     this.timeout(60_000);
     const cwd = tempFolder("issuer");
     const certificate = await newCertificate("issuer", ["IP:127.0.0.1"]);
-    const script = bundleScript(join(__dirname, "../../../rehearsal/source/issuer.ts"));
+    const script = scriptText("source/issuer");
     const files = { ...certificate, "main.cjs": script, "documents.json": '{"keys":"public"}' };
     for (const [name, content] of Object.entries(files)) writeFileSync(join(cwd, name), content);
     const child = spawn(process.execPath, ["main.cjs", "0", ".", "documents.json"], { cwd });

@@ -133,7 +133,12 @@ describe("plan digest", () => {
     put("components/steps/b.ts", "");
     const file = digestOfProgram(root);
     put("package.json", '{"version":"0.1.0","dependencies":{"zod":"4.6.8"}}');
-    assert.equal(new Set([before, script, file, digestOfProgram(root)]).size, 4);
+    const installed = digestOfProgram(root);
+    put(
+      "package.json",
+      '{"version":"0.1.0","dependencies":{"zod":"4.6.8"},"devDependencies":{"yaml":"2.9.1"}}',
+    );
+    assert.equal(new Set([before, script, file, installed, digestOfProgram(root)]).size, 5);
   });
 
   it("of this checkout is a SHA-256", () => assert.match(programDigest(), /^[0-9a-f]{64}$/));

@@ -1,0 +1,3 @@
+// What launch.mjs needs to run a step.
+export { findStep } from "./loadStep";
+export { main } from "./runStep";

@@ -1,0 +1,132 @@
+// Builds dist/, the files that an installed package runs. npm runs this script when it packs the package.
+// Nothing is minified, and a comment above each piece of code names the source file that it came from.
+import { build, type BuildOptions, type OnResolveResult, type Plugin } from "esbuild";
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire, isBuiltin } from "node:module";
+import { basename, dirname, join, relative, sep } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { builtFileOf, PROCESSES, SCRIPTS, scriptText, sourceOf } from "../../rehearsal/tools/ownPrograms";
+import { runCommand } from "../../rehearsal/tools/runCommand";
+import { licenseText } from "./licenses";
+
+const DIST = join(PROJECT_ROOT, "dist");
+const load = createRequire(join(PROJECT_ROOT, "package.json"));
+const { PARTS, stepImports } = load("./components/run/loadPart.cjs") as {
+  readonly PARTS: Readonly<Record<string, string>>;
+  readonly stepImports: (project: string) => unknown;
+};
+const { ALIASES } = load("./components/run/bundle.cjs") as { readonly ALIASES: Record<string, string> };
+
+const OPTIONS = {
+  absWorkingDir: PROJECT_ROOT,
+  bundle: true,
+  platform: "node",
+  target: "node20",
+  format: "cjs",
+  // The output must not depend on where a linked node_modules really is.
+  preserveSymlinks: true,
+  logLevel: "error",
+} as const satisfies BuildOptions;
+
+/** This module is built as a library, because it only selects exports of the Kubernetes client. */
+const KUBERNETES_EXPORTS = "./components/cluster/kubernetesExports";
+
+/** Lets esbuild leave out the files of the Kubernetes client whose exports are not used. */
+const dropUnusedClientFiles: Plugin = {
+  name: "drop unused files of the Kubernetes client",
+  setup(plugin) {
+    plugin.onResolve({ filter: /^\..*\.js$/ }, ({ path, resolveDir }) =>
+      resolveDir.includes(join("@kubernetes", "client-node", "dist"))
+        ? { path: join(resolveDir, path), sideEffects: false }
+        : undefined,
+    );
+  },
+};
+
+function libraryFile(name: string): string {
+  return join(DIST, "libraries", `${basename(name)}.cjs`);
+}
+
+function pathFrom(folder: string, target: string): string {
+  return `./${relative(folder, target).replaceAll(sep, "/")}`;
+}
+
+/**
+ * Keeps the code of libraries out of `outfile`, and adds their names to `libraries`. Pulumi's packages are
+ * installed by npm, because Pulumi itself loads them. Each other library is loaded from dist/libraries/.
+ */
+function separateLibraries(outfile: string, libraries: Set<string>): Plugin {
+  return {
+    name: "separate libraries",
+    setup(plugin) {
+      const useLibrary = (name: string): OnResolveResult => {
+        libraries.add(name);
+        return { path: pathFrom(dirname(outfile), libraryFile(name)), external: true };
+      };
+      plugin.onResolve({ filter: /\/kubernetesExports$/ }, () => useLibrary(KUBERNETES_EXPORTS));
+      plugin.onResolve({ filter: /^[@a-z]/ }, ({ path, kind }) => {
+        if (kind === "entry-point") return undefined;
+        return isBuiltin(path) || path.startsWith("@pulumi/") ? { path, external: true } : useLibrary(path);
+      });
+    },
+  };
+}
+
+/** Makes `__dirname` mean the folder of each source file, where the files that it reads are. */
+function keepSourceFolders(outfile: string): Plugin {
+  return {
+    name: "keep source folders",
+    setup(plugin) {
+      plugin.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        const folder = JSON.stringify(pathFrom(dirname(outfile), dirname(path)));
+        const expression = `require("node:path").join(__dirname, ${folder})`;
+        return { contents: readFileSync(path, "utf8").replaceAll("__dirname", expression), loader: "ts" };
+      });
+    },
+  };
+}
+
+/** Builds a file of the project's own code, and adds the names of the libraries that it loads to `libraries`. */
+async function buildOwnCode(source: string, outfile: string, libraries: Set<string>): Promise<void> {
+  await build({
+    ...OPTIONS,
+    entryPoints: [source],
+    outfile,
+    // Node's `import()` would not find the named exports of a file in dist/libraries/.
+    supported: { "dynamic-import": false },
+    plugins: [separateLibraries(outfile, libraries), keepSourceFolders(outfile)],
+  });
+}
+
+/** Builds one file of a library and the packages that it needs. */
+async function buildLibrary(name: string): Promise<void> {
+  const contents = `module.exports = require(${JSON.stringify(name)});`;
+  const stdin = { contents, resolveDir: PROJECT_ROOT };
+  await build({
+    ...OPTIONS,
+    stdin,
+    outfile: libraryFile(name),
+    alias: ALIASES,
+    plugins: [dropUnusedClientFiles],
+  });
+}
+
+function writeBuiltFile(file: string, text: string): void {
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, text);
+}
+
+runCommand(async () => {
+  rmSync(DIST, { recursive: true, force: true });
+  const libraries = new Set<string>();
+  for (const [part, source] of Object.entries(PARTS))
+    await buildOwnCode(join(PROJECT_ROOT, `${source}.ts`), join(DIST, `${part}.cjs`), libraries);
+  for (const program of PROCESSES) await buildOwnCode(sourceOf(program), builtFileOf(program), libraries);
+  for (const program of SCRIPTS) writeBuiltFile(builtFileOf(program), scriptText(program));
+  for (const name of libraries) await buildLibrary(name);
+  const withLibraries = [...[...libraries].map(libraryFile), ...SCRIPTS.map(builtFileOf)];
+  writeBuiltFile(join(DIST, "LICENSES.txt"), licenseText(withLibraries));
+  writeBuiltFile(join(DIST, "stepImports.json"), JSON.stringify(stepImports(PROJECT_ROOT), undefined, 2));
+  // npm leaves the lock file at the top of a package out. Scanners and reviewers can read this copy.
+  copyFileSync(join(PROJECT_ROOT, "package-lock.json"), join(DIST, "package-lock.json"));
+});

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { join } from "node:path";
+import { preProcessFile } from "typescript";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { pinnedVersions, type LockedPackages } from "../../package/build/pins";
+
+const read = (file: string): string => readFileSync(join(PROJECT_ROOT, file), "utf8");
+const { name, dependencies, devDependencies } = JSON.parse(read("package.json")) as {
+  name: string;
+  dependencies: Record<string, string>;
+  devDependencies: Record<string, string>;
+};
+
+function sourcesIn(folder: string, recursive: boolean): string[] {
+  return readdirSync(join(PROJECT_ROOT, folder), { recursive, encoding: "utf8" })
+    .filter((file) => /\.(ts|mjs|cjs)$/.test(file))
+    .map((file) => join(folder, file));
+}
+
+/** Returns the names of the packages that a file imports or requires. */
+function packagesOf(file: string): string[] {
+  return preProcessFile(read(file), true, true)
+    .importedFiles.map(({ fileName }) => fileName)
+    .filter((path) => !path.startsWith(".") && !isBuiltin(path))
+    .map((path) => /^(@[^/]+\/)?[^/]+/.exec(path)![0]);
+}
+
+describe("the dependencies in package.json", () => {
+  it("include every package that a file imports", () => {
+    const folders = ["components", "docs", "package", "rehearsal", "test"];
+    const files = [...sourcesIn(".", false), ...folders.flatMap((folder) => sourcesIn(folder, true))];
+    const imports = files.flatMap((file) => packagesOf(file).map((imported) => ({ file, imported })));
+    const declared = [name, ...Object.keys({ ...dependencies, ...devDependencies })];
+    assert.ok(imports.some(({ imported }) => imported === "@grpc/grpc-js"));
+    assert.deepEqual(
+      imports.filter(({ imported }) => !declared.includes(imported)),
+      [],
+    );
+  });
+
+  it("each have an exact version", () => {
+    const versions = Object.values({ ...dependencies, ...devDependencies });
+    assert.deepEqual(
+      versions.filter((version) => !/^(npm:.+@)?\d+\.\d+\.\d+$/.test(version)),
+      [],
+    );
+  });
+
+  it("pin the packages that users install to the versions in the lock file", () => {
+    const { packages } = JSON.parse(read("package-lock.json")) as { packages: LockedPackages };
+    assert.deepEqual(
+      dependencies,
+      pinnedVersions(packages, Object.keys(devDependencies)),
+      "run: npm run pins",
+    );
+  });
+
+  it("pin the highest of several versions, keep an alias, and leave out what only a checkout needs", () => {
+    const packages = {
+      "": { version: "1.0.0" },
+      "node_modules/a": { version: "9.0.0" },
+      "node_modules/b": { name: "a", version: "2.0.0" },
+      "node_modules/b/node_modules/a": { version: "10.0.0" },
+      "node_modules/c": { version: "1.0.0", dev: true },
+      "node_modules/d": { version: "1.0.0" },
+    };
+    assert.deepEqual(pinnedVersions(packages, ["d"]), { a: "10.0.0", b: "npm:a@2.0.0" });
+  });
+});
