@@ -1,4 +1,6 @@
-import { spawn, type SpawnOptions } from "node:child_process";
+// Runs a kubeconfig's credential plugin, such as `aws eks get-token`, the way kubectl does.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { KubeConfig, WrittenCluster } from "./kubernetesLibrary";
 import { clean } from "./text";
@@ -19,13 +21,18 @@ const PLUGIN_EXTENSION = "client.authentication.k8s.io/exec";
 const CACHE_MS = 60_000;
 const PLUGIN_TIMEOUT_MS = 120_000;
 
+/** The `status` of the ExecCredential that a plugin prints. */
 interface Credential {
-  readonly status?: { expirationTimestamp?: string };
+  readonly token?: string;
+  readonly clientCertificateData?: string;
+  readonly clientKeyData?: string;
+  readonly expirationTimestamp?: string | null;
 }
 
-interface PluginUser {
-  readonly name: string;
-  readonly exec?: ExecConfig | null;
+interface PluginRun {
+  readonly credential: Promise<Credential>;
+  /** When the credential expires, in milliseconds since 1970. It is infinite while the plugin runs. */
+  expiresAt: number;
 }
 
 /**
@@ -37,49 +44,42 @@ export class PluginError extends Error {
 }
 
 /**
- * The part of the Kubernetes client library's ExecAuth class that runs the plugin. It caches a credential
- * until its `expirationTimestamp`.
- */
-interface Plugin {
-  execFn: typeof spawn;
-  tokenCache: Record<string, Credential | null>;
-  getCredential(user: PluginUser): Promise<Credential | null>;
-}
-
-/**
- * Makes the client run the kubeconfig's credential plugin, such as `aws eks get-token`, the way kubectl does,
- * and lets concurrent requests share one run of the plugin. By itself, the Kubernetes client library passes
- * no cluster information to the plugin and starts it for every request. The preflight gate sends about forty
+ * Makes the client get its credentials from `runPlugin`, and lets all requests share one run of the plugin
+ * until its credential expires. By itself, the Kubernetes client library passes no cluster information to the
+ * plugin, gives it no timeout, and starts it for every concurrent request. The preflight gate sends about forty
  * requests at once, and with that many plugin processes all of the requests failed.
  * @param timeoutMs the timeout for one run of the plugin, in milliseconds. @default 120000, because the user
  * may have to log in
  */
 export function shareCredentialPlugin(config: KubeConfig, timeoutMs = PLUGIN_TIMEOUT_MS): void {
-  const plugin = findExecAuth(config);
-  // The plugin gets no stdin and has a timeout, because nobody can answer a prompt here. A plugin that
-  // prompts would otherwise wait for ever, possibly while OpenBao is stopped (F11).
-  const limits: SpawnOptions = {
-    stdio: ["ignore", "pipe", "pipe"],
-    timeout: timeoutMs,
-    killSignal: "SIGKILL",
+  const runs = new Map<string, PluginRun>();
+  const getCredential = (user: string, exec: ExecConfig): Promise<Credential> => {
+    const last = runs.get(user);
+    if (last !== undefined && last.expiresAt > Date.now()) return last.credential;
+    const run = { credential: runPlugin(user, exec, config, timeoutMs), expiresAt: Infinity };
+    runs.set(user, run);
+    run.credential.then(
+      ({ expirationTimestamp: expiry }) =>
+        (run.expiresAt = expiry ? Date.parse(expiry) : Date.now() + CACHE_MS),
+      () => (run.expiresAt = 0),
+    );
+    return run.credential;
   };
-  plugin.execFn = ((command: string, args: string[], options: SpawnOptions) => {
-    const child = spawn(command, args, { ...options, ...limits });
-    // The library waits until the output streams close. After the plugin is killed, one of its child
-    // processes may keep them open, so close them here.
-    child.once("exit", (_code, signal) => {
-      if (signal !== null) for (const stream of [child.stdout, child.stderr]) stream?.destroy();
-    });
-    return child;
-  }) as typeof spawn;
-  const run = plugin.getCredential.bind(plugin);
-  const running = new Map<string, Promise<Credential | null>>();
-  plugin.getCredential = (user) => {
-    const shared =
-      running.get(user.name) ??
-      runPlugin(() => run(withExecInfo(user, config)), user).finally(() => running.delete(user.name));
-    running.set(user.name, shared);
-    return shared;
+  config.pluginAuthenticator = {
+    isAuthProvider: (user) => Boolean(user.exec),
+    async applyAuthentication(user, options) {
+      const { token, clientCertificateData, clientKeyData } = await getCredential(
+        user.name,
+        user.exec as ExecConfig,
+      );
+      if (clientCertificateData) options.cert = clientCertificateData;
+      if (clientKeyData) options.key = clientKeyData;
+      if (token) Object.assign((options.headers ??= {}), { Authorization: `Bearer ${token}` });
+    },
+    forgetCredentials() {
+      // A plugin that is still running is kept, because its credential has not been rejected.
+      for (const [user, { expiresAt }] of runs) if (expiresAt !== Infinity) runs.delete(user);
+    },
   };
 }
 
@@ -88,52 +88,60 @@ export function shareCredentialPlugin(config: KubeConfig, timeoutMs = PLUGIN_TIM
  * server has rejected the credential.
  */
 export function forgetCredential(config: KubeConfig): void {
-  findExecAuth(config).tokenCache = {};
+  config.pluginAuthenticator?.forgetCredentials();
 }
 
-function findExecAuth(config: KubeConfig): Plugin {
-  const found = (config["authenticators"] as readonly object[]).find((one) => "getCredential" in one);
-  if (found === undefined) throw new Error("the Kubernetes library has no ExecAuth; this is a bug");
-  return found as unknown as Plugin;
-}
-
-/**
- * Returns the kubeconfig user with KUBERNETES_EXEC_INFO added to the plugin's environment, as kubectl sets
- * it.
- */
-function withExecInfo(user: PluginUser, config: KubeConfig): PluginUser {
-  const { name, exec } = user;
-  if (!exec) return user;
-  const info = { name: EXEC_INFO, value: execInfo(exec, config) };
-  return { name, exec: { ...exec, env: [...(exec.env ?? []), info] } };
-}
-
+/** @throws PluginError if the plugin returns no credential */
 async function runPlugin(
-  run: () => Promise<Credential | null>,
-  user: PluginUser,
-): Promise<Credential | null> {
-  const plugin = `the credential plugin "${user.exec?.command}" of the kubeconfig's user "${user.name}"`;
-  if (user.exec?.interactiveMode === "Always") {
+  user: string,
+  exec: ExecConfig,
+  config: KubeConfig,
+  timeoutMs: number,
+): Promise<Credential> {
+  const plugin = `the credential plugin "${exec.command}" of the kubeconfig's user "${user}"`;
+  if (exec.interactiveMode === "Always") {
     throw new PluginError(
       `${plugin} needs a terminal to prompt you (interactiveMode: Always), but Pulumi does not provide a terminal. Set its interactiveMode ` +
         "to IfAvailable, and log in by using kubectl once",
     );
   }
   try {
-    const credential = await run();
-    // Without an expiry the library would run the plugin again for each request.
-    if (credential?.status)
-      credential.status.expirationTimestamp ??= new Date(Date.now() + CACHE_MS).toISOString();
-    return credential;
+    const { status } = JSON.parse(await readPluginOutput(exec, config, timeoutMs)) as { status?: Credential };
+    if (!status) throw new Error("the plugin's output has no status");
+    return status;
   } catch (error) {
     const { code, syscall } = error as NodeJS.ErrnoException;
     const missing = code === "ENOENT" && syscall?.startsWith("spawn");
-    const install = clean(user.exec?.installHint ?? "install it, or put its full path into the kubeconfig");
+    const install = clean(exec.installHint ?? "install it, or put its full path into the kubeconfig");
     throw new PluginError(
       missing
         ? `${plugin} was not found: ${install}`
         : `${plugin} failed. Any kubectl command with the same context shows why`,
     );
+  }
+}
+
+/** Starts the plugin, and returns its standard output once it has succeeded. */
+async function readPluginOutput(exec: ExecConfig, config: KubeConfig, timeoutMs: number): Promise<string> {
+  const ownVariables = Object.fromEntries((exec.env ?? []).map(({ name, value }) => [name, value]));
+  // The plugin gets no stdin and has a timeout, because nobody can answer a prompt here. A plugin that
+  // prompts would otherwise wait for ever, possibly while OpenBao is stopped (F11).
+  const child = spawn(exec.command ?? "", exec.args ?? [], {
+    env: { ...process.env, ...ownVariables, [EXEC_INFO]: execInfo(exec, config) },
+    stdio: ["ignore", "pipe", "ignore"],
+  });
+  let output = "";
+  child.stdout.setEncoding("utf8").on("data", (chunk: string) => (output += chunk));
+  try {
+    const [code] = (await once(child, "close", { signal: AbortSignal.timeout(timeoutMs) })) as [
+      number | null,
+    ];
+    if (code !== 0) throw new Error("the plugin failed");
+    return output;
+  } finally {
+    child.kill("SIGKILL");
+    // One of the plugin's own child processes may still have the pipe open.
+    child.stdout.destroy();
   }
 }
 

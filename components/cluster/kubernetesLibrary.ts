@@ -7,7 +7,13 @@ export interface WrittenCluster extends Record<string, unknown> {
   readonly extensions?: readonly { readonly name?: string; readonly extension?: unknown }[] | null;
 }
 
+/** The library's interface for adding a user's credentials to a request. */
+export type Authenticator = Parameters<library.KubeConfig["addAuthenticator"]>[0];
+
 export class KubeConfig extends library.KubeConfig {
+  /** Runs the credential plugins of the kubeconfig's users, in place of the library (credentialPlugin.ts). */
+  pluginAuthenticator: (Authenticator & { forgetCredentials(): void }) | undefined;
+
   /**
    * The clusters as they are in the kubeconfig files, by name. The library's own copy lacks the fields for
    * credential plugins.
@@ -25,11 +31,43 @@ export class KubeConfig extends library.KubeConfig {
    * applies to API requests and to port-forwards.
    */
   override async applyToHTTPSOptions(options: RequestOptions): Promise<void> {
-    await super.applyToHTTPSOptions(options);
+    await (this.withPluginAuthenticator()?.applyToHTTPSOptions(options) ??
+      super.applyToHTTPSOptions(options));
     // Trust the cluster's CA even if it is an intermediate CA.
     options.allowPartialTrustChain = true;
     const user = this.writtenUsers.get(this.getCurrentUser()?.name ?? "");
     options.headers = { ...options.headers, ...impersonationHeaders(user) };
+  }
+
+  /** The library's generated API clients call this method instead of `applyToHTTPSOptions`. */
+  override applySecurityAuthentication(
+    context: Parameters<library.KubeConfig["applySecurityAuthentication"]>[0],
+  ): Promise<void> {
+    return (
+      this.withPluginAuthenticator()?.applySecurityAuthentication(context) ??
+      super.applySecurityAuthentication(context)
+    );
+  }
+
+  /**
+   * Returns a config of the current context whose credentials come from `pluginAuthenticator`, or undefined if
+   * the user has no credential plugin. The library asks an added authenticator only about users that none of its
+   * own accepts, so the user in that config has no `exec` section.
+   */
+  private withPluginAuthenticator(): library.KubeConfig | undefined {
+    const [cluster, user, authenticator] = [
+      this.getCurrentCluster(),
+      this.getCurrentUser(),
+      this.pluginAuthenticator,
+    ];
+    if (!cluster || !user || !authenticator?.isAuthProvider(user)) return undefined;
+    const config = new library.KubeConfig();
+    config.loadFromClusterAndUser(cluster, { ...user, exec: undefined, authProvider: undefined });
+    config.addAuthenticator({
+      isAuthProvider: () => true,
+      applyAuthentication: (_user, options) => authenticator.applyAuthentication(user, options),
+    });
+    return config;
   }
 }
 

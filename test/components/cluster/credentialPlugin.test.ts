@@ -1,6 +1,8 @@
+import { CoreV1Api } from "@kubernetes/client-node";
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server, type ServerResponse } from "node:http";
+import type { RequestOptions } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { inspect } from "node:util";
@@ -60,6 +62,38 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     kube.close();
     assert.equal(runs().length, 1);
     assert.deepEqual([...seen], ["Bearer example"]);
+  });
+
+  it("shares that run with the library's generated API clients", async () => {
+    usePlugin('{"status":{"token":"example"}}');
+    const api = loadKubeConfig().makeApiClient(CoreV1Api);
+    await Promise.allSettled([api.readNamespace({ name: "x" }), api.readNamespace({ name: "y" })]);
+    assert.equal(runs().length, 1);
+    assert.deepEqual([...seen], ["Bearer example"]);
+  });
+
+  it("uses the plugin's client certificate, and runs the plugin again once that has expired", async () => {
+    const status = {
+      clientCertificateData: "cert",
+      clientKeyData: "key",
+      expirationTimestamp: "2020-01-01T00:00:00Z",
+    };
+    usePlugin(JSON.stringify({ status }));
+    const config = loadKubeConfig();
+    const options: RequestOptions = {};
+    await config.applyToHTTPSOptions({});
+    await config.applyToHTTPSOptions(options);
+    assert.deepEqual([options.cert, options.key, options.headers, runs().length], ["cert", "key", {}, 2]);
+  });
+
+  it("runs the plugin again after it has failed, whatever it printed", async () => {
+    const marker = join(folder, "failed");
+    usePlugin("", `echo '{"status":{"token":"example"}}'; [ -e ${marker} ] || { touch ${marker}; exit 1; }`);
+    const config = loadKubeConfig();
+    const options: RequestOptions = {};
+    await assert.rejects(config.applyToHTTPSOptions(options), { name: "PluginError" });
+    await config.applyToHTTPSOptions(options);
+    assert.deepEqual(options.headers, { Authorization: "Bearer example" });
   });
 
   it("has its answer before the gate's look begins, whose bounds are those of the API server", async () => {
