@@ -23,6 +23,7 @@ import {
   type SecretManifest,
 } from "./sopsSecret";
 import { git as gitCommand } from "../config/commands";
+import { conceal } from "../openbao/keys/concealed";
 
 export const SOPS_KEY_SUBJECT = "feat(openbao): keep the new unseal key, encrypted by SOPS";
 
@@ -87,8 +88,8 @@ export async function dryRunSopsKeyFile(place: SopsKeyPlace): Promise<void> {
   await refuseIgnored(checkout, place.file);
   const ref = state.branchExists ? `refs/heads/${place.branch}` : "HEAD";
   await encryptKeys(place, await readCommittedFile(checkout, ref, place.file), {
-    unsealKey: "placeholder-of-a-key",
-    rootToken: "placeholder-of-a-token",
+    unsealKey: conceal("placeholder-of-a-key"),
+    rootToken: conceal("placeholder-of-a-token"),
   });
   if (place.push === true) await tryPush(checkout, place.branch, ref);
 }

@@ -4,6 +4,7 @@ import {
   asHex,
   type KeySecretContent,
   unlessNoKey,
+  type KeySecretObject,
   type KeySecretRef,
   rootTokenOf,
   secretText,
@@ -12,6 +13,7 @@ import {
   unsealKeyOf,
 } from "../openbao/keys/keySecret";
 import { refusal } from "../run/landRefusal";
+import { conceal, reveal } from "../openbao/keys/concealed";
 
 /** A Secret manifest as parsed from a file. Its values may be encrypted. */
 export interface SecretManifest {
@@ -61,13 +63,17 @@ export function parseSecret(text: string, file: string, name: string): SecretMan
   );
 }
 
-/** Returns the keys in a decrypted Secret, or undefined if it has no unseal key. */
-export function keysIn(secret: SecretManifest, ref: KeySecretRef): Partial<Keys> | undefined {
+/** Returns the keys in the key Secret or in its decrypted copy, or undefined if it has no unseal key. */
+export function keysIn(
+  object: SecretManifest | KeySecretObject,
+  ref: KeySecretRef,
+): Partial<Keys> | undefined {
+  const secret = reveal<unknown>(object);
   if (shareNames(ref).some((name) => secretText(secret, name) === undefined)) return undefined;
   // A malformed key or token becomes an empty string, which matches no real key.
-  const key = unlessNoKey(() => unsealKeyOf(ref, secret)) ?? { unsealKey: "" };
+  const key = unlessNoKey(() => unsealKeyOf(ref, secret)) ?? { unsealKey: conceal("") };
   if (secretText(secret, ref.rootToken) === undefined) return key;
-  return { ...key, rootToken: unlessNoKey(() => rootTokenOf(ref, secret)) ?? "" };
+  return { ...key, rootToken: unlessNoKey(() => rootTokenOf(ref, secret)) ?? conceal("") };
 }
 
 /**
@@ -79,8 +85,10 @@ export function sameGeneration(copy: Partial<Keys>, live: Keys): boolean {
   const digest = (text: string) => createHmac("sha256", key).update(text).digest();
   const equal = (a: string, b: string) => timingSafeEqual(digest(a), digest(b));
   const token =
-    copy.rootToken === undefined || live.rootToken === undefined || equal(copy.rootToken, live.rootToken);
-  return equal(asHex(copy.unsealKey ?? ""), asHex(live.unsealKey)) && token;
+    copy.rootToken === undefined ||
+    live.rootToken === undefined ||
+    equal(reveal(copy.rootToken), reveal(live.rootToken));
+  return equal(asHex(reveal(copy.unsealKey ?? "")), asHex(reveal(live.unsealKey))) && token;
 }
 
 /**
@@ -151,11 +159,13 @@ export function problemsOfEncrypted(secret: SecretManifest, ref: KeySecretRef, r
 export function containsKey(text: string, { unsealKey, shares = [], rootToken }: Keys): boolean {
   // Search only for the keys. The object may have further fields, such as the Secret's resourceVersion, which
   // could appear in any text by chance.
-  return [unsealKey, ...shares, ...(rootToken === undefined ? [] : [rootToken])].some((key) =>
-    [key, Buffer.from(key).toString("base64").replace(/=+$/, ""), Buffer.from(key).toString("hex")].some(
-      (form) => text.includes(form),
-    ),
-  );
+  return [unsealKey, ...shares, ...(rootToken === undefined ? [] : [rootToken])]
+    .map(reveal)
+    .some((key) =>
+      [key, Buffer.from(key).toString("base64").replace(/=+$/, ""), Buffer.from(key).toString("hex")].some(
+        (form) => text.includes(form),
+      ),
+    );
 }
 
 /** Returns the age recipients for which the Secret is encrypted. */

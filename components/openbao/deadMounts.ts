@@ -2,9 +2,14 @@
 // to the mount reveals the problem.
 import type { OpenBao } from "./openBaoClient";
 import type { Mount } from "./passiveEngines";
+import type { Credential } from "./keys/concealed";
 
 /** Returns the given mounts that the server cannot route a request to. */
-export async function deadMounts(bao: OpenBao, token: string, mounts: readonly Mount[]): Promise<Mount[]> {
+export async function deadMounts(
+  bao: OpenBao,
+  token: Credential,
+  mounts: readonly Mount[],
+): Promise<Mount[]> {
   const dead: Mount[] = [];
   for (const mount of mounts) {
     // Probe with a help request: every token may send one, and every plugin answers it without reading its

@@ -7,6 +7,7 @@ import type { OpenBao } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
 import { setConfig, docsPath, bao as baoCommand } from "../config/commands";
 import type { Remedy, RemedyPart } from "../config/remedy";
+import type { Credential } from "./keys/concealed";
 
 /**
  * A permission that a token needs: `capabilities` are tested on the API path `path`, and `rule` is the policy
@@ -64,7 +65,7 @@ export function allowRemedy({ rule, capabilities }: Permission): readonly Remedy
   ];
 }
 
-export async function hasPermission(bao: OpenBao, token: string, need: Permission): Promise<boolean> {
+export async function hasPermission(bao: OpenBao, token: Credential, need: Permission): Promise<boolean> {
   const reply = await bao.request("POST", "/v1/sys/capabilities-self", {
     token,
     body: { paths: [need.path] },
@@ -88,7 +89,7 @@ const MAX_FOLDERS = 50;
  * matters because revoking a token also revokes its leases, including the database users and certificates
  * that they represent.
  */
-export async function leasingMounts(bao: OpenBao, token: string): Promise<string[]> {
+export async function leasingMounts(bao: OpenBao, token: Credential): Promise<string[]> {
   const found: string[] = [];
   for (const { path: namespace } of await listNamespaces(bao, token)) {
     const mounts = await bao.request("GET", "/v1/sys/mounts", { token, namespace });
@@ -107,7 +108,7 @@ export async function leasingMounts(bao: OpenBao, token: string): Promise<string
  */
 async function countLeases(
   bao: OpenBao,
-  call: { token: string; namespace: string },
+  call: { token: Credential; namespace: string },
   mount: string,
 ): Promise<string> {
   const folders = [mount];

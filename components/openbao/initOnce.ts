@@ -6,6 +6,7 @@ import type { OwnedLease } from "../cluster/lease";
 import { mutatingOpenBao, OpenBaoUnreachable, type OpenBao } from "./openBaoClient";
 import { record, sealStatus, settledStatus, unexpected } from "./openBaoStatus";
 import type { InitKeys } from "./keys/keySecret";
+import { conceal } from "./keys/concealed";
 
 const INIT_TIMEOUT_MS = 60_000;
 /** How long to wait for the server to respond again after the response to the init request was lost. */
@@ -111,7 +112,7 @@ async function callInit({ lease, bao, pod, doubtSeconds }: InitPlace): Promise<I
   const shares = body["keys_base64"];
   const key: unknown = Array.isArray(shares) ? shares[0] : undefined;
   if (reply.status === 200 && typeof key === "string" && typeof body["root_token"] === "string") {
-    return { unsealKey: key, rootToken: body["root_token"] };
+    return { unsealKey: conceal(key), rootToken: conceal(body["root_token"]) };
   }
   if (reply.status === 200)
     throw new InitHeld(`${pod} initialised its store, but its answer had no keys: they are lost`, "F15");

@@ -1,6 +1,7 @@
 import { listNamespaces } from "./namespaces";
 import type { OpenBao, OpenBaoReply } from "./openBaoClient";
 import { record, sealStatus, unexpected } from "./openBaoStatus";
+import type { Credential } from "./keys/concealed";
 
 /** The mount tables that each namespace can have. */
 const TABLES = ["mounts", "auth", "local-mounts", "local-auth"] as const;
@@ -15,7 +16,7 @@ const TABLES = ["mounts", "auth", "local-mounts", "local-auth"] as const;
  * clients
  * @returns the number of repaired entries
  */
-export async function repairMountTables(bao: OpenBao, token: string): Promise<number> {
+export async function repairMountTables(bao: OpenBao, token: Credential): Promise<number> {
   const raw = new RawStorage(bao, token);
   const children = (await listNamespaces(bao, token)).filter(({ storage }) => storage !== "");
   const storageOf = new Map(children.map(({ id, storage }) => [id, storage]));
@@ -44,7 +45,7 @@ export async function repairMountTables(bao: OpenBao, token: string): Promise<nu
  * @param bao a server with `raw_storage_endpoint` that runs on a copy of a Raft store and has no other
  * clients
  */
-export async function joinMountTables(bao: OpenBao, token: string): Promise<void> {
+export async function joinMountTables(bao: OpenBao, token: Credential): Promise<void> {
   const raw = new RawStorage(bao, token);
   const [namespaces, { version }] = await Promise.all([listNamespaces(bao, token), sealStatus(bao)]);
   // Before OpenBao 2.6, the root namespace's tables contain the mounts of all namespaces.
@@ -81,7 +82,7 @@ function namespaceOf(value: string): string {
 class RawStorage {
   constructor(
     private readonly bao: OpenBao,
-    private readonly token: string,
+    private readonly token: Credential,
   ) {}
 
   async list(path: string): Promise<string[]> {

@@ -1,6 +1,7 @@
 import { assertNamespaceAccessible } from "./inventory/inventoryReader";
 import { encodePath, type OpenBao } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
+import type { Credential } from "./keys/concealed";
 
 /** An OpenBao namespace. */
 export interface Namespace {
@@ -28,7 +29,7 @@ export interface ClosedNamespace {
  * Lists all namespaces, parents first.
  * @throws Error if a namespace is locked or sealed; UnexpectedReply
  */
-export async function listNamespaces(bao: OpenBao, token: string): Promise<Namespace[]> {
+export async function listNamespaces(bao: OpenBao, token: Credential): Promise<Namespace[]> {
   const found = [ROOT];
   for (const parent of found) {
     for (const [name, { id, uuid }] of await childrenOf(bao, token, parent.path))
@@ -41,7 +42,11 @@ export async function listNamespaces(bao: OpenBao, token: string): Promise<Names
  * Returns the namespaces below `parent` that are locked or have their own seal (possible since OpenBao 2.6).
  * Does not descend into those namespaces.
  */
-export async function closedNamespaces(bao: OpenBao, token: string, parent = ""): Promise<ClosedNamespace[]> {
+export async function closedNamespaces(
+  bao: OpenBao,
+  token: Credential,
+  parent = "",
+): Promise<ClosedNamespace[]> {
   const found: ClosedNamespace[] = [];
   for (const [name, { locked }] of await childrenOf(bao, token, parent)) {
     const path = parent + name;
@@ -58,7 +63,7 @@ export async function closedNamespaces(bao: OpenBao, token: string, parent = "")
 }
 
 /** Returns the direct children of a namespace as pairs of name and details. Each name ends with a slash. */
-async function childrenOf(bao: OpenBao, token: string, namespace: string) {
+async function childrenOf(bao: OpenBao, token: Credential, namespace: string) {
   const reply = await bao.request("LIST", "/v1/sys/namespaces", { token, namespace });
   // There are no child namespaces, or this server version does not support namespaces.
   if (reply.status === 404 || reply.status === 405) return [];

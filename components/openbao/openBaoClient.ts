@@ -5,6 +5,7 @@ import { Writable, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { TLSSocket } from "node:tls";
 import { mutating } from "../cluster/failpoint";
+import { reveal, type Credential } from "./keys/concealed";
 
 const MAX_REPLY_BYTES = 64 * 1024 * 1024;
 
@@ -43,7 +44,7 @@ export interface OpenBaoReply {
 }
 
 export interface OpenBaoCall {
-  readonly token?: string;
+  readonly token?: Credential;
   readonly body?: object;
   /**
    * The unencoded path of an OpenBao namespace, such as `team@x/child`, with or without a trailing slash.
@@ -77,7 +78,7 @@ export interface OpenBao {
  * memory.
  */
 export interface OpenBaoStream {
-  readonly token: string;
+  readonly token: Credential;
   /** The timeout for the whole transfer, in milliseconds. */
   readonly timeoutMs: number;
   /** The request body, and its length in `bytes` if that is known. @default no body */
@@ -133,7 +134,7 @@ class HttpOpenBao implements StreamingOpenBao {
     if (this.closed) return Promise.reject(new Error(`${this.where}: the client is closed`));
     const payload = call.body === undefined ? undefined : Buffer.from(JSON.stringify(call.body));
     const headers: http.OutgoingHttpHeaders = { "x-vault-request": "true" };
-    if (call.token !== undefined) headers["x-vault-token"] = call.token;
+    if (call.token !== undefined) headers["x-vault-token"] = reveal(call.token);
     if (payload !== undefined) {
       headers["content-type"] = "application/json";
       headers["content-length"] = payload.length;
@@ -189,7 +190,10 @@ class HttpOpenBao implements StreamingOpenBao {
   }
 
   async stream(method: string, path: string, call: OpenBaoStream): Promise<number> {
-    const headers: http.OutgoingHttpHeaders = { "x-vault-request": "true", "x-vault-token": call.token };
+    const headers: http.OutgoingHttpHeaders = {
+      "x-vault-request": "true",
+      "x-vault-token": reveal(call.token),
+    };
     if (call.body?.bytes !== undefined) headers["content-length"] = call.body.bytes;
     const request = http.request({
       agent: this.agent,

@@ -6,12 +6,14 @@ import {
   mutatingOpenBao,
   OpenBaoUnreachable,
   type OpenBao,
+  type OpenBaoCall,
   type OpenBaoReply,
   type StreamingOpenBao,
 } from "./openBaoClient";
 import { podAgent } from "../cluster/podSocket";
 import { podTrust, type TrustedServer } from "./podTrust";
 import { isMap } from "../cluster/fields";
+import { reveal, type Credential } from "./keys/concealed";
 
 const API_PORT = 8200;
 /** The delay before retrying a node that responded with an error. */
@@ -236,7 +238,7 @@ function leaderReply(bao: OpenBao): Promise<OpenBaoReply> {
  * Returns the Raft members as this node knows them.
  * @throws Error if the node does not return its Raft configuration
  */
-export async function raftPeers(bao: OpenBao, token: string): Promise<RaftPeer[]> {
+export async function raftPeers(bao: OpenBao, token: Credential): Promise<RaftPeer[]> {
   const reply = await bao.request("GET", "/v1/sys/storage/raft/configuration", { token });
   if (reply.status !== 200) throw unexpected(bao, "the Raft configuration", reply);
   const config = record(record(record(reply.body)["data"])["config"]);
@@ -263,14 +265,29 @@ export function isAt({ address }: RaftPeer, pod: string): boolean {
 }
 
 /**
+ * Asks OpenBao about a token. OpenBao's response repeats the token, so the returned body has only the token's
+ * `ttl` and `policies`, and any errors.
+ */
+export async function lookUpToken(
+  bao: OpenBao,
+  call: Pick<OpenBaoCall, "token" | "timeoutMs">,
+): Promise<OpenBaoReply> {
+  const { status, body } = await bao.request("GET", "/v1/auth/token/lookup-self", call);
+  const { errors, data } = record(body);
+  const { ttl, policies } = record(data);
+  return { status, body: { errors, data: { ttl, policies } } };
+}
+
+/**
  * Submits one unseal key share.
  * @param migrate true if the share is submitted for a migration to another seal
  * @returns the resulting seal status. The server may still report "sealed" for a moment after the last share.
  * @throws UnexpectedReply for a wrong key, with OpenBao's error text
  */
-export async function unseal(bao: OpenBao, key: string, migrate = false): Promise<SealStatus> {
+export async function unseal(bao: OpenBao, key: Credential, migrate = false): Promise<SealStatus> {
+  const body = { key: reveal(key), ...(migrate && { migrate }) };
   const reply = await mutatingOpenBao("PUT /v1/sys/unseal", () =>
-    bao.request("PUT", "/v1/sys/unseal", { body: { key, ...(migrate && { migrate }) }, timeoutMs: 30_000 }),
+    bao.request("PUT", "/v1/sys/unseal", { body, timeoutMs: 30_000 }),
   );
   if (reply.status !== 200) throw unexpected(bao, "unseal", reply);
   return parseSealStatus(record(reply.body));

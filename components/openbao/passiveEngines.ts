@@ -2,6 +2,7 @@ import { AUTH_SHAPES } from "./inventory/readCollections";
 import { listNamespaces } from "./namespaces";
 import type { OpenBao } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
+import type { Credential } from "./keys/concealed";
 
 /**
  * Secrets engines that never change external systems on their own ("quiet" engines). Other engines may rotate
@@ -38,7 +39,7 @@ const TABLES = [
   { table: "auth", folder: "auth", prefix: "auth/", types: QUIET_METHODS },
 ] as const;
 
-export async function mountsOfCopy(bao: OpenBao, token: string): Promise<MountsOfCopy> {
+export async function mountsOfCopy(bao: OpenBao, token: Credential): Promise<MountsOfCopy> {
   const mounts = await listMounts(bao, token);
   const asleep = mounts.filter(({ isQuiet }) => !isQuiet);
   return {
@@ -60,7 +61,7 @@ export interface Mount {
 }
 
 /** The mounts of all namespaces. */
-export async function listMounts(bao: OpenBao, token: string): Promise<Mount[]> {
+export async function listMounts(bao: OpenBao, token: Credential): Promise<Mount[]> {
   const mounts: Mount[] = [];
   for (const { path: namespace, storage } of await listNamespaces(bao, token)) {
     for (const { table, folder, prefix, types } of TABLES) {

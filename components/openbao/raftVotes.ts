@@ -5,6 +5,7 @@
 import { at, booleanAt, textsAt } from "../cluster/fields";
 import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
+import type { Credential } from "./keys/concealed";
 
 /**
  * The API paths for demoting, promoting and removing a Raft member. The token needs the "update" capability
@@ -19,7 +20,7 @@ export function missingVotePaths(capabilitiesOn: (path: string) => readonly stri
   return VOTE_PATHS.filter((path) => !capabilitiesOn(path).some((one) => one === "root" || one === "update"));
 }
 
-export async function canControlVotes(bao: OpenBao, token: string): Promise<boolean> {
+export async function canControlVotes(bao: OpenBao, token: Credential): Promise<boolean> {
   const body = { paths: VOTE_PATHS };
   const reply = await bao.request("POST", "/v1/sys/capabilities-self", { token, body });
   if (reply.status !== 200) throw unexpected(bao, "the token's capabilities", reply);
@@ -30,7 +31,7 @@ export async function canControlVotes(bao: OpenBao, token: string): Promise<bool
  * Returns true if the server accepts promote and demote requests only for existing Raft members. It tests
  * this by promoting an id that no node has, which changes nothing.
  */
-export async function marksOnlyMembers(bao: OpenBao, token: string): Promise<boolean> {
+export async function marksOnlyMembers(bao: OpenBao, token: Credential): Promise<boolean> {
   const reply = await write(bao, token, "promote", "openbao-raft-migration-no-such-node");
   return textsAt(reply.body, "errors").some((one) => one.includes(NO_MEMBER));
 }
@@ -40,7 +41,7 @@ export async function marksOnlyMembers(bao: OpenBao, token: string): Promise<boo
  * @returns true if nothing was changed, because the node is already marked, or because it is not a member and
  * this server can mark only members
  */
-export function markNonVoter(bao: OpenBao, token: string, nodeId: string): Promise<boolean> {
+export function markNonVoter(bao: OpenBao, token: Credential, nodeId: string): Promise<boolean> {
   return sendVoteChange(bao, token, "demote", nodeId, "already a non-voter");
 }
 
@@ -48,12 +49,12 @@ export function markNonVoter(bao: OpenBao, token: string, nodeId: string): Promi
  * Removes a node's non-voter mark, so that autopilot can promote it.
  * @returns true if the node was not marked
  */
-export function unmarkNonVoter(bao: OpenBao, token: string, nodeId: string): Promise<boolean> {
+export function unmarkNonVoter(bao: OpenBao, token: Credential, nodeId: string): Promise<boolean> {
   return sendVoteChange(bao, token, "promote", nodeId, "not a non-voter");
 }
 
 /** Removes a node from the Raft cluster. The node cannot rejoin with its existing data. */
-export async function removePeer(bao: OpenBao, token: string, nodeId: string): Promise<void> {
+export async function removePeer(bao: OpenBao, token: Credential, nodeId: string): Promise<void> {
   const reply = await write(bao, token, "remove-peer", nodeId);
   if (reply.status >= 300) throw unexpected(bao, "remove-peer", reply);
 }
@@ -62,7 +63,10 @@ export async function removePeer(bao: OpenBao, token: string, nodeId: string): P
  * Returns autopilot's health verdict for each node id. A healthy member is in contact with the leader and has
  * caught up with its log. Returns undefined if autopilot is disabled.
  */
-export async function memberHealth(bao: OpenBao, token: string): Promise<Map<string, boolean> | undefined> {
+export async function memberHealth(
+  bao: OpenBao,
+  token: Credential,
+): Promise<Map<string, boolean> | undefined> {
   const reply = await bao.request("GET", "/v1/sys/storage/raft/autopilot/state", { token });
   if (reply.status === 204 || reply.status === 404) return undefined;
   if (reply.status !== 200) throw unexpected(bao, "autopilot's state", reply);
@@ -76,7 +80,7 @@ export async function memberHealth(bao: OpenBao, token: string): Promise<Map<str
  */
 async function sendVoteChange(
   bao: OpenBao,
-  token: string,
+  token: Credential,
   verb: string,
   nodeId: string,
   unchangedErrorText: string,
@@ -90,7 +94,7 @@ async function sendVoteChange(
   throw unexpected(bao, verb, reply);
 }
 
-function write(bao: OpenBao, token: string, verb: string, nodeId: string): Promise<OpenBaoReply> {
+function write(bao: OpenBao, token: Credential, verb: string, nodeId: string): Promise<OpenBaoReply> {
   const path = `/v1/sys/storage/raft/${verb}`;
   return mutatingOpenBao(`PUT ${path}`, () =>
     bao.request("PUT", path, { token, body: { server_id: nodeId } }),

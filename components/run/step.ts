@@ -10,6 +10,7 @@ import type { StepInput } from "./stepInput";
 import { partsOf, type Remedy, type RemedyPart } from "../config/remedy";
 import { pulumi as pulumiCommand, docsPath } from "../config/commands";
 import { PROGRESS, type MessageKind } from "./stepEvents";
+import type { Concealed } from "../openbao/keys/concealed";
 
 export type { Facts };
 
@@ -93,7 +94,7 @@ export interface StepContext {
   /**
    * Returns the OpenBao token that the program uses, from `tokenFile`, the key Secret or `keyFile`.
    */
-  token(): Promise<string>;
+  token(): Promise<Concealed>;
   /**
    * Writes a message for the user to standard error. Commands belong in `remedy`, never in the message.
    * @param kind how the `stage` command displays it. By default it stays on the screen.

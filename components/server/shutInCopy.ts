@@ -23,6 +23,7 @@ import { AGAIN_ON_DISK } from "./outOfMemory";
 import { INSTALL_SEAL, SEAL_MISSING } from "./podTrouble";
 import { serverConfig } from "./renderedConfig";
 import { setConfig } from "../config/commands";
+import { conceal, type Concealed } from "../openbao/keys/concealed";
 
 /** The Job's exit code if the test server exited unexpectedly. */
 const SERVER_ENDED = 28;
@@ -101,7 +102,7 @@ export async function initEmptyServer(
   { input: { podTimeoutSeconds } }: StepContext,
   { pod, bao, waitForLogLine }: RunningCopy,
   start: number,
-): Promise<string> {
+): Promise<Concealed> {
   const waitUntil = (what: string, condition: () => Promise<boolean>) =>
     until(`the empty test server in ${pod} to ${what}`, podTimeoutSeconds, async () =>
       (await condition()) ? { value: true } : { seen: "not yet" },
@@ -113,10 +114,10 @@ export async function initEmptyServer(
   const [token, [key]] = [textAt(reply.body, "root_token"), textsAt(reply.body, "keys_base64")];
   if (token === undefined || key === undefined)
     throw unexpected(bao, "the initialisation of the empty test server", reply);
-  await unseal(bao, key);
+  await unseal(bao, conceal(key));
   await waitUntil("be active", async () => (await health(bao)) === 200);
   await waitForLogLine(`@open ${start}`, podTimeoutSeconds);
-  return token;
+  return conceal(token);
 }
 
 /**

@@ -11,6 +11,7 @@ import {
 import { assertKeyDecryptsSnapshot } from "../openbao/snapshot/snapshotKey";
 import { assertWritable } from "../openbao/snapshot/snapshotTransfer";
 import { Refused, type Facts, type StepContext } from "../run/step";
+import type { Concealed } from "../openbao/keys/concealed";
 
 /**
  * Returns the absolute path of the snapshot file in the config. A relative path is resolved against the
@@ -110,7 +111,7 @@ export async function refuseOld(ctx: StepContext, file: string, facts: SnapshotF
  * Returns the journal fields that identify a tested unseal key. The fingerprint distinguishes the key from
  * other keys, but does not reveal it.
  */
-export function keyFacts(unsealKey: string, store: string): Pick<Facts<"init">, "store" | "fingerprint"> {
+export function keyFacts(unsealKey: Concealed, store: string): Pick<Facts<"init">, "store" | "fingerprint"> {
   return { store, fingerprint: keyFingerprint(unsealKey, store) };
 }
 
@@ -121,7 +122,7 @@ export function keyFacts(unsealKey: string, store: string): Pick<Facts<"init">, 
 export function snapshotFacts(
   file: string,
   facts: SnapshotFacts,
-  unsealKey?: string,
+  unsealKey?: Concealed,
 ): Facts<"final-snapshot"> {
   const { sha256, bytes, stateBytes, index, term, createdAt, nodes } = facts;
   const read = { file, sha256, bytes, stateBytes, index, term, createdAt, nodes };

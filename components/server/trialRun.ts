@@ -11,8 +11,9 @@ import { unsealTestServer } from "./copyServer";
 import { sealTestServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./shutInCopy";
 import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
+import type { Credential } from "../openbao/keys/concealed";
 
-type Read<T> = (bao: OpenBao, token: string) => Promise<T>;
+type Read<T> = (bao: OpenBao, token: Credential) => Promise<T>;
 
 export interface TrialOptions<T> {
   /** The Kubernetes node that has the data volume. */

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { keyBackupName } from "../../components/openbao/keys/keySecretWriter";
-import { readKeySecret } from "../../components/openbao/keys/keySecret";
+import { readKeySecret, type KeySecretContent } from "../../components/openbao/keys/keySecret";
 import { raftPeers } from "../../components/openbao/openBaoStatus";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import { readSopsKeyFile } from "../../components/checkout/sopsKeyFile";
@@ -14,6 +14,7 @@ import { REBUILT } from "../source/reseedJob";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { clusterIdOf, withServers, findActiveServer } from "../cluster/servers";
 import { withIsolatedGit } from "../tools/isolatedGit";
+import { reveal, type Concealed } from "../../components/openbao/keys/concealed";
 
 /**
  * Checks the result of the migration method reseed, which starts with an empty store: the Raft cluster, the
@@ -21,7 +22,7 @@ import { withIsolatedGit } from "../tools/isolatedGit";
  */
 export async function claimsOfReseed(
   kube: KubeClient,
-  before: { readonly unsealKey: string; readonly rootToken: string },
+  before: KeySecretContent,
   oldCluster: string,
   noChange: boolean,
   { names, replicas }: Pick<RehearsalOptions, "names" | "replicas">,
@@ -47,9 +48,9 @@ export async function claimsOfReseed(
       {
         claim: "the key Secret contains the new keys, and the old ones are kept in a Secret of their own",
         holds:
-          backup.unsealKey === before.unsealKey &&
-          backup.rootToken === before.rootToken &&
-          now.unsealKey !== before.unsealKey,
+          backup.unsealKey.equals(before.unsealKey) &&
+          backup.rootToken.equals(before.rootToken) &&
+          !now.unsealKey.equals(before.unsealKey),
         seen: `old ${fingerprint(before.unsealKey)}, kept ${fingerprint(backup.unsealKey)}, now ${fingerprint(now.unsealKey)}`,
       },
       {
@@ -77,6 +78,6 @@ export async function keysInGitClaim(kube: KubeClient, checkout: string): Promis
  * Returns a short hash of a key, which is enough to distinguish two keys of a throw-away cluster in the
  * report.
  */
-function fingerprint(key: string): string {
-  return createHash("sha256").update(key).digest("hex").slice(0, 6);
+function fingerprint(key: Concealed): string {
+  return createHash("sha256").update(reveal(key)).digest("hex").slice(0, 6);
 }

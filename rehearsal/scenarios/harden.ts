@@ -23,6 +23,7 @@ import { readSourceRootToken } from "../source/tokens";
 import { verifySource } from "../source/verifySource";
 import { type HardenView, hardenClaims } from "../claims/hardenClaims";
 import type { Rehearsal } from "./setUp";
+import { reveal } from "../../components/openbao/keys/concealed";
 
 export interface Hardened {
   readonly stages: readonly StageRun[];
@@ -52,16 +53,15 @@ async function harden(run: HardenRun): Promise<Hardened> {
   const { kube, runDir, stack, options, log } = run;
   const ref = { ...KEY_SECRET, unsealKey: shareKeys(options.seal) };
   const one = ref.unsealKey.length === 1 ? { ...ref, unsealKey: ref.unsealKey[0]! } : ref;
-  const { unsealKey, shares: oldKeys = [unsealKey] } = await readUnsealKey(kube, SOURCE_NAMESPACE, one);
+  const { unsealKey, shares = [unsealKey] } = await readUnsealKey(kube, SOURCE_NAMESPACE, one);
+  const oldKeys = shares.map(reveal);
   // Save the old key outside the run's folder, because the leak scan allows no key there.
   const folder = mkdtempSync(join(tmpdir(), "openbao-harden-"));
   try {
     const keepKeyIn = join(folder, "recovery-key");
     const config = { ...(await prepareNewSeal(run)), keepKeyIn };
     const rollbackClaims =
-      options.hardenRollback === true
-        ? await rollBackOrFail(run, config, { unsealKey, shares: oldKeys })
-        : [];
+      options.hardenRollback === true ? await rollBackOrFail(run, config, { unsealKey, shares }) : [];
     const load = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
     const { kill, carry, replicas } = options;
     let loadLog: LoadLog;

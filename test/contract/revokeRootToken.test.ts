@@ -12,6 +12,7 @@ import { ensureTools } from "../../rehearsal/tools/tools";
 import { initialised, type Keys, RealBao } from "../support/realBao";
 import { KEY_SECRET, realStep } from "../support/realStep";
 import { prints } from "../support/printed";
+import { conceal } from "../../components/openbao/keys/concealed";
 
 describe("the steps rotate-key and revoke-root-token with the real OpenBao", () => {
   let folder: string;
@@ -52,7 +53,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     const tokenFile = join(folder, "token");
     writeFileSync(tokenFile, token);
     const real = realStep(server, keys, { step: "revoke-root-token", tokenFile, ...more });
-    return { ...real, context: { ...real.context, token: () => Promise.resolve(token) } };
+    return { ...real, context: { ...real.context, token: () => Promise.resolve(conceal(token)) } };
   }
 
   const isKnown = async (token: string) =>

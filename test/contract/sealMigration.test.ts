@@ -10,6 +10,7 @@ import { KEY_SERVER } from "../../rehearsal/objects/names";
 import { SEAL_VARIABLE, STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { conceal } from "../../components/openbao/keys/concealed";
 
 /** Looks again until it holds. */
 async function eventually(what: string, look: () => Promise<boolean>, seconds = 30): Promise<void> {
@@ -39,7 +40,7 @@ class Cluster {
       await this.boot(at, "");
       const { bao } = this.nodes[at]!;
       await eventually("the node to join", async () => (await sealStatus(bao)).initialized);
-      await sendUnsealKey(bao, { unsealKey: this.keys.key });
+      await sendUnsealKey(bao, { unsealKey: conceal(this.keys.key) });
       await this.serves(at);
     }
     // Until then the leader has nobody to hand over to.
@@ -64,7 +65,7 @@ class Cluster {
     const { bao } = this.nodes[at]!;
     const { migrating, sealed } = await sealStatus(bao);
     assert.deepEqual([migrating, sealed], [true, true]);
-    await sendUnsealKey(bao, { unsealKey: this.keys.key }, true);
+    await sendUnsealKey(bao, { unsealKey: conceal(this.keys.key) }, true);
     await this.serves(at);
   }
 
@@ -147,7 +148,7 @@ describe("three real servers that change their seal (I45)", () => {
     const seal = staticSeal(STATIC, "seal");
     await cluster.migrate(1, seal);
     await cluster.boot(1, "");
-    await sendUnsealKey(cluster.nodes[1]!.bao, { unsealKey: cluster.keys.key });
+    await sendUnsealKey(cluster.nodes[1]!.bao, { unsealKey: conceal(cluster.keys.key) });
     await cluster.serves(1);
     assert.equal((await sealStatus(cluster.nodes[1]!.bao)).type, "shamir");
     await all(seal, "static");

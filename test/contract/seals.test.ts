@@ -10,6 +10,7 @@ import { sendUnsealKey } from "../../components/server/unseal/giveKey";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { baoBinary, FILE_STORAGE, RealBao } from "../support/realBao";
 import { runTrial } from "../support/trialScript";
+import { reveal } from "../../components/openbao/keys/concealed";
 
 interface Init {
   readonly keys_base64: string[];
@@ -37,7 +38,7 @@ describe("seals of the real OpenBao", () => {
     const secret = { stringData: Object.fromEntries(names.map((name, at) => [name, shares[at]])) };
     const key = unsealKeyOf(ref, secret);
     const some = unsealKeyOf({ ...ref, unsealKey: names.slice(1, 4) }, secret);
-    assert.equal(some.unsealKey, key.unsealKey);
+    assert.equal(reveal(some.unsealKey), reveal(key.unsealKey));
     await sendUnsealKey(server.bao, key);
     await server.active();
     await server.stop();

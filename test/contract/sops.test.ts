@@ -15,12 +15,15 @@ import { partOf } from "../../rehearsal/tools/toolList";
 import { toolPath } from "../../rehearsal/tools/tools";
 import { LandingCheckout } from "../support/fixtures/landingCheckout";
 import { filesWith, encodingsOf, textsWith } from "../../rehearsal/claims/leaks/leakScan";
+import { concealedKeys } from "../support/concealedKeys";
+import { conceal } from "../../components/openbao/keys/concealed";
 
 /* What the copy of the keys in Git relies on in the real sops and in age. */
 
 const there = locate(partOf("sops")).found !== undefined;
 const FILE = "k8s/openbao/unseal.sops.yaml";
 const KEYS = { unsealKey: "canary-0e0123456789abcdef0123456789abcd", rootToken: "s.canary-token-yes" };
+const CONCEALED = concealedKeys(KEYS);
 const SECRET = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
 
 const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
@@ -66,7 +69,7 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     made.git("add", ".sops.yaml");
     made.commitAll();
   }
-  const write = () => writeSopsKeyFile(place, KEYS, new Set(), () => Promise.resolve());
+  const write = () => writeSopsKeyFile(place, CONCEALED, new Set(), () => Promise.resolve());
 
   it("is written, read back as the same, and opened by sops itself as the Secret that Flux would apply", async () => {
     const seen = await write();
@@ -84,10 +87,16 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
 
   it("tells another generation, and says so where no identity opens it", async () => {
     await write();
-    assert.equal((await readSopsKeyFile(place, { ...KEYS, unsealKey: "another" })).state, "differs");
-    assert.equal((await readSopsKeyFile(place, { ...KEYS, unsealKey: "another" }, KEYS)).state, "old");
+    assert.equal(
+      (await readSopsKeyFile(place, { ...CONCEALED, unsealKey: conceal("another") })).state,
+      "differs",
+    );
+    assert.equal(
+      (await readSopsKeyFile(place, { ...CONCEALED, unsealKey: conceal("another") }, CONCEALED)).state,
+      "old",
+    );
     hold(false);
-    assert.equal((await readSopsKeyFile(place, KEYS)).state, "unreadable");
+    assert.equal((await readSopsKeyFile(place, CONCEALED)).state, "unreadable");
   });
 
   it("that was changed by one character is refused: the authentication code is checked", async () => {
@@ -97,7 +106,7 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     writeFileSync(file, text);
     made.commitAll();
     // Only a MAC over the whole file sees what lies in the open.
-    await assert.rejects(readSopsKeyFile(place, KEYS), /sops decrypt ended with (51|1) /);
+    await assert.rejects(readSopsKeyFile(place, CONCEALED), /sops decrypt ended with (51|1) /);
   });
 
   it("is not written by a rule that leaves values in the open, and not without a rule for its path", async () => {

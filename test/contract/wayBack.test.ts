@@ -17,6 +17,7 @@ import { StepFixture } from "../support/fixtures/stepContext";
 import { JobScript } from "../support/jobScript";
 import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
 import { runTrial } from "../support/trialScript";
+import { conceal } from "../../components/openbao/keys/concealed";
 
 const QUICK = PLAIN.replace('node_id = "NODE"', 'node_id = "NODE"\n  performance_multiplier = 1');
 const NAMESPACES = ["", "a/", "a/b/"];
@@ -85,7 +86,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     const { quiet } = await mountsOfCopy(raft.bao, keys.token);
     const ctx = new StepFixture("rollback-trial").with({ podTimeoutSeconds: 60, copyTimeoutSeconds: 60 });
     const back = (running: Parameters<typeof streamSnapshotToCopy>[2]) =>
-      streamSnapshotToCopy({ ...ctx, token: () => Promise.resolve(keys.token) }, raft.bao, running);
+      streamSnapshotToCopy({ ...ctx, token: () => Promise.resolve(conceal(keys.token)) }, raft.bao, running);
     const options = {
       folder,
       bao: baoBinary(),

@@ -13,6 +13,7 @@ import { KEYS_PATH } from "../../rehearsal/source/initialise";
 import type { MovePath } from "./movePath";
 import { untilReady } from "../support/podReady";
 import { withServer, clusterIdOf } from "../../rehearsal/cluster/servers";
+import { conceal } from "../../components/openbao/keys/concealed";
 
 const SOURCE = { names: PLATFORM_NAMES, tls: false, replicas: 3 };
 
@@ -77,7 +78,7 @@ async function claimsOfMove({
   noChange,
 }: Moved): Promise<Claim[]> {
   if (seen === undefined) {
-    const held = (name: string) => Buffer.from(before.keys[name] ?? "", "base64").toString("utf8");
+    const held = (name: string) => conceal(Buffer.from(before.keys[name] ?? "", "base64").toString("utf8"));
     const keys = { unsealKey: held(KEY_SECRET.unsealKey), rootToken: held(KEY_SECRET.rootToken) };
     return await claimsOfReseed(kube, keys, before.clusterId, noChange, SOURCE);
   }

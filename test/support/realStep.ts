@@ -3,6 +3,7 @@ import type { StepContext } from "../../components/run/step";
 import type { StepInput } from "../../components/run/stepInput";
 import type { Keys, RealBao } from "./realBao";
 import { StepFixture, SERVER_LABELS } from "./fixtures/stepContext";
+import { conceal } from "../../components/openbao/keys/concealed";
 
 const NS = "/api/v1/namespaces/openbao";
 const POD = `${NS}/pods/openbao-0`;
@@ -17,7 +18,7 @@ export function realStep(server: RealBao, { key, token }: Keys, input: Partial<S
   const context: StepContext = {
     ...fixture.context,
     input: { ...fixture.context.input, ...input },
-    keys: () => Promise.resolve({ unsealKey: key }),
+    keys: () => Promise.resolve({ unsealKey: conceal(key) }),
     bao: (where) => restartable(server, where),
   };
   return { context, kube: fixture.kube };

@@ -16,6 +16,7 @@ import type { OpenBao } from "../../openbao/openBaoClient";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { readStatus } from "../statusCommand";
 import { readToken } from "../../openbao/keys/keySource";
+import type { Credential } from "../../openbao/keys/concealed";
 
 /** The folder in the project that receives the snapshot and the names. Git ignores it. */
 const FOLDER = "discarded";
@@ -116,7 +117,7 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
 interface Leader {
   readonly kube: KubeClient;
   readonly bao: OpenBao;
-  readonly token: string;
+  readonly token: Credential;
 }
 
 /**

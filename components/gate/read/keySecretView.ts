@@ -10,6 +10,7 @@ import {
   shareNames,
   tokenInText,
   unsealKeyOf,
+  type KeySecretObject,
 } from "../../openbao/keys/keySecret";
 import { readKeyFile } from "../../openbao/keys/keyFile";
 import { keyFileView, type KeyFileView } from "../../openbao/keys/keyFileView";
@@ -17,6 +18,7 @@ import { storedKeys } from "../../openbao/keys/storedKeys";
 import { keyBytes } from "../../openbao/keys/shamir";
 import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod";
 import { at, booleanAt, labelsAt, listAt, textAt } from "../../cluster/fields";
+import { reveal, type Concealed } from "../../openbao/keys/concealed";
 
 /** Describes the format of a stored key or token. It never contains the key itself. */
 export interface KeyShape {
@@ -75,15 +77,16 @@ type Settings = Pick<MigrationConfig, "keySecret" | "keyFile" | "unseal">;
  * used.
  */
 export function keySecretView(
-  object: unknown,
+  secret: KeySecretObject | undefined,
   { keySecret, keyFile }: Pick<Settings, "keySecret" | "keyFile">,
-  token?: { readonly text: string } | { readonly fault: string },
+  token?: { readonly value: Concealed } | { readonly fault: string },
 ): KeySecretView {
+  const object = secret && reveal(secret);
   const shapes = shareNames(keySecret).map((name) => [name, keyShape(secretText(object, name))] as const);
   const sharesProblem = shapes.every(([, { present, fault }]) => present && fault === undefined)
     ? keyIn(object, keySecret).fault
     : undefined;
-  const initOutput = initOutputIn(object);
+  const initOutput = initOutputIn(secret);
   const managers = at(object, "metadata", "managedFields");
   const [reference] = listAt(object, "metadata", "ownerReferences");
   return {
@@ -98,7 +101,7 @@ export function keySecretView(
     rootToken:
       token !== undefined && "fault" in token
         ? { ...ABSENT, fault: token.fault }
-        : tokenShape(token?.text ?? secretText(object, keySecret.rootToken)),
+        : tokenShape(token === undefined ? secretText(object, keySecret.rootToken) : reveal(token.value)),
     managers: Array.isArray(managers)
       ? [...new Set(managers.slice(0, 100).map((one: unknown) => textAt(one, "manager") ?? "?"))].sort()
       : [],
@@ -123,7 +126,7 @@ export interface KeyProofView {
  * Returns only the result, never the key. Returns undefined if the journal records no verification.
  */
 export function keyProofView(
-  secret: unknown,
+  secret: KeySecretObject | undefined,
   { keySecret, keyFile, unseal }: Settings,
   journal: readonly JournalEntry[],
 ): KeyProofView | undefined {
@@ -142,7 +145,7 @@ export function keyProofView(
 function keyIn(
   secret: unknown,
   ref: MigrationConfig["keySecret"],
-): { readonly unsealKey?: string; readonly fault?: string } {
+): { readonly unsealKey?: Concealed; readonly fault?: string } {
   try {
     return unsealKeyOf(ref, secret);
   } catch (error) {

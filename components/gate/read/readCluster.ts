@@ -11,6 +11,7 @@ import { known, notKnown, valueOr, mapObserved, type Observed } from "./observed
 import { likelyKeySecrets, listSecretNames, findServersNearby } from "./findServers";
 import { quotaView } from "./quota";
 import { leaseView } from "./readLease";
+import { findKeySecret } from "../../openbao/keys/keySecret";
 import { keyProofView, keySecretView } from "./keySecretView";
 import { tokenInFile } from "./readServers";
 import { endpointsView, podWebhooks, serviceView, type EndpointsView } from "./readNetwork";
@@ -56,7 +57,9 @@ export function readNamespaced(reader: Reader) {
   const space = find(`namespace ${namespace}`, core);
   const releaseObject = reader.read("the release", (kube) => findRelease(kube, reader.config));
   const set = find("the StatefulSet", `/apis/apps/v1/namespaces/${namespace}/statefulsets/${release}`);
-  const secretObject = find("the key Secret", `${core}/secrets/${keySecret.name}`);
+  const secretObject = reader.read("the key Secret", (kube) =>
+    findKeySecret(kube, namespace, keySecret.name),
+  );
   const configMap = find("the server's ConfigMap", `${core}/configmaps/${release}-config`);
   const podObjects = list("the pods", `${core}/pods`);
   const cronJobs = list("the CronJobs", `/apis/batch/v1/namespaces/${namespace}/cronjobs`);

@@ -1,11 +1,12 @@
 import type { MigrationConfig } from "../../config/configSchema";
-import { keysIn, type Keys, type SecretManifest } from "../../checkout/sopsSecret";
+import { keysIn, type Keys } from "../../checkout/sopsSecret";
 import {
   readSopsKeyFile,
   dryRunSopsKeyFile,
   type SopsKeyPlace,
   type KeyCopyComparison,
 } from "../../checkout/sopsKeyFile";
+import type { KeySecretObject } from "../../openbao/keys/keySecret";
 import { LandRefusal } from "../../run/landRefusal";
 import { dataPath } from "../../config/dataPath";
 
@@ -29,12 +30,15 @@ export interface GitKeyView {
  * @param live the key Secret as the API server returned it
  * @throws Error if the key Secret has no keys, or if git cannot run
  */
-export async function readGitKey(config: MigrationConfig, live: unknown): Promise<GitKeyView | undefined> {
+export async function readGitKey(
+  config: MigrationConfig,
+  live: KeySecretObject | undefined,
+): Promise<GitKeyView | undefined> {
   const { git, keySecret, namespace } = config;
   if (git?.keySecret === undefined) return undefined;
   const { checkout, branch, keySecret: file, push } = git;
   const place: SopsKeyPlace = { checkout, branch, file, namespace, secret: keySecret, push };
-  const keys = keysIn((live ?? {}) as SecretManifest, keySecret);
+  const keys = keysIn(live ?? {}, keySecret);
   if (keys === undefined || (keys.rootToken === undefined && config.tokenFile === undefined))
     throw new Error("the live Secret has no keys to compare with");
   const { rootToken, ...unsealKey } = keys as Keys;

@@ -5,8 +5,9 @@ import { join, normalize, resolve } from "node:path";
 import { promisify } from "node:util";
 import { parseAllDocuments } from "yaml";
 import { at } from "../../cluster/fields";
-import { asHex, secretText } from "../../openbao/keys/keySecret";
+import { asHex, secretText, type KeySecretObject } from "../../openbao/keys/keySecret";
 import { bareValue, storedKeys } from "../../openbao/keys/storedKeys";
+import { reveal } from "../../openbao/keys/concealed";
 
 const run = promisify(execFile);
 const MAX_BYTES = 1_000_000;
@@ -26,7 +27,7 @@ export interface KeyCopySearch {
   /** The names of the Secret's keys that contain the unseal key or its key shares. */
   readonly unsealKeys: readonly string[];
   /** The key Secret as it is in the cluster. */
-  readonly live: unknown;
+  readonly live: KeySecretObject | undefined;
   readonly timeoutMs: number;
   /**
    * A file that the search skips, because another check decrypts that file and compares its keys. @default
@@ -46,7 +47,7 @@ export async function readKeyCopies(search: KeyCopySearch): Promise<readonly Key
   const paths = await tracked(folder, words, search.timeoutMs);
   const key = randomBytes(32);
   const digest = (text: string) => createHmac("sha256", key).update(text.trim()).digest("hex");
-  const live = keyText({ data: at(search.live, "data") }, search.unsealKeys);
+  const live = keyText({ data: at(search.live && reveal(search.live), "data") }, search.unsealKeys);
   const wanted = live === undefined ? undefined : digest(live);
   const found = await Promise.all(
     paths

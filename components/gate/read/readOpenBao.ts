@@ -1,11 +1,18 @@
 import { GENERATE_ROOT, ROTATE, SNAPSHOT } from "../../openbao/hardenNeeds";
 import type { OpenBao } from "../../openbao/openBaoClient";
-import { raftPeers, sealStatus, type RaftPeer, type SealStatus } from "../../openbao/openBaoStatus";
+import {
+  lookUpToken,
+  raftPeers,
+  sealStatus,
+  type RaftPeer,
+  type SealStatus,
+} from "../../openbao/openBaoStatus";
 import { VOTE_PATHS } from "../../openbao/raftVotes";
 import { closedNamespaces, type ClosedNamespace } from "../../openbao/namespaces";
 import { mountsOfCopy } from "../../openbao/passiveEngines";
 import { booleanAt, numberAt, textsAt } from "../../cluster/fields";
 import { known, notKnown, observe, type Observed } from "./observed";
+import type { Credential } from "../../openbao/keys/concealed";
 
 /** The status that one OpenBao node reports without a token. */
 export interface NodeStatus {
@@ -83,7 +90,7 @@ export async function nodeStatus(bao: OpenBao): Promise<NodeStatus> {
 
 export async function tokenView(
   bao: OpenBao,
-  token: string,
+  token: Credential,
   timeoutMs: number,
   servesWholeCopy = false,
 ): Promise<TokenView> {
@@ -109,15 +116,15 @@ export async function tokenView(
  * Reads the token's remaining lifetime. A valid token without the policy "default" may not be allowed to look
  * itself up, so HTTP 403 is reported as "forbidden".
  */
-async function ttlOf(bao: OpenBao, token: string, timeoutMs: number): Promise<Observed<number>> {
-  const { status, body } = await bao.request("GET", "/v1/auth/token/lookup-self", { token, timeoutMs });
+async function ttlOf(bao: OpenBao, token: Credential, timeoutMs: number): Promise<Observed<number>> {
+  const { status, body } = await lookUpToken(bao, { token, timeoutMs });
   const ttl = numberAt(body, "data", "ttl");
   return status === 200 && ttl !== undefined
     ? known(ttl)
     : notKnown(`lookup-self answered HTTP ${status}`, status === 403 ? "forbidden" : "other");
 }
 
-async function capabilitiesOf(bao: OpenBao, token: string, timeoutMs: number) {
+async function capabilitiesOf(bao: OpenBao, token: Credential, timeoutMs: number) {
   const paths = [
     ...Object.keys(TOKEN_PATHS),
     SHARES_PATH,

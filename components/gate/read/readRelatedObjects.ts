@@ -2,7 +2,7 @@ import type { MigrationConfig } from "../../config/configSchema";
 import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { nameOf, textAt, at, listAt } from "../../cluster/fields";
-import { shareNames } from "../../openbao/keys/keySecret";
+import { shareNames, type KeySecretObject } from "../../openbao/keys/keySecret";
 import { readPgpKeys } from "../../openbao/keys/pgpKeys";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { readSeal } from "../../steps/harden/wantedSeal";
@@ -47,7 +47,7 @@ const EXTERNAL_SECRETS = "/apis/external-secrets.io";
 /** The raw objects of the namespace that this file shares with other readers. */
 interface Raw {
   readonly releaseObject: Promise<Observed<Release | undefined>>;
-  readonly secretObject: Promise<Observed<KubeObject | undefined>>;
+  readonly secretObject: Promise<Observed<KeySecretObject | undefined>>;
   readonly configMap: Promise<Observed<KubeObject | undefined>>;
 }
 
@@ -191,7 +191,7 @@ function wantedSealView(config: MigrationConfig): WantedSealView {
   }
 }
 
-async function readCopies(reader: Reader, live: KubeObject | undefined) {
+async function readCopies(reader: Reader, live: KeySecretObject | undefined) {
   const { git, keySecret, keyFile } = reader.config;
   if (git === undefined) return known(undefined);
   // With a key file, there may be no key Secret to compare a copy with.
@@ -215,7 +215,7 @@ async function readCopies(reader: Reader, live: KubeObject | undefined) {
  */
 const SOPS_TIMEOUT_FACTOR = 4;
 
-async function readKeyInGit(reader: Reader, secret: Promise<Observed<KubeObject | undefined>>) {
+async function readKeyInGit(reader: Reader, secret: Promise<Observed<KeySecretObject | undefined>>) {
   if (reader.config.git?.keySecret === undefined) return known(undefined);
   const live = await secret;
   if (!live.known) return live;

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { leasingMounts } from "../../openbao/hardenNeeds";
-import { unlessNoKey, NoKey, rootTokenOf } from "../../openbao/keys/keySecret";
+import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../openbao/keys/keySecret";
 import { dataPath } from "../../config/dataPath";
 import { readTokenFile } from "../../openbao/keys/tokenFile";
 import type { OpenBao } from "../../openbao/openBaoClient";
@@ -12,6 +11,7 @@ import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
 import type { PodView } from "../../cluster/readWorkload";
 import type { Reader } from "./reader";
 import { requireKeyFileToken } from "../../openbao/keys/keySource";
+import type { Concealed, Credential } from "../../openbao/keys/concealed";
 
 /**
  * The status that one server reported, or the reason why it did not answer. `silence` is the kind of failure,
@@ -31,12 +31,12 @@ export type ServerAnswers = Readonly<Record<string, ServerAnswer>>;
 export function readServers(
   reader: Reader,
   pods: Promise<Observed<readonly PodView[]>>,
-  secretObject: Promise<Observed<KubeObject | undefined>>,
+  secretObject: Promise<Observed<KeySecretObject | undefined>>,
   openBao: (pod: string) => OpenBao,
 ) {
   const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), openBao));
   const active = activeWithToken(reader, servers, secretObject, openBao);
-  const ask = async <T>(what: string, read: (bao: OpenBao, token: string) => Promise<T>) => {
+  const ask = async <T>(what: string, read: (bao: OpenBao, token: Credential) => Promise<T>) => {
     const seen = await active;
     if (!seen.known) return seen;
     // This timeout is slightly longer than that of the single requests inside `read`, so that those time out
@@ -117,13 +117,13 @@ async function readOne(
  */
 export function tokenInFile(
   { keySecret, keyFile, tokenFile }: Reader["config"],
-  secret: unknown,
-): { readonly text: string } | { readonly fault: string } | undefined {
+  secret: KeySecretObject | undefined,
+): { readonly value: Concealed } | { readonly fault: string } | undefined {
   try {
-    if (tokenFile !== undefined) return { text: readTokenFile(tokenFile) };
+    if (tokenFile !== undefined) return { value: readTokenFile(tokenFile) };
     if (keyFile === undefined || unlessNoKey(() => rootTokenOf(keySecret, secret)) !== undefined)
       return undefined;
-    return { text: requireKeyFileToken(keyFile) };
+    return { value: requireKeyFileToken(keyFile) };
   } catch (error) {
     if (error instanceof NoKey) return { fault: error.message };
     throw error;
@@ -133,15 +133,15 @@ export function tokenInFile(
 async function activeWithToken(
   reader: Reader,
   servers: Promise<ServerAnswers>,
-  secretObject: Promise<Observed<KubeObject | undefined>>,
+  secretObject: Promise<Observed<KeySecretObject | undefined>>,
   openBao: (pod: string) => OpenBao,
-): Promise<Observed<{ readonly bao: OpenBao; readonly token: string }>> {
+): Promise<Observed<{ readonly bao: OpenBao; readonly token: Credential }>> {
   const secret = await secretObject;
   const own = tokenInFile(reader.config, valueOr(secret, undefined));
   if (own === undefined && !secret.known) return notKnown(`the key Secret is not known (${secret.why})`);
   if (own !== undefined && "fault" in own) return notKnown(own.fault);
   const token =
-    own?.text ?? unlessNoKey(() => rootTokenOf(reader.config.keySecret, valueOr(secret, undefined)));
+    own?.value ?? unlessNoKey(() => rootTokenOf(reader.config.keySecret, valueOr(secret, undefined)));
   if (token === undefined) return notKnown("the key Secret contains no usable token");
   const active = Object.entries(await servers).find(
     ([, status]) => status.known && status.value.health === 200,

@@ -6,6 +6,7 @@ import { EntryCollector } from "./entryCollector";
 import { readNamespace } from "./readNamespace";
 import { TaskStack } from "./taskStack";
 import type { Inventory, TransitProbe, InventoryEntry } from "./entries";
+import type { Credential } from "../keys/concealed";
 
 const DEFAULT_PARALLEL = 8;
 
@@ -43,7 +44,7 @@ export interface InventoryOptions {
  */
 export async function takeInventory(
   bao: OpenBao,
-  token: string,
+  token: Credential,
   options: InventoryOptions,
 ): Promise<Inventory> {
   const digester = new Digester(options.hmacKey);

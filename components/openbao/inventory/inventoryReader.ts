@@ -3,6 +3,7 @@ import { encodePath, OpenBaoUnreachable, type OpenBao, type OpenBaoReply } from 
 import { at, isMap } from "../../cluster/fields";
 import { docsPath, bao as baoCommand } from "../../config/commands";
 import { withRemedy } from "../../config/remedy";
+import type { Credential } from "../keys/concealed";
 
 const ATTEMPTS = 4;
 /**
@@ -50,7 +51,7 @@ export class InventoryReader {
   /** @param seconds the timeout for all requests together */
   constructor(
     private readonly bao: OpenBao,
-    private readonly token: string,
+    private readonly token: Credential,
     private readonly seconds = Infinity,
   ) {
     this.end = performance.now() + seconds * 1000;

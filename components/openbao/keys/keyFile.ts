@@ -7,6 +7,7 @@ import { decodeText } from "../../cluster/textFile";
 import { combinedKey, keysInText, NoKey, tokenInText, type UnsealKey } from "./keySecret";
 import { keyBytes } from "./shamir";
 import { storedKeys } from "./storedKeys";
+import { conceal, type Concealed } from "./concealed";
 
 /** Even the JSON output for 255 key shares, which is OpenBao's maximum, is smaller than this. */
 const MAX_BYTES = 100_000;
@@ -14,9 +15,9 @@ const MAX_SHARES = 255;
 
 export interface KeyFileContent extends UnsealKey {
   /** The unseal key, or all key shares. With auto-unseal, these are the recovery keys. */
-  readonly shares: readonly string[];
+  readonly shares: readonly Concealed[];
   /** The root token, if the file has the whole output of `bao operator init`. */
-  readonly rootToken?: string;
+  readonly rootToken?: Concealed;
 }
 
 /** Returns the words with which messages refer to the key file. */
@@ -34,9 +35,9 @@ export function readKeyFile(file: string): KeyFileContent {
   const text = readText(file);
   const keys = keysInText(text);
   if (keys.fault !== undefined) throw new NoKey(`${place} ${keys.fault}`);
-  const shares = keys.value;
-  const fault = problemOfSizes(shares);
+  const fault = problemOfSizes(keys.value);
   if (fault !== undefined) throw new NoKey(`${place} ${fault}`);
+  const shares = keys.value.map(conceal);
   const names = shares.map((_, at) => `share ${at + 1}`);
   const unsealKey = shares.length === 1 ? shares[0]! : combinedKey(place, names, shares);
   const rootToken = tokenIn(text);
@@ -48,15 +49,15 @@ export function readKeyFile(file: string): KeyFileContent {
  * token but no keys.
  * @throws NoKey if the file cannot be read
  */
-export function readKeyFileToken(file: string): string | undefined {
+export function readKeyFileToken(file: string): Concealed | undefined {
   return tokenIn(readText(file));
 }
 
-function tokenIn(text: string): string | undefined {
+function tokenIn(text: string): Concealed | undefined {
   // A file with a single value has the unseal key, which must never be sent as a token.
   if (storedKeys(text) === undefined) return undefined;
   const token = tokenInText(text);
-  return token.fault === undefined ? token.value : undefined;
+  return token.fault === undefined ? conceal(token.value) : undefined;
 }
 
 function problemOfSizes(shares: readonly string[]): string | undefined {

@@ -25,7 +25,7 @@ export function keyFileView(file: string): KeyFileView {
       version: `file-${statSync(file).mtimeMs}`,
       count: shares.length,
       hasSpareShare:
-        shares.length > 2 && combinedKey(file, names.slice(0, -1), shares.slice(0, -1)) === unsealKey,
+        shares.length > 2 && combinedKey(file, names.slice(0, -1), shares.slice(0, -1)).equals(unsealKey),
     };
   } catch (error) {
     if (error instanceof NoKey) return { fault: error.message };

@@ -5,6 +5,7 @@ import { decodeText } from "../../cluster/textFile";
 import { combineShares, keyBytes } from "./shamir";
 import { bareValue, initJson, storedKeys } from "./storedKeys";
 import { secretsPath } from "../../cluster/paths";
+import { conceal, reveal, type Concealed, type Credential } from "./concealed";
 
 export interface KeySecretRef {
   readonly name: string;
@@ -22,12 +23,12 @@ export interface UnsealKey {
    * The unseal key. If there are several key shares, this is the key that results from combining them, in
    * hex.
    */
-  readonly unsealKey: string;
+  readonly unsealKey: Concealed;
   /**
    * The individual key shares, if there are several. The server accepts only the shares, not the combined
    * key.
    */
-  readonly shares?: readonly string[];
+  readonly shares?: readonly Concealed[];
   /**
    * A name for each key share, for use in messages. Set only if one data key of the Secret contains several
    * shares.
@@ -38,7 +39,7 @@ export interface UnsealKey {
 }
 
 export interface KeySecretContent extends UnsealKey {
-  readonly rootToken: string;
+  readonly rootToken: Concealed;
 }
 
 /** The value that the key Secret contains until OpenBao has been initialised. */
@@ -81,14 +82,35 @@ export async function readUnsealKey(
 }
 
 /** Reads only the token from the key Secret. @throws NoKey */
-export async function readRootToken(kube: KubeClient, namespace: string, ref: KeySecretRef): Promise<string> {
+export async function readRootToken(
+  kube: KubeClient,
+  namespace: string,
+  ref: KeySecretRef,
+): Promise<Concealed> {
   return rootTokenOf(ref, (await readSecret(kube, namespace, ref.name)).secret);
 }
 
-async function readSecret(kube: KubeClient, namespace: string, name: string) {
+/** The key Secret or one of its copies, as the API server returned it. */
+export type KeySecretObject = Concealed<KubeObject>;
+
+/** Reads the key Secret or one of its copies. Returns undefined if it does not exist. */
+export async function findKeySecret(
+  kube: KubeClient,
+  namespace: string,
+  name: string,
+): Promise<KeySecretObject | undefined> {
   const secret = await kube.find<KubeObject>(secretsPath(namespace, name));
+  return secret && conceal(secret);
+}
+
+export function resourceVersionOf(secret: KeySecretObject | undefined): string | undefined {
+  return secret && reveal(secret).metadata?.resourceVersion;
+}
+
+async function readSecret(kube: KubeClient, namespace: string, name: string) {
+  const secret = await findKeySecret(kube, namespace, name);
   if (secret === undefined) throw new NoKey(`Secret "${name}" was not found in namespace "${namespace}"`);
-  const resourceVersion = secret.metadata?.resourceVersion;
+  const resourceVersion = resourceVersionOf(secret);
   return { secret, ...(resourceVersion !== undefined && { resourceVersion }) };
 }
 
@@ -107,7 +129,8 @@ export function secretText(secret: unknown, key: string): string | undefined {
  * Returns the name of the Secret's data key that contains the output of `bao operator init` with its token,
  * or undefined if there is none.
  */
-export function initOutputIn(secret: unknown): string | undefined {
+export function initOutputIn(object: KeySecretObject | undefined): string | undefined {
+  const secret = object && reveal(object);
   const names = Object.keys(at(secret, "data") ?? {});
   return names.find((name) => storedKeys(secretText(secret, name) ?? "")?.token !== undefined);
 }
@@ -135,7 +158,7 @@ export function tokenInText(text: string): Read<string> {
 
 /** @throws NoKey */
 function valueOf<T>(name: string, secret: unknown, key: string, read: (text: string) => Read<T>): T {
-  const text = secretText(secret, key);
+  const text = secretText(reveal(secret), key);
   if (text === undefined) throw new NoKey(`Secret "${name}" has no key "${key}"`);
   const found = read(text);
   if (found.fault !== undefined) throw new NoKey(`key "${key}" of Secret "${name}" ${found.fault}`);
@@ -143,8 +166,8 @@ function valueOf<T>(name: string, secret: unknown, key: string, read: (text: str
 }
 
 /** @throws NoKey */
-export function rootTokenOf(ref: KeySecretRef, secret: unknown): string {
-  return valueOf(ref.name, secret, ref.rootToken, tokenInText);
+export function rootTokenOf(ref: KeySecretRef, secret: unknown): Concealed {
+  return conceal(valueOf(ref.name, secret, ref.rootToken, tokenInText));
 }
 
 /**
@@ -154,7 +177,7 @@ export function rootTokenOf(ref: KeySecretRef, secret: unknown): string {
  */
 export function unsealKeyOf(ref: Pick<KeySecretRef, "name" | "unsealKey">, secret: unknown): UnsealKey {
   const entries = shareNames(ref).map((key) => ({ key, values: valueOf(ref.name, secret, key, keysInText) }));
-  const shares = entries.flatMap(({ values }) => values);
+  const shares = entries.flatMap(({ values }) => values.map(conceal));
   if (shares.length === 1) return { unsealKey: shares[0]! };
   const names = entries.flatMap(({ key, values }) =>
     values.map((_, n) => (values.length === 1 ? key : `${key}, share ${n + 1}`)),
@@ -168,13 +191,17 @@ export function unsealKeyOf(ref: Pick<KeySecretRef, "name" | "unsealKey">, secre
  * @param place where the shares are stored, for the message
  * @throws NoKey if the shares cannot belong to the same key. The message identifies shares by `names`.
  */
-export function combinedKey(place: string, names: readonly string[], shares: readonly string[]): string {
-  const parts = shares.map((share) => keyBytes(share) ?? Buffer.alloc(0));
+export function combinedKey(
+  place: string,
+  names: readonly string[],
+  shares: readonly Credential[],
+): Concealed {
+  const parts = shares.map((share) => keyBytes(reveal(share)) ?? Buffer.alloc(0));
   try {
     const fault = problemOfShares(names, parts);
     if (fault !== undefined) throw new NoKey(`${place}: ${fault}`);
     const key = combineShares(parts);
-    const unsealKey = key.toString("hex");
+    const unsealKey = conceal(key.toString("hex"));
     key.fill(0);
     return unsealKey;
   } finally {
@@ -201,7 +228,9 @@ export function asHex(key: string): string {
  * Returns true if `value` is the given unseal key in any encoding, or is one of its key shares. This includes
  * shares that the config does not name.
  */
-export function isKeyOrShare(value: string, { unsealKey, shares = [] }: UnsealKey): boolean {
+export function isKeyOrShare(value: string, known: UnsealKey): boolean {
+  const unsealKey = reveal(known.unsealKey);
+  const shares = (known.shares ?? []).map(reveal);
   if ([unsealKey, ...shares].some((key) => asHex(key) === asHex(value))) return true;
   // Combine the value with the known shares. The result is the same unseal key only if the value is a share
   // of that key.
@@ -217,12 +246,13 @@ export function isKeyOrShare(value: string, { unsealKey, shares = [] }: UnsealKe
  */
 export function secretTexts(
   ref: KeySecretRef,
-  { unsealKey, shares = [unsealKey], rootToken }: UnsealKey & { readonly rootToken?: string },
+  { unsealKey, shares = [unsealKey], rootToken }: UnsealKey & { readonly rootToken?: Concealed },
 ): Record<string, string> {
-  if (ref.unsealKey === ref.rootToken) return { [ref.rootToken]: initJson(unsealKey, rootToken ?? "") };
+  if (ref.unsealKey === ref.rootToken)
+    return { [ref.rootToken]: initJson(reveal(unsealKey), reveal(rootToken ?? "")) };
   return {
-    ...Object.fromEntries(shareNames(ref).map((name, n) => [name, shares[n] ?? ""])),
-    ...(rootToken !== undefined && { [ref.rootToken]: rootToken }),
+    ...Object.fromEntries(shareNames(ref).map((name, n) => [name, reveal(shares[n] ?? "")])),
+    ...(rootToken !== undefined && { [ref.rootToken]: reveal(rootToken) }),
   };
 }
 
@@ -259,6 +289,6 @@ function problemOfKey(value: string): string | undefined {
 
 /** The keys that the init request returned. They exist only in memory until the caller saves them. */
 export interface InitKeys {
-  readonly unsealKey: string;
-  readonly rootToken: string;
+  readonly unsealKey: Concealed;
+  readonly rootToken: Concealed;
 }

@@ -15,6 +15,7 @@ import { secretsPath } from "../../cluster/paths";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
 import { kubectl, pipe, type Command } from "../../config/commands";
 import { withRemedy } from "../../config/remedy";
+import { conceal } from "./concealed";
 
 /**
  * The annotation that stops Flux from reconciling the key Secret. Git still has the previous store's keys,
@@ -246,7 +247,7 @@ export async function prepareKeyWriter(
     };
     return kube.mergePatch(secretsPath(namespace, ref.name), { metadata, data }, query);
   };
-  await write({ unsealKey: PLACEHOLDER, rootToken: PLACEHOLDER }, true);
+  await write({ unsealKey: conceal(PLACEHOLDER), rootToken: conceal(PLACEHOLDER) }, true);
   return (keys) => saveKeysOrFallBack(kube, namespace, ref, keys, seconds, () => write(keys, false));
 }
 

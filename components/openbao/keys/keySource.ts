@@ -3,6 +3,7 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import { describeKeyFile, readKeyFile, readKeyFileToken } from "./keyFile";
 import { NoKey, readRootToken, readUnsealKey, type KeySecretRef, type UnsealKey } from "./keySecret";
 import { readTokenFile } from "./tokenFile";
+import type { Concealed } from "./concealed";
 
 /** The part of the config, or of a step's input, that says where the keys are. */
 export interface KeySource {
@@ -27,7 +28,7 @@ export async function readKeys(kube: KubeClient, source: KeySource): Promise<Uns
  * comes last, because the initial root token in it is often revoked.
  * @throws NoKey
  */
-export async function readToken(kube: KubeClient, source: KeySource): Promise<string> {
+export async function readToken(kube: KubeClient, source: KeySource): Promise<Concealed> {
   if (source.tokenFile !== undefined) return readTokenFile(source.tokenFile);
   try {
     return await readRootToken(kube, source.namespace, source.keySecret);
@@ -41,7 +42,7 @@ export async function readToken(kube: KubeClient, source: KeySource): Promise<st
  * Reads the token from the key file, when neither `tokenFile` nor the key Secret provides one.
  * @throws NoKey
  */
-export function requireKeyFileToken(keyFile: string): string {
+export function requireKeyFileToken(keyFile: string): Concealed {
   const token = readKeyFileToken(keyFile);
   if (token !== undefined) return token;
   throw new NoKey(

@@ -1,5 +1,6 @@
 import { createDecipheriv, createHash, createHmac } from "node:crypto";
 import { combineShares, keyBytes } from "./shamir";
+import { reveal, type Credential } from "./concealed";
 
 /** The two storage entries that OpenBao decrypts when it unseals, in their encrypted form. */
 export interface SealedEntries {
@@ -30,14 +31,14 @@ class WrongKey extends Error {}
  * Source: OpenBao's vault/core.go (unsealKeyToRootKey), vault/seal.go (readStoredKeys) and
  * vault/barrier_aes_gcm.go.
  */
-export function proveKey(shares: readonly string[], entries: SealedEntries): KeyProof {
+export function proveKey(shares: readonly Credential[], entries: SealedEntries): KeyProof {
   const secrets: Buffer[] = [];
   const wipeLater = (buffer: Buffer): Buffer => {
     secrets.push(buffer);
     return buffer;
   };
   try {
-    const parts = shares.map((share) => wipeLater(decodeKey(share)));
+    const parts = shares.map((share) => wipeLater(decodeKey(reveal(share))));
     const unsealKey = parts.length === 1 ? parts[0]! : wipeLater(combine(parts));
     const rootKey =
       entries.storedKeys === undefined
@@ -68,8 +69,8 @@ export function storeDigest(entries: SealedEntries): string {
  * Returns a fingerprint that identifies an unseal key for one store. The unseal key is used as the HMAC key
  * and has at least 128 bits, so it cannot be guessed from the fingerprint.
  */
-export function keyFingerprint(unsealKey: string, store: string): string | undefined {
-  const key = keyBytes(unsealKey);
+export function keyFingerprint(unsealKey: Credential, store: string): string | undefined {
+  const key = keyBytes(reveal(unsealKey));
   if (key === undefined || key.length < 16) return undefined;
   try {
     return createHmac("sha256", key)

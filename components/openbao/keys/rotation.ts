@@ -5,6 +5,7 @@
 import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "../openBaoClient";
 import { record, unexpected, UnexpectedReply } from "../openBaoStatus";
 import type { PgpKey } from "./pgpKeys";
+import { reveal, type Credential } from "./concealed";
 
 const ROTATION = "/v1/sys/rotate/root";
 /**
@@ -42,7 +43,7 @@ export interface Rotation {
 }
 
 /** Returns the key rotation that is in progress on the leader, or undefined if there is none. */
-export async function pendingRotation(leader: OpenBao, token: string): Promise<Rotation | undefined> {
+export async function pendingRotation(leader: OpenBao, token: Credential): Promise<Rotation | undefined> {
   const reply = await leader.request("GET", `${ROTATION}/init`, { token });
   const { started, nonce, t, pgp_fingerprints: keys } = requireData(leader, "the rotation", reply);
   if (started !== true) return undefined;
@@ -56,7 +57,7 @@ export async function pendingRotation(leader: OpenBao, token: string): Promise<R
 /**
  * Returns the progress of verifying a new unseal key, or undefined if no new key is waiting for verification.
  */
-export async function verificationOf(leader: OpenBao, token: string): Promise<Verification | undefined> {
+export async function verificationOf(leader: OpenBao, token: Credential): Promise<Verification | undefined> {
   if ((await pendingRotation(leader, token)) === undefined) return undefined;
   const reply = await leader.request("GET", `${ROTATION}/verify`, { token });
   // The verification may have completed since the previous request, if the last key share arrived in between.
@@ -75,8 +76,8 @@ export async function verificationOf(leader: OpenBao, token: string): Promise<Ve
  */
 export async function rotateKey(
   leader: OpenBao,
-  token: string,
-  { keys, needed, oldShares }: { keys: readonly PgpKey[]; needed: number; oldShares: readonly string[] },
+  token: Credential,
+  { keys, needed, oldShares }: { keys: readonly PgpKey[]; needed: number; oldShares: readonly Credential[] },
 ): Promise<EncryptedShares | undefined> {
   await cancelRotation(leader, token);
   const begun = await send(leader, token, "PUT", "init", {
@@ -87,7 +88,7 @@ export async function rotateKey(
   });
   const rotation = String(requireData(leader, "the rotation", begun)["nonce"]);
   for (const key of oldShares) {
-    const reply = await send(leader, token, "PUT", "update", { key, nonce: rotation });
+    const reply = await send(leader, token, "PUT", "update", { key: reveal(key), nonce: rotation });
     // Status 400 means that the old key is wrong, because all other input has already been validated.
     if (reply.status === 400) break;
     const { complete, keys_base64: messages } = requireData(leader, "the rotation", reply);
@@ -98,7 +99,7 @@ export async function rotateKey(
 }
 
 /** Cancels any rotation in progress. The old unseal key remains valid. */
-async function cancelRotation(leader: OpenBao, token: string): Promise<void> {
+async function cancelRotation(leader: OpenBao, token: Credential): Promise<void> {
   const reply = await send(leader, token, "DELETE", "init");
   if (reply.status !== 204 && reply.status !== 200)
     throw unexpected(leader, "cancelling the key rotation", reply);
@@ -114,7 +115,7 @@ function requireShares(leader: OpenBao, messages: unknown, count: number): strin
 
 function send(
   leader: OpenBao,
-  token: string,
+  token: Credential,
   method: "PUT" | "DELETE",
   what: string,
   body?: object,

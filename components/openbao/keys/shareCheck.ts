@@ -4,6 +4,7 @@
 import { randomBytes } from "node:crypto";
 import type { OpenBao } from "../openBaoClient";
 import { unexpected } from "../openBaoStatus";
+import { conceal, reveal, type Concealed, type Credential } from "./concealed";
 
 /** The name of the verification policy, which is also the prefix of the token. */
 const NAME = "check-key-share";
@@ -18,8 +19,8 @@ const POLICY = `path "sys/rotate/root/verify" { capabilities = ["read", "update"
  * Generates a random id for a verification token. Its prefix helps key holders distinguish it from their
  * other secrets.
  */
-export function newCheckToken(): string {
-  return `${NAME}-${randomBytes(16).toString("hex")}`;
+export function newCheckToken(): Concealed {
+  return conceal(`${NAME}-${randomBytes(16).toString("hex")}`);
 }
 
 /**
@@ -31,15 +32,15 @@ export function newCheckToken(): string {
  */
 export async function allowChecks(
   leader: OpenBao,
-  rootToken: string,
-  id: string,
+  rootToken: Credential,
+  id: Credential,
   seconds: number,
 ): Promise<void> {
   await call(leader, rootToken, "PUT", `policies/acl/${NAME}`, { policy: POLICY });
   // Revoke the token first in case it exists, because the lifetime of an existing token cannot be changed.
-  await call(leader, rootToken, "POST", "auth/token/revoke", { token: id });
+  await call(leader, rootToken, "POST", "auth/token/revoke", { token: reveal(id) });
   await call(leader, rootToken, "POST", "auth/token/create", {
-    id,
+    id: reveal(id),
     policies: [NAME],
     no_default_policy: true,
     no_parent: true,
@@ -52,12 +53,12 @@ export async function allowChecks(
  * Revokes the verification token and deletes its policy. Deleting the policy also disables any tokens that
  * killed runs left behind.
  */
-export async function endChecks(leader: OpenBao, rootToken: string, id: string): Promise<void> {
-  await call(leader, rootToken, "POST", "auth/token/revoke", { token: id });
+export async function endChecks(leader: OpenBao, rootToken: Credential, id: Credential): Promise<void> {
+  await call(leader, rootToken, "POST", "auth/token/revoke", { token: reveal(id) });
   await call(leader, rootToken, "DELETE", `policies/acl/${NAME}`);
 }
 
-async function call(leader: OpenBao, token: string, method: string, path: string, body?: object) {
+async function call(leader: OpenBao, token: Credential, method: string, path: string, body?: object) {
   const where = path.startsWith("auth/") ? `/v1/${path}` : `/v1/sys/${path}`;
   const reply = await leader.request(method, where, { token, ...(body !== undefined && { body }) });
   if (reply.status !== 200 && reply.status !== 204) throw unexpected(leader, path, reply);

@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { readTextFile } from "../../cluster/textFile";
 import { NoKey, tokenInText } from "./keySecret";
+import { conceal, type Concealed } from "./concealed";
 
 /** No real token is longer than this. A longer value means that the wrong file was configured. */
 const MAX_CHARACTERS = 8192;
@@ -11,7 +12,7 @@ const MAX_CHARACTERS = 8192;
  * @param file a path that is absolute or relative to the user's project
  * @throws NoKey with the file's path, but never its content
  */
-export function readTokenFile(file: string): string {
+export function readTokenFile(file: string): Concealed {
   const path = resolve(file);
   let text: string;
   try {
@@ -27,5 +28,5 @@ export function readTokenFile(file: string): string {
   if (token.fault !== undefined) throw new NoKey(`the token file "${path}" ${token.fault}`);
   if (token.value.length > MAX_CHARACTERS)
     throw new NoKey(`the token file "${path}" is too long for a token`);
-  return token.value;
+  return conceal(token.value);
 }

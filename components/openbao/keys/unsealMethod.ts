@@ -4,6 +4,7 @@ import type { Facts } from "../../cluster/stepFacts";
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import type { SealStatus } from "../openBaoStatus";
 import { keyFingerprint } from "./proveKey";
+import type { Credential } from "./concealed";
 
 /**
  * Who unseals a server. With "secret", this program uses the key or key shares in the key Secret or the
@@ -52,7 +53,7 @@ export function isProvenMethod({ opener: proven }: Proof, unseal: Configured): b
 }
 
 /** Returns true if `unsealKey` is the key that step key-proof verified. */
-export function isProvenKey({ store, fingerprint }: Proof, unsealKey: string | undefined): boolean {
+export function isProvenKey({ store, fingerprint }: Proof, unsealKey: Credential | undefined): boolean {
   if (typeof store !== "string" || unsealKey === undefined) return false;
   return keyFingerprint(unsealKey, store) === fingerprint;
 }

@@ -5,6 +5,7 @@ import type { OpenBao } from "../openBaoClient";
 import { SnapshotProblem } from "./readSnapshot";
 import { streamSnapshot } from "./snapshotTransfer";
 import { TarReader } from "./tarMembers";
+import type { Credential } from "../keys/concealed";
 
 /** The keys of a Raft store, and the total size of its entries in bytes. */
 export interface StoredEntries {
@@ -16,7 +17,11 @@ export interface StoredEntries {
  * Lists the keys of a Raft store by streaming a snapshot from the active node. No value is kept, and no file
  * is written.
  */
-export async function storedEntries(bao: OpenBao, token: string, timeoutMs: number): Promise<StoredEntries> {
+export async function storedEntries(
+  bao: OpenBao,
+  token: Credential,
+  timeoutMs: number,
+): Promise<StoredEntries> {
   const state = new StateReader();
   let isState = false;
   const tar = new TarReader({

@@ -1,6 +1,7 @@
 import { createDecipheriv } from "node:crypto";
 import { keyBytes } from "../keys/shamir";
 import { SnapshotProblem, type SnapshotFacts } from "./readSnapshot";
+import { reveal, type Credential } from "../keys/concealed";
 
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
@@ -16,10 +17,10 @@ const CIPHERTEXT_FIELD = 1;
  */
 export function assertKeyDecryptsSnapshot(
   facts: Pick<SnapshotFacts, "sums" | "sealedSums">,
-  key: string,
+  key: Credential,
 ): void {
   const sealed = ciphertextOf(facts.sealedSums);
-  const raw = keyBytes(key);
+  const raw = keyBytes(reveal(key));
   if (sealed === undefined || sealed.length <= NONCE_BYTES + TAG_BYTES) {
     throw new SnapshotProblem(
       "the snapshot was not sealed by one Shamir key, so the stored key cannot be tested on it",

@@ -7,6 +7,7 @@ import { pipeline } from "node:stream/promises";
 import { mutating } from "../../cluster/failpoint";
 import { mutatingOpenBao, streaming, type OpenBao } from "../openBaoClient";
 import { readSnapshot, SnapshotProblem, type SnapshotFacts } from "./readSnapshot";
+import type { Credential } from "../keys/concealed";
 
 const PATH = "/v1/sys/storage/raft/snapshot";
 
@@ -19,7 +20,7 @@ const PATH = "/v1/sys/storage/raft/snapshot";
  */
 export async function saveSnapshot(
   bao: OpenBao,
-  token: string,
+  token: Credential,
   file: string,
   timeoutMs: number,
 ): Promise<SnapshotFacts> {
@@ -46,7 +47,7 @@ export async function saveSnapshot(
  */
 export async function streamSnapshot(
   bao: OpenBao,
-  token: string,
+  token: Credential,
   sink: Writable,
   timeoutMs: number,
 ): Promise<void> {
@@ -76,7 +77,7 @@ export async function pipeSnapshot(from: Session, to: Session, timeoutMs: number
 
 interface Session {
   readonly bao: OpenBao;
-  readonly token: string;
+  readonly token: Credential;
 }
 
 /** Checks that a snapshot can be written to this path. @throws SnapshotProblem (hazard F65) */
@@ -121,7 +122,7 @@ async function openPartial(partial: string): Promise<FileHandle> {
  */
 export async function forceSnapshot(
   bao: OpenBao,
-  token: string,
+  token: Credential,
   snapshot: string | Readable,
   timeoutMs: number,
 ): Promise<number> {

@@ -8,6 +8,7 @@ import { withInitRefusals } from "../emptyStore";
 import { stageName } from "../../run/rollbackState";
 import { Refused, type StepContext } from "../../run/step";
 import { keyPlace } from "../../openbao/keys/keySource";
+import type { Concealed } from "../../openbao/keys/concealed";
 
 /**
  * Copies the key Secret to an immutable backup Secret. With a key file, nothing is copied: its key shares
@@ -37,9 +38,9 @@ export async function reseedBackupName(ctx: StepContext): Promise<string> {
  * @throws Refused if the Secret has changed since the test, because the backup would then contain untested
  * keys
  */
-export async function backUpTestedKeys(ctx: StepContext, unsealKey: string): Promise<string | undefined> {
+export async function backUpTestedKeys(ctx: StepContext, unsealKey: Concealed): Promise<string | undefined> {
   const name = await backUpKeys(ctx);
-  if ((await ctx.keys()).unsealKey === unsealKey) return name;
+  if ((await ctx.keys()).unsealKey.equals(unsealKey)) return name;
   throw new Refused(
     `${keyPlace(ctx.input)} was changed while its key was being tested. Find out who changed it`,
     "F26",

@@ -5,7 +5,7 @@
 // keys, writes the file. It also pushes the branch if the config asks for that, because a CI runner's clone
 // may be deleted after the run.
 import { isEntryOf } from "../../cluster/journal";
-import { readKeySecret, type KeySecretContent } from "../../openbao/keys/keySecret";
+import { findKeySecret, readKeySecret, type KeySecretContent } from "../../openbao/keys/keySecret";
 import { keyFingerprint } from "../../openbao/keys/proveKey";
 import { git, isPushed, pushBranch, fetchMissingBranch } from "../../checkout/git";
 import {
@@ -200,8 +200,7 @@ async function oldKeys(ctx: StepContext): Promise<KeySecretContent | undefined> 
   const { namespace, keySecret } = ctx.input;
   const name = await reseedBackupName(ctx);
   // If the old store had no keys, no backup Secret was created.
-  if ((await ctx.kube.find(`/api/v1/namespaces/${namespace}/secrets/${name}`)) === undefined)
-    return undefined;
+  if ((await findKeySecret(ctx.kube, namespace, name)) === undefined) return undefined;
   return await readKeySecret(ctx.kube, namespace, { ...keySecret, name });
 }
 

@@ -12,7 +12,7 @@ import {
   prepareKeyWriter,
   emptyKeySecret,
 } from "../../openbao/keys/keySecretWriter";
-import { unexpected } from "../../openbao/openBaoStatus";
+import { lookUpToken, unexpected } from "../../openbao/openBaoStatus";
 import {
   resetNewStore,
   withInitRefusals,
@@ -73,7 +73,7 @@ export const init: Step<"init"> = {
     const bao = ctx.bao(`${ctx.input.release}-0`);
     await untilActive(ctx, `${ctx.input.release}-0`);
     const [rootToken, { unsealKey }] = await Promise.all([ctx.token(), ctx.keys()]);
-    const reply = await bao.request("GET", "/v1/auth/token/lookup-self", { token: rootToken });
+    const reply = await lookUpToken(bao, { token: rootToken });
     if (reply.status !== 200)
       throw new Refused(`the new store does not accept the stored root token (HTTP ${reply.status})`, "F27");
     // Copy the new keys. A deployment tool that has the old keys in Git may overwrite the key Secret, which
@@ -148,7 +148,7 @@ async function storedKeysWork(ctx: StepContext, sealed: boolean): Promise<boolea
     const rootToken = await ctx.token();
     if (sealed) await unsealPod(ctx, pod);
     await untilActive(ctx, pod);
-    const reply = await bao.request("GET", "/v1/auth/token/lookup-self", { token: rootToken });
+    const reply = await lookUpToken(bao, { token: rootToken });
     if (reply.status === 200 || reply.status === 403) return reply.status === 200;
     throw unexpected(bao, "the stored token", reply);
   } catch (error) {

@@ -9,6 +9,7 @@ import { existsSync } from "node:fs";
 import { isEntryOf } from "../../cluster/journal";
 import { CLAIM_NAME, updateClaim, readClaim, type InitClaim } from "../../openbao/initClaim";
 import { initOnce } from "../../openbao/initOnce";
+import { findKeySecret, resourceVersionOf } from "../../openbao/keys/keySecret";
 import { sealStatusIfUp, unseal as giveKey } from "../../openbao/openBaoStatus";
 import { forceSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import {
@@ -33,6 +34,7 @@ import { snapshotAgain } from "./finalSnapshot";
 import { kubectl, setConfig } from "../../config/commands";
 import { adviseOnTimeout } from "../../run/until";
 import type { Remedy } from "../../config/remedy";
+import type { Credential } from "../../openbao/keys/concealed";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -89,7 +91,7 @@ export const restore: Step<"restore"> = {
     if ((await waitForSealStatus(ctx, pod0(ctx))).initialized) await resetNewStore(ctx);
     if (isGone) await retakeSnapshot(ctx);
     const { file, sha256 } = await snapshotToRestore(ctx);
-    const before = await ctx.kube.find(secretPath(ctx));
+    const before = await keySecretVersion(ctx);
     const temporary = await withInitRefusals(ctx, () => initOnce(initPlace(ctx)));
     await giveKey(bao, temporary.keys.unsealKey);
     await untilActive(ctx, pod0(ctx));
@@ -98,7 +100,7 @@ export const restore: Step<"restore"> = {
       state: "initialised",
       ...(clusterId !== undefined && { clusterId }),
     });
-    await assertSecretUnchanged(ctx, before?.metadata?.resourceVersion);
+    await assertSecretUnchanged(ctx, before);
     const observed: Facts<"restore"> = { sending: file, sha256 };
     await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
     await ctx.lease.assertHeld();
@@ -179,7 +181,7 @@ async function retakeSnapshot(ctx: StepContext): Promise<void> {
  */
 async function replaceStore(
   ctx: StepContext,
-  token: string,
+  token: Credential,
   file: string,
   temporaryCluster: string | undefined,
 ): Promise<void> {
@@ -258,13 +260,13 @@ function isTemporary(claim: InitClaim | undefined, clusterId: string | undefined
  * overwritten the stored keys with new ones (F26, I2).
  */
 async function assertSecretUnchanged(ctx: StepContext, version: string | undefined): Promise<void> {
-  const now = (await ctx.kube.find(secretPath(ctx)))?.metadata?.resourceVersion;
+  const now = await keySecretVersion(ctx);
   if (now === version) return;
   throw await keysChangedRefusal(ctx);
 }
 
-function secretPath(ctx: StepContext): string {
-  return `/api/v1/namespaces/${ctx.input.namespace}/secrets/${ctx.input.keySecret.name}`;
+async function keySecretVersion({ kube, input }: StepContext): Promise<string | undefined> {
+  return resourceVersionOf(await findKeySecret(kube, input.namespace, input.keySecret.name));
 }
 
 function pod0(ctx: StepContext): string {

@@ -19,6 +19,7 @@ import { readStoredRootToken } from "./storedToken";
 import { podUids } from "../../server/serverPods";
 import { adviseOnTimeout } from "../../run/until";
 import { formatShareCount } from "../../run/stepEvents";
+import type { Concealed, Credential } from "../../openbao/keys/concealed";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -103,14 +104,14 @@ function isWanted({ input }: StepContext, { shares, needed }: Shares): boolean {
  */
 async function isHandedOut(
   leader: OpenBao,
-  rootToken: string,
-  { keys, needed, file, check }: Wanted & { readonly check: string },
+  rootToken: Credential,
+  { keys, needed, file, check }: Wanted & { readonly check: Concealed },
 ): Promise<boolean> {
   const pending = await pendingRotation(leader, rootToken);
   const fingerprints = keys.map(({ fingerprint }) => fingerprint).join();
   const isSame = pending?.needed === needed && pending.fingerprints.join() === fingerprints;
   const inFile = readShareFile(file);
-  if (!isSame || pending.nonce !== inFile.rotation || check !== inFile.token) return false;
+  if (!isSame || pending.nonce !== inFile.rotation || !check.equals(inFile.token)) return false;
   return (await verificationOf(leader, rootToken)) !== undefined;
 }
 
@@ -121,7 +122,7 @@ async function isHandedOut(
 async function waitForVerification(
   ctx: StepContext,
   leader: string,
-  rootToken: string,
+  rootToken: Credential,
   end: number,
 ): Promise<void> {
   const verification = keyHolderRequest(ctx, leader, ["operator", "rotate-keys", "-verify"], {

@@ -11,6 +11,7 @@ import { bareValue, storedKeys, withoutKeys } from "../../openbao/keys/storedKey
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { assertHardenedValues } from "./sealValues";
 import { secretsPath } from "../../cluster/paths";
+import { reveal } from "../../openbao/keys/concealed";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -91,7 +92,7 @@ function keysAt(secret: SecretWithKey, name: string): readonly string[] {
 function saveKeyToFile(ctx: StepContext, key: UnsealKey, holders: readonly SecretWithKey[]): void {
   const file = ctx.input.harden?.keepKeyIn;
   if (file === undefined) throw new Error("the step has no harden.keepKeyIn; this is a bug");
-  const named = key.shares ?? [key.unsealKey];
+  const named = (key.shares ?? [key.unsealKey]).map(reveal);
   const found = holders.flatMap((one) => Object.keys(one.data ?? {}).flatMap((name) => keysAt(one, name)));
   const all = [...named, ...found.filter((value) => isKeyOrShare(value, key))];
   const lines = (values: readonly string[]) => `${values.join("\n")}\n`;

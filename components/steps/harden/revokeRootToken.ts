@@ -2,7 +2,6 @@
 // needed.
 // After: the root token is revoked and removed from the key Secret. Its leases are revoked, too. Tokens that
 // were created with it stay valid, except for batch tokens.
-import type { KubeObject } from "../../cluster/kubeObject";
 import {
   GENERATE_ROOT,
   generateRootNeedsToken,
@@ -11,16 +10,16 @@ import {
   allowRemedy,
   LEASES_REMEDY,
 } from "../../openbao/hardenNeeds";
-import { initOutputIn } from "../../openbao/keys/keySecret";
+import { findKeySecret, initOutputIn } from "../../openbao/keys/keySecret";
 import { removeToken } from "../../openbao/keys/keySecretWriter";
 import type { OpenBao } from "../../openbao/openBaoClient";
-import { raftPeers, record, sealStatus, unexpected } from "../../openbao/openBaoStatus";
+import { lookUpToken, raftPeers, record, sealStatus, unexpected } from "../../openbao/openBaoStatus";
 import type { Observation, Step, StepContext, Facts } from "../../run/step";
 import { requireLeader } from "../../server/leader";
 import { readStoredRootToken } from "./storedToken";
-import { secretsPath } from "../../cluster/paths";
 import { setConfig, docsPath } from "../../config/commands";
 import type { Remedy } from "../../config/remedy";
+import { reveal, type Credential } from "../../openbao/keys/concealed";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -40,7 +39,7 @@ export const revokeRootToken: Step<"revoke-root-token"> = {
     if (root === undefined) return withoutToken(ctx);
     const bao = ctx.bao(await requireLeader(ctx));
     const programToken = await ctx.token();
-    if (tokenFile === undefined || programToken === root)
+    if (tokenFile === undefined || programToken.equals(root))
       return refuse(
         `the program itself uses the root token. Create another token with the policy in ${docsPath("openbao-policy.hcl")}, and name its file in openbao-migration:tokenFile`,
       );
@@ -103,7 +102,7 @@ function refuse(why: string, remedy: Remedy = [], hazard = "I44"): Observation<"
  */
 async function withoutToken({ kube, input }: StepContext): Promise<Observation<"revoke-root-token">> {
   const { name } = input.keySecret;
-  const key = initOutputIn(await kube.find<KubeObject>(`${secretsPath(input.namespace)}/${name}`));
+  const key = initOutputIn(await findKeySecret(kube, input.namespace, name));
   if (key === undefined) return { state: "done", observed: { found: `no token in Secret "${name}"` } };
   return refuse(`key "${key}" of Secret "${name}" contains a root token, but the config names another key`, [
     "Name that key in the config:",
@@ -112,8 +111,8 @@ async function withoutToken({ kube, input }: StepContext): Promise<Observation<"
 }
 
 /** Returns the policies of a token, or undefined if OpenBao does not know the token. */
-async function readTokenPolicies(bao: OpenBao, token: string): Promise<readonly unknown[] | undefined> {
-  const reply = await bao.request("GET", "/v1/auth/token/lookup-self", { token });
+async function readTokenPolicies(bao: OpenBao, token: Credential): Promise<readonly unknown[] | undefined> {
+  const reply = await lookUpToken(bao, { token });
   if (reply.status === 403) return undefined;
   if (reply.status !== 200) throw unexpected(bao, "the token", reply);
   const policies = record(record(reply.body)["data"])["policies"];
@@ -124,8 +123,8 @@ async function readTokenPolicies(bao: OpenBao, token: string): Promise<readonly 
  * Revokes a token with `revoke-orphan`. `revoke-self` would also revoke every token that was created with it,
  * so clients would lose their tokens.
  */
-async function revoke(bao: OpenBao, token: string): Promise<void> {
-  const call = { token, body: { token } };
+async function revoke(bao: OpenBao, token: Credential): Promise<void> {
+  const call = { token, body: { token: reveal(token) } };
   const reply = await bao.request("POST", "/v1/auth/token/revoke-orphan", call);
   if (reply.status !== 204 && reply.status !== 200)
     throw unexpected(bao, "the revocation of the root token", reply);

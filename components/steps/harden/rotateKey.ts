@@ -10,6 +10,7 @@ import { Refused, type Step, type StepContext, type Facts, type Observation } fr
 import { requireLeader } from "../../server/leader";
 import { readStoredRootToken } from "./storedToken";
 import { bao as baoCommand } from "../../config/commands";
+import type { Concealed } from "../../openbao/keys/concealed";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -72,7 +73,7 @@ async function oldTerm(ctx: StepContext): Promise<number | undefined> {
  * Secret.
  * @throws Refused if neither has the permission
  */
-async function findTokenForRotation(ctx: StepContext, bao: OpenBao): Promise<string> {
+async function findTokenForRotation(ctx: StepContext, bao: OpenBao): Promise<Concealed> {
   for (const token of [await ctx.token(), await readStoredRootToken(ctx)]) {
     if (token !== undefined && (await hasPermission(bao, token, ROTATE))) return token;
   }

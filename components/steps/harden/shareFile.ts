@@ -2,6 +2,7 @@ import { readFileSync, renameSync } from "node:fs";
 import { replacePrivateFile } from "../../cluster/privateFile";
 import type { PgpKey } from "../../openbao/keys/pgpKeys";
 import type { EncryptedShares } from "../../openbao/keys/rotation";
+import { conceal, reveal, type Concealed, type Credential } from "../../openbao/keys/concealed";
 
 const ROTATION = /^Key shares of OpenBao, of rotation ([-0-9a-f]+)\.$/m;
 const TOKEN = /^Token: ([-\w]+)$/m;
@@ -11,7 +12,7 @@ export interface HandedOut {
   /** The nonce of the key rotation that the shares belong to. */
   readonly rotation?: string | undefined;
   /** The token with which the key holders verify their key shares. */
-  readonly token?: string | undefined;
+  readonly token?: Concealed | undefined;
 }
 
 /**
@@ -23,10 +24,10 @@ export function writeShares(
   file: string,
   keyHolders: readonly PgpKey[],
   { rotation, messages }: EncryptedShares,
-  token: string,
+  token: Credential,
 ): void {
   const parts = keyHolders.map(({ person, fingerprint }, at) =>
-    [`${person}, key ${fingerprint}:`, `Token: ${token}`, armored(messages[at]!)].join("\n"),
+    [`${person}, key ${fingerprint}:`, `Token: ${reveal(token)}`, armored(messages[at]!)].join("\n"),
   );
   const head = `Key shares of OpenBao, of rotation ${rotation}.\nGive each person their own part. They read the key share with: gpg --decrypt`;
   renameExistingFile(file);
@@ -40,7 +41,8 @@ export function writeShares(
 export function readShareFile(file: string): HandedOut {
   try {
     const text = readFileSync(file, "utf8");
-    return { rotation: ROTATION.exec(text)?.[1], token: TOKEN.exec(text)?.[1] };
+    const token = TOKEN.exec(text)?.[1];
+    return { rotation: ROTATION.exec(text)?.[1], token: token === undefined ? undefined : conceal(token) };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return {};
     throw error;

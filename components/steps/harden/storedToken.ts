@@ -1,11 +1,12 @@
 import { NoKey, readRootToken } from "../../openbao/keys/keySecret";
 import type { StepContext } from "../../run/step";
+import type { Concealed } from "../../openbao/keys/concealed";
 
 /**
  * Returns the root token in the key Secret, or undefined if there is none. It has far more permissions than
  * the token of `tokenFile`.
  */
-export async function readStoredRootToken({ kube, input }: StepContext): Promise<string | undefined> {
+export async function readStoredRootToken({ kube, input }: StepContext): Promise<Concealed | undefined> {
   try {
     return await readRootToken(kube, input.namespace, input.keySecret);
   } catch (error) {

@@ -14,6 +14,7 @@ import {
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { leaderPod, readServerState, podNames } from "../../server/serverState";
+import type { Credential } from "../../openbao/keys/concealed";
 
 /** The timeout for writing the non-voter marks. It allows for a leader that is busy, or for an election. */
 const ANSWER_SECONDS = 60;
@@ -27,7 +28,7 @@ const NEW_MEMBER_POLL_MS = 500;
 export interface Membership {
   readonly leader: string;
   readonly bao: OpenBao;
-  readonly token: string;
+  readonly token: Credential;
   readonly peers: readonly RaftPeer[];
 }
 

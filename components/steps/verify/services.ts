@@ -2,7 +2,7 @@
 // After: the active Service has one endpoint, and each node has answered a read. Each data volume has 32 MiB
 // free, and each audit log can be written: a full audit volume blocks every request, although the health
 // endpoint still returns 200. A ReadWriteOncePod volume cannot be tested.
-import { unexpected } from "../../openbao/openBaoStatus";
+import { lookUpToken, unexpected } from "../../openbao/openBaoStatus";
 import { testVolumes } from "../auditVolumes";
 import type { Facts, Step, Observation } from "../../run/step";
 import { untilServer } from "../../server/crashLog";
@@ -51,7 +51,7 @@ export const services: Step<"services", Facts<"services">> = {
         // audit volume.
         await untilServer(ctx, pod, what, timeoutSeconds, async () => {
           const read = (path: string) => ctx.bao(pod).request("GET", path, { token: rootToken });
-          const reply = await read("/v1/auth/token/lookup-self");
+          const reply = await lookUpToken(ctx.bao(pod), { token: rootToken });
           if (reply.status === 200) return { value: true };
           // A token without the policy "default" may not look itself up, but the program's token may read the
           // mounts.

@@ -30,6 +30,7 @@ import { writeBackupFile, observeBackupFile } from "../keptFile";
 import { writeNames } from "../namesFile";
 import { amount, clean } from "../../cluster/text";
 import { docsPath, setConfig } from "../../config/commands";
+import type { Credential } from "../../openbao/keys/concealed";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -121,7 +122,7 @@ export async function saveVerifiedSnapshot(
  * Returns the mounts that work on the real server. A mount that already fails there proves nothing about
  * another image.
  */
-async function workingMounts(bao: OpenBao, token: string): Promise<Mount[]> {
+async function workingMounts(bao: OpenBao, token: Credential): Promise<Mount[]> {
   const mounts = await listMounts(bao, token);
   const dead = await deadMounts(bao, token, mounts);
   return mounts.filter((mount) => !dead.includes(mount));

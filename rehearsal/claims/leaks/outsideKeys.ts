@@ -4,11 +4,12 @@ import type { KubeObject } from "../../../components/cluster/kubeObject";
 import { asHex, combinedKey } from "../../../components/openbao/keys/keySecret";
 import { SOURCE_NAMESPACE } from "../../objects/namespaces";
 import { encodingsOf, textsWith } from "./leakScan";
+import { reveal } from "../../../components/openbao/keys/concealed";
 
 /** Returns the key shares, and the unseal key that they combine to, each in base64 and in hex. */
 export function spellingsOf(shares: readonly string[]): string[] {
   const names = shares.map((_, at) => `share ${at + 1}`);
-  const combined = shares.length > 1 ? [combinedKey("the source server's keys", names, shares)] : [];
+  const combined = shares.length > 1 ? [reveal(combinedKey("the source server's keys", names, shares))] : [];
   return [...shares.map(asHex), ...combined].flatMap((hex) => [
     Buffer.from(hex, "hex").toString("base64"),
     hex,

@@ -11,6 +11,7 @@ import {
   waitForRunning,
 } from "../../../components/server/serverState";
 import { STEP_KEY, StepFixture, POD } from "../../support/fixtures/stepContext";
+import { conceal } from "../../../components/openbao/keys/concealed";
 
 const WORDS = "Error initializing storage of type raft: mkdir /openbao/data/raft: permission denied";
 const ENDED = { terminated: { exitCode: 1, reason: "Error" } };
@@ -48,7 +49,7 @@ describe("a server that does not come up says why itself", () => {
     "until it is active": (ctx) => untilActive(ctx, "openbao-0"),
     "until it runs": (ctx) => waitForRunning(ctx, "openbao-0"),
     "until it has joined": (ctx) => joinPod(ctx, "openbao-0"),
-    "until it takes its key": (ctx) => unsealPod(ctx, "openbao-0", { key: { unsealKey: STEP_KEY } }),
+    "until it takes its key": (ctx) => unsealPod(ctx, "openbao-0", { key: { unsealKey: conceal(STEP_KEY) } }),
     "for a copy": (ctx) => unsealTestServer(ctx, "openbao-0", () => ctx.keys()),
   };
   for (const [title, wait] of Object.entries(waits))

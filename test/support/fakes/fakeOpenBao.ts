@@ -5,6 +5,7 @@ import {
   type OpenBaoReply,
 } from "../../../components/openbao/openBaoClient";
 import { OPENBAO_2_7 } from "../fixtures/openBao27";
+import { reveal } from "../../../components/openbao/keys/concealed";
 
 export interface FakePeer {
   readonly node_id: string;
@@ -92,7 +93,7 @@ export class FakeOpenBao implements OpenBao {
     if (server.failure) throw new OpenBaoUnreachable(server.failure.message, { cause: server.failure });
     if (!server.up) throw new OpenBaoUnreachable(`${this.where}: ${method} ${path}: connection refused`);
     const needsToken = !/\/sys\/(seal-status|health|leader)$/.test(path);
-    if (needsToken && call.token !== server.token)
+    if (needsToken && reveal(call.token) !== server.token)
       return { status: 403, body: { errors: ["permission denied"] } };
     const { server_id: id = "" } = (call.body ?? {}) as { server_id?: string };
     const data = call.namespace ? undefined : server.data?.[`${method} ${path}`];

@@ -8,6 +8,7 @@ import {
   type OpenBaoStream,
   type StreamingOpenBao,
 } from "../../../components/openbao/openBaoClient";
+import { reveal } from "../../../components/openbao/keys/concealed";
 
 /** A store: its keys, its cluster id, and what it holds. */
 export interface ModelStore {
@@ -47,7 +48,7 @@ export class RaftModel implements StreamingOpenBao {
   async stream(method: string, path: string, call: OpenBaoStream): Promise<number> {
     const name = `${method} ${path}`;
     this.seen(name);
-    if (this.sealed || call.token !== this.store?.token) return 403;
+    if (this.sealed || reveal(call.token) !== this.store?.token) return 403;
     const hash = createHash("sha256");
     const sink = new Writable({ write: (chunk: Buffer, _e, done) => (hash.update(chunk), done()) });
     await pipeline(call.body!.source, sink);
@@ -105,7 +106,9 @@ export class RaftModel implements StreamingOpenBao {
         this.sealed = false;
         return ok({});
       case "GET /v1/auth/token/lookup-self":
-        return !this.sealed && call.token === store?.token ? ok({}) : failed(403, "permission denied");
+        return !this.sealed && reveal(call.token) === store?.token
+          ? ok({})
+          : failed(403, "permission denied");
       default:
         return failed(404, "");
     }

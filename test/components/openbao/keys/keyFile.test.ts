@@ -7,6 +7,7 @@ import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles";
 import { keyShares } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
+import { revealed } from "../../../support/concealedKeys";
 
 const TOKEN = "s.0123456789abcdefghijklmn";
 const SHARES = keyShares().map((share) => Buffer.from(share, "hex").toString("base64"));
@@ -23,12 +24,16 @@ describe("the key file", () => {
   ] as const)
     it(`is read with ${form}`, () => {
       const read = readKeyFile(keyFileWith(content));
-      assert.deepEqual([read.unsealKey, read.shares, read.rootToken], [STEP_KEY, SHARES, rootToken]);
+      assert.deepEqual(revealed([read.unsealKey, read.shares, read.rootToken]), [
+        STEP_KEY,
+        SHARES,
+        rootToken,
+      ]);
     });
 
   it("never takes a single unseal key for a token", () => {
     const file = keyFileWith(`${STEP_KEY}\n`);
-    assert.deepEqual([readKeyFile(file).unsealKey, readKeyFileToken(file)], [STEP_KEY, undefined]);
+    assert.deepEqual(revealed([readKeyFile(file).unsealKey, readKeyFileToken(file)]), [STEP_KEY, undefined]);
   });
 
   const pipe = () => {

@@ -14,6 +14,7 @@ import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
 import { KEY_SECRET, STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
 import { provesKeys } from "../../../support/keyProofJobs";
 import { refuses } from "../../../support/refuses";
+import { reveal } from "../../../../components/openbao/keys/concealed";
 
 const TOKEN = "s.0123456789abcdefghijklmn";
 
@@ -34,15 +35,15 @@ describe("steps with a key file", () => {
   it("take the token from tokenFile, then from the key Secret, then from the key file", async () => {
     const fixture = new StepFixture("key-proof");
     const { kube, input } = withKeyFile(fixture);
-    assert.equal(await readToken(kube, input), TOKEN);
+    assert.equal(reveal(await readToken(kube, input)), TOKEN);
     await assert.rejects(
       readToken(kube, { ...input, keyFile: keyFileWith(STEP_KEY) }),
       /contains no root token/,
     );
     fixture.kube.put(KEY_SECRET, keySecretOf("0d".repeat(32), "in-secret"));
-    assert.equal(await readToken(kube, input), "in-secret");
-    assert.equal(await readToken(kube, { ...input, tokenFile: keyFileWith("in-file") }), "in-file");
-    assert.equal((await readKeys(kube, input)).unsealKey, STEP_KEY);
+    assert.equal(reveal(await readToken(kube, input)), "in-secret");
+    assert.equal(reveal(await readToken(kube, { ...input, tokenFile: keyFileWith("in-file") })), "in-file");
+    assert.equal(reveal((await readKeys(kube, input)).unsealKey), STEP_KEY);
   });
 
   it("send the server as many shares as it needs", async () => {

@@ -21,6 +21,8 @@ import { hexOf, initOutputs, KEY, SHARES } from "../../../support/fixtures/initO
 import { ROOT_TOKEN, SECRET, standaloneFixture } from "../../../support/fixtures/gateFixture";
 import { tempFolder } from "../../../support/tempFolder";
 import { rejection } from "../../../support/refuses";
+import { concealedKeys, revealed } from "../../../support/concealedKeys";
+import { reveal } from "../../../../components/openbao/keys/concealed";
 
 const PLAIN = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
 const WHOLE = { name: "openbao-unseal", unsealKey: "init", rootToken: "init" };
@@ -34,13 +36,17 @@ describe("keys as people store them (F25)", () => {
   for (const [form, text] of Object.entries(initOutputs(SHARES, ROOT_TOKEN))) {
     it(`are read from ${form}`, async () => {
       const { unsealKey, shares, rootToken } = await readKeySecret(holding({ init: text }), "openbao", WHOLE);
-      assert.deepEqual([unsealKey, shares?.map(hexOf), rootToken], [KEY, SHARES.map(hexOf), ROOT_TOKEN]);
+      assert.deepEqual(revealed([unsealKey, shares?.map(reveal).map(hexOf), rootToken]), [
+        KEY,
+        SHARES.map(hexOf),
+        ROOT_TOKEN,
+      ]);
     });
 
     it(`stay in ${form} when the token is taken out`, async () => {
       const kube = holding({ init: text });
       await removeToken(kube, "openbao", WHOLE);
-      assert.equal((await readUnsealKey(kube, "openbao", WHOLE)).unsealKey, KEY);
+      assert.equal(reveal((await readUnsealKey(kube, "openbao", WHOLE)).unsealKey), KEY);
       await assert.rejects(readRootToken(kube, "openbao", WHOLE), /key "init" .* contains no token$/);
     });
   }
@@ -48,13 +54,16 @@ describe("keys as people store them (F25)", () => {
   it("are read from the output of an init with one key", async () => {
     for (const text of Object.values(initOutputs([Buffer.from(KEY, "hex").toString("base64")], ROOT_TOKEN))) {
       const { unsealKey, shares } = await readKeySecret(holding({ init: text }), "openbao", WHOLE);
-      assert.deepEqual([hexOf(unsealKey), shares], [KEY, undefined]);
+      assert.deepEqual([hexOf(reveal(unsealKey)), shares], [KEY, undefined]);
     }
   });
 
   it("are read from a list of key shares", async () => {
     for (const list of [`${SHARES.join("\n")}\n`, SHARES.join(","), JSON.stringify(SHARES, null, 2)])
-      assert.equal((await readUnsealKey(holding({ "unseal-key": list }), "openbao", PLAIN)).unsealKey, KEY);
+      assert.equal(
+        reveal((await readUnsealKey(holding({ "unseal-key": list }), "openbao", PLAIN)).unsealKey),
+        KEY,
+      );
   });
 
   it("are taken with a line break, spaces, a byte-order mark, colours or the quotes of jq around them", async () => {
@@ -64,7 +73,7 @@ describe("keys as people store them (F25)", () => {
         "root-token": form.replace("@", ROOT_TOKEN),
       });
       const { unsealKey, rootToken } = await readKeySecret(kube, "openbao", PLAIN);
-      assert.deepEqual([unsealKey, rootToken], [KEY, ROOT_TOKEN], JSON.stringify(form));
+      assert.deepEqual(revealed([unsealKey, rootToken]), [KEY, ROOT_TOKEN], JSON.stringify(form));
     }
   });
 
@@ -85,7 +94,7 @@ describe("keys as people store them (F25)", () => {
     const login = stringify({ auth: { client_token: ROOT_TOKEN } });
     for (const text of [...Object.values(initOutputs(SHARES, ROOT_TOKEN)), login, ` ${ROOT_TOKEN}\r\n\r\n`]) {
       writeFileSync(join(folder, "token"), text);
-      assert.equal(readTokenFile(join(folder, "token")), ROOT_TOKEN);
+      assert.equal(reveal(readTokenFile(join(folder, "token"))), ROOT_TOKEN);
     }
   });
 
@@ -98,13 +107,13 @@ describe("keys as people store them (F25)", () => {
   });
 
   it("of a new store are both kept where one key of the Secret is for both, in the cluster and in Git", async () => {
-    const made = { unsealKey: KEY, rootToken: ROOT_TOKEN };
+    const made = concealedKeys({ unsealKey: KEY, rootToken: ROOT_TOKEN });
     const kube = holding({ init: "REPLACE_AFTER_INIT\n" });
     await (
       await prepareKeyWriter(kube, "openbao", WHOLE)
     )(made);
     const live = await readKeySecret(kube, "openbao", WHOLE);
-    assert.deepEqual([hexOf(live.unsealKey), live.rootToken], [KEY, ROOT_TOKEN]);
+    assert.deepEqual([hexOf(reveal(live.unsealKey)), reveal(live.rootToken)], [KEY, ROOT_TOKEN]);
     assert.equal(sameGeneration(keysIn(manifestOf(undefined, WHOLE, "openbao", live), WHOLE)!, made), true);
   });
 
@@ -114,8 +123,8 @@ describe("keys as people store them (F25)", () => {
       "root-token": "s.a\n",
     };
     const copy = keysIn({ stringData }, PLAIN)!;
-    assert.equal(sameGeneration(copy, { unsealKey: KEY, rootToken: "s.a" }), true);
-    assert.equal(sameGeneration(copy, { unsealKey: KEY, rootToken: "s.b" }), false);
+    assert.equal(sameGeneration(copy, concealedKeys({ unsealKey: KEY, rootToken: "s.a" })), true);
+    assert.equal(sameGeneration(copy, concealedKeys({ unsealKey: KEY, rootToken: "s.b" })), false);
   });
 
   describe("in the first preview", () => {

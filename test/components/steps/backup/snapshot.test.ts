@@ -12,6 +12,7 @@ import { StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses, refusesToAct } from "../../../support/refuses";
 import { tempFolder } from "../../../support/tempFolder";
 import { prints } from "../../../support/printed";
+import { concealedKeys } from "../../../support/concealedKeys";
 
 /** @param taken when, in milliseconds since 1970 */
 function writeSnapshot(file: string, taken: number): void {
@@ -34,7 +35,7 @@ describe("step snapshot of a file at hand that gives way to a newer one (F30)", 
     writeSnapshot(file, Date.now());
     const context = fixture.on("restore-file", { snapshot: { file, from: "file", maxAgeHours: 24 } });
     const keys = () =>
-      Promise.resolve({ unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "test-token" });
+      Promise.resolve(concealedKeys({ unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "test-token" }));
     return runPhases(snapshot, { ...context, keys });
   }
 
@@ -64,7 +65,7 @@ describe("step snapshot of a source, and a file that lies at its place already (
 
   function run(unsealKey = SNAPSHOT_KEY.toString("base64")) {
     const context = fixture.on("none", { snapshot: { file, from: "source", maxAgeHours: 24 } });
-    const keys = () => Promise.resolve({ unsealKey, rootToken: "test-token" });
+    const keys = () => Promise.resolve(concealedKeys({ unsealKey, rootToken: "test-token" }));
     return runPhases(snapshot, { ...context, keys });
   }
 
@@ -147,7 +148,7 @@ describe("step snapshot with a file at hand", () => {
 
   function context(fixture: StepFixture, key: string, maxAgeHours: number): StepContext {
     const ctx = fixture.on("restore-file", { snapshot: { file, from: "file", maxAgeHours } });
-    return { ...ctx, keys: () => Promise.resolve({ unsealKey: key, rootToken: "t" }) };
+    return { ...ctx, keys: () => Promise.resolve(concealedKeys({ unsealKey: key, rootToken: "t" })) };
   }
 
   /** The step reads the file in its act, so it has written to the journal, and nowhere else. */

@@ -11,6 +11,8 @@ import { jobsEnd } from "../../../support/jobsEnd";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../support/tempFolder";
 import { printed } from "../../../support/printed";
+import { concealedKeys } from "../../../support/concealedKeys";
+import { conceal } from "../../../../components/openbao/keys/concealed";
 
 const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };
 
@@ -45,7 +47,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
     fixture.kube.put(STATEFUL_SET, { ...set });
     fixture.serverConfig(text);
     const sha256 = createHash("sha256").update(bytes).digest("hex");
-    const proof = { ...keyFacts(KEYS.unsealKey, sha256), keyCopy: "openbao-unseal-kept-1" };
+    const proof = { ...keyFacts(conceal(KEYS.unsealKey), sha256), keyCopy: "openbao-unseal-kept-1" };
     await fixture.done("snapshot", { file, sha256, seconds, nodeId: "openbao-0", ...proof });
     let stopped = false;
     fixture.kube.onWrite(({ path, body }) => {
@@ -55,7 +57,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
       jobVolumes.push(...volumes.map((volume) => volume.persistentVolumeClaim?.claimName));
     });
     const snapshot = { file, from: path === "restore" ? "source" : "file", maxAgeHours: 24 } as const;
-    const keys = () => Promise.resolve({ ...KEYS, unsealKey: one.key ?? KEYS.unsealKey });
+    const keys = () => Promise.resolve(concealedKeys({ ...KEYS, unsealKey: one.key ?? KEYS.unsealKey }));
     const why = await stop.act({ ...fixture.on(path, { snapshot }), keys }).then(() => "", printed);
     return { why, stopped };
   }

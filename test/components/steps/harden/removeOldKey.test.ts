@@ -8,6 +8,7 @@ import { hexOf, initOutputs, SHARES } from "../../../support/fixtures/initOutput
 import { SealFixture } from "../../../support/fixtures/sealFixture";
 import { STEP_KEY, SECRETS } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
+import { reveal } from "../../../../components/openbao/keys/concealed";
 
 const TOKEN = "s.canaryCanaryCanary000001";
 const KEPT = `${SECRETS}/openbao-unseal-kept-1`;
@@ -62,7 +63,7 @@ describe("the old key after a change of the seal (F26)", () => {
     const own = { ...context, keys, input: { ...context.input, keySecret } };
     await runPhases(removeOldKey, own);
     assert.equal((await runPhases(removeOldKey, own)).result, "already-done");
-    assert.equal(await readRootToken(fixture.kube, "openbao", keySecret), TOKEN);
+    assert.equal(reveal(await readRootToken(fixture.kube, "openbao", keySecret)), TOKEN);
     const left = fixture.kube.peek<{ metadata: { annotations: object }; data: Record<string, string> }>(
       `${SECRETS}/openbao-unseal`,
     )!;

@@ -6,6 +6,7 @@ import { writeKeyFile } from "../../../../rehearsal/keyHolders/keyFile";
 import { keyShares } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
+import { revealed } from "../../../support/concealedKeys";
 
 describe("the search for the keys of a rehearsal's key file", () => {
   it("finds a share, the combined key and a copy of the file in Secrets", async () => {
@@ -13,7 +14,7 @@ describe("the search for the keys of a rehearsal's key file", () => {
     const token = "s.0123456789abcdefghijklmn";
     const file = writeKeyFile({ shares, recovery: [], token }, tempFolder("rehearsed-keys"));
     const read = readKeyFile(file);
-    assert.deepEqual([read.shares, read.rootToken], [shares, token]);
+    assert.deepEqual(revealed([read.shares, read.rootToken]), [shares, token]);
 
     const { kube } = new StepFixture("key-proof");
     const texts = { copy: readFileSync(file, "utf8"), hex: keyShares()[1]!, key: STEP_KEY, other: "nothing" };

@@ -15,11 +15,12 @@ import {
   standaloneFixture,
   UNSEAL_KEY,
 } from "../../../../support/fixtures/gateFixture";
+import { concealedKeys } from "../../../../support/concealedKeys";
 
 const FILE = "k8s/unseal.yaml";
 const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
-const LIVE = { unsealKey: UNSEAL_KEY, rootToken: ROOT_TOKEN };
-const OTHER = { unsealKey: "ab".repeat(32), rootToken: "another-token" };
+const LIVE = concealedKeys({ unsealKey: UNSEAL_KEY, rootToken: ROOT_TOKEN });
+const OTHER = concealedKeys({ unsealKey: "ab".repeat(32), rootToken: "another-token" });
 
 const repository = gitTemplate("gate-git-key", (folder, git) => {
   writeFileSync(join(folder, "release.yaml"), "kind: HelmRelease\n");

@@ -15,6 +15,8 @@ import { RaftModel } from "../../../../support/fakes/raftModel";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../../support/tempFolder";
 import { prints } from "../../../../support/printed";
+import { concealedKeys } from "../../../../support/concealedKeys";
+import { conceal } from "../../../../../components/openbao/keys/concealed";
 
 const COPY = "openbao-raft-final-snapshot";
 const ASIDE = "openbao-raft-set-aside";
@@ -56,8 +58,8 @@ describe("an old Raft server that was started by hand after its last snapshot (h
       ...fixture.context,
       input: input as StepContext["input"],
       bao: () => server,
-      keys: () => Promise.resolve(KEYS),
-      token: () => Promise.resolve(KEYS.rootToken),
+      keys: () => Promise.resolve(concealedKeys(KEYS)),
+      token: () => Promise.resolve(conceal(KEYS.rootToken)),
     });
   }
 
@@ -92,7 +94,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
   it("has its key noted with the snapshot: another one opens no follower (F26)", async () => {
     const { input } = fixture.context;
     const restored: StepContext = { ...fixture.context, input: { ...input, path: DATA_PATHS.restore } };
-    await provenKey({ ...restored, keys: () => Promise.resolve(KEYS) });
+    await provenKey({ ...restored, keys: () => Promise.resolve(concealedKeys(KEYS)) });
     await assert.rejects(provenKey(restored), /\[F26\]$/);
   });
 

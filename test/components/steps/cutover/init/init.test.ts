@@ -15,6 +15,7 @@ import {
 import { KEY_SECRET, SCALE } from "../../../../support/fixtures/stepContext";
 import { FakeKube } from "../../../../support/fakes/fakeKube";
 import { refuses } from "../../../../support/refuses";
+import { concealedKeys } from "../../../../support/concealedKeys";
 
 const ESCROW = "openbao-unseal-before-reseed";
 
@@ -167,7 +168,7 @@ describe("step init of a reseed: once, whatever happens", () => {
 
 describe("the place for new keys (hazards I2, F25)", () => {
   const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
-  const keys = { unsealKey: "new-key", rootToken: "new-token" };
+  const keys = concealedKeys({ unsealKey: "new-key", rootToken: "new-token" });
 
   it("is refused when it holds either key, whatever the other is", async () => {
     for (const data of [

@@ -14,6 +14,7 @@ import {
 import { KEY_SECRET } from "../../../../support/fixtures/stepContext";
 import { FakeKube } from "../../../../support/fakes/fakeKube";
 import { refuses, rejection } from "../../../../support/refuses";
+import { concealedKeys } from "../../../../support/concealedKeys";
 
 describe("step init keeps the only copy of the new keys (F15)", () => {
   let empty: EmptyStoreFixture;
@@ -85,7 +86,7 @@ describe("step init keeps the only copy of the new keys (F15)", () => {
 
 describe("the write of new keys while the API server is away (F11)", () => {
   const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
-  const keys = { unsealKey: "new-key", rootToken: "new-token" };
+  const keys = concealedKeys({ unsealKey: "new-key", rootToken: "new-token" });
   beforeEach(() => {
     mock.timers.enable({ apis: ["setTimeout", "Date"], now: Date.now() });
     mock.method(performance, "now", () => Date.now());
