@@ -15,7 +15,7 @@ import { partOf } from "../../rehearsal/tools/toolList";
 import { toolPath } from "../../rehearsal/tools/tools";
 import { LandingCheckout } from "../support/fixtures/landingCheckout";
 import { filesWith, encodingsOf, textsWith } from "../../rehearsal/claims/leaks/leakScan";
-import { concealedKeys } from "../support/concealedKeys";
+import { concealedKeys } from "../support/fixtures/concealedKeys";
 import { conceal } from "../../components/openbao/keys/concealed";
 
 /* What the copy of the keys in Git relies on in the real sops and in age. */

@@ -7,7 +7,7 @@ import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles";
 import { keyShares } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
-import { revealed } from "../../../support/concealedKeys";
+import { revealed } from "../../../support/fixtures/concealedKeys";
 
 const TOKEN = "s.0123456789abcdefghijklmn";
 const SHARES = keyShares().map((share) => Buffer.from(share, "hex").toString("base64"));

@@ -21,7 +21,7 @@ import { hexOf, initOutputs, KEY, SHARES } from "../../../support/fixtures/initO
 import { ROOT_TOKEN, SECRET, standaloneFixture } from "../../../support/fixtures/gateFixture";
 import { tempFolder } from "../../../support/tempFolder";
 import { rejection } from "../../../support/refuses";
-import { concealedKeys, revealed } from "../../../support/concealedKeys";
+import { concealedKeys, revealed } from "../../../support/fixtures/concealedKeys";
 import { reveal } from "../../../../components/openbao/keys/concealed";
 
 const PLAIN = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };

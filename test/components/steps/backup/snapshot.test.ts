@@ -12,7 +12,7 @@ import { StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses, refusesToAct } from "../../../support/refuses";
 import { tempFolder } from "../../../support/tempFolder";
 import { prints } from "../../../support/printed";
-import { concealedKeys } from "../../../support/concealedKeys";
+import { concealedKeys } from "../../../support/fixtures/concealedKeys";
 
 /** @param taken when, in milliseconds since 1970 */
 function writeSnapshot(file: string, taken: number): void {

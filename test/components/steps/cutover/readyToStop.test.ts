@@ -11,7 +11,7 @@ import { jobsEnd } from "../../../support/jobsEnd";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../support/tempFolder";
 import { printed } from "../../../support/printed";
-import { concealedKeys } from "../../../support/concealedKeys";
+import { concealedKeys } from "../../../support/fixtures/concealedKeys";
 import { conceal } from "../../../../components/openbao/keys/concealed";
 
 const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };

@@ -6,7 +6,7 @@ import { writeKeyFile } from "../../../../rehearsal/keyHolders/keyFile";
 import { keyShares } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
-import { revealed } from "../../../support/concealedKeys";
+import { revealed } from "../../../support/fixtures/concealedKeys";
 
 describe("the search for the keys of a rehearsal's key file", () => {
   it("finds a share, the combined key and a copy of the file in Secrets", async () => {

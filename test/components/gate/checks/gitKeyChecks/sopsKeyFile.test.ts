@@ -15,7 +15,7 @@ import {
   standaloneFixture,
   UNSEAL_KEY,
 } from "../../../../support/fixtures/gateFixture";
-import { concealedKeys } from "../../../../support/concealedKeys";
+import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
 
 const FILE = "k8s/unseal.yaml";
 const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };

@@ -15,7 +15,7 @@ import { RaftModel } from "../../../../support/fakes/raftModel";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../../support/tempFolder";
 import { prints } from "../../../../support/printed";
-import { concealedKeys } from "../../../../support/concealedKeys";
+import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
 import { conceal } from "../../../../../components/openbao/keys/concealed";
 
 const COPY = "openbao-raft-final-snapshot";

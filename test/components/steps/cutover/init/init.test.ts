@@ -15,7 +15,7 @@ import {
 import { KEY_SECRET, SCALE } from "../../../../support/fixtures/stepContext";
 import { FakeKube } from "../../../../support/fakes/fakeKube";
 import { refuses } from "../../../../support/refuses";
-import { concealedKeys } from "../../../../support/concealedKeys";
+import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
 
 const ESCROW = "openbao-unseal-before-reseed";
 

@@ -14,7 +14,7 @@ import {
 import { KEY_SECRET } from "../../../../support/fixtures/stepContext";
 import { FakeKube } from "../../../../support/fakes/fakeKube";
 import { refuses, rejection } from "../../../../support/refuses";
-import { concealedKeys } from "../../../../support/concealedKeys";
+import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
 
 describe("step init keeps the only copy of the new keys (F15)", () => {
   let empty: EmptyStoreFixture;
