@@ -6,9 +6,10 @@ import { removeOldKey } from "../../../../components/steps/harden/removeOldKey";
 import { readRootToken, readUnsealKey } from "../../../../components/openbao/keys/keySecret";
 import { hexOf, initOutputs, SHARES } from "../../../support/fixtures/initOutputs";
 import { SealFixture } from "../../../support/fixtures/sealFixture";
-import { STEP_KEY, SECRETS } from "../../../support/fixtures/stepContext";
+import { KEY_SECRET, STATEFUL_SET, STEP_KEY, SECRETS } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
 import { reveal } from "../../../../components/openbao/keys/concealed";
+import { refuses } from "../../../support/refuses";
 
 const TOKEN = "s.canaryCanaryCanary000001";
 const KEPT = `${SECRETS}/openbao-unseal-kept-1`;
@@ -117,6 +118,50 @@ describe("the old key after a change of the seal (F26)", () => {
     fixture.kube.put(`${SECRETS}/openbao-unseal`, { ...secret, data: {} });
     assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
   });
+
+  it("stays in a Secret that another object owns (I49)", async () => {
+    const { fixture, context, proved } = await hardened();
+    await proved();
+    fixture.kube.patch(KEY_SECRET, {
+      metadata: { ownerReferences: [{ kind: "SealedSecret", name: "keys" }] },
+    });
+    const before = fixture.kube.peek(KEY_SECRET);
+    await refuses(runPhases(removeOldKey, context), "I49", /is written by another object/);
+    assert.deepEqual(fixture.kube.peek(KEY_SECRET), before);
+  });
+
+  it("is reported if something writes it back at once (I49)", async () => {
+    const { fixture, context, proved } = await hardened();
+    await proved();
+    const before = fixture.kube.peek<object>(KEY_SECRET)!;
+    fixture.kube.onWrite(({ path }) => path === KEY_SECRET && void fixture.kube.put(path, before));
+    await refuses(
+      runPhases(removeOldKey, context),
+      "I49",
+      /in the cluster again, in Secret openbao-unseal\./,
+    );
+  });
+
+  for (const [what, server, volumes] of [
+    [
+      "an unseal hook",
+      { lifecycle: { postStart: { exec: { command: ["bao", "operator", "unseal"] } } } },
+      [],
+    ],
+    ["a variable", { env: [{ name: "KEY", valueFrom: { secretKeyRef: { name: "openbao-unseal" } } }] }, []],
+    ["a volume", {}, [{ name: "key", secret: { secretName: "openbao-unseal" } }]],
+  ] as const)
+    it(`stays while the pods still use it through ${what} (F53)`, async () => {
+      const { fixture, context, proved } = await hardened();
+      await proved();
+      const spec = { containers: [{ name: "openbao", ...server }], volumes };
+      fixture.kube.patch(STATEFUL_SET, { spec: { template: { spec } } });
+      await refuses(runPhases(removeOldKey, context), "F53", /the pods still/);
+      assert.deepEqual(
+        fixture.kube.writes.filter(({ path }) => path.startsWith(SECRETS)),
+        [],
+      );
+    });
 
   it("stays once the Lease is lost to another run (F9)", async () => {
     const { fixture, context, proved } = await hardened();
