@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import type { FakeKube } from "./fakes/fakeKube";
@@ -27,13 +28,28 @@ export function fileOfJob(job: V1Job | undefined, name: string): string | undefi
 export function jobsEnd(fixture: StepFixture, exitCode: number, message?: object): StepFixture {
   fixture.kube.onWrite(({ verb, path, body }) => {
     if (verb !== "create" || path !== JOBS) return;
-    const name = (body as KubeObject).metadata?.name ?? "";
-    const status = { conditions: [{ type: exitCode === 0 ? "Complete" : "Failed", status: "True" }] };
-    const terminated = { exitCode, ...(message !== undefined && { message: JSON.stringify(message) }) };
-    fixture.kube.put(`${JOBS}/${name}`, { ...(body as object), status });
-    podOfJob(fixture.kube, name, terminated);
+    endJob(fixture.kube, body as KubeObject, [exitCode, message]);
   });
   return fixture;
+}
+
+type JobEnd = readonly [exitCode: number, message?: object | undefined];
+
+/** The Jobs of that name end in these ways, one after the other. */
+export function jobsEndInTurn(fixture: StepFixture, name: string, ...ends: JobEnd[]): StepFixture {
+  fixture.kube.onWrite(({ verb, path, body }) => {
+    if (verb !== "create" || path !== JOBS || (body as KubeObject).metadata?.name !== name) return;
+    endJob(fixture.kube, body as KubeObject, ends.shift() ?? assert.fail(`one Job ${name} too many`));
+  });
+  return fixture;
+}
+
+function endJob(kube: FakeKube, job: KubeObject, [exitCode, message]: JobEnd): void {
+  const name = job.metadata?.name ?? "";
+  const status = { conditions: [{ type: exitCode === 0 ? "Complete" : "Failed", status: "True" }] };
+  const terminated = { exitCode, ...(message !== undefined && { message: JSON.stringify(message) }) };
+  kube.put(`${JOBS}/${name}`, { ...(job as object), status });
+  podOfJob(kube, name, terminated);
 }
 
 export const GUARD = `${JOBS}/openbao-raft-guard`;

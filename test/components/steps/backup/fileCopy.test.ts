@@ -28,6 +28,9 @@ describe("entries that migrate would drop (hazard F20)", () => {
 });
 
 describe("exit status 0 of a Job is no result (F16)", () => {
+  it("file-copy: an empty copy is no backup", () =>
+    notDone(fileCopy, jobsEnd(running(), 0, { entries: 0 }), /the backup copy is empty.*\[F83\]/));
+
   it("file-copy: a Job that says nothing has copied nothing", () =>
     notDone(fileCopy, jobsEnd(running(), 0), /exit status 0, but its script did not finish.*\[F16\]/));
 });

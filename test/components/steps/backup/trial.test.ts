@@ -2,28 +2,28 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Job } from "@kubernetes/client-node";
-import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import {
   inventoryKey,
   loadInventory,
   saveInventory,
 } from "../../../../components/openbao/inventory/inventoryStore";
-import { OpenBaoUnreachable, type OpenBao } from "../../../../components/openbao/openBaoClient";
 import type { StepContext } from "../../../../components/run/step";
 import { trial } from "../../../../components/steps/backup/trial";
 import { runMigrateJob } from "../../../../components/steps/cutover/runMigrateJob";
 import { served } from "../../../support/comparing";
-import { JOBS, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { jobsEnd, jobsEndInTurn } from "../../../support/jobsEnd";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { tempFolder } from "../../../support/tempFolder";
 import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { prints } from "../../../support/printed";
+import { carry } from "../../../../components/steps/cutover/carry";
+import { runPhases } from "../../../../components/steps/runStep";
+import { trialJobs } from "../../../support/fixtures/trialJobs";
+import { refuses } from "../../../support/refuses";
 
 const NS = "/api/v1/namespaces/openbao";
-const JOB = `${JOBS}/openbao-raft-trial`;
-const POD = `${NS}/pods/trial`;
 
 const inMemory = (job: V1Job) => JSON.stringify(job.spec?.template.spec?.volumes).includes('"Memory"');
 
@@ -36,39 +36,9 @@ async function listed() {
   const hmacKey = await inventoryKey(kube, "openbao");
   const before = await takeInventory(new ModelOpenBao(live), "token", { hmacKey, namesOnly: true });
   await saveInventory(kube, "openbao", "backup", before);
-  const jobs: V1Job[] = [];
-  /** How a Job ends. */
-  const ends = {
-    log: (_job: V1Job) => "@start 1\n@open 1\n@start 2\n@open 2\n@result 0 {}",
-    status: () => ({}),
-  };
-  kube.answer("lines", /\/log$/, () => ends.log(jobs.at(-1)!));
-  kube.onWrite(({ verb, path, body }) => {
-    if (verb === "remove" && path === JOB) kube.drop(POD);
-    if (verb !== "create" || path !== JOBS) return;
-    jobs.push(body as V1Job);
-    const labels = {
-      app: "openbao-raft-trial",
-      "controller-uid": kube.peek<KubeObject>(JOB)?.metadata?.uid ?? "",
-    };
-    const containerStatuses = [{ name: "step", state: { running: {} } }];
-    kube.put(POD, {
-      metadata: { labels },
-      status: { phase: "Running", containerStatuses, ...ends.status() },
-    });
-  });
-  const copy = (): OpenBao => {
-    const model = new ModelOpenBao(JSON.stringify(jobs.at(-1)).includes('"value":"file"') ? file : raft);
-    const own = served(fixture.context, model)("openbao-0");
-    // As on a cluster, the Job may end the server before it has answered this.
-    const request: OpenBao["request"] = (method, path, call) =>
-      path === "/v1/sys/seal"
-        ? Promise.reject(new OpenBaoUnreachable("socket hang up"))
-        : method === "PUT"
-          ? Promise.resolve({ status: 200, body: { sealed: false } })
-          : own.request(method, path, call);
-    return { ...own, request };
-  };
+  const { jobs, ends, copy } = trialJobs(fixture, (job) =>
+    JSON.stringify(job).includes('"value":"file"') ? file : raft,
+  );
   const run = async (input: Partial<StepContext["input"]> = {}) => {
     const context: StepContext = {
       ...fixture.with(input),
@@ -215,5 +185,58 @@ describe("the server's pod in the trial (I11)", () => {
       [1, 0],
     );
     assert.match(said.join(), /"fetch" ended with exit code 3/);
+  });
+});
+
+describe("a secret that the trial's copy lacks (F23)", () => {
+  for (const [engine, name] of [
+    ["kv1", "top"],
+    ["kv2", "app/api"],
+  ] as const) {
+    it(`stops the migration if the live server still has it: ${engine}`, async () => {
+      const { raft, kube, before, run } = await listed();
+      Reflect.deleteProperty(raft[engine], name);
+      await refuses(run(), "F23", /may lose up to 1 secrets.*nothing was migrated/);
+      assert.deepEqual((await loadInventory(kube, "openbao", "backup"))?.entries, before.entries);
+    });
+
+    it(`is no loss if a client has deleted it in the meantime: ${engine}`, async () => {
+      const { live, raft, run } = await listed();
+      for (const store of [live, raft]) Reflect.deleteProperty(store[engine], name);
+      assert.equal((await run()).lost, 0);
+    });
+  }
+});
+
+describe("a mount that was changed between the trial and the stop (F22)", () => {
+  const CARRY = "openbao-raft-carry";
+  const OTHER_TABLES = [27, { problem: "other-tables" }] as const;
+
+  async function stoppedAfterTrial() {
+    const fixture = await new StepFixture("carry").release({}, true).rendered("file").stopped().provenKey();
+    await fixture.done("trial-cutover", { repaired: 2 });
+    const { jobs, copy } = trialJobs(fixture, modelContent);
+    return { fixture, jobs, run: () => runPhases(carry, { ...fixture.context, bao: copy }) };
+  }
+
+  it("has the trial repeated, and the data is then copied with the result of the new trial", async () => {
+    const { fixture, jobs, run } = await stoppedAfterTrial();
+    jobsEndInTurn(fixture, CARRY, OTHER_TABLES, [0, { entries: 5 }]);
+    assert.equal((await run()).observed["entries"], 5);
+    assert.deepEqual(
+      jobs.map((job) => [job.metadata?.name, JSON.stringify(job).includes('"TABLES","value":"repaired"')]),
+      [
+        [CARRY, true],
+        ["openbao-raft-trial", false],
+        [CARRY, false],
+      ],
+    );
+  });
+
+  it("is refused if the mounts change again", async () => {
+    const { fixture, run } = await stoppedAfterTrial();
+    jobsEndInTurn(fixture, CARRY, OTHER_TABLES, OTHER_TABLES);
+    await refuses(run(), "F22", /changed OpenBao's mounts since the trial migration that has just run/);
+    assert.equal(await fixture.context.journal.done("carry"), undefined);
   });
 });

@@ -50,6 +50,9 @@ describe("exit status 0 of a Job is no result (F16)", () => {
   it("carry: a Job that says nothing has carried nothing", () =>
     notDone(carry, jobsEnd(stopped(), 0), /exit status 0, but its script did not finish.*\[F16\]/));
 
+  it("carry: a Job that has verified no entry has carried nothing", () =>
+    notDone(carry, jobsEnd(stopped(), 0, { entries: 0 }), /no entry was found on Raft.*\[I18\]/));
+
   it("carry: what its Job says is journalled", async () => {
     const { observed } = await jobsEnd(stopped(), 0, { entries: 5 }).run(carry);
     assert.equal(observed["entries"], 5);

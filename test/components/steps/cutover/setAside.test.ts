@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { setAside } from "../../../../components/steps/cutover/setAside";
 import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
-import { refusesToAct } from "../../../support/refuses";
+import { refuses, refusesToAct } from "../../../support/refuses";
+import { runPhases } from "../../../../components/steps/runStep";
+import { jobsEnd } from "../../../support/jobsEnd";
 
 describe("step set-aside refuses before it writes", () => {
   it("set-aside: the server runs on that store (F22)", () =>
@@ -20,4 +22,24 @@ describe("step set-aside (F67)", () => {
       assert.deepEqual(seen, { state: "todo", observed: { storage } });
     }
   });
+});
+
+describe("a Job of step set-aside that refuses", () => {
+  for (const [exitCode, hazard, movedNothing] of [
+    [20, "F19", true],
+    [21, "F93", true],
+    [23, "F19", false],
+  ] as const)
+    it(`is ${movedNothing ? "" : "not "}recorded as having moved nothing: exit code ${exitCode}`, async () => {
+      const fixture = jobsEnd(pausedOnRaft("set-aside").stopped().rendered("raft"), exitCode, {
+        problem: "x",
+      });
+      await refuses(runPhases(setAside, fixture.on("reseed")), hazard);
+      const entries = await fixture.context.journal.entries();
+      assert.equal(
+        entries.some(({ observed }) => observed["moved"] === 0),
+        movedNothing,
+      );
+      assert.equal(await fixture.context.journal.done("set-aside"), undefined);
+    });
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { unseal } from "../../../../components/steps/cutover/unseal";
 import { runPhases } from "../../../../components/steps/runStep";
-import { refusesToAct } from "../../../support/refuses";
+import { refuses, refusesToAct } from "../../../support/refuses";
 import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
 import type { FakePeer } from "../../../support/fakes/fakeOpenBao";
 
@@ -29,4 +29,17 @@ describe("Raft nodes with random ids, by the chart's default setNodeId: false (I
 
   it("one that followers cannot reach is refused", async () =>
     assert.rejects(restored("10.0.0.7:8201"), /at 10\.0\.0\.7:8201, expected one at openbao-0\..*\[I15\]/));
+});
+
+describe("a store whose cluster id differs from that of the source (F97)", () => {
+  const otherStore = async () => {
+    const fixture = await pausedOnRaft("unseal-0").done("inventory-cutover", { clusterId: "of-the-source" });
+    return fixture.done("init");
+  };
+
+  it("is refused after the data was copied", async () =>
+    refuses((await otherStore()).run(unseal), "F97", /but was of-the-source before the migration/));
+
+  it("is expected after a reseed", async () =>
+    assert.equal((await runPhases(unseal, (await otherStore()).on("reseed"))).result, "done"));
 });

@@ -1,7 +1,10 @@
+import assert from "node:assert/strict";
 import { cleanupFileData } from "../../../../components/steps/land/cleanupFileData";
-import type { StepFixture } from "../../../support/fixtures/stepContext";
+import { JOBS, type StepFixture } from "../../../support/fixtures/stepContext";
 import { moved } from "../../../support/fixtures/rollbackFixture";
-import { refusesToAct } from "../../../support/refuses";
+import { findsDone, notDone, refusesToAct } from "../../../support/refuses";
+import { fakeServer, peer } from "../../../support/fakes/fakeOpenBao";
+import { claimsOfJobs, jobsEnd } from "../../../support/jobsEnd";
 
 describe("cleanup is refused (hazard F38)", () => {
   const named = (fixture: StepFixture, fileData?: string): StepFixture => {
@@ -28,4 +31,55 @@ describe("cleanup is refused (hazard F38)", () => {
   });
   it("while a node is missing (hazard F43)", async () =>
     refusesToAct(cleanupFileData, await landed(), "F43"));
+});
+
+describe("the removal of the old file storage (hazard F38)", () => {
+  /** Three unsealed voters after stage land. */
+  async function healthy(): Promise<StepFixture> {
+    const fixture = moved("cleanup-file-data").statefulSet(3);
+    Object.assign(fixture.context.input, { cleanup: { fileData: "data-openbao-0" } });
+    for (const n of [0, 1, 2]) {
+      const server = { ...fakeServer("raft", fixture.servers["openbao-0"]!.token), isLeader: n === 0 };
+      fixture.servers[`openbao-${n}`] = { ...server, peers: [peer(0), peer(1), peer(2)] };
+    }
+    await fixture.done("resume");
+    return fixture.done("compare-verify", { lost: 0, regressed: 0 });
+  }
+
+  for (const [what, pod, change] of [
+    ["there is no leader", 0, { isLeader: false }],
+    ["a follower has no vote", 0, { peers: [peer(0), peer(1), peer(2, { voter: false })] }],
+    ["a follower does not answer", 2, { up: false }],
+    ["a follower is sealed", 1, { seal: { ...fakeServer("raft", "").seal, sealed: true } }],
+    ["a follower runs on file storage", 1, { seal: fakeServer("file", "").seal }],
+  ] as const)
+    it(`is refused while ${what} (hazard F43)`, async () => {
+      const fixture = await healthy();
+      Object.assign(fixture.servers[`openbao-${pod}`]!, change);
+      await refusesToAct(cleanupFileData, fixture, "F43");
+    });
+
+  it("is refused if stage verify found an older version of an entry", async () =>
+    refusesToAct(
+      cleanupFileData,
+      await (await healthy()).done("compare-verify", { lost: 0, regressed: 1 }),
+      "F72",
+    ));
+
+  it("runs once, on the volume that the config names", async () => {
+    const fixture = jobsEnd(await healthy(), 0, { removed: 5 });
+    assert.equal((await fixture.run(cleanupFileData)).observed["removed"], 5);
+    assert.deepEqual(claimsOfJobs(fixture), ["data-openbao-0"]);
+    assert.equal(fixture.kube.peek(`${JOBS}/openbao-raft-cleanup`), undefined);
+    fixture.kube.writes.length = 0;
+    await findsDone(cleanupFileData, fixture);
+  });
+
+  for (const [exitCode, says] of [
+    [24, /files could not be removed.*\[F88\]/],
+    [28, /no Raft store beside the file storage.*\[F88\]/],
+    [29, /no list of the files that were migrated.*\[F88\]/],
+  ] as const)
+    it(`is not recorded as done if its Job exits with ${exitCode}`, async () =>
+      notDone(cleanupFileData, jobsEnd(await healthy(), exitCode, { problem: "x" }), says));
 });

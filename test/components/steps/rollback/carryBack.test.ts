@@ -5,10 +5,13 @@ import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap
 import { runPhases } from "../../../../components/steps/runStep";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
 import { JOBS, SCALE, type StepFixture } from "../../../support/fixtures/stepContext";
-import { fileOfJob, jobsEnd } from "../../../support/jobsEnd";
+import { fileOfJob, jobsEnd, jobsEndInTurn } from "../../../support/jobsEnd";
 import { refuses } from "../../../support/refuses";
 import { commandsOf } from "../../../../components/config/remedy";
 import { rollback } from "../../../../components/config/commands";
+import { loadInventory } from "../../../../components/openbao/inventory/inventoryStore";
+import { modelContent } from "../../../support/fakes/modelOpenBao";
+import { trialJobs } from "../../../support/fixtures/trialJobs";
 
 async function stopped(exitCode: number, facts: object): Promise<StepFixture> {
   const fixture = await moved("rollback-swap").wrote("rollback-begin", "act", { way: "keep-writes" });
@@ -66,5 +69,66 @@ describe("step rollback-swap where the writes are kept (hazard F67)", () => {
     const fixture = (await stopped(24, { problem: "no-space" })).rendered("file");
     await assert.rejects(swap(fixture), /Nothing was moved\. The server is stopped.*\[F33\]/);
     assert.deepEqual(fixture.kube.writesTo(SCALE, "mergePatch"), []);
+  });
+});
+
+describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
+  const JOB = "openbao-raft-rollback";
+  const OTHER_TABLES = [26, { problem: "other-tables" }] as const;
+
+  /** @param onFiles the content of a trial's copy once it is on file storage again */
+  async function rollingBack(onFiles = modelContent()) {
+    const fixture = await moved("rollback-swap").wrote("rollback-begin", "act", { way: "keep-writes" });
+    await fixture.stopped().done("file-copy", { entries: 10, bytes: 1000 });
+    fixture.kube.onWrite(({ path }) => path === SCALE && void fixture.pod0("rev-1").onRaft());
+    const { jobs, ends, copy } = trialJobs(fixture, (_job, start) =>
+      start === 1 ? modelContent() : onFiles,
+    );
+    ends.log = () => `${[1, 2, 3].map((start) => `@start ${start}\n@open ${start}\n`).join("")}@result 0 {}`;
+    const bao = (pod: string) => (pod === "trial" ? copy() : fixture.context.bao(pod));
+    const run = () => runPhases(rollbackSwap, { ...fixture.with({ way: "keep-writes" }), bao });
+    return { fixture, jobs, run, names: () => jobs.map(({ metadata }) => metadata?.name) };
+  }
+
+  it("runs once more, on the node's disk, if the memory runs out", async () => {
+    const { fixture, jobs, run } = await rollingBack();
+    jobsEndInTurn(fixture, JOB, [137], [0, { kept: 7 }]);
+    assert.equal((await run()).observed["kept"], 7);
+    assert.deepEqual(
+      jobs.map((job) => JSON.stringify(job.spec?.template.spec?.volumes).includes('"Memory"')),
+      [true, false],
+    );
+  });
+
+  it("runs again after a new trial if the mounts have changed since the last one", async () => {
+    const { fixture, run, names } = await rollingBack();
+    jobsEndInTurn(fixture, JOB, OTHER_TABLES, [0, { kept: 7 }]);
+    assert.equal((await run()).observed["kept"], 7);
+    assert.deepEqual(names(), [JOB, "openbao-raft-trial", JOB]);
+    assert.ok((await loadInventory(fixture.kube, "openbao", "rollback"))!.entries.length > 0);
+  });
+
+  it("does not run again if that trial loses a secret, and Raft serves again", async () => {
+    const onFiles = modelContent();
+    delete onFiles.kv1["top"];
+    const { fixture, run, names } = await rollingBack(onFiles);
+    jobsEndInTurn(fixture, JOB, OTHER_TABLES);
+    await refuses(
+      run(),
+      "F23",
+      /the rollback would change this store.*Nothing was moved.*serves from Raft again/s,
+    );
+    assert.deepEqual(names(), [JOB, "openbao-raft-trial"]);
+    assert.equal(await loadInventory(fixture.kube, "openbao", "rollback"), undefined);
+  });
+
+  it("says that OpenBao is down if the Job refuses and the server does not come back on Raft", async () => {
+    const fixture = await stopped(24, { problem: "no-space" });
+    fixture.kube.onWrite(({ path }) => path === SCALE && void fixture.noPod());
+    await refuses(
+      swap(fixture),
+      "F33",
+      /Nothing was moved.*could not be restarted on Raft, so OpenBao is NOT available/s,
+    );
   });
 });

@@ -35,6 +35,15 @@ describe("the way back of an init", () => {
     assert.deepEqual(copies(fixture), [keys("the reseed").data]);
   });
 
+  it("is not done if something overwrites the old keys as soon as they are back (F26)", async () => {
+    const { fixture, context } = await reseeded();
+    fixture.kube.onWrite(
+      ({ path }) => path === KEY_SECRET && void fixture.kube.put(path, keys("another store")),
+    );
+    await refuses(runPhases(rollbackInit, context), "F26", /was changed after the old keys were put back/);
+    assert.equal(await context.journal.done("rollback-init"), undefined);
+  });
+
   it("lets a later move initialise its store, which a claim that says kept would forbid (F67)", async () => {
     const { fixture, context } = await reseeded();
     await runPhases(rollbackInit, context);

@@ -18,6 +18,18 @@ describe("the Jobs of a rollback", () => {
 });
 
 describe("a follower's old volume after a rollback (hazard I33)", () => {
+  it("is not touched while its pod exists or may start", async () => {
+    const back = () => new StepFixture("rollback-set-aside-1").release(OLD_VALUES);
+    for (const fixture of [back().pod("openbao-1"), back().statefulSet(2)]) {
+      fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid: "u1" } });
+      fixture.kube.writes.length = 0;
+      await refusesToAct(rollbackSetAside, fixture, "F22");
+    }
+  });
+
+  it("gets no Job if the follower never had a volume", () =>
+    findsDone(rollbackSetAside, new StepFixture("rollback-set-aside-1").release(OLD_VALUES)));
+
   it("is not touched while the server is on Raft", async () => {
     const fixture = moved("rollback-set-aside-1");
     fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid: "u1" } });
