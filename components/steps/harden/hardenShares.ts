@@ -3,6 +3,7 @@
 // reached when enough key holders have entered their new shares. Until then only the old key unseals the
 // servers, and an interrupted run leaves nothing to repair.
 import { resolve } from "node:path";
+import { isEntryOf } from "../../cluster/journal";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { sealStatus } from "../../openbao/openBaoStatus";
 import { readPgpKeys, type PgpKey } from "../../openbao/keys/pgpKeys";
@@ -74,7 +75,7 @@ export const hardenShares: Step<"harden-shares"> = {
 
   async verify(ctx): Promise<Facts<"harden-shares">> {
     const counts = await readShareCounts(ctx);
-    if (isWanted(ctx, counts)) return counts;
+    if (isWanted(ctx, counts) && (await wasKeyReplaced(ctx))) return counts;
     throw new Refused(
       `the key in Secret "${ctx.input.keySecret.name}" is not the unseal key of this OpenBao, so no key shares were created. Put the correct key into that Secret`,
       "F24",
@@ -95,6 +96,17 @@ async function readShareCounts(ctx: StepContext): Promise<Shares> {
 function isWanted({ input }: StepContext, { shares, needed }: Shares): boolean {
   const wanted = input.harden?.shares;
   return wanted?.pgpKeys.length === shares && wanted.needed === needed;
+}
+
+/**
+ * Returns true if the numbers of shares have changed since the step began, or if it has handed out new
+ * shares. The wanted numbers alone do not show a new key, because the old key may have had them, too.
+ */
+async function wasKeyReplaced(ctx: StepContext): Promise<boolean> {
+  const starts = (await ctx.journal.entries()).filter(isEntryOf("harden-shares", "act"));
+  if (starts.some(({ observed: { shares = 0, needed = 0 } }) => !isWanted(ctx, { shares, needed })))
+    return true;
+  return readShareFile(resolve(ctx.input.harden!.shares!.file)).rotation !== undefined;
 }
 
 /**

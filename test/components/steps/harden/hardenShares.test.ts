@@ -113,6 +113,12 @@ describe("step harden-shares", () => {
     assert.equal(server.hasNewKey, true);
   });
 
+  it("does not take such a key for a new one if the key Secret has a wrong key (F24)", async () => {
+    const { answers, run } = rotating(undefined, { t: 2, n: 2 });
+    answers[GIVE] = () => failing(400);
+    await refuses(run(), "F24", /no key shares were created/);
+  });
+
   it("finishes after a run that was killed once the key holders had verified the new key", async () => {
     const { answers, run, file } = rotating();
     const removePolicy = "DELETE sys/policies/acl/check-key-share";
