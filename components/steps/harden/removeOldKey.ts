@@ -47,6 +47,7 @@ export const removeOldKey: Step<"remove-old-key"> = {
     const isCopy = (secret: SecretWithKey) => nameOf(secret) !== ctx.input.keySecret.name;
     const holders = await listSecretsWithKey(ctx);
     saveKeyToFile(ctx, key, holders);
+    for (const copy of holders.filter(isCopy)) saveOtherKey(ctx, key, copy);
     for (const secret of [...holders.filter(isCopy), ...holders.filter((one) => !isCopy(one))]) {
       refuseManaged(ctx, secret);
       await ctx.lease.assertHeld();
@@ -113,6 +114,28 @@ function saveKeyToFile(ctx: StepContext, key: UnsealKey, holders: readonly Secre
       ? "You need the old key to unseal older backups: keep it somewhere safe for as long as you keep those backups"
       : "The old unseal key is the recovery key now: keep it somewhere safe, and separate from the seal's key";
   ctx.log(`the old key is in "${file}". ${use}`);
+}
+
+/**
+ * Saves the key of a copy that does not contain the old key, in a file next to `harden.keepKeyIn`. The copy is
+ * deleted afterwards, and may have the only key of an older backup or of a store that was set aside.
+ * @throws Refused if the file exists with other content
+ */
+function saveOtherKey(ctx: StepContext, key: UnsealKey, copy: SecretWithKey): void {
+  const values = shareNames(ctx.input.keySecret).flatMap((name) => keysAt(copy, name));
+  if (values.every((value) => isKeyOrShare(value, key))) return;
+  const file = `${ctx.input.harden?.keepKeyIn}.${nameOf(copy)}`;
+  const [path, text] = [resolve(file), `${values.join("\n")}\n`];
+  if (!existsSync(path)) replacePrivateFile(path, text);
+  if (readFileSync(path, "utf8") !== text) {
+    throw new Refused(
+      `"${file}" already exists and does not contain the key of Secret "${nameOf(copy)}". Move that file elsewhere`,
+      "F87",
+    );
+  }
+  ctx.log(
+    `Secret "${nameOf(copy)}" has a different key, which is now in "${file}". Keep it for as long as you keep the store or the backups that it unseals`,
+  );
 }
 
 /** Throws `Refused` if Flux or an owning object manages the Secret, because it would restore the old key. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { runPhases } from "../../../../components/steps/runStep";
 import { removeOldKey } from "../../../../components/steps/harden/removeOldKey";
@@ -117,6 +117,29 @@ describe("the old key after a change of the seal (F26)", () => {
     assert.equal(fixture.kube.peek(KEPT), undefined);
     fixture.kube.put(`${SECRETS}/openbao-unseal`, { ...secret, data: {} });
     assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
+  });
+
+  it("does not take the only key of another store with it, which a copy may contain", async () => {
+    const { fixture, context, keepKeyIn, proved } = await hardened();
+    await proved();
+    const holding = (key: string) => ({ data: { "unseal-key": Buffer.from(key).toString("base64") } });
+    const other = "0f".repeat(32);
+    for (const path of [KEY_SECRET, KEPT]) fixture.kube.patch(path, holding(STEP_KEY));
+    const name = "openbao-unseal-kept-2";
+    fixture.kube.put(`${SECRETS}/${name}`, { metadata: { name, uid: name }, ...holding(other) });
+    const file = `${keepKeyIn}.${name}`;
+
+    writeFileSync(file, "something else\n");
+    await refuses(runPhases(removeOldKey, context), "F87", /already exists/);
+    assert.notEqual(fixture.kube.peek(`${SECRETS}/${name}`), undefined);
+    rmSync(file);
+
+    await runPhases(removeOldKey, context);
+    assert.deepEqual(readdirSync(folder).sort(), ["key", `key.${name}`]);
+    assert.deepEqual([readFileSync(file, "utf8"), statSync(file).mode & 0o777], [`${other}\n`, 0o600]);
+    assert.equal(readFileSync(keepKeyIn, "utf8"), `${STEP_KEY}\n`);
+    assert.equal(fixture.kube.peek(`${SECRETS}/${name}`), undefined);
+    assert.ok(fixture.said.some((line) => line.includes(file)) && !fixture.said.join().includes(other));
   });
 
   it("stays in a Secret that another object owns (I49)", async () => {
