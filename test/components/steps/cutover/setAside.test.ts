@@ -37,7 +37,7 @@ describe("a Job of step set-aside that refuses", () => {
       await refuses(runPhases(setAside, fixture.on("reseed")), hazard);
       const entries = await fixture.context.journal.entries();
       assert.equal(
-        entries.some(({ observed }) => observed["moved"] === 0),
+        entries.some(({ observed }) => "moved" in observed && observed.moved === 0),
         movedNothing,
       );
       assert.equal(await fixture.context.journal.done("set-aside"), undefined);

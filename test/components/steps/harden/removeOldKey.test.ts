@@ -156,7 +156,7 @@ describe("the old key after a change of the seal (F26)", () => {
   it("is reported if something writes it back at once (I49)", async () => {
     const { fixture, context, proved } = await hardened();
     await proved();
-    const before = fixture.kube.peek<object>(KEY_SECRET)!;
+    const before = fixture.kube.peek<{ data: object }>(KEY_SECRET)!;
     fixture.kube.onWrite(({ path }) => path === KEY_SECRET && void fixture.kube.put(path, before));
     await refuses(
       runPhases(removeOldKey, context),
