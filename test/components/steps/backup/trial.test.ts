@@ -20,7 +20,7 @@ import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { prints } from "../../../support/printed";
 import { carry } from "../../../../components/steps/cutover/carry";
 import { runPhases } from "../../../../components/steps/runStep";
-import { trialJobs } from "../../../support/fixtures/trialJobs";
+import { trialJobs } from "../../../support/fakes/trialJobs";
 import { refuses } from "../../../support/refuses";
 
 const NS = "/api/v1/namespaces/openbao";

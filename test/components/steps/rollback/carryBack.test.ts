@@ -11,7 +11,7 @@ import { commandsOf } from "../../../../components/config/remedy";
 import { rollback } from "../../../../components/config/commands";
 import { loadInventory } from "../../../../components/openbao/inventory/inventoryStore";
 import { modelContent } from "../../../support/fakes/modelOpenBao";
-import { trialJobs } from "../../../support/fixtures/trialJobs";
+import { trialJobs } from "../../../support/fakes/trialJobs";
 
 async function stopped(exitCode: number, facts: object): Promise<StepFixture> {
   const fixture = await moved("rollback-swap").wrote("rollback-begin", "act", { way: "keep-writes" });
