@@ -33,16 +33,10 @@ const KEY_PATHS = ["keyFile", "tokenFile", "keepKeyIn"];
 const GET_NO_KEY: Readonly<Record<string, string>> = {
   "cli/init/initCommand.ts": "writes the paths into the stack's config",
   "cluster/paths.ts": "only builds paths",
-  "jobs/nodeJob.ts": "writes a Job's own Secret",
+  "jobs/nodeJob.ts": "writes a Job's own Secret, and only hands on the variables of the server's pod",
   "openbao/inventory/inventoryStore.ts": "reads and writes the inventory's own Secrets",
   "openbao/keys/keySource.ts": "has the word for messages",
-  "openbao/podTrust.ts": "reads the CA's Secret",
   "release/flux/followedSource.ts": "only notes that a Kustomization refers to a Secret",
-  "release/flux/valuesFrom.ts": "reads Helm values",
-  "release/helm/helmRecord.ts": "reads Helm's release records",
-  "release/helm/helmUpgrade.ts": "writes Helm's release record",
-  "release/helm/strayObjects.ts": "names the kinds that it leaves alone",
-  "release/pause/pauseSecret.ts": "writes the record of the paused release",
 };
 
 const read = (file: string) => readFileSync(join(PROJECT_ROOT, file), "utf8");
