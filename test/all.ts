@@ -46,7 +46,8 @@ async function runAll(scope: Scope): Promise<Result[]> {
     const live = !plan.beside.includes(part);
     if (live) console.log(`\n=== ${part.name}`);
     if (part === SET_UP) return outcomeOf(setUp(), stop);
-    const outcome = await runCommand(part.command, { live, stop });
+    const command = part.onSecondCluster ? ["test/e2e/secondCluster.sh", ...part.command] : part.command;
+    const outcome = await runCommand(command, { live, stop });
     if (!live) console.log(`\n=== ${part.name}\n${outcome.output}`);
     return outcome;
   }

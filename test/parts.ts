@@ -12,6 +12,8 @@ export interface TestPart extends Part {
   readonly command: readonly string[];
   /** The narrowest scope that runs it; a narrower one counts its tests as skipped. @default "" */
   readonly from?: Scope;
+  /** The part builds a cluster of its own with `test/e2e/secondCluster.sh`, and cannot download anything. */
+  readonly onSecondCluster?: true;
 }
 
 function mocha(...words: string[]): readonly string[] {
@@ -29,16 +31,31 @@ const WITHOUT_TOOLS: readonly TestPart[] = [
 /** It has no command, because it runs in the process of `npm test`, whose environment the later parts inherit. */
 export const SET_UP: TestPart = { name: "the tools and the cluster", command: [], required: "check" };
 
-/** These need no cluster, so they use the time in which a migration waits. */
+const UPGRADES = "test/e2e/upgrade.test.ts";
+const UPGRADES_IN_CI = "729c86a.*(end of stage backup|server was stopped)|193e37c.*data was carried over";
+
+/** These need no cluster, or build their own, so they use the time in which a migration waits. */
 const BESIDE_THE_MIGRATIONS: readonly TestPart[] = [
+  {
+    name: "other seals, methods and rollbacks",
+    command: mocha("test/e2e/otherWays.test.ts"),
+    onSecondCluster: true,
+    from: "--all",
+  },
+  {
+    name: "the other upgrades",
+    command: mocha(UPGRADES, "--invert", "--grep", UPGRADES_IN_CI),
+    onSecondCluster: true,
+    from: "--all",
+  },
   { name: "contracts of the tools", command: mocha("test/contract/*.test.ts"), from: "--long", usual: 18 },
   { name: "mutations", command: mocha("test/mutations/*.test.ts"), from: "--long", usual: 4 },
 ];
 
-const UPGRADES = "test/e2e/upgrade.test.ts";
-const UPGRADES_IN_CI = "729c86a.*(end of stage backup|server was stopped)|193e37c.*data was carried over";
-
-/** These run one after the other. Only the short tests of the unused cluster come before the required migrations. */
+/**
+ * These run one after the other. With a time limit, only the short tests of the unused cluster come before the required
+ * migrations. The parts of `--all` come early, because they are the ones that CI has not checked.
+ */
 const ON_THE_CLUSTER: readonly TestPart[] = [
   { name: "the throw-away cluster", command: mocha("test/e2e/cluster.test.ts"), usual: 0.1 },
   {
@@ -47,6 +64,9 @@ const ON_THE_CLUSTER: readonly TestPart[] = [
     from: "--long",
     usual: 2.5,
   },
+  { name: "servers from their backups", command: mocha("test/e2e/backups.test.ts"), from: "--all" },
+  { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd*.test.ts"), from: "--all" },
+  { name: "rehearsals like production", command: mocha("test/e2e/like.test.ts"), from: "--all" },
   {
     name: "a migration that is killed in each stage",
     command: mocha("test/e2e/rehearsal.test.ts"),
@@ -67,15 +87,6 @@ const ON_THE_CLUSTER: readonly TestPart[] = [
   },
   { name: "three upgrades", command: mocha(UPGRADES, "--grep", UPGRADES_IN_CI), from: "--long", usual: 8.5 },
   { name: "a restore, then harden", command: mocha("test/e2e/restore.test.ts"), from: "--long", usual: 5.5 },
-  {
-    name: "the other upgrades",
-    command: mocha(UPGRADES, "--invert", "--grep", UPGRADES_IN_CI),
-    from: "--all",
-  },
-  { name: "servers from their backups", command: mocha("test/e2e/backups.test.ts"), from: "--all" },
-  { name: "other ways to move", command: mocha("test/e2e/otherWays.test.ts"), from: "--all" },
-  { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd*.test.ts"), from: "--all" },
-  { name: "rehearsals like production", command: mocha("test/e2e/like.test.ts"), from: "--all" },
 ];
 
 const isIn = (scope: Scope, { from = "" }: TestPart): boolean =>
