@@ -54,7 +54,7 @@ export function sealStanza(text: string): SealStanza {
   // upper case.
   if (![text, ...plugin.map((one) => one.text.toLowerCase())].some(containsCredential)) return only;
   throw new ServerConfigError(
-    'harden.seal.stanza contains a credential, which would be written into the Helm values. Remove it, and pass it to the server in an environment variable or a mounted file ("env://NAME", "file:///PATH") that you define in harden.seal.values',
+    'harden.seal.stanza contains a credential, which would be written into the Helm values. Move it to a Secret, and refer to it as "env://NAME" or "file:///PATH". In harden.seal.values, define that variable or mount with a reference to the Secret. Do not write the credential into that file, because its content becomes Helm values too',
   );
 }
 
