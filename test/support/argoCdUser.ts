@@ -2,6 +2,7 @@
 // project with the installed package. The official chart is taken from OPENBAO_CHART; without it, the stand-in.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,7 +30,7 @@ const VARIANT = { delivery: "argocd", hook: OPTIONS.hook } as const;
 
 export class ArgoCdUser {
   /** Holds the project, the Git repository, Argo CD's logs, and each command's output in screen.log. */
-  readonly folder = cacheDir("runs", `e2e-argo-cd-${Date.now()}`);
+  readonly folder = cacheDir("runs", `e2e-argo-cd-${randomUUID()}`);
   readonly project = join(this.folder, "project");
   readonly checkout = checkoutIn(this.folder);
   kube!: KubeClient;
