@@ -23,12 +23,18 @@ const POD_SECONDS = 120;
 const FIRST_WRITE_SECONDS = 60;
 const END_SECONDS = 30;
 
+/**
+ * An environment variable for this project's tests. With "1", the client sends fewer requests, so that two cores can
+ * carry two rehearsals.
+ */
+export const LIGHT_LOAD = "OPENBAO_RAFT_MIGRATION_TEST_LIGHT_LOAD";
+
 export interface LoadOptions {
   /** @default the kubeconfig's current context */
   readonly kube?: KubeClient;
   /** @default PLATFORM_NAMES */
   readonly names?: SourceNames;
-  /** Milliseconds between two writes, and between two reads. @default 100 */
+  /** Milliseconds between two writes, and between two reads. @default 100, or 250 with LIGHT_LOAD */
   readonly intervalMs?: number;
   /** Whether the server's listener has TLS. @default false */
   readonly tls?: boolean;
@@ -68,7 +74,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
     address: await serviceAddress(kube, names),
     ...(follows && { ingress: names.statefulSet }),
     prefix: `secret/load/${id}`,
-    intervalMs: options.intervalMs ?? 100,
+    intervalMs: options.intervalMs ?? (process.env[LIGHT_LOAD] === "1" ? 250 : 100),
     timeoutMs: 5000,
     ...(options.tls === true && { tls: true }),
   };

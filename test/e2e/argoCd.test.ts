@@ -1,6 +1,9 @@
 import { USE_STAND_IN } from "../../rehearsal/argoCd/controller";
 import { executablesOnPath } from "../../rehearsal/tools/locate";
+import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
 import { provesWay } from "../support/rehearsedRun";
+
+process.env[LIGHT_LOAD] = "1";
 
 const LANDED = [
   "the whole migration took one commit",

@@ -24,6 +24,7 @@ import {
   removeProduction,
   type ProductionServer,
 } from "../support/productionServer";
+import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
 import { assertEveryClaimHolds } from "../support/rehearsedRun";
 import { tempFolder } from "../support/tempFolder";
 
@@ -159,7 +160,7 @@ function opensProduction(
     });
 
     it("passes with no file edited and no share typed, and lists what it has not rehearsed", async () => {
-      const { code, output } = await rehearse({ [SAME_CLUSTER]: "1" });
+      const { code, output } = await rehearse({ [SAME_CLUSTER]: "1", [LIGHT_LOAD]: "1" });
       runDir = /run folder: (.*)/.exec(output)?.[1] ?? "";
       assert.equal(code, 0);
       assert.match(output, derived);

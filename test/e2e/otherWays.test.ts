@@ -1,5 +1,8 @@
 import { down } from "../../rehearsal/cluster/cluster";
+import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
 import { provesWay } from "../support/rehearsedRun";
+
+process.env[LIGHT_LOAD] = "1";
 
 const SAME_SEAL = "each server has the same seal as the source server";
 

@@ -26,6 +26,8 @@ create_cgroups() {
         cat "$folder/$file" > "$folder/$CGROUP/tests/$file"
       fi
     done
+    # This cgroup competes with each single process of the other tests, so it needs the weight of several.
+    if [ -e "$folder/$CGROUP/cpu.shares" ]; then echo 4096 > "$folder/$CGROUP/cpu.shares"; fi
   done < <(list_hierarchies)
 }
 
