@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
@@ -71,7 +72,7 @@ function opensProduction(
   { install, onLaptop, needsMicromamba = onLaptop, derived }: Case,
 ): void {
   describe(`rehearse --like prod, ${title}`, () => {
-    const namespace = `like-${Date.now().toString(36)}`;
+    const namespace = `like-${randomBytes(4).toString("hex")}`;
     let kube: KubeClient | undefined;
     let server: ProductionServer;
     let project: string;
