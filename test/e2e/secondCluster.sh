@@ -8,6 +8,7 @@ set -eu
 
 readonly CGROUP=obr-second
 readonly PRIVATE_FOLDERS=(/var/lib/kubelet /var/lib/cni /var/log/containers)
+readonly CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/openbao-raft-migration
 readonly SHARED_CACHES=(tools images pulumi-home runs)
 
 # Prints the mount point, type and options of each cgroup hierarchy.
@@ -46,9 +47,22 @@ join_cgroup() {
   done < <(list_hierarchies)
 }
 
-# Runs as the first process of the new namespaces.
+# Replaces the cache with the given empty folder, except for the shared parts. These keep their paths, because a path
+# that differed would make each cluster rebuild the other's images and plugins.
+mount_cache() {
+  local name
+  for name in "${SHARED_CACHES[@]}"; do
+    mkdir -p "$CACHE/$name" "$1/$name"
+    mount --bind "$CACHE/$name" "$1/$name"
+  done
+  mount --rbind "$1" "$CACHE"
+}
+
+# Runs as the first process of the new namespaces. Its arguments are the folder for the cache, and the command.
 run_inside() {
   local folder type options hierarchies
+  mount_cache "$1"
+  shift
   hierarchies=$(list_hierarchies)
   # After a new mount, the root of each hierarchy is the cgroup in which the namespace was created.
   while read -r folder type options; do
@@ -57,8 +71,8 @@ run_inside() {
   done <<< "$hierarchies"
   # With cgroup v2, a cgroup that passes controllers on to its children may not contain processes.
   join_cgroup tests
-  # A new sysfs lists the links of this network namespace.
   mount --types tmpfs tmpfs /run
+  # A new sysfs lists the links of this network namespace.
   mkdir /run/sys
   mount --types sysfs sysfs /run/sys
   mount --bind /run/sys/class/net /sys/class/net
@@ -79,17 +93,10 @@ if [ "$1" = --inside ]; then
   exit
 fi
 
-# The path is short because it is part of the paths of sockets.
-cache=$(mktemp -d /var/tmp/obr.XXXX)
-trap 'rm -rf "$cache"; remove_cgroups' EXIT
-mkdir "$cache/openbao-raft-migration"
-for name in "${SHARED_CACHES[@]}"; do
-  shared="${XDG_CACHE_HOME:-$HOME/.cache}/openbao-raft-migration/$name"
-  mkdir -p "$shared"
-  ln -s "$shared" "$cache/openbao-raft-migration/$name"
-done
+private=$(mktemp -d "$CACHE-second.XXXX")
+trap 'rm -rf --one-file-system "$private"; remove_cgroups' EXIT
 create_cgroups
 (
   join_cgroup "$CGROUP"
-  XDG_CACHE_HOME=$cache exec unshare --net --mount --cgroup --pid --kill-child --mount-proc bash "$0" --inside "$@"
+  exec unshare --net --mount --cgroup --pid --kill-child --mount-proc bash "$0" --inside "$private" "$@"
 )
