@@ -63,13 +63,15 @@ interface Case {
   readonly onLaptop: boolean;
   /** @default the same as `onLaptop` */
   readonly needsMicromamba?: boolean;
+  /** The options of the rehearsal besides `--like`. */
+  readonly options: readonly string[];
   /** What the rehearsal has to derive. */
   readonly derived: RegExp;
 }
 
 function opensProduction(
   title: string,
-  { install, onLaptop, needsMicromamba = onLaptop, derived }: Case,
+  { install, onLaptop, needsMicromamba = onLaptop, options, derived }: Case,
 ): void {
   describe(`rehearse --like prod, ${title}`, () => {
     const namespace = `like-${randomBytes(4).toString("hex")}`;
@@ -100,13 +102,7 @@ function opensProduction(
     const cli = (who: User, ...words: string[]) =>
       run(who, "node", join(who.program, "package/cli.cjs"), ...words);
     const rehearse = (more: NodeJS.ProcessEnv) =>
-      cli(
-        { ...user, env: { ...user.env, ...more } },
-        "rehearse",
-        "--like",
-        "prod",
-        ...(onLaptop ? ["--context", "rehearsal"] : CHART_FLAG),
-      );
+      cli({ ...user, env: { ...user.env, ...more } }, "rehearse", "--like", "prod", ...options);
     const preview = async () =>
       (
         await run(
@@ -195,12 +191,14 @@ function opensProduction(
 opensProduction("of the plain Helm release bao with TLS, an audit volume and key shares with people", {
   install: (kube, namespace) => helmProduction(kube, namespace, CHART),
   onLaptop: false,
+  options: CHART_FLAG,
   derived: /--delivery helm --release bao .*--tls --probe exec --seal people:5\/3/,
 });
 
 opensProduction("of the Flux source, by --context, as a user who is not root, without Go and with Helm 4", {
   install: fluxProduction,
   onLaptop: true,
+  options: ["--context", "rehearsal"],
   derived: /--delivery flux .*--probe http --seal shamir:1\/1 --hook once/,
 });
 
@@ -208,5 +206,7 @@ opensProduction("of a wrapper chart that the real Argo CD applies", {
   install: (kube, namespace) => argoCdProduction(kube, namespace, CHART),
   onLaptop: false,
   needsMicromamba: true,
+  // Argo CD keeps no Helm record with the chart, so the rehearsal would otherwise pull it.
+  options: ["--chart", CHART ?? join(PROJECT_ROOT, "rehearsal/standins/chart/openbao")],
   derived: /--delivery argocd [^]*the real Argo CD runs on this machine/,
 });
