@@ -50,7 +50,11 @@ join_cgroup() {
 # Replaces the cache with the given empty folder, except for the shared parts. These keep their paths, because a path
 # that differed would make each cluster rebuild the other's images and plugins.
 mount_cache() {
-  local name
+  local name point
+  # This namespace has copies of the first cluster's mounts. Once hidden, they could not be unmounted any more.
+  while read -r point; do
+    if [[ $point == "$CACHE"/cluster/* ]]; then umount --lazy "$point"; fi
+  done < <(findmnt --noheadings --list --output TARGET | sort --reverse)
   for name in "${SHARED_CACHES[@]}"; do
     mkdir -p "$CACHE/$name" "$1/$name"
     mount --bind "$CACHE/$name" "$1/$name"
