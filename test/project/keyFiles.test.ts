@@ -47,11 +47,24 @@ const filesIn = (folder: string) =>
   );
 const shortName = (file: string) => file.replace(/^components\//, "");
 
-/** Returns the files in the first column of the table under a heading. */
-function listedUnder(heading: string): string[] {
+function sectionUnder(heading: string): string {
   const section = page.split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`));
   assert.ok(section !== undefined, `docs/threat-model.md has no heading "${heading}"`);
-  return [...section.matchAll(/^\| (`.+?) \|/gm)].flatMap(([, cell]) => cell!.match(/[\w/]+\.\w+/g) ?? []);
+  return section;
+}
+
+/** Returns the files in the first column of the table under a heading. */
+function listedUnder(heading: string): string[] {
+  const rows = sectionUnder(heading).matchAll(/^\| (`.+?) \|/gm);
+  return [...rows].flatMap(([, cell]) => cell!.match(/[\w/]+\.\w+/g) ?? []);
+}
+
+function filesThatImport(name: string, module: string): string[] {
+  const pattern = new RegExp(`import \\{[^}]*\\b${name}\\b[^}]*\\} from "[^"]*/${module}"`);
+  return filesIn("components")
+    .filter((file) => file.endsWith(".ts") && pattern.test(read(file)))
+    .map(shortName)
+    .sort();
 }
 
 interface Source {
@@ -138,12 +151,13 @@ describe("the files that handle keys and tokens (docs/threat-model.md)", () => {
   });
 
   it("include each file that asks for an unseal request", () => {
-    const importsUnseal = /import \{[^}]*\bunseal\b[^}]*\} from "[^"]*\/openBaoStatus"/;
-    const callers = filesIn("components").filter(
-      (file) => file.endsWith(".ts") && importsUnseal.test(read(file)),
-    );
     const paragraph = /files ask for an unseal request:[^]*?\n\n/.exec(page)?.[0] ?? "";
-    assert.deepEqual(callers.map(shortName).sort(), paragraph.match(/[\w/]+\.ts/g)?.sort());
+    assert.deepEqual(filesThatImport("unseal", "openBaoStatus"), paragraph.match(/[\w/]+\.ts/g)?.sort());
+  });
+
+  it("include each file that decodes Helm's release records", () => {
+    const listed = sectionUnder("Files that decode Helm's release records").match(/\w+\/[\w/]+\.ts/g) ?? [];
+    assert.deepEqual(filesThatImport("helmRecord", "helmRecord"), listed.toSorted());
   });
 
   it("include each script that starts a server or reads the encrypted root key", () => {
