@@ -45,10 +45,19 @@ export function encodingsOf(secret: string): string[] {
 
 /**
  * Returns every file below `roots` that contains one of `secrets`. It decompresses gzip files and Git
- * objects, and does not follow symbolic links.
+ * objects, and does not follow symbolic links. It skips a file that disappears from a folder during the
+ * search, because other processes may be using that folder.
+ * @param isWanted selects the files to search. @default all files
+ * @throws Error if a root does not exist
  */
-export function filesWith(secrets: readonly string[], roots: readonly string[]): string[] {
-  return [...new Set(roots.flatMap(filesBelow))].filter((file) => fileContains(file, secrets));
+export function filesWith(
+  secrets: readonly string[],
+  roots: readonly string[],
+  isWanted: (file: string) => boolean = () => true,
+): string[] {
+  return [...new Set(roots.flatMap(filesBelow))].filter((file) =>
+    unlessGone(() => isWanted(file) && fileContains(file, secrets), false),
+  );
 }
 
 /** Returns the place of each text that contains one of `secrets`. */
@@ -121,5 +130,14 @@ function filesBelow(path: string): string[] {
   const stat = lstatSync(path);
   if (stat.isFile()) return [path];
   if (!stat.isDirectory()) return [];
-  return readdirSync(path).flatMap((name) => filesBelow(join(path, name)));
+  return readdirSync(path).flatMap((name) => unlessGone(() => filesBelow(join(path, name)), []));
+}
+
+function unlessGone<T>(read: () => T, otherwise: T): T {
+  try {
+    return read();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return otherwise;
+    throw error;
+  }
 }

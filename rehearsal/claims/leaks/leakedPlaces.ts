@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { KubeClient } from "../../../components/cluster/kubeClient";
 import { TRIAL } from "../../../components/jobs/stepJobs";
@@ -93,7 +93,6 @@ export async function leakedPlaces(searched: LeakScanScope): Promise<string[]> {
   const folders = [
     runDir,
     ...(watched === undefined ? [] : [watched.folder]),
-    ...pulumiLogs(runDir),
     ...(throwAway ? [auditLogPath()] : []),
   ];
   const files = filesWith(secrets, folders.filter(existsSync));
@@ -102,6 +101,7 @@ export async function leakedPlaces(searched: LeakScanScope): Promise<string[]> {
     // tsx caches compiled source files in the temporary folder, and those contain the marker of generated
     // values as a literal. Report such a file only if it contains a key.
     ...files.filter((file) => !/\/tsx-\d+\//.test(file) || filesWith(keys, [file]).length > 0),
+    ...pulumiLogsWith(secrets, runDir),
     ...textsWith(
       secrets,
       (watched?.words ?? []).filter((words) => !isSealToken(words)),
@@ -117,16 +117,14 @@ export async function leakedPlaces(searched: LeakScanScope): Promise<string[]> {
 }
 
 /**
- * Lists the log files that Pulumi wrote during this run; it logs every command by default. Older logs belong
- * to other runs, and Pulumi may delete them at any time.
+ * Searches the log files that Pulumi wrote during this run; it logs every command by default. Older logs belong
+ * to other runs. Another Pulumi process may rename its own log, or delete old ones, at any time.
  */
-function pulumiLogs(runDir: string): string[] {
-  const folder = join(pulumiHome(), "logs");
+function pulumiLogsWith(secrets: readonly string[], runDir: string): string[] {
   // Allow one second, because file timestamps are coarser than the system clock.
   const since = (statSync(runDir, { throwIfNoEntry: false })?.birthtimeMs ?? 0) - 1000;
-  return (existsSync(folder) ? readdirSync(folder) : [])
-    .map((name) => join(folder, name))
-    .filter((file) => (statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? -Infinity) >= since);
+  const folders = [join(pulumiHome(), "logs")].filter(existsSync);
+  return filesWith(secrets, folders, (file) => statSync(file).mtimeMs >= since);
 }
 
 /**

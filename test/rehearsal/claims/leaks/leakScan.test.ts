@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { CANARY } from "../../../../rehearsal/source/content";
@@ -63,6 +63,19 @@ describe("the leak scan", () => {
   it("finds a secret that lies across two pieces of a large file", () => {
     writeFileSync(join(dir, "log"), `${"x".repeat((4 << 20) - 5)}${SECRET}${"y".repeat(1000)}`);
     assert.deepEqual(filesWith(encodingsOf(SECRET), [dir]), [join(dir, "log")]);
+  });
+
+  it("skips a file that another process removes during the search, and searches the others", () => {
+    for (const name of ["a", "b"]) writeFileSync(join(dir, name), SECRET);
+    const removeFirst = () => {
+      rmSync(join(dir, "a"), { force: true });
+      return true;
+    };
+    assert.deepEqual(filesWith(encodingsOf(SECRET), [dir], removeFirst), [join(dir, "b")]);
+  });
+
+  it("fails for a root that does not exist, because the search would prove nothing", () => {
+    assert.throws(() => filesWith(encodingsOf(SECRET), [join(dir, "missing")]), /ENOENT/);
   });
 
   it("finds nothing in a file without the secret", () => {
