@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
+import { podsPath } from "../../components/cluster/paths";
 import { openBaoInPod, sealStatusIfUp } from "../../components/openbao/openBaoStatus";
 import { runHelm } from "../../components/release/helm/runHelm";
 import { merged } from "../../components/release/values/mergeValues";
@@ -24,6 +25,7 @@ import { makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
 import { PLATFORM_TREE, platformObjects } from "../../rehearsal/source/platformFiles";
 import { chartFor, STAND_IN_CHARTS } from "../../rehearsal/source/sourceChart";
 import { secret } from "../../rehearsal/source/sourceSecrets";
+import { isReady } from "../../rehearsal/source/sourceServer";
 import { tlsSecret } from "../../rehearsal/source/sourceTls";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
@@ -215,6 +217,11 @@ async function fill(
     await root.call("POST", "sys/mounts/shop", { type: "kv" });
     for (let n = 0; n < ENTRIES; n++) await root.call("POST", `shop/db-${n}`, { password: planted });
     await setReclaimPolicy(kube, server.namespace, "Retain");
+    // The pod is Pending until its postStart hook has noticed that the server is unsealed.
+    await kube.waitFor(podsPath(server.namespace), `${server.release}-0`, isReady, {
+      what: `${bao.where} to be ready`,
+      timeoutSeconds: 120,
+    });
     return given;
   } finally {
     bao.close();
