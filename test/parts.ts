@@ -65,7 +65,9 @@ const ON_THE_CLUSTER: readonly TestPart[] = [
     usual: 2.5,
   },
   { name: "servers from their backups", command: mocha("test/e2e/backups.test.ts"), from: "--all" },
-  { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd*.test.ts"), from: "--all" },
+  { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd.test.ts"), from: "--all" },
+  // These tests stop after a failure anywhere in their process, so they have a process of their own.
+  { name: "a user of Argo CD", command: mocha("test/e2e/argoCdUser.test.ts"), from: "--all" },
   { name: "rehearsals like production", command: mocha("test/e2e/like.test.ts"), from: "--all" },
   {
     name: "a migration that is killed in each stage",
