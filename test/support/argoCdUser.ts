@@ -20,9 +20,11 @@ import { installSource, removeSource } from "../../rehearsal/source/install";
 import { checkoutIn, makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
 import { sourceParts } from "../../rehearsal/source/sourceParts";
 import { readSourceRootToken } from "../../rehearsal/source/tokens";
+import { installCrds } from "../../rehearsal/standins/crds/installCrds";
+import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { isolatedGitEnv } from "../../rehearsal/tools/isolatedGit";
-import { pulumiEnv } from "../../rehearsal/tools/tools";
+import { pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
 
 const CHART = process.env["OPENBAO_CHART"];
 const OPTIONS = parseOptions(["--delivery", "argocd", ...(CHART === undefined ? [] : ["--chart", CHART])]);
@@ -43,7 +45,10 @@ export class ArgoCdUser {
     await up(console.log);
     process.env["KUBECONFIG"] = kubeconfigPath();
     const kube = (this.kube = kubeClient(loadKubeConfig()));
-    await removeSource({ kube });
+    // An earlier test can have left a HelmRelease, which only a running helm-controller uninstalls.
+    await installCrds(kube.config);
+    const controller = await startHelmController(kubeconfigPath(), { helm: toolPath("helm") });
+    await removeSource({ kube }).finally(() => controller.stop());
     await makePlatformCheckout(this.checkout, VARIANT);
     const { chart } = sourceParts(OPTIONS, this.folder);
     const parts = { chart, checkout: this.checkout, runDir: this.folder, log: console.log };
