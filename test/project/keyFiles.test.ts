@@ -27,6 +27,8 @@ const RETURN_NO_KEY = [
 const KEY_ENDPOINT =
   /\/v1\/(sys\/(init|unseal|rekey|rotate\/|generate-root|decode-token)|auth\/token\/(create|lookup))/;
 const SECRETS_PATH = /^Secret$|(?<!\/run)(^|\/)secrets(\/|$)/;
+/** The modules whose exports take or return a release's record or manifest. */
+const HELM_RECORD_MODULE = /\/helm\/(helmRecord|appliedByHelm|helmUpgrade|manifestDrift|manifestParts)$/;
 const KEY_PATHS = ["keyFile", "tokenFile", "keepKeyIn"];
 
 /** The files that address Secrets, or open files and know the path of a key file, and why they get no key. */
@@ -155,9 +157,10 @@ describe("the files that handle keys and tokens (docs/threat-model.md)", () => {
     assert.deepEqual(filesThatImport("unseal", "openBaoStatus"), paragraph.match(/[\w/]+\.ts/g)?.sort());
   });
 
-  it("include each file that decodes Helm's release records", () => {
-    const listed = sectionUnder("Files that decode Helm's release records").match(/\w+\/[\w/]+\.ts/g) ?? [];
-    assert.deepEqual(filesThatImport("helmRecord", "helmRecord"), listed.toSorted());
+  it("include each file that gets Helm's release records from release/helm/", () => {
+    const listed = sectionUnder("Files that can get Helm's release records").match(/\w+\/[\w/]+\.ts/g) ?? [];
+    const getsRecords = ({ texts }: Source) => texts.some((text) => HELM_RECORD_MODULE.test(text));
+    assert.deepEqual(filesWhere(getsRecords), listed.toSorted());
   });
 
   it("include each script that starts a server or reads the encrypted root key", () => {
