@@ -339,12 +339,18 @@ export function describeLastState(object: KubeObject | undefined): string {
     (one) => one.type === "PodScheduled" && one.status === "False",
   );
   const waiting = status.containerStatuses?.flatMap(({ state }) => state?.waiting ?? []);
-  const why = [...(unscheduled ?? []), ...(waiting ?? [])].map((one) =>
-    [one.reason, one.message].filter(Boolean).join(": "),
+  // The message of a failed postStart hook quotes its command and output, which may contain the unseal key.
+  const why = [...(unscheduled ?? []), ...(waiting ?? [])].map(({ reason, message }) =>
+    reason === "PostStartHookError" ? reason : [reason, message].filter(Boolean).join(": "),
   );
-  if (why.length === 0) return JSON.stringify(status).slice(0, MAX_STATUS_LENGTH);
+  if (why.length === 0) return JSON.stringify(status, omitContainerMessage).slice(0, MAX_STATUS_LENGTH);
   // Some causes, such as a volume that does not attach, are only in the pod's events.
   return `${why.join("; ").slice(0, MAX_STATUS_LENGTH)}${podEventsHint(object.metadata?.name)}`;
+}
+
+/** A JSON replacer that leaves out the message of a container's state, which may quote the container's output. */
+function omitContainerMessage(key: string, value: unknown): unknown {
+  return key === "waiting" || key === "terminated" ? { ...(value as object), message: undefined } : value;
 }
 
 /** Returns the suffix with which a timeout message refers the user to the events of a pod. */

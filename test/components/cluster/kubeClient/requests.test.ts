@@ -16,3 +16,37 @@ describe("a wait for Flux that is over", () => {
     );
   });
 });
+
+describe("the timeout message of a wait for a pod", () => {
+  const hookFailure = {
+    reason: "PostStartHookError",
+    message: 'Exec lifecycle hook ([sh -c bao operator unseal canary]) failed, message: "canary"',
+  };
+
+  function waitForPodWith(status: object) {
+    const { kube } = new StepFixture("flip");
+    const pods = "/api/v1/namespaces/openbao/pods";
+    kube.put(`${pods}/p`, { metadata: { name: "p" }, status });
+    return kube.waitFor(pods, "p", () => false, { what: "pod p", timeoutSeconds: 0.01 });
+  }
+
+  it("names a failed postStart hook without its command and output, which may contain the unseal key", async () => {
+    await assert.rejects(
+      waitForPodWith({ containerStatuses: [{ state: { waiting: hookFailure } }] }),
+      /last seen: PostStartHookError \(the events of pod p say more\)$/,
+    );
+  });
+
+  it("quotes the status without the messages of container states, which may contain a container's output", async () => {
+    const terminated = { exitCode: 1, message: "canary" };
+    const status = {
+      initContainerStatuses: [{ state: { waiting: hookFailure } }],
+      containerStatuses: [{ state: { terminated }, lastState: { terminated } }],
+    };
+    await assert.rejects(waitForPodWith(status), ({ message }: Error) => {
+      assert.match(message, /"reason":"PostStartHookError".*"exitCode":1/);
+      assert.doesNotMatch(message, /canary/);
+      return true;
+    });
+  });
+});
