@@ -45,9 +45,13 @@ omit_from_view() {
 # Builds a view (a folder of symbolic links) of the file storage in folder $1, on which a server cannot affect
 # anything outside its pod. The view omits the leases of secrets engines (which the server would revoke at
 # real databases), the audit devices, and the data of all mounts except those in /job/quiet, which lists the
-# mounts that never change external systems.
+# mounts that never change external systems. It also omits the rate limit quotas, which would throttle the
+# program while it reads the copy.
 build_isolated_view() {
   build_view "$1"
+  for path in "$1"/sys/quotas "$1"/namespaces/*/sys/quotas; do
+    [ ! -e "$path" ] || omit_from_view "${path#"$1"/}"
+  done
   # The leases of logins stay among the entries that are copied (the view), because a token is not valid
   # without its lease.
   for leases in "$1"/sys/expire/id "$1"/namespaces/*/sys/expire/id; do

@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { CARRY, entry, FakeVolume } from "../../support/fakeVolume";
+
+describe("rate limit quotas", () => {
+  const QUOTAS = {
+    "sys/quotas/rate-limit/_global": entry("quota"),
+    "namespaces/n1/sys/quotas/rate-limit/_team": entry("quota"),
+  };
+
+  it("are left out of an isolated copy, and are part of the real copy", () => {
+    const volume = new FakeVolume();
+    volume.write(QUOTAS);
+    volume.complete({
+      script: "trial.sh",
+      files: { "serve.sh": "report_server_log() { :; }; serve() { :; }" },
+    });
+    const isolated = readFileSync(join(volume.dir, "work/raft/vault.db"), "utf8");
+    assert.match(isolated, /sys\/policy/);
+    assert.doesNotMatch(isolated, /quotas/);
+    volume.complete(CARRY);
+    assert.deepEqual(volume.raftEntries(), { ...volume.fileEntries(), ...QUOTAS });
+  });
+});
