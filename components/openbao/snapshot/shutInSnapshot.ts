@@ -18,6 +18,8 @@ const AUDIT_OR_LEADER = /^core\/(?:audit|local-audit|lock|leader)(?:\/|$)/;
  * exists.
  */
 const LEASE = /^(?:namespaces\/[^/]+\/)?sys\/expire\/id\/(?!auth\/)/;
+/** Matches the rate limit quotas. They would only slow down this program, which is the copy's only client. */
+const QUOTA = /^sys\/quotas\//;
 const MOUNT = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/[^/]+/;
 
 /**
@@ -26,7 +28,9 @@ const MOUNT = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/[^/]+/;
  */
 export function isQuietEntry(key: string, quiet: ReadonlySet<string>): boolean {
   const mount = MOUNT.exec(key)?.[0];
-  return mount === undefined ? !AUDIT_OR_LEADER.test(key) && !LEASE.test(key) : quiet.has(mount);
+  return mount === undefined
+    ? ![AUDIT_OR_LEADER, LEASE, QUOTA].some((one) => one.test(key))
+    : quiet.has(mount);
 }
 
 /**

@@ -27,6 +27,8 @@ const LEFT_OUT = [
   "logical/kv2/a",
   "auth/plugin/a",
   "namespaces/n/logical/kv/a",
+  "sys/quotas/config",
+  "sys/quotas/rate-limit/everyone",
   "sys/expire/id/db/creds/1",
   "namespaces/n/sys/expire/id/db/1",
 ];
@@ -56,7 +58,7 @@ describe("the snapshot that a drill's server gets", () => {
     return members;
   }
 
-  it("has no audit device, leader, lease of an engine or data of an acting mount, and all else byte for byte", async () => {
+  it("has no audit device, leader, quota, lease of an engine or data of an acting mount, and all else byte for byte", async () => {
     const sizes = [0, 1, 127, 128, 16_380, 300_000];
     const all = sizes.flatMap((bytes) =>
       [...KEPT, ...LEFT_OUT].sort().map((key) => ({ key, bytes: record(key, bytes) })),
