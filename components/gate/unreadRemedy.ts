@@ -1,6 +1,7 @@
 import { docsPath, setConfig } from "../config/commands";
 import { MAX_READ_TIMEOUT_SECONDS, type MigrationConfig } from "../config/configSchema";
 import type { RemedyPart } from "../config/remedy";
+import { RATE_LIMIT_REMEDY } from "../openbao/quota/rateLimited";
 import type { Check } from "./checks/check";
 import type { ReadFailure } from "./read/observed";
 import { waive } from "./waivers";
@@ -17,6 +18,7 @@ export function unreadRemedy(
   now: string,
 ): RemedyPart[] {
   if (failure === "timeout") return moreTime(config);
+  if (failure === "rate-limited") return [...RATE_LIMIT_REMEDY];
   const ask =
     failure === "forbidden"
       ? [

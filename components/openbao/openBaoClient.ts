@@ -5,9 +5,12 @@ import { Writable, type Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { TLSSocket } from "node:tls";
 import { mutating } from "../cluster/failpoint";
+import { textsAt } from "../cluster/fields";
 import { reveal, type Credential } from "./keys/concealed";
+import { RateLimited, waitOutQuota, type QuotaWait } from "./quota/rateLimited";
 
 const MAX_REPLY_BYTES = 64 * 1024 * 1024;
+const DEFAULT_QUOTA_WAIT: QuotaWait = { limitMs: 120_000 };
 
 /**
  * Thrown when a request gets no HTTP response, because the connection was refused, was interrupted or timed
@@ -56,6 +59,8 @@ export interface OpenBaoCall {
    * @default 15000
    */
   readonly timeoutMs?: number;
+  /** Applies in addition to the client's own wait for a rate limit quota, which `timeoutMs` does not include. */
+  readonly quotaWait?: QuotaWait;
 }
 
 /**
@@ -66,8 +71,10 @@ export interface OpenBao {
   /** The node's name, for use in messages. */
   readonly where: string;
   /**
-   * Sends a request and returns the response, whatever its HTTP status.
+   * Sends a request and returns the response, whatever its HTTP status. A rejection by a rate limit quota is
+   * never returned, so that no caller can mistake it for the server's state: the request is repeated instead.
    * @throws OpenBaoUnreachable if no response arrives
+   * @throws RateLimited if the quota keeps rejecting the request
    */
   request(method: string, path: string, call?: OpenBaoCall): Promise<OpenBaoReply>;
   close(): void;
@@ -91,6 +98,7 @@ export interface StreamingOpenBao extends OpenBao {
   /**
    * Sends a streamed request and returns the HTTP status.
    * @throws OpenBaoUnreachable if the connection is interrupted or the timeout expires
+   * @throws RateLimited if a quota rejects an upload, or keeps rejecting a download
    */
   stream(method: string, path: string, call: OpenBaoStream): Promise<number>;
 }
@@ -114,8 +122,8 @@ export function openBaoAt(url: string): StreamingOpenBao {
 /**
  * Creates a client that uses an HTTP agent whose connections already lead to one node, such as `podAgent`.
  */
-export function openBaoOver(agent: http.Agent, where: string): StreamingOpenBao {
-  return new HttpOpenBao(where, agent, "127.0.0.1", 8200);
+export function openBaoOver(agent: http.Agent, where: string, quotaWait?: QuotaWait): StreamingOpenBao {
+  return new HttpOpenBao(where, agent, "127.0.0.1", 8200, quotaWait);
 }
 
 class HttpOpenBao implements StreamingOpenBao {
@@ -126,9 +134,28 @@ class HttpOpenBao implements StreamingOpenBao {
     private readonly agent: http.Agent,
     private readonly host: string,
     private readonly port: number,
+    private readonly quotaWait = DEFAULT_QUOTA_WAIT,
   ) {}
 
   request(method: string, path: string, call: OpenBaoCall = {}): Promise<OpenBaoReply> {
+    return waitOutQuota([this.quotaWait, ...(call.quotaWait ? [call.quotaWait] : [])], async () => {
+      const reply = await this.requestOnce(method, path, call);
+      if (isQuotaRejection(reply)) throw new RateLimited(this.where);
+      return reply;
+    });
+  }
+
+  stream(method: string, path: string, call: OpenBaoStream): Promise<number> {
+    const send = async (): Promise<number> => {
+      const status = await this.streamOnce(method, path, call);
+      if (status === 429) throw new RateLimited(this.where);
+      return status;
+    };
+    // An upload cannot be repeated, because its source has been consumed.
+    return call.body === undefined ? waitOutQuota([this.quotaWait], send) : send();
+  }
+
+  private requestOnce(method: string, path: string, call: OpenBaoCall): Promise<OpenBaoReply> {
     // Do not throw OpenBaoUnreachable here, because callers that wait for a node would keep retrying on a
     // closed client.
     if (this.closed) return Promise.reject(new Error(`${this.where}: the client is closed`));
@@ -189,7 +216,8 @@ class HttpOpenBao implements StreamingOpenBao {
     });
   }
 
-  async stream(method: string, path: string, call: OpenBaoStream): Promise<number> {
+  private async streamOnce(method: string, path: string, call: OpenBaoStream): Promise<number> {
+    if (this.closed) throw new Error(`${this.where}: the client is closed`);
     const headers: http.OutgoingHttpHeaders = {
       "x-vault-request": "true",
       "x-vault-token": reveal(call.token),
@@ -241,6 +269,11 @@ class HttpOpenBao implements StreamingOpenBao {
     this.closed = true;
     this.agent.destroy();
   }
+}
+
+/** The status alone does not show a quota, because a standby answers sys/health with 429, too. */
+function isQuotaRejection({ status, body }: OpenBaoReply): boolean {
+  return status === 429 && textsAt(body, "errors").some((text) => text.includes("rate limit quota exceeded"));
 }
 
 function readCertificateNames(socket: Socket): Pick<OpenBaoReply, "certificateNames"> {

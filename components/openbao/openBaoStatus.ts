@@ -14,6 +14,7 @@ import { podAgent } from "../cluster/podSocket";
 import { podTrust, type TrustedServer } from "./podTrust";
 import { isMap } from "../cluster/fields";
 import { reveal, type Credential } from "./keys/concealed";
+import type { QuotaWait } from "./quota/rateLimited";
 
 const API_PORT = 8200;
 /** The delay before retrying a node that responded with an error. */
@@ -66,9 +67,10 @@ export function openBaoInPod(
   server: TrustedServer,
   pod: string,
   port = API_PORT,
+  quotaWait?: QuotaWait,
 ): StreamingOpenBao {
   const trust = podTrust(kube, server, pod);
-  return openBaoOver(podAgent(kube.config, server.namespace, pod, port, trust), pod);
+  return openBaoOver(podAgent(kube.config, server.namespace, pod, port, trust), pod, quotaWait);
 }
 
 /**

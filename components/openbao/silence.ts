@@ -5,6 +5,7 @@ import { textAt } from "../cluster/fields";
 import { NoAnswer } from "./openBaoClient";
 import { UnexpectedReply } from "./openBaoStatus";
 import { NoCaCertificate } from "./podTrust";
+import { RateLimited } from "./quota/rateLimited";
 
 export type Silence =
   | {
@@ -13,6 +14,7 @@ export type Silence =
         | "no-connection"
         | "port-forward-forbidden"
         | "unexpected-reply"
+        | "rate-limited"
         | "listener-has-tls"
         | "listener-has-no-tls"
         | "client-certificate-required"
@@ -56,6 +58,7 @@ export function isTransientSilence({ kind }: Silence): boolean {
 
 function classifySingleError(error: unknown): Silence | undefined {
   if (error instanceof NoAnswer) return { kind: "timeout" };
+  if (error instanceof RateLimited) return { kind: "rate-limited" };
   // Go answers plain HTTP on a TLS port with status 400.
   if (error instanceof UnexpectedReply)
     return { kind: error.status === 400 ? "listener-has-tls" : "unexpected-reply" };

@@ -2,6 +2,7 @@ import { setTimeout as delay } from "timers/promises";
 import { KubeError, isTransient } from "../cluster/kubeTransport";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { UnexpectedReply } from "../openbao/openBaoStatus";
+import { startTimeLimit } from "../openbao/quota/rateLimited";
 import { assertNotAborted } from "./waitGuard";
 import { withRemedy, type Remedy, remedyOf, partsOf } from "../config/remedy";
 
@@ -19,7 +20,7 @@ export async function until<T>(
   poll: () => Promise<{ readonly value: T } | { readonly seen: string }>,
   pauseMs = 200,
 ): Promise<T> {
-  const end = performance.now() + timeoutSeconds * 1000;
+  const hasExpired = startTimeLimit(timeoutSeconds);
   let seen = "nothing yet";
   do {
     assertNotAborted();
@@ -27,7 +28,7 @@ export async function until<T>(
     if ("value" in answer) return answer.value;
     seen = answer.seen;
     await delay(pauseMs);
-  } while (performance.now() < end);
+  } while (!hasExpired());
   throw new KubeError(`waited ${timeoutSeconds} s for ${what}; last seen: ${seen}`, 0, "Timeout");
 }
 

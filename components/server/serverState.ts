@@ -5,6 +5,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { health, isLeader, sealStatusIfUp, settledStatus, type SealStatus } from "../openbao/openBaoStatus";
+import { startTimeLimit } from "../openbao/quota/rateLimited";
 import { recordedUnsealMethod, type UnsealMethod } from "../openbao/keys/unsealMethod";
 import { readRelease } from "../release/releaseReader";
 import { isMigrated } from "../run/isMigrated";
@@ -171,10 +172,10 @@ export async function currentLeader(ctx: StepContext): Promise<string | undefine
  * takes a few seconds and is not an error.
  */
 export async function activePod(ctx: StepContext, pods: readonly string[]): Promise<string | undefined> {
-  const end = performance.now() + Math.min(ELECTION_SECONDS, ctx.input.podTimeoutSeconds) * 1000;
+  const hasExpired = startTimeLimit(Math.min(ELECTION_SECONDS, ctx.input.podTimeoutSeconds));
   for (;;) {
     const leader = await leaderPod(ctx, pods);
-    if (leader !== undefined || performance.now() > end) return leader;
+    if (leader !== undefined || hasExpired()) return leader;
     await delay(200);
   }
 }

@@ -8,6 +8,7 @@ import { reportLine } from "../cluster/text";
 import { LeaseHeld, runIdentity, withLease, type OwnedLease } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
 import { openBaoInPod } from "../openbao/openBaoStatus";
+import { quotaWaitOf } from "../run/quotaWait";
 import { programDigest } from "../run/evidence/programDigest";
 import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
 import { readStepInput, type StepInput } from "../run/stepInput";
@@ -203,14 +204,14 @@ function createContext(
   pods: Map<string, OpenBao>,
   place: Place,
 ): StepContext {
-  return {
+  const ctx: StepContext = {
     input,
     place,
     kube,
     journal,
     lease,
     bao(pod, port) {
-      const client = pods.get(pod) ?? openBaoInPod(kube, input, pod, port);
+      const client = pods.get(pod) ?? openBaoInPod(kube, input, pod, port, quotaWaitOf(ctx, pod));
       pods.set(pod, client);
       return client;
     },
@@ -219,6 +220,7 @@ function createContext(
     log: (message, remedy = [], kind = MESSAGE) =>
       output.message(input.step, kind, messageText(message, remedy, place)),
   };
+  return ctx;
 }
 
 export function exitCodeOf(error: unknown): number {

@@ -4,6 +4,7 @@ import { clean } from "../../cluster/text";
 import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
+import { RATE_LIMIT_REMEDY } from "../../openbao/quota/rateLimited";
 import type { Silence } from "../../openbao/silence";
 import { shortList } from "../checks/check";
 import { valueOr } from "../read/observed";
@@ -82,6 +83,8 @@ export function silentServer(
       return finding(`your Kubernetes user may not open a port-forward to ${pod}`, [
         `Ask for the verbs get and create on pods/portforward. ${docsPath("security.md#kubernetes-permissions")} has the whole Role.`,
       ]);
+    case "rate-limited":
+      return finding(why, RATE_LIMIT_REMEDY);
     case "timeout":
       return finding(`${pod} gave ${why}`, waitLonger(pod, config), [readiness(facts, pod), ...seen]);
     case "no-connection":

@@ -1,5 +1,6 @@
 import { KubeError } from "../../cluster/kubeClient";
 import { isBusy, OpenBaoUnreachable } from "../../openbao/openBaoClient";
+import { RateLimited } from "../../openbao/quota/rateLimited";
 import { clean } from "../../cluster/text";
 
 /** A value that was read from the cluster or another source, or the reason why it could not be read. */
@@ -7,8 +8,8 @@ export type Observed<T> =
   | { readonly known: true; readonly value: T }
   | { readonly known: false; readonly why: string; readonly failure?: ReadFailure };
 
-/** Why a read failed. A timeout and a missing permission each have their own remedy. */
-export type ReadFailure = "timeout" | "forbidden" | "other";
+/** Why a read failed. A timeout, a missing permission and a rate limit quota each have their own remedy. */
+export type ReadFailure = "timeout" | "forbidden" | "rate-limited" | "other";
 
 export function known<T>(value: T): Observed<T> {
   return { known: true, value };
@@ -73,11 +74,13 @@ export function deepFreeze<T>(value: T): T {
 
 function failureOf(error: unknown): ReadFailure {
   if (error instanceof OpenBaoUnreachable && isBusy(error)) return "timeout";
+  if (error instanceof RateLimited) return "rate-limited";
   return error instanceof KubeError && error.status === 403 ? "forbidden" : "other";
 }
 
 function describeFailure(what: string, error: unknown): string {
   // A JSON parser's message quotes the text it failed on, which may be a Secret: only our own errors are repeated.
-  if (error instanceof KubeError || error instanceof OpenBaoUnreachable) return error.message;
+  if (error instanceof KubeError || error instanceof OpenBaoUnreachable || error instanceof RateLimited)
+    return error.message;
   return `${what}: the answer could not be read (${error instanceof Error ? error.name : typeof error})`;
 }

@@ -11,6 +11,12 @@ export const RETRY_PAUSE_MS = 250;
  */
 const ATTEMPTS_IN_LIMIT = 3;
 
+/**
+ * The share of the time limit after which a rate limit quota is no longer waited for. The read then fails with
+ * that cause, before its caller reports a timeout.
+ */
+const QUOTA_SHARE = 0.8;
+
 export interface Patience {
   /** How long a request may take in all, in milliseconds. */
   readonly timeoutMs: number;
@@ -23,6 +29,7 @@ export interface Patience {
  * reached. Use it only for reads.
  */
 export function patientOpenBao(bao: OpenBao, { timeoutMs, retryMs }: Patience): OpenBao {
+  const quotaEnd = performance.now() + QUOTA_SHARE * timeoutMs;
   return {
     where: bao.where,
     close: () => bao.close(),
@@ -31,8 +38,9 @@ export function patientOpenBao(bao: OpenBao, { timeoutMs, retryMs }: Patience): 
       const elapsed = (): number => performance.now() - started;
       for (;;) {
         const attemptMs = Math.ceil(Math.min(timeoutMs / ATTEMPTS_IN_LIMIT, timeoutMs - elapsed()));
+        const quotaWait = { limitMs: quotaEnd - performance.now() };
         try {
-          return await bao.request(method, path, { ...call, timeoutMs: attemptMs });
+          return await bao.request(method, path, { ...call, timeoutMs: attemptMs, quotaWait });
         } catch (error) {
           const silence = classifySilence(error);
           const limit = silence.kind === "timeout" ? timeoutMs : Math.min(retryMs, timeoutMs);

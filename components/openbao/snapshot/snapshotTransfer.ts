@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { createReadStream } from "node:fs";
 import { link, open, readdir, rm, stat, type FileHandle } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
@@ -69,7 +70,8 @@ export async function pipeSnapshot(from: Session, to: Session, timeoutMs: number
   const call = { token: to.token, timeoutMs, body: { source } };
   const [, status] = await Promise.all([
     streamSnapshot(from.bao, from.token, source, timeoutMs),
-    streaming(to.bao).stream("POST", `${PATH}-force`, call),
+    // The download may have to wait for a rate limit quota, and a server closes a connection that stays idle.
+    once(source, "readable").then(() => streaming(to.bao).stream("POST", `${PATH}-force`, call)),
   ]).finally(() => source.destroy());
   if (status >= 300)
     throw new SnapshotProblem(`the copy answered ${status} to the snapshot, expected 204`, "F86");
