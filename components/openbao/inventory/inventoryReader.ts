@@ -4,6 +4,8 @@ import { at, isMap } from "../../cluster/fields";
 import { docsPath, bao as baoCommand } from "../../config/commands";
 import { withRemedy } from "../../config/remedy";
 import type { Credential } from "../keys/concealed";
+import { QuotaPacer, type PacerOptions } from "../quota/quotaPacer";
+import { readQuotaRules, type RequestPath } from "../quota/quotaRules";
 
 const ATTEMPTS = 4;
 /**
@@ -46,15 +48,36 @@ export class NotActive extends Error {
  */
 export class InventoryReader {
   private serverErrors = 0;
+  private knowsQuotas = false;
   private readonly end: number;
+  private pacer: QuotaPacer | undefined;
 
   /** @param seconds the timeout for all requests together */
   constructor(
     private readonly bao: OpenBao,
     private readonly token: Credential,
-    private readonly seconds = Infinity,
+    readonly seconds = Infinity,
   ) {
     this.end = performance.now() + seconds * 1000;
+  }
+
+  /**
+   * Reads the server's rate limit quotas, and makes all later requests keep to them.
+   * @returns undefined if there is no quota
+   */
+  async keepToQuotas(options: PacerOptions): Promise<QuotaPacer | undefined> {
+    this.knowsQuotas = true;
+    const rules = await readQuotaRules(async (method, path) => {
+      try {
+        return at((await this.send("", method, path, "")).body, "data");
+      } catch (error) {
+        // A quota that the token may not read is still waited out when it rejects a request.
+        if (error instanceof TokenRefused) return undefined;
+        throw error;
+      }
+    });
+    if (rules.quotas.length > 0) this.pacer = new QuotaPacer(rules, options);
+    return this.pacer;
   }
 
   /**
@@ -62,6 +85,8 @@ export class InventoryReader {
    * @throws Error if the failure concerns the whole node instead of this one path
    */
   async read(namespace: string, path: string, query = ""): Promise<Reading> {
+    if (!this.knowsQuotas && namespace === "")
+      await this.keepToQuotas({ parallel: Infinity, expected: [], onBacklog: () => undefined });
     const reply = await this.send(namespace, "GET", path, query);
     return { status: reply.status, data: objectIn(reply.body, "data") };
   }
@@ -71,9 +96,8 @@ export class InventoryReader {
    * attempt with a short timeout, and returns undefined if it gets no response or a server error.
    */
   async readIfAnswered(namespace: string, path: string): Promise<Reading | undefined> {
-    const call = { token: this.token, namespace, timeoutMs: EXTERNAL_TIMEOUT_MS };
     try {
-      const reply = await this.bao.request("GET", `/v1/${encodePath(path)}`, call);
+      const reply = await this.sendInTurn("GET", { namespace, path }, EXTERNAL_TIMEOUT_MS);
       if (reply.status === 500 && !knowsNoLeader(reply)) return undefined;
       return {
         status: this.checkReply(reply, "GET", path, namespace).status,
@@ -113,23 +137,10 @@ export class InventoryReader {
     query: string,
     body?: object,
   ): Promise<OpenBaoReply> {
-    const call = {
-      token: this.token,
-      namespace,
-      ...(body && { body }),
-    };
     for (let attempt = 1; ; attempt++) {
       const last = attempt === ATTEMPTS;
-      const timeoutMs = Math.min(READ_TIMEOUT_MS, Math.ceil(this.end - performance.now()));
-      if (timeoutMs <= 0)
-        throw new Error(
-          `${this.bao.where}: the inventory could not be read completely within ${this.seconds} s`,
-        );
       try {
-        const reply = await this.bao.request(method, `/v1/${encodePath(path)}${query}`, {
-          ...call,
-          timeoutMs,
-        });
+        const reply = await this.sendInTurn(method, { namespace, path }, READ_TIMEOUT_MS, query, body);
         if (last || !(reply.status === 429 || reply.status >= 500))
           return this.checkReply(reply, method, path, namespace);
       } catch (error) {
@@ -137,6 +148,30 @@ export class InventoryReader {
       }
       await delay(100 * 2 ** attempt);
     }
+  }
+
+  private sendInTurn(
+    method: string,
+    request: RequestPath,
+    timeoutMs: number,
+    query = "",
+    body?: object,
+  ): Promise<OpenBaoReply> {
+    const send = async (): Promise<OpenBaoReply> => {
+      const leftMs = Math.ceil(this.end - performance.now());
+      if (leftMs <= 0)
+        throw new Error(
+          `${this.bao.where}: the inventory could not be read completely within ${this.seconds} s`,
+        );
+      return this.bao.request(method, `/v1/${encodePath(request.path)}${query}`, {
+        token: this.token,
+        namespace: request.namespace,
+        ...(body && { body }),
+        timeoutMs: Math.min(timeoutMs, leftMs),
+        quotaWait: { limitMs: leftMs, beforeRetry: () => this.pacer?.extraTurn(request) },
+      });
+    };
+    return this.pacer?.inTurn(request, method === "LIST", send) ?? send();
   }
 
   private checkReply(reply: OpenBaoReply, method: string, path: string, namespace: string): OpenBaoReply {
