@@ -22,6 +22,11 @@ export interface InventoryCounts {
  * the names may be sensitive.
  */
 export interface Inventory {
+  /**
+   * The version of the rules by which the digests were made. It is absent in format 1, in which the digest of a policy
+   * also covers when and how often the policy was written.
+   */
+  readonly format?: 2;
   readonly takenAt: string;
   /**
    * Identifies the HMAC key of the digests. Only inventories that were taken with the same key can be
@@ -73,6 +78,13 @@ export interface EntryNote {
    * clock.
    */
   readonly until?: string;
+  /**
+   * When a KV v2 secret was created, by the server's clock. The time changes if a client deletes the secret and creates it
+   * again. It is absent in format 1.
+   */
+  readonly created?: string;
+  /** True for a KV v2 secret with a version that the server will delete at a set time (`delete_version_after`). */
+  readonly hasTimer?: boolean;
 }
 
 /**

@@ -52,10 +52,12 @@ export async function takeInventory(
   const tasks = new TaskStack();
   const reader = new InventoryReader(bao, token, options.seconds);
   const probes = options.before && probesOf(options.before);
-  const walk = new InventoryWalk(reader, digester, collector, tasks, probes, valuesToRead(options));
+  // Digests can only be compared within one format, and an earlier release may have stored the earlier inventory.
+  const format = options.before === undefined ? 2 : options.before.format;
+  const walk = new InventoryWalk(reader, digester, collector, tasks, probes, valuesToRead(options), format);
   tasks.push(() => readNamespace(walk));
   await tasks.drain(Math.max(1, options.parallel ?? DEFAULT_PARALLEL));
-  return collector.inventory();
+  return { ...(format && { format }), ...collector.inventory() };
 }
 
 function valuesToRead({ namesOnly, addedByName, before }: InventoryOptions): ValuesToRead {

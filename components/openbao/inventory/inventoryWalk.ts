@@ -1,6 +1,7 @@
 import type { Digester } from "./digester";
-import type { EntryKind, EntryNote, TransitProbe } from "./entries";
+import type { EntryKind, EntryNote, Inventory, TransitProbe } from "./entries";
 import type { EntryCollector } from "./entryCollector";
+import { describeFailedListing } from "./failedListings";
 import type { InventoryReader, JsonObject, Listing, Reading } from "./inventoryReader";
 import type { Task, TaskStack } from "./taskStack";
 
@@ -30,15 +31,16 @@ export class InventoryWalk {
      * earlier inventory to compare with.
      */
     readonly probesBefore: ReadonlyMap<string, TransitProbe> | undefined,
-    readonly values: ValuesToRead = "all",
+    readonly values: ValuesToRead,
+    readonly format: Inventory["format"],
     /** The namespace's path with a trailing slash, or "" for the root namespace. */
     readonly namespace = "",
   ) {}
 
   into(namespace: string): InventoryWalk {
     const path = namespace === "" || namespace.endsWith("/") ? namespace : `${namespace}/`;
-    const { reader, digester, collector, tasks, probesBefore, values } = this;
-    return new InventoryWalk(reader, digester, collector, tasks, probesBefore, values, path);
+    const { reader, digester, collector, tasks, probesBefore, values, format } = this;
+    return new InventoryWalk(reader, digester, collector, tasks, probesBefore, values, format, path);
   }
 
   readsValueOf(secret: Place): boolean {
@@ -92,7 +94,7 @@ export class InventoryWalk {
     this.add(place, { digests, ...(version !== undefined && { version }), ...(probe && { probe }) });
   }
 
-  private add(place: Place, found: Omit<EntryNote, "kind" | "mount" | "name">): void {
+  add(place: Place, found: Omit<EntryNote, "kind" | "mount" | "name">): void {
     const { kind, mount } = place;
     this.collector.add({ kind, mount: this.namespace + mount, name: this.nameOf(place), ...found });
   }
@@ -124,6 +126,11 @@ export class InventoryWalk {
 
   leaveOut(what: string): void {
     this.collector.leaveOut(this.namespace + what);
+  }
+
+  /** Records that the items below a path are not known, because the server failed to list them. */
+  listingFailed(path: string, status: number): void {
+    this.leaveOut(describeFailedListing(path, status));
   }
 
   tokens(count: number): void {

@@ -72,7 +72,7 @@ async function nextPage(
   }
   // Report the failed listing as not compared instead of recording an entry. Such an entry would count as
   // "lost" once the folder can be listed again.
-  if (status !== 404) walk.leaveOut(`${tree.mount} (LIST answered ${status})`);
+  if (status !== 404) walk.listingFailed(tree.mount, status);
   return { status, keys: [], info: {} };
 }
 
@@ -88,14 +88,16 @@ function readKey(walk: InventoryWalk, tree: Tree, folder: string, key: string, i
 }
 
 /**
- * Reads and records all versions of a KV v2 secret. A concurrent write can evict the oldest version (by
- * default, ten are kept). In that case the secret is read again.
+ * Reads and records all versions of a KV v2 secret. Meanwhile, a write can evict the oldest version (by
+ * default, ten are kept), or a client can delete the secret and create it again. The secret is then read again.
+ * @param lastUpdate the secret's `updated_time` at the previous attempt
  */
 async function readVersions(
   walk: InventoryWalk,
   place: Place,
   listed: JsonObject,
   tries = TRIES,
+  lastUpdate?: unknown,
 ): Promise<void> {
   let metadata = listed;
   if (typeof metadata["current_version"] !== "number") {
@@ -104,6 +106,7 @@ async function readVersions(
     if (reading.status !== 200) return walk.noteUnreadable(place);
     metadata = reading.data;
   }
+  const { created_time: created, updated_time: updated } = metadata;
   const versions = objectIn(metadata, "versions");
   const numbers = Object.keys(versions)
     .filter((n) => /^\d+$/.test(n))
@@ -111,15 +114,25 @@ async function readVersions(
   const digests = [`c:${walk.digestAt(place, "c", without(metadata, DERIVED_FIELDS))}`];
   for (const n of numbers) {
     const digest = await versionDigest(walk, place, n, objectIn(versions, n));
-    if (digest === undefined && tries > 1) return readVersions(walk, place, {}, tries - 1);
+    if (digest === undefined && tries > 1) return readVersions(walk, place, {}, tries - 1, updated);
+    // A secret that changes faster than it can be read is not damaged, so only its name is recorded.
+    if (digest === undefined && updated !== lastUpdate) return walk.note(place, []);
     digests.push(digest ?? `${n}:u`);
   }
-  walk.note(place, digests, Number(metadata["current_version"]));
+  const hasTimer = numbers
+    .map((n) => objectIn(versions, n))
+    .some((flags) => Boolean(flags["deletion_time"]) && stateOf(flags) === "live");
+  walk.add(place, {
+    digests,
+    version: Number(metadata["current_version"]),
+    ...(typeof created === "string" && { created }),
+    ...(hasTimer && { hasTimer }),
+  });
 }
 
 /**
  * Returns the labelled digest of one version of a KV v2 secret. Returns undefined if the server does not know
- * the version, because it was removed after the listing or is damaged.
+ * the version, because it was removed or replaced after the listing, or is damaged.
  */
 async function versionDigest(
   walk: InventoryWalk,
@@ -130,6 +143,8 @@ async function versionDigest(
   const known = stateOf(flags);
   if (known !== "live") return `${n}:${known}`;
   const { status, data } = await walk.read(`${place.mount}data/${place.path}`, `?version=${n}`);
+  const written = objectIn(data, "metadata")["created_time"];
+  if (written !== undefined && written !== flags["created_time"]) return undefined;
   if (status === 200) return `${n}:l:${walk.digestAt(place, n, data["data"])}`;
   if (status === 404 && Object.keys(objectIn(data, "metadata")).length === 0) return undefined;
   // The version was deleted after the listing, or is damaged. The metadata in the response shows which. Only

@@ -2,7 +2,7 @@ import { objectIn, type JsonObject, TokenRefused } from "./inventoryReader";
 import type { InventoryWalk, Place } from "./inventoryWalk";
 import { AUTH_SHAPES, ENGINE_SHAPES, IDENTITY_SHAPE, readShape, readTransit } from "./readCollections";
 import { readKv1, readKv2 } from "./readKv";
-import { normaliseSettings } from "./settledFields";
+import { normaliseSettings, without } from "./settledFields";
 
 const MOUNT_IDENTITY = ["uuid", "accessor", "type"];
 const MOUNT_SETTINGS = [
@@ -14,6 +14,8 @@ const MOUNT_SETTINGS = [
   "external_entropy_access",
   "plugin_version",
 ];
+/** The fields of a policy that change when it is written again with the same text. */
+const CHANGED_BY_REWRITE = ["modified", "version"];
 
 /** Reads one namespace: its policies and other system settings, every mount, and its child namespaces. */
 export async function readNamespace(walk: InventoryWalk): Promise<void> {
@@ -78,8 +80,11 @@ function typeOf(about: JsonObject): string {
 function readNamed(walk: InventoryWalk, kind: "policy" | "quota", path: string): void {
   walk.later(async () => {
     const { status, keys } = await walk.list(`sys/${path}`);
-    if (status !== 200 && status !== 404) walk.leaveOut(`sys/${path} (LIST answered ${status})`);
-    for (const key of keys) walk.later(() => walk.noteRead({ kind, mount: "sys/", path: `${path}/${key}` }));
+    if (status !== 200 && status !== 404) walk.listingFailed(`sys/${path}`, status);
+    const content = (data: JsonObject) =>
+      walk.format === undefined ? data : without(data, CHANGED_BY_REWRITE);
+    for (const key of keys)
+      walk.later(() => walk.noteRead({ kind, mount: "sys/", path: `${path}/${key}` }, content));
   });
 }
 
