@@ -32,6 +32,8 @@ export interface MountsOfCopy {
   readonly asleep: readonly string[];
   /** The distinct types of the mounts that could change external systems. */
   readonly acting: readonly string[];
+  /** The path of each such mount, followed by its type in parentheses, as in `Inventory.notCompared`. */
+  readonly described: readonly string[];
 }
 
 const TABLES = [
@@ -45,6 +47,7 @@ export async function mountsOfCopy(bao: OpenBao, token: Credential): Promise<Mou
   return {
     quiet: mounts.filter(({ isQuiet }) => isQuiet).map(({ storage }) => storage),
     asleep: asleep.map(({ path }) => path),
+    described: asleep.map(({ path, type }) => `${path} (${type})`),
     acting: [...new Set(asleep.map(({ type }) => type))].sort(),
   };
 }

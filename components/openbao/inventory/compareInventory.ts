@@ -1,7 +1,9 @@
 import { covers } from "./coverage";
 import { digestOfEntries } from "./digester";
 import type { Inventory, InventoryEntry } from "./entries";
+import { hiddenByFailedListing } from "./failedListings";
 import { judgeEntry, type Judgement } from "./judgeEntry";
+import { findCauses } from "./missingItems";
 
 /**
  * How many characters of an entry's id are shown in messages, and are listed in the config key
@@ -24,6 +26,8 @@ export interface Difference {
   readonly why: string;
   /** True if clients write this kind of entry during normal operation. */
   readonly byClients: boolean;
+  /** The id of a cause that this item may share with others, such as a missing mount. Accepting it accepts them all. */
+  readonly cause?: string;
 }
 
 export interface CompareOptions {
@@ -34,6 +38,11 @@ export interface CompareOptions {
   readonly volatile: readonly string[];
   /** The shortened ids of entries that clients removed or replaced on purpose. @default none */
   readonly accepted?: readonly string[];
+  /**
+   * True if clients have used the server between the two inventories. An item is then only lost or regressed if their
+   * ordinary activity does not explain the difference. @default false
+   */
+  readonly inUse?: boolean;
 }
 
 interface BeforeAfter {
@@ -51,10 +60,11 @@ export function hasFallen({ before, after }: BeforeAfter): boolean {
 
 /**
  * Returns true if the tokens appear to be lost: their count has dropped sharply, and only the token that took
- * the content inventory is left. If tokens are configured as volatile, one remaining token is accepted.
+ * the content inventory is left. One remaining token is accepted if the server is in use, or if tokens
+ * are configured as volatile.
  */
-function areTokensLost(tokens: BeforeAfter, { volatile }: CompareOptions): boolean {
-  const mayRunOut = volatile.some((prefix) => covers(prefix, TOKENS));
+function areTokensLost(tokens: BeforeAfter, { volatile, inUse }: CompareOptions): boolean {
+  const mayRunOut = inUse === true || volatile.some((prefix) => covers(prefix, TOKENS));
   return hasFallen(tokens) && tokens.after <= (mayRunOut ? 0 : 1);
 }
 
@@ -66,6 +76,8 @@ export interface Comparison {
    */
   readonly verdict: "equal" | "warn" | "failed";
   readonly equal: number;
+  /** How many of the equal items are only known to exist, because the earlier inventory has nothing but their names. */
+  readonly byNameOnly: number;
   /**
    * The number of transit keys that decrypted the earlier content inventory's test ciphertext to the same
    * plaintext.
@@ -78,6 +90,8 @@ export interface Comparison {
   readonly newer: readonly Difference[];
   readonly changed: readonly Difference[];
   readonly lost: readonly Difference[];
+  /** The missing items that clients may have deleted. It is absent unless the server was in use. */
+  readonly deleted?: readonly Difference[];
   readonly regressed: readonly Difference[];
   readonly added: readonly Difference[];
   /**
@@ -102,12 +116,13 @@ export interface Comparison {
   readonly sameDigest: boolean;
 }
 
-type Outcome = Judgement["outcome"] | "lost" | "added" | "excused";
+type Outcome = Judgement["outcome"] | "lost" | "deleted" | "added" | "excused";
 
 interface Finding {
   readonly entry: InventoryEntry;
   readonly outcome: Outcome;
   readonly why: string;
+  readonly cause?: string;
 }
 
 /**
@@ -126,6 +141,7 @@ export function compareInventory(before: Inventory, after: Inventory, requested:
     newer: group("newer"),
     changed: group("changed"),
     lost: group("lost"),
+    ...(options.inUse === true && { deleted: group("deleted") }),
     regressed: group("regressed"),
     added: group("added"),
     excused: group("excused"),
@@ -144,6 +160,7 @@ export function compareInventory(before: Inventory, after: Inventory, requested:
   return {
     verdict: failed ? "failed" : warn ? "warn" : "equal",
     equal: findings.filter((f) => f.outcome === "equal").length,
+    byNameOnly: findings.filter((f) => f.outcome === "equal" && f.entry.digests.length === 0).length,
     decrypted: after.entries.filter(({ id, probe }) => probe && probe.digest === known.get(id)?.digest)
       .length,
     ...groups,
@@ -167,8 +184,8 @@ export function differenceNames(before: Inventory, after: Inventory, options: Co
   const entries = [...findingsOf(before, after, acceptExpired(options, before, after))]
     .filter(({ outcome }) => outcome !== "equal" && outcome !== "newer")
     .map(
-      ({ entry, outcome, why }) =>
-        `${outcome} ${shownId(entry)}: ${entry.kind} ${JSON.stringify(entry.name)} (${why})`,
+      ({ entry, outcome, why, cause }) =>
+        `${outcome} ${cause ?? shownId(entry)}: ${entry.kind} ${JSON.stringify(entry.name)} (${why})`,
     );
   const mounts = new Set([...before.notCompared, ...after.notCompared]);
   return [...entries.sort(), ...[...mounts].sort().map((mount) => `not compared: ${JSON.stringify(mount)}`)];
@@ -194,16 +211,32 @@ function* findingsOf(before: Inventory, after: Inventory, options: CompareOption
     );
   }
   const later = new Map(after.entries.map((entry) => [entry.id, entry]));
+  const judgeMissing = missingItemJudge(before, after, options);
   for (const entry of before.entries) {
     const match = later.get(entry.id);
     later.delete(entry.id);
-    const found: Omit<Finding, "entry"> =
-      match === undefined ? { outcome: "lost", why: "absent after" } : judgeEntry(entry, match);
+    const found = match === undefined ? judgeMissing(entry) : judgeEntry(entry, match, options.inUse);
     yield { entry, ...excuse(found, entry, options) };
   }
-  for (const entry of later.values()) {
-    yield { entry, ...excuse({ outcome: "added", why: "absent before" }, entry, options) };
-  }
+  for (const entry of later.values()) yield { entry, outcome: "added", why: "absent before" };
+}
+
+/** Returns the function that judges an item that the later inventory lacks. */
+function missingItemJudge(
+  before: Inventory,
+  after: Inventory,
+  options: CompareOptions,
+): (entry: InventoryEntry) => Omit<Finding, "entry"> {
+  if (options.inUse !== true) return () => ({ outcome: "lost", why: "absent after" });
+  const causeOf = findCauses(before, after, (entry) => isExcused(entry, options));
+  const isHidden = hiddenByFailedListing(after);
+  return (entry) => {
+    const cause = causeOf(entry);
+    if (cause !== undefined) return { outcome: "lost", why: cause.why, cause: shownId(cause) };
+    return isHidden(entry)
+      ? { outcome: "notCompared", why: "its folder cannot be listed" }
+      : { outcome: "deleted", why: "absent after" };
+  };
 }
 
 function excuse(
@@ -211,20 +244,31 @@ function excuse(
   entry: InventoryEntry,
   options: CompareOptions,
 ): Omit<Finding, "entry"> {
-  const needless = found.outcome === "equal" || found.outcome === "newer" || !isExcused(entry, options);
-  return needless ? found : { outcome: "excused", why: `${found.outcome}: ${found.why}` };
+  if (found.outcome === "equal" || found.outcome === "newer") return found;
+  const isAccepted = found.cause !== undefined && options.accepted?.includes(found.cause) === true;
+  return isAccepted || isExcused(entry, options)
+    ? { outcome: "excused", why: `${found.outcome}: ${found.why}` }
+    : found;
 }
 
 function isExcused(entry: InventoryEntry, { volatile, accepted = [] }: CompareOptions): boolean {
   return accepted.includes(shownId(entry)) || volatile.some((prefix) => covers(prefix, entry.name));
 }
 
-function shownId({ id }: InventoryEntry): string {
+/** Returns the part of an id that messages show. */
+export function shownId({ id }: Pick<InventoryEntry, "id">): string {
   return id.slice(0, SHOWN_ID_LENGTH);
 }
 
-function difference({ entry, why }: Finding): Difference {
-  return { id: shownId(entry), kind: entry.kind, mount: entry.mount, why, byClients: isByClients(entry) };
+function difference({ entry, why, cause }: Finding): Difference {
+  return {
+    id: shownId(entry),
+    kind: entry.kind,
+    mount: entry.mount,
+    why,
+    byClients: isByClients(entry),
+    ...(cause !== undefined && { cause }),
+  };
 }
 
 /**

@@ -10,8 +10,9 @@ type Digests = ReadonlyMap<string, string>;
 /**
  * Compares the two records of an entry that exists in both inventories. A change that no client can have
  * made, such as a lower version number, has the outcome "regressed".
+ * @param inUse true if clients may have deleted a secret and created it again, which restarts its version numbers
  */
-export function judgeEntry(before: InventoryEntry, after: InventoryEntry): Judgement {
+export function judgeEntry(before: InventoryEntry, after: InventoryEntry, inUse = false): Judgement {
   if (before.digests.length === 0) return { outcome: "equal", why: "only its name was read before" };
   if (after.digests.length === 0) return { outcome: "notCompared", why: "only its name was read after" };
   if (before.probe?.ciphertext === after.probe?.ciphertext && before.probe?.digest !== after.probe?.digest) {
@@ -33,6 +34,9 @@ export function judgeEntry(before: InventoryEntry, after: InventoryEntry): Judge
   const mayHideOldest =
     before.kind === "transit-key" && old.get("c") !== now.get("c") && versionNumbers(now).length > 0;
   const versions = judgeVersions(before.version ?? 0, after.version ?? 0, old, now, mayHideOldest);
+  const mayBeRecreated =
+    before.kind === "kv2" && (before.created === undefined || before.created !== after.created);
+  if (inUse && mayBeRecreated && versions.outcome === "regressed") return { ...versions, outcome: "changed" };
   if (versions.outcome !== "equal" && versions.outcome !== "newer") return versions;
   if (old.get("i") !== now.get("i")) {
     return {

@@ -12,6 +12,8 @@ export interface ModelContent {
   kv1: Record<string, unknown>;
   /** Versions by number, oldest first; the last is the current one. */
   kv2: Record<string, Record<number, ModelVersion>>;
+  /** When each KV v2 secret was created. @default in 2020 */
+  created?: Record<string, string>;
   policies: Record<string, string>;
   /** Version numbers of each transit key. */
   transit: Record<string, number>;
@@ -133,7 +135,12 @@ export class ModelOpenBao implements OpenBao {
     if (mount === "secret/metadata") {
       const flags = Object.entries(versions).map(([n, { data: _data, ...rest }]) => [n, rest]);
       const current = Math.max(0, ...Object.keys(versions).map(Number));
-      return ok({ current_version: current, versions: Object.fromEntries(flags), max_versions: 0 });
+      return ok({
+        current_version: current,
+        versions: Object.fromEntries(flags),
+        max_versions: 0,
+        created_time: this.content.created?.[name] ?? "2020-01-01T00:00:00Z",
+      });
     }
     const version = versions[Number(query.get("version"))];
     return version?.data === undefined ? undefined : ok({ data: version.data });

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { withValues } from "../../../../components/openbao/inventory/baseline";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+
+const hmacKey = Buffer.alloc(32, 1);
+
+describe("a secret that was listed, and is missing when the values are read", () => {
+  async function namesAfter(change: (model: ModelOpenBao) => unknown): Promise<string[]> {
+    const model = new ModelOpenBao(modelContent());
+    const before = await takeInventory(model, "token", { hmacKey, namesOnly: true });
+    change(model);
+    const { entries } = withValues(before, await takeInventory(model, "token", { hmacKey, before }));
+    return entries
+      .filter(({ kind }) => kind === "kv1")
+      .map(({ name }) => name)
+      .sort();
+  }
+
+  it("stays in the inventory if its folder could not be listed", async () =>
+    assert.deepEqual(await namesAfter(({ planted }) => planted.set("old/app/", 500)), [
+      "old/app/db",
+      "old/top",
+    ]));
+
+  it("leaves the inventory if a client may have deleted it", async () =>
+    assert.deepEqual(await namesAfter(({ content }) => delete content.kv1["top"]), ["old/app/db"]));
+});
