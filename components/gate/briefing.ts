@@ -120,6 +120,10 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
       ...prose(`The rollback stops all servers, and starts ${first} on the old file storage.`),
       ...briefingRow("Outage", unsealed),
       ...briefingRow("LOST", `every write since ${formatAge(fileDataAsOf, new Date(state.takenAt))}`),
+      ...briefingRow(
+        "Not counted",
+        "changes that the API does not show are lost, too: rotated and changed passwords, leases, tokens, AppRole secret ids and issued certificates. What was revoked on Raft becomes valid again",
+      ),
     ];
     return { lines, question: "DISCARD the writes on Raft of" };
   }

@@ -8,12 +8,12 @@ import { clean } from "../../cluster/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import { briefingRow } from "../../gate/briefing";
 import { withLiveAccess } from "../../gate/read/liveAccess";
-import type { Inventory } from "../../openbao/inventory/entries";
 import { takeInventory } from "../../openbao/inventory/inventory";
 import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
-import { judgeEntry } from "../../openbao/inventory/judgeEntry";
+import { listMounts } from "../../openbao/passiveEngines";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
+import { computeLoss, describeLoss, type Loss } from "./loss";
 import { readStatus } from "../statusCommand";
 import { readToken } from "../../openbao/keys/keySource";
 import type { Credential } from "../../openbao/keys/concealed";
@@ -30,33 +30,10 @@ export interface DiscardedWrites {
    */
   count(): Promise<string[]>;
   /**
-   * Saves a Raft snapshot, and the entry names that the last `count` found.
+   * Saves a Raft snapshot, and the names that the last `count` found.
    * @returns messages that report what was saved and what was not
    */
   save(): Promise<string[]>;
-}
-
-/** The names of the entries that were added, changed or deleted on Raft since the old server stopped. */
-export type Loss = Readonly<Record<"new" | "changed" | "deleted", readonly string[]>>;
-
-/**
- * Compares the list of OpenBao's content from just before the switch to Raft with the current list on Raft.
- * The rollback loses the new and changed entries, and brings the deleted entries back.
- */
-export function computeLoss(atStop: Inventory, onRaft: Inventory): Loss {
-  const old = new Map(atStop.entries.map((entry) => [entry.id, entry]));
-  const [added, changed]: [string[], string[]] = [[], []];
-  for (const entry of onRaft.entries) {
-    const before = old.get(entry.id);
-    old.delete(entry.id);
-    if (before === undefined) added.push(entry.name);
-    else if (!["equal", "notCompared"].includes(judgeEntry(before, entry).outcome)) changed.push(entry.name);
-  }
-  return {
-    new: added.sort(),
-    changed: changed.sort(),
-    deleted: [...old.values()].map(({ name }) => name).sort(),
-  };
 }
 
 export function liveDiscardedWrites(folder: string, stack: string, config: MigrationConfig): DiscardedWrites {
@@ -65,19 +42,19 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
   return {
     async count() {
       try {
-        loss = await onLeader((leader) => readLoss(config, leader));
+        const found = await onLeader((leader) => readLoss(config, leader));
+        loss = found?.loss;
+        if (found === undefined) return [];
+        return [
+          ...found.rows,
+          ...briefingRow("Kept", `a Raft snapshot and the names of the lost items, in ${FOLDER}/`),
+        ];
       } catch (error) {
         return briefingRow(
-          "",
+          "Warning",
           `The writes that will be lost could not be counted: ${clean((error as Error).message, 300)}`,
         );
       }
-      if (loss === undefined) return [];
-      const counts = `${loss.new.length} new and ${loss.changed.length} changed entries so far. ${loss.deleted.length} entries that were deleted on Raft will reappear`;
-      return [
-        ...briefingRow("", counts),
-        ...briefingRow("Kept", `a Raft snapshot and the names of the lost entries, in ${FOLDER}/`),
-      ];
     },
 
     async save() {
@@ -97,7 +74,7 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
             all.map((name) => `${what} ${JSON.stringify(name)}\n`),
           );
           replacePrivateFile(prepareFile(".txt"), names.join(""));
-          lines.push(`The names of the lost entries are in ${base}.txt.`);
+          lines.push(`The names of the lost items are in ${base}.txt.`);
         }
         const seconds = config.copyTimeoutSeconds;
         const saved = await onLeader(({ bao, token }) =>
@@ -142,9 +119,19 @@ function withLeader<T>(
   });
 }
 
-async function readLoss({ namespace }: MigrationConfig, { kube, bao, token }: Leader): Promise<Loss> {
+async function readLoss(
+  { namespace }: MigrationConfig,
+  { kube, bao, token }: Leader,
+): Promise<{ loss: Loss; rows: string[] }> {
   const before = await loadInventory(kube, namespace, "cutover");
   if (before === undefined) throw new Error("no inventory of the old file storage is stored");
   const hmacKey = await inventoryKey(kube, namespace);
-  return computeLoss(before, await takeInventory(bao, token, { hmacKey, before, seconds: COUNT_SECONDS }));
+  const onRaft = await takeInventory(bao, token, {
+    hmacKey,
+    before,
+    addedByName: true,
+    seconds: COUNT_SECONDS,
+  });
+  const loss = computeLoss(before, onRaft);
+  return { loss, rows: describeLoss(loss, before, onRaft, await listMounts(bao, token)) };
 }
