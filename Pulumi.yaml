@@ -96,7 +96,7 @@ config:
     description: "object: settings of stage harden, which replaces the stored unseal key and can revoke the root token. Members: seal, shares, keepKeyIn, rootToken, rootLeases"
     default: {}
   inventory:
-    description: "object: how the content comparison treats changes that clients make during the migration. Members: volatile, accepted, namesFile"
+    description: "object: how the content comparison treats changes that clients make during the migration. Members: strict, volatile, accepted, namesFile"
     default:
       volatile: []
       accepted: []

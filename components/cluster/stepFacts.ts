@@ -144,17 +144,31 @@ export interface EmptyStore extends OnNode {
   clusterId: string;
 }
 
+/** What a comparison could not cover. */
+export interface NotCompared {
+  /** The number of items that could not be read. */
+  entriesNotCompared: number;
+  /** The number of items of which only the existence was compared. */
+  byNameOnly: number;
+  mountsNotCompared: number;
+  typesNotCompared: string;
+}
+
 /**
  * The result of comparing a trial copy. `excused` counts the differences that the migration has not caused, or
  * that the config allows.
  */
-export type TrialComparison = { compared: number; lost: number; excused: number };
+export type TrialComparison = NotCompared & { compared: number; lost: number; excused: number };
 
 type Difference = "equal" | "decrypted" | "newer" | "changed" | "added" | "lost" | "regressed" | "excused";
-type Counted = `${"tokens" | "leases"}${"Before" | "After"}` | `${"entries" | "mounts"}NotCompared`;
+type Counted = `${"tokens" | "leases"}${"Before" | "After"}`;
 
-export interface Comparison extends Record<Difference | Counted, number> {
-  typesNotCompared: string;
+export interface Comparison extends NotCompared, Record<Difference | Counted, number> {
+  /**
+   * The number of missing items that clients may have deleted. It is absent in a strict comparison, which counts them as
+   * lost.
+   */
+  deleted: number;
   sameDigest: boolean;
   digestBefore: string;
   digestAfter: string;

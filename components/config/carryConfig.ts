@@ -78,12 +78,18 @@ export const reseedSchema = z.strictObject({
 
 /** The config key `inventory`: how OpenBao's content is compared before and after the migration. */
 export const inventorySchema = z.strictObject({
+  strict: z
+    .boolean()
+    .optional()
+    .describe(
+      "if true, every item that is missing from the running server stops the run, even if a client may have deleted it; set it only if you freeze all writes. Migration methods other than migrate are always strict",
+    ),
   volatile: z
     .array(line)
     .max(100)
     .default([])
     .describe(
-      "OpenBao paths (mount/path) under which clients routinely delete entries, or overwrite entries that have no versions; the comparison tolerates such changes there",
+      "OpenBao paths (mount/path) under which the comparison tolerates every difference, such as a mount that clients empty regularly",
     ),
   accepted: z
     .array(
@@ -92,11 +98,11 @@ export const inventorySchema = z.strictObject({
     .max(1000)
     .default([])
     .describe(
-      "ids of entries that clients removed or changed on purpose after the program listed OpenBao's content, as printed by a failed comparison; the comparison accepts these differences",
+      "ids of items that clients removed or changed on purpose after the program listed OpenBao's content, as printed by a failed comparison; the comparison accepts these differences",
     ),
   namesFile: localPath
     .optional()
     .describe(
-      "file to which a comparison writes the ids and names of the entries that differ, with mode 0600; if not set, the names are written nowhere",
+      "file to which a comparison writes the ids and names of the items that differ, with mode 0600; if not set, the names are written nowhere",
     ),
 });

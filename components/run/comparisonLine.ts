@@ -1,44 +1,75 @@
-// The sentence that ends a comparison, a run and a report: how many entries were compared, and how many were lost.
+// The sentences that end a comparison. They count items, which are what OpenBao's API shows. The word "entry" is kept for
+// the storage entries that are copied.
+import { clean } from "../cluster/text";
 import type { Comparison, TrialComparison } from "../cluster/stepFacts";
 import { Refused, type StepContext } from "./step";
 
 /** The counts of a comparison, as the journal has them. An earlier release may have left any of them out. */
 export type ComparisonCounts = Readonly<Partial<Comparison & TrialComparison>>;
 
-/** Says what the entries were compared on, in the sentence of a trial migration or a trial of a rollback. */
+/** Says what the items were compared on, in the sentence of a trial migration or a trial of a rollback. */
 export const ON_TRIAL_COPY = "on a trial copy";
 
-/** Formats a number of entries, such as "1 entry" or "1,204 entries". */
-export function formatEntries(count: number): string {
-  return `${count.toLocaleString("en")} ${count === 1 ? "entry" : "entries"}`;
+/** Formats a number of items, such as "1 item" or "1,204 items". */
+export function formatItems(count: number): string {
+  return `${count.toLocaleString("en")} ${count === 1 ? "item" : "items"}`;
 }
 
 /**
- * Returns a sentence without its full stop, such as "Compared 1,204 entries: 0 lost, 3 with newer writes".
- * Returns undefined if the counts are missing.
- * @param basis words that say when or on what the entries were compared
+ * Returns a sentence without its full stop, such as "Compared 1,204 items: 0 lost, 3 with newer writes". For a server
+ * that is in use, it makes no claim about loss. Returns undefined if the counts are missing.
+ * @param basis words that say when or on what the items were compared
  */
 export function comparisonSentence(counts: ComparisonCounts, basis = ""): string | undefined {
-  const { equal, lost, regressed = 0, newer = 0, changed = 0, excused = 0, entriesNotCompared = 0 } = counts;
+  const { equal, lost, deleted, regressed = 0, newer = 0, changed = 0, added = 0, excused = 0 } = counts;
   if (typeof lost !== "number") return undefined;
   const compared =
-    counts.compared ?? (equal === undefined ? undefined : equal + newer + changed + regressed + lost);
+    counts.compared ??
+    (equal === undefined ? undefined : equal + newer + changed + regressed + lost + (deleted ?? 0));
   if (typeof compared !== "number") return undefined;
-  const others = Object.entries({
-    "older than before": regressed,
-    "with newer writes": newer,
-    changed,
-    "allowed to differ": excused,
-    unreadable: entriesNotCompared,
-  }).filter(([, count]) => count > 0);
-  const results = [["lost", lost] as const, ...others].map(
-    ([what, count]) => `${count.toLocaleString("en")} ${what}`,
-  );
-  return `Compared ${formatEntries(compared)}${basis && ` ${basis}`}: ${results.join(", ")}`;
+  const results =
+    deleted === undefined
+      ? listCounts(
+          { lost },
+          {
+            "older than before": regressed,
+            "with newer writes": newer,
+            changed,
+            "allowed to differ": excused,
+          },
+        )
+      : listCounts(
+          { deleted, changed: changed + newer, "added while the server was in use": added },
+          { "missing or different without an explanation": lost + regressed, "allowed to differ": excused },
+        );
+  return `Compared ${formatItems(compared)}${basis && ` ${basis}`}: ${results}`;
+}
+
+function listCounts(always: Record<string, number>, unlessZero: Record<string, number>): string {
+  return [...Object.entries(always), ...Object.entries(unlessZero).filter(([, count]) => count > 0)]
+    .map(([what, count]) => `${count.toLocaleString("en")} ${what}`)
+    .join(", ");
+}
+
+/** Returns a sentence that says what a comparison could not read, or undefined if it has read everything. */
+export function notComparedSentence(counts: ComparisonCounts): string | undefined {
+  const {
+    mountsNotCompared: mounts = 0,
+    typesNotCompared = "unknown",
+    entriesNotCompared = 0,
+    byNameOnly = 0,
+  } = counts;
+  const parts = [
+    mounts > 0 &&
+      `the content of ${mounts} ${mounts === 1 ? "mount or path" : "mounts or paths"} (${clean(typesNotCompared, 300)})`,
+    entriesNotCompared > 0 && `${formatItems(entriesNotCompared)} that could not be read`,
+    byNameOnly > 0 && `the values of ${formatItems(byNameOnly)} that the inventory has only by name`,
+  ].filter(Boolean);
+  return parts.length === 0 ? undefined : `Not compared through the API: ${parts.join("; ")}.`;
 }
 
 /**
- * Logs the last line of a comparison, and then calls `judge`. If that refuses, the counts go into the journal
+ * Logs the last lines of a comparison, and then calls `judge`. If that refuses, the counts go into the journal
  * with the refusal, so that the run and the report do not end with the counts of an earlier comparison.
  */
 export function concludeComparison(
@@ -47,6 +78,8 @@ export function concludeComparison(
   { basis, judge }: { readonly basis?: string; readonly judge?: () => void } = {},
 ): void {
   const sentence = comparisonSentence(counts, basis);
+  const unread = notComparedSentence(counts);
+  if (unread !== undefined) ctx.log(unread);
   if (sentence !== undefined) ctx.log(`${sentence}.`);
   try {
     judge?.();

@@ -63,6 +63,7 @@ const schema = z.strictObject({
    */
   namesFile: z.string().optional(),
   accepted: z.array(z.string()).optional(),
+  strict: z.boolean().optional(),
   /**
    * The resourceVersion of the key Secret. Set only for the steps that test the key, so that they run again
    * if the Secret changes.
@@ -153,8 +154,13 @@ export type WrittenInput = z.input<typeof schema>;
 export function comparingInput({
   namesFile,
   accepted,
-}: MigrationConfig["inventory"]): Pick<StepInput, "namesFile" | "accepted"> {
-  return { ...(namesFile !== undefined && { namesFile }), ...(accepted.length > 0 && { accepted }) };
+  strict,
+}: MigrationConfig["inventory"]): Pick<StepInput, "namesFile" | "accepted" | "strict"> {
+  return {
+    ...(namesFile !== undefined && { namesFile }),
+    ...(accepted.length > 0 && { accepted }),
+    ...(strict === true && { strict }),
+  };
 }
 
 /**

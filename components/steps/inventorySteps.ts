@@ -1,20 +1,16 @@
 // The shared code of the steps that take an inventory of OpenBao's content, and of the steps that compare the live
 // content with such an inventory.
+import type { JournalEntry } from "../cluster/journal";
 import type { StepId } from "../cluster/stepFacts";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
-import {
-  compareInventory,
-  differenceNames,
-  hasFallen,
-  TOKENS,
-  type Comparison,
-} from "../openbao/inventory/compareInventory";
+import { withUnlistedNames } from "../openbao/inventory/baseline";
+import { TOKENS } from "../openbao/inventory/compareInventory";
 import { takeInventory, type InventoryOptions } from "../openbao/inventory/inventory";
 import { isLeader } from "../openbao/openBaoStatus";
 import type { Inventory } from "../openbao/inventory/entries";
 import { NotActive } from "../openbao/inventory/inventoryReader";
 import { inventoryKey, loadInventory, saveInventory } from "../openbao/inventory/inventoryStore";
-import { writeNames } from "./namesFile";
+import { judgeLiveServer, mountsNotCompared, toleratesClients } from "./comparisonVerdict";
 import { explainingOutOfMemory } from "../server/outOfMemory";
 import {
   logProgress,
@@ -26,23 +22,14 @@ import {
   type Observation,
 } from "../run/step";
 import { activePod, waitForSealStatus, readServerState, podNames } from "../server/serverState";
-import { amount } from "../cluster/text";
-import { docsPath, bao as baoCommand } from "../config/commands";
 import { noActiveNode } from "../server/leader";
-import { concludeComparison } from "../run/comparisonLine";
+import { notComparedSentence } from "../run/comparisonLine";
 
 /**
  * The maximum number of leaders from which one run tries to read the content inventory. A cluster that
  * changes its leader more often has another problem.
  */
 const MAX_LEADERS = 4;
-const OLD_STORE = "the old store is untouched";
-/**
- * The start of the advice on accepting differences. The caller completes the last sentence, for example with
- * "you can do without go into inventory.accepted".
- */
-export const HOW_TO_ACCEPT =
-  "If you set openbao-migration:inventory.namesFile to a path, the next run writes the ids and names of these entries to that file. The ids of the entries that";
 
 type InventoryStep = Extract<StepId, `inventory-${string}`>;
 type CompareStep = Extract<StepId, `compare-${string}`>;
@@ -51,11 +38,13 @@ type CompareStep = Extract<StepId, `compare-${string}`>;
  * Creates a step that takes an inventory of OpenBao's content once, and stores it under `label`.
  * @param of "source" for the old server before the migration, "moved" for the new store after a snapshot or
  * the user's Jobs have filled it
+ * @param skipsTrial tells from the journal whether the trial migration after this step will probably be skipped
  */
 export function inventoryStep(
   id: InventoryStep,
   label: string,
   of: "source" | "moved" = "source",
+  skipsTrial: (journal: readonly JournalEntry[]) => boolean = () => false,
 ): Step<InventoryStep> {
   return {
     id,
@@ -87,11 +76,17 @@ export function inventoryStep(
     async act(ctx) {
       // In a migration from file storage, only names are listed here. The trial migration reads the secrets
       // from a copy of the store.
-      const namesOnly = ctx.input.path.fromFileStorage && of === "source";
-      const inventory = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { namesOnly });
-      for (const line of notComparedLines(inventory.notCompared)) ctx.log(line);
+      const { path, namespace, release } = ctx.input;
+      const namesOnly = path.fromFileStorage && of === "source" && !skipsTrial(await ctx.journal.entries());
+      const earlier =
+        path.fromFileStorage && label === "cutover"
+          ? await loadInventory(ctx.kube, namespace, "backup")
+          : undefined;
+      const inventory = await takeInventoryFromPod(ctx, `${release}-0`, { namesOnly });
+      const unread = notComparedSentence(mountsNotCompared(inventory.notCompared));
+      if (unread !== undefined) ctx.log(unread);
       await ctx.lease.assertHeld();
-      await saveInventory(ctx.kube, ctx.input.namespace, label, inventory);
+      await saveInventory(ctx.kube, namespace, label, withUnlistedNames(inventory, earlier));
     },
 
     async verify(ctx): Promise<Facts<InventoryStep>> {
@@ -115,8 +110,8 @@ interface LaterInventory {
 /**
  * Creates a step that compares the live content with a stored inventory. The step changes nothing in the
  * cluster but the journal.
- * @param at "cutover" also refuses changes that only an administrator can make, because the deployment tool
- * and the CronJobs were suspended since the inventory
+ * @param at with "cutover", a strict comparison also refuses changes that only an administrator can make, because the
+ * deployment tool and the CronJobs were suspended since the inventory
  * @param later the inventory to compare with, instead of the migration method's own
  */
 export function compareStep(
@@ -150,82 +145,17 @@ export function compareStep(
       // expire, such as the tokens in a snapshot or the tokens of the user's Jobs that filled the store.
       const mayRunOut = label === "cutover" ? [] : [TOKENS];
       const volatile = [...ctx.input.volatile, ...mayRunOut, ...(later?.removed ?? [])];
-      const options = { volatile, accepted: ctx.input.accepted };
-      const comparison = compareInventory(before, after, options);
-      writeNames(ctx, () => differenceNames(before, after, options));
-      const warnings = decreaseWarnings(comparison);
-      const { entries, mounts } = comparison.notCompared;
-      const left = notComparedLines(mounts, entries.length);
-      for (const line of [...differenceLines(comparison), ...left, ...warnings]) ctx.log(line);
       if (at === "cutover") ctx.log(unreadLine(ctx));
-      concludeComparison(ctx, comparisonFacts(comparison), {
-        judge() {
-          assertNothingLost(comparison, later === undefined ? OLD_STORE : "the key Secret is untouched");
-          if (at === "cutover") assertUnchanged(comparison);
-        },
+      return judgeLiveServer(ctx, before, after, {
+        volatile,
+        inUse: await toleratesClients(ctx),
+        refusesChanges: at === "cutover",
+        stillIntact: later === undefined ? "the old store is untouched" : "the key Secret is untouched",
       });
-      return { ...comparisonFacts(comparison), warnings: warnings.length > 0 ? warnings : undefined };
     },
 
     verify: verifiedByAct,
   };
-}
-
-/**
- * Checks that the comparison found no loss of data.
- * @param stillIntact a clause for the message that tells the user what is still intact
- * @throws Refused if an entry is lost or older than before, or if the tokens are lost. A rollback is possible
- * until the migration is made permanent (stage land).
- */
-export function assertNothingLost(comparison: Comparison, stillIntact: string): void {
-  if (comparison.lost.length + comparison.regressed.length === 0)
-    return assertTokens(comparison, stillIntact);
-  throw new Refused(
-    `found ${amount(comparison.lost.length, "entry")} lost and ${comparison.regressed.length} older than in the inventory; expected none. ` +
-      `${HOW_TO_ACCEPT} clients removed or replaced on purpose go into inventory.accepted (${docsPath("troubleshooting.md#the-content-differs")} has the commands). If other entries are affected, stop here: ${stillIntact}`,
-    "F23",
-  );
-}
-
-/**
- * Checks that the entries that only an administrator can change are the same as before the old server was
- * stopped.
- * @throws Refused if they differ, because the server may then be running on another store
- */
-function assertUnchanged({ changed }: Comparison): void {
-  const unexpected = changed.filter(({ byClients }) => !byClients);
-  if (unexpected.length === 0) return;
-  const kinds = [...new Set(unexpected.map(({ kind }) => kind))].sort().join(", ");
-  throw new Refused(
-    `${amount(unexpected.length, "entry")} (${kinds}) changed since the inventory just before the stop. Only an administrator ` +
-      `can change these, or another version of the server shows them differently. ${HOW_TO_ACCEPT} changed on purpose go into inventory.accepted, ` +
-      `or, if there are many, their parent path into inventory.volatile. If other entries are affected, stop here: ${OLD_STORE}`,
-    "F23",
-  );
-}
-
-/**
- * Checks that the tokens have survived the migration.
- * @throws Refused if the server lists no token any more, or if only this program's own token is left of many
- */
-function assertTokens({ tokensLost, counts: { tokens } }: Comparison, stillIntact: string): void {
-  if (!tokensLost) return;
-  if (tokens.after > 0)
-    throw new Refused(
-      `the server lists only one token, which is the token that this program uses, but listed ${tokens.before} when the inventory was taken; expected more than a tenth of them to remain. If all ` +
-        `other tokens have expired or were revoked, put "${TOKENS}" into openbao-migration:inventory.volatile. Otherwise clients have ` +
-        `lost their tokens: stop here, ${stillIntact}`,
-      "F23",
-    );
-  throw new Refused(
-    `the server lists no token, but listed ${tokens.before} when the inventory was taken; expected at least the token that this program uses. Either the list of tokens ` +
-      `cannot be read, or the server runs on another store; ${stillIntact}`,
-    "F23",
-    [
-      "OpenBao does not list batch tokens: if the program uses one, give it a service token. Otherwise read the server's log, and list the tokens yourself:",
-      baoCommand("list", "auth/token/accessors"),
-    ],
-  );
 }
 
 /**
@@ -271,34 +201,11 @@ export async function takeInventoryFromPod(
   const progress = (done: number) => {
     if (done - shown < 1000) return;
     shown = done;
-    logProgress(ctx, `${done} entries read`);
+    logProgress(ctx, `${done} items read`);
   };
   return explainingOutOfMemory(ctx, pod, () =>
     takeInventory(ctx.bao(pod), rootToken, { hmacKey: key, ...options, progress }),
   );
-}
-
-/**
- * Returns log lines for the first ten differences of each kind. They show ids instead of names, because the
- * name of an entry may itself be confidential.
- */
-function differenceLines(comparison: Comparison): string[] {
-  const { lost, regressed, changed, added } = comparison;
-  return Object.entries({ lost, regressed, changed, added }).flatMap(([what, differences]) =>
-    differences.slice(0, 10).map(({ id, kind, why }) => `${what}: ${kind} entry ${id}: ${why}`),
-  );
-}
-
-/**
- * Returns log lines about the content that was not compared. They show counts and mount types but no paths,
- * because a path may itself be confidential.
- */
-function notComparedLines(mounts: readonly string[], unreadable = 0): string[] {
-  const inMounts = `the content of ${amount(mounts.length, "mount")} (${typesOf(mounts)}), which this program cannot read`;
-  return [
-    ...(mounts.length === 0 ? [] : [`not compared: ${inMounts}. Check it yourself`]),
-    ...(unreadable === 0 ? [] : [`not compared: ${amount(unreadable, "entry")} that could not be read`]),
-  ];
 }
 
 /**
@@ -309,55 +216,8 @@ function unreadLine({ input: { path } }: StepContext): string {
   const unread =
     "not compared through the API: passwords, AppRole secret ids, cubbyholes, issued and revoked certificates, and the settings of databases";
   if (path.fromFileStorage)
-    return `${unread}. Step carry has verified the ciphertext of every entry, including these`;
+    return `${unread}. Step carry has verified the ciphertext of every storage entry, including these`;
   return path.finalSnapshot || path.fromSnapshotFile
     ? `${unread}. They are in the snapshot, whose checksums were verified`
     : unread;
-}
-
-/**
- * Returns warnings if far fewer tokens or leases are left than before. This is not an error, because they may
- * have expired.
- */
-function decreaseWarnings({ counts: { tokens, leases } }: Comparison): string[] {
-  return Object.entries({ tokens, leases })
-    .filter(([, counted]) => hasFallen(counted))
-    .map(
-      ([what, { before, after }]) =>
-        `warning: ${after} of ${before} ${what} are left. If the others have not expired, find out why before you go on [F23]`,
-    );
-}
-
-/**
- * Returns the distinct types of the given mounts. Each mount is given as its path followed by its type in
- * parentheses.
- */
-function typesOf(mounts: readonly string[]): string {
-  const types = mounts.map((mount) => /\(([^()]*)\)$/.exec(mount)?.[1] ?? "unknown");
-  return [...new Set(types)].sort().slice(0, 20).join(", ");
-}
-
-/** Returns what the journal records of a comparison: counts and keyed digests. */
-export function comparisonFacts(comparison: Comparison): Facts<CompareStep> {
-  const { notCompared, counts } = comparison;
-  return {
-    equal: comparison.equal,
-    decrypted: comparison.decrypted,
-    newer: comparison.newer.length,
-    changed: comparison.changed.length,
-    added: comparison.added.length,
-    lost: comparison.lost.length,
-    regressed: comparison.regressed.length,
-    excused: comparison.excused.length,
-    entriesNotCompared: notCompared.entries.length,
-    mountsNotCompared: notCompared.mounts.length,
-    typesNotCompared: notCompared.mounts.length > 0 ? typesOf(notCompared.mounts) : undefined,
-    tokensBefore: counts.tokens.before,
-    tokensAfter: counts.tokens.after,
-    leasesBefore: counts.leases.before,
-    leasesAfter: counts.leases.after,
-    sameDigest: comparison.sameDigest,
-    digestBefore: comparison.digestBefore,
-    digestAfter: comparison.digestAfter,
-  };
 }

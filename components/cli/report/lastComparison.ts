@@ -1,12 +1,13 @@
-// Builds the last line of a run and of a report from the journal. It uses no free text of the journal's entries.
-import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal";
+// Builds the last lines of a run and of a report from the journal. They contain no message of a step.
+import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
 import {
   comparisonSentence,
-  formatEntries,
+  formatItems,
+  notComparedSentence,
   ON_TRIAL_COPY,
   type ComparisonCounts,
 } from "../../run/comparisonLine";
-import { findRollbacks, type Rollback } from "./rollbacks";
+import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks";
 
 /** The steps that compare the content of the real server with an inventory. */
 export const COMPARISONS = [
@@ -19,14 +20,24 @@ export const COMPARISONS = [
 const TRIALS = ["trial", "trial-cutover"] as const;
 const NO_JOURNAL = "The journal cannot be read, so the result of the last comparison is not known.";
 
+/** The sentence that follows each count of discarded writes. */
+export const UNCOUNTED_WRITES =
+  "Changes that the API does not show, such as rotated passwords and new leases, were discarded, too.";
+
 /**
- * Returns one line that says how many entries the latest comparison compared, and how many were lost.
+ * Returns the result of the migration or rollback so far. If the data was copied, the last line says how many storage
+ * entries were verified and lost, and the lines before it say what the comparison through the API has found.
  * @param history all journal entries, including those from before a rollback
  */
-export function lastComparisonLine(history: readonly JournalEntry[]): string {
+export function closingLines(history: readonly JournalEntry[]): string[] {
   const rollback = findRollbacks(history).find(({ isCurrent }) => isCurrent);
-  if (rollback !== undefined) return rollbackLine(rollback, history.slice(history.indexOf(rollback.began)));
-  return migrationLine(currentEntries(history)) ?? "The migrated entries have not been compared yet.";
+  if (rollback !== undefined) return rollbackLines(rollback, history.slice(history.indexOf(rollback.began)));
+  return migrationLines(currentEntries(history));
+}
+
+/** Returns the last of the closing lines. */
+export function lastComparisonLine(history: readonly JournalEntry[]): string {
+  return closingLines(history).at(-1)!;
 }
 
 /**
@@ -36,42 +47,77 @@ export function lastComparisonLine(history: readonly JournalEntry[]): string {
  */
 export function runEnding(history: readonly JournalEntry[] | undefined, afterUpdate: boolean): string[] {
   if (!afterUpdate && !history?.length) return [];
-  return ["", history === undefined ? NO_JOURNAL : lastComparisonLine(history)];
+  return ["", ...(history === undefined ? [NO_JOURNAL] : closingLines(history))];
 }
 
-function migrationLine(entries: readonly JournalEntry[], when = ""): string | undefined {
-  const compared = entries.findLast(isEntryOf(COMPARISONS));
+function migrationLines(entries: readonly JournalEntry[], when = ""): string[] {
+  const copied = lastDone(entries, "carry")?.observed.entries;
+  // An entry with a note is from a step that had nothing to compare.
+  const skipped = entries
+    .filter(isEntryOf(COMPARISONS))
+    .filter(({ observed }) => observed.note !== undefined);
+  const compared = entries
+    .filter(isEntryOf(COMPARISONS))
+    .findLast(({ step }) => !skipped.some((one) => one.step === step));
   // A store that was reseeded, or restored from a file, is compared with its own first inventory.
   const isNewStore = entries.some(isEntryOf(["inventory-reseeded", "inventory-restored"]));
-  if (compared !== undefined)
-    return entryLine(compared, [isNewStore && "of the new store", when].filter(Boolean).join(" "));
+  const basis = [isNewStore && "of the new store", when].filter(Boolean).join(" ");
+  if (typeof copied === "number") return copyLines("Copied", copied, compared, basis);
+  if (compared !== undefined) return comparisonLines(compared, basis);
   // A trial that has passed has no counts if the server was stopped, or if an earlier release ran it.
   const trial = entries
     .filter(isEntryOf(TRIALS, "done", "refused", "failed"))
     .findLast(({ beat, observed }) => beat !== "done" || observed.compared !== undefined);
-  return trial && entryLine(trial, ON_TRIAL_COPY);
+  return trial === undefined ? ["Nothing has been compared yet."] : comparisonLines(trial, ON_TRIAL_COPY);
 }
 
-function rollbackLine(rollback: Rollback, entries: readonly JournalEntry[]): string {
-  const { mode, ended, writes, discarded, attempt } = rollback;
-  const compared = entries.findLast(isEntryOf("rollback-compare"));
-  if (compared === undefined && ended === undefined)
-    return "The rollback has not finished, and its result has not been compared yet.";
+function rollbackLines(rollback: Rollback, entries: readonly JournalEntry[]): string[] {
+  const { mode, ended, writes, copiedBack, attempt } = rollback;
+  const last = entries.findLast(isEntryOf("rollback-compare"));
+  if (last === undefined && ended === undefined)
+    return ["The rollback has not finished, and its result has not been compared yet."];
   // This mode keeps the store that was compared, and has no comparison of its own.
-  if (mode === "one-node")
-    return migrationLine(attempt, "before the rollback") ?? "No entries have been compared.";
-  const wasSkipped = compared === undefined || compared.observed.note !== undefined;
-  const line = wasSkipped
-    ? "No entries were compared after the rollback."
-    : entryLine(compared, writes === "discarded" ? "from before the cutover" : "after the rollback");
-  if (writes === "none" && wasSkipped) return `${line} No server had started on Raft.`;
-  if (writes !== "discarded") return line;
-  return discarded === undefined
-    ? `${line} Any writes on Raft were discarded, and could not be counted.`
-    : `${line} Writes on Raft to ${formatEntries(discarded.entries + discarded.newerVersions)} were discarded.`;
+  if (mode === "one-node") return migrationLines(attempt, "before the rollback");
+  const compared = last?.observed.note === undefined ? last : undefined;
+  if (typeof copiedBack === "number")
+    return copyLines("Copied back", copiedBack, compared, "after the rollback");
+  const lines =
+    compared === undefined
+      ? ["Nothing was compared after the rollback."]
+      : comparisonLines(compared, writes === "discarded" ? "from before the cutover" : "after the rollback");
+  if (writes === "none") return [...lines, "No server had started on Raft, so no write was lost."];
+  if (writes === "kept") return lines;
+  const discarded = countDiscarded(rollback);
+  return [
+    ...lines,
+    discarded === undefined
+      ? "Any writes on Raft were discarded, and could not be counted."
+      : `Writes on Raft to ${formatItems(discarded)} were discarded. ${UNCOUNTED_WRITES}`,
+  ];
 }
 
-function entryLine({ beat, observed }: JournalEntry, basis: string): string {
+/**
+ * Returns the lines for a copy that a Job has verified against the stopped store. Such a Job fails if a single storage entry
+ * is missing or different, so none was lost in the copy. The last line does not say so while a comparison casts doubt on it.
+ */
+function copyLines(verb: string, count: number, compared: JournalEntry | undefined, basis: string): string[] {
+  const copied = `${verb} and verified ${count.toLocaleString("en")} storage ${count === 1 ? "entry" : "entries"}`;
+  return [
+    ...(compared === undefined
+      ? ["The running server has not been compared."]
+      : comparisonLines(compared, basis)),
+    compared?.beat === "refused"
+      ? `${copied}, but the running server did not pass its comparison.`
+      : `${copied}: 0 lost.`,
+  ];
+}
+
+function comparisonLines(entry: JournalEntry, basis: string): string[] {
+  const unread = notComparedSentence(entry.observed);
+  return [...(unread === undefined ? [] : [unread]), resultLine(entry, basis)];
+}
+
+function resultLine({ beat, observed }: JournalEntry, basis: string): string {
   const sentence = comparisonSentence(observed as ComparisonCounts, basis);
   const hasPassed = beat === "done" || beat === "found";
   if (sentence !== undefined) return hasPassed ? `${sentence}.` : `${sentence}. The comparison did not pass.`;

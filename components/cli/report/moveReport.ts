@@ -5,11 +5,12 @@ import type { MigrationConfig } from "../../config/configSchema";
 import { programVersion } from "../../config/programVersion";
 import type { Status } from "../../gate/status";
 import { targetLine } from "../../gate/statusText";
+import { comparisonSentence, formatItems, notComparedSentence } from "../../run/comparisonLine";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import type { ReportDocument, ReportTable } from "./document";
-import { COMPARISONS, lastComparisonLine } from "./lastComparison";
+import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison";
 import { findOutages, type Outage } from "./outages";
-import { findRollbacks, type Rollback } from "./rollbacks";
+import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks";
 
 /** The Kubernetes objects of one kind that the program created, and that still exist. */
 export interface Leftover {
@@ -67,7 +68,7 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
         ? [
             [`${passed.length} of ${status.stages.length}`, "stages passed"],
             ...outageTiles(outages),
-            [formatCount(carryEntry?.observed.entries), "entries copied and verified"],
+            [formatCount(carryEntry?.observed.entries), "storage entries copied and verified"],
             comparisonTile(journal),
             [String(status.servers.filter(isServingRaft).length), "servers unsealed on Raft"],
           ]
@@ -118,7 +119,7 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
       },
       {
         title: "Accepted differences",
-        about: "Entries that the stack's config allows to be missing or changed in a content comparison.",
+        about: "Items that the stack's config allows to be missing or changed in a content comparison.",
         head: ["Config key", "Ids"],
         rows: accepted.length === 0 ? [] : [["inventory.accepted", accepted.join(", ")]],
       },
@@ -185,10 +186,10 @@ function outageTiles(outages: readonly Outage[]): Tile[] {
 }
 
 function comparisonTile(entries: readonly JournalEntry[]): Tile {
-  return [
-    formatCount(entries.findLast(isEntryOf(COMPARISONS, "done"))?.observed.lost),
-    "entries missing in the last comparison",
-  ];
+  const counts = entries
+    .filter(isEntryOf(COMPARISONS, "done", "refused"))
+    .map(({ observed }) => observed.lost);
+  return [formatCount(counts.findLast((lost) => lost !== undefined)), "items missing without an explanation"];
 }
 
 /**
@@ -197,17 +198,13 @@ function comparisonTile(entries: readonly JournalEntry[]): Tile {
  * instead.
  */
 function dataTiles(rollback: Rollback, history: readonly JournalEntry[]): Tile[] {
-  const { mode, ended, writes, copiedBack, discarded, began } = rollback;
+  const { mode, ended, writes, copiedBack, began } = rollback;
   if (ended === undefined || mode === "one-node" || writes === "none") return [];
-  if (writes === "discarded")
-    return [
-      [
-        formatCount(discarded && discarded.entries + discarded.newerVersions),
-        "entries with discarded writes",
-      ],
-    ];
+  if (writes === "discarded") return [[formatCount(countDiscarded(rollback)), "items with discarded writes"]];
   const compared = comparisonTile(history.slice(history.indexOf(began)));
-  return copiedBack === undefined ? [compared] : [[formatCount(copiedBack), "entries copied back"], compared];
+  return copiedBack === undefined
+    ? [compared]
+    : [[formatCount(copiedBack), "storage entries copied back"], compared];
 }
 
 function rollbackTable(rollbacks: readonly Rollback[]): ReportTable {
@@ -224,7 +221,9 @@ function rollbackTable(rollbacks: readonly Rollback[]): ReportTable {
   };
 }
 
-function rollbackResult({ mode, ended, isCurrent, writes, discarded }: Rollback): string {
+function rollbackResult(rollback: Rollback): string {
+  const { mode, ended, isCurrent, writes } = rollback;
+  const discarded = countDiscarded(rollback);
   if (ended === undefined) return isCurrent ? "Not finished." : "Cancelled: the migration continued.";
   if (mode === "one-node") return "OpenBao went back to one node on Raft, and every write was kept.";
   if (writes === "none")
@@ -233,7 +232,7 @@ function rollbackResult({ mode, ended, isCurrent, writes, discarded }: Rollback)
   const loss =
     discarded === undefined
       ? "Any writes on Raft were discarded; they could not be counted."
-      : `These writes on Raft were discarded: new entries ${formatCount(discarded.entries)}, newer versions ${formatCount(discarded.newerVersions)}.`;
+      : `Writes on Raft to ${formatItems(discarded)} were discarded. ${UNCOUNTED_WRITES}`;
   return `OpenBao went back to the file storage as it was at the cutover. ${loss}`;
 }
 
@@ -266,7 +265,7 @@ function describeVerification(entry: JournalEntry): string | undefined {
   const restart = lastDone(entries, "restart-nodes")?.observed;
   const compared = entries.find(isEntryOf(COMPARISONS, "done"))?.observed;
   if (carry)
-    return `${formatCount(carry.entries)} entries are identical on Raft and in file storage; SHA-256 of their list: ${carry.manifest}`;
+    return `${formatCount(carry.entries)} storage entries are identical on Raft and in file storage; SHA-256 of their list: ${carry.manifest}`;
   if (restore) return `restored the snapshot with SHA-256 ${restore.sha256}`;
   if (drill?.to !== undefined) return `${drill.to} took over from ${drill.from} in ${drill.seconds} s`;
   if (restart?.whyNotRestarted !== undefined)
@@ -274,33 +273,23 @@ function describeVerification(entry: JournalEntry): string | undefined {
   if (restart) return `servers restarted and unsealed: ${formatCount(restart.restarted)}`;
   const copiedBack = lastDone(entries, "rollback-swap")?.observed.kept;
   if (copiedBack !== undefined)
-    return `${formatCount(copiedBack)} entries copied from Raft to file storage, and verified`;
+    return `${formatCount(copiedBack)} storage entries copied from Raft to file storage, and verified`;
   if (lastDone(entries, "rollback-trial")?.observed.equal !== undefined)
     return "a trial copy was migrated back to file storage, unsealed twice, and its content was compared";
   if (compared?.note !== undefined && compared.equal === undefined)
-    return "the content could not be compared";
+    return entry.step === "compare-verify" ? undefined : "the content could not be compared";
   if (compared) {
-    const { equal, newer, changed, added, lost, regressed, excused = 0 } = compared;
-    const allowed = "missing or changed, which inventory.accepted or inventory.volatile allows";
-    const counts = Object.entries({
-      equal,
-      newer,
-      changed,
-      added,
-      lost,
-      older: regressed,
-      ...(excused > 0 && { [allowed]: excused }),
-    });
     const isOld = lastDone(entries, "rollback-compare")?.observed.fileDataAsOf !== undefined;
-    const basis = isOld ? "compared with the content before the cutover: " : "";
-    return basis + counts.map(([what, number]) => `${formatCount(number)} ${what}`).join(", ");
+    const sentence =
+      comparisonSentence(compared, isOld ? "from before the cutover" : "") ?? "The counts are not known";
+    return `${sentence}. ${notComparedSentence(compared) ?? ""}`.trim();
   }
   const file = lastDone(entries, "backup-file")?.observed;
   if (file)
-    return `${formatCount(file.entries)} entries were backed up to a file outside the cluster; its SHA-256: ${file.sha256}`;
+    return `the file storage was backed up to a file outside the cluster; its SHA-256: ${file.sha256}`;
   const snapshot = lastVerifiedSnapshot(entries)?.observed;
   if (snapshot)
-    return `a snapshot was restored, with ${formatCount(snapshot.equal)} entries equal; its SHA-256: ${snapshot.sha256}`;
+    return `a snapshot was restored, with ${formatCount(snapshot.equal)} items equal; its SHA-256: ${snapshot.sha256}`;
   const obstacles = lastDone(entries, "ending")?.observed.obstacles;
   if (obstacles) return `obstacles to an upgrade to OpenBao 2.7: ${obstacles.join("; ") || "none known"}`;
   if (lastDone(entries, "trial"))

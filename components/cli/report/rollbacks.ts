@@ -64,6 +64,11 @@ export function findRollbacks(history: readonly JournalEntry[], from = 0): Rollb
   return [rollback, ...findRollbacks(history, start + ownEntries.length)];
 }
 
+/** Returns the number of items whose writes on Raft a rollback has discarded, or undefined if they were not counted. */
+export function countDiscarded({ discarded }: Rollback): number | undefined {
+  return discarded && discarded.entries + discarded.newerVersions + (discarded.others ?? 0);
+}
+
 function mayHaveRunOnRaft(attempt: readonly JournalEntry[], rollback: readonly JournalEntry[]): boolean {
   if (attempt.some(isEntryOf("pause")))
     return attempt.some(isEntryOf(["carry", "set-aside", "flip"], "done", "found"));

@@ -52,7 +52,7 @@ export async function reusableTrial(
   setup: string | undefined,
 ): Promise<Facts<"trial"> | undefined> {
   const entries = await journal.entries();
-  const last = entries.filter(isEntryOf(TRIALS, "done")).findLast(({ observed }) => observed.reused !== true);
+  const last = lastTrial(entries);
   const proof = newestProof(entries);
   if (last === undefined || proof === undefined) return undefined;
   const [tried, now] = [last.observed, proof.observed];
@@ -64,12 +64,37 @@ export async function reusableTrial(
     return hasChanged ? undefined : tried;
   }
   const isSameSetup = setup !== undefined && tried.setup === setup;
-  const isRecent = last.time < proof.time && Math.abs(Date.now() - Date.parse(last.time)) < MAX_AGE_MS;
-  return tried.opener === undefined && isSameSetup && isRecent && isSmall(entries) ? tried : undefined;
+  return tried.opener === undefined &&
+    isSameSetup &&
+    last.time < proof.time &&
+    isRecent(last) &&
+    isSmall(entries)
+    ? tried
+    : undefined;
+}
+
+/**
+ * Returns true if the store is small, and the last trial will count unless the server turns out to have changed. The
+ * inventory before the stop then reads the secrets at once, which saves a second pass over the live server.
+ */
+export function expectsToReuseTrial(entries: readonly JournalEntry[]): boolean {
+  const last = lastTrial(entries);
+  if (last === undefined || !isSmall(entries)) return false;
+  return last.observed.opener === "people" || (last.observed.opener === undefined && isRecent(last));
+}
+
+function lastTrial(entries: readonly JournalEntry[]): JournalEntry<(typeof TRIALS)[number]> | undefined {
+  return entries.filter(isEntryOf(TRIALS, "done")).findLast(({ observed }) => observed.reused !== true);
+}
+
+function isRecent({ time }: Pick<JournalEntry, "time">): boolean {
+  return Math.abs(Date.now() - Date.parse(time)) < MAX_AGE_MS;
 }
 
 function isSmall(entries: readonly JournalEntry[]): boolean {
-  const listed = lastDone(entries, "inventory-cutover")?.observed.entries ?? Infinity;
+  const listed =
+    entries.findLast(isEntryOf(["inventory-backup", "inventory-cutover"], "done"))?.observed.entries ??
+    Infinity;
   const bytes = lastDone(entries, "file-copy")?.observed.bytes ?? Infinity;
   return listed <= MAX_ENTRIES && bytes <= MAX_BYTES;
 }

@@ -29,7 +29,8 @@ import {
 import { nodeAtStop } from "../../server/serverPods";
 import { readUnmigratedCopy, runTrialMigration, type TrialOptions } from "../../server/trialRun";
 import { isStarted, readServerState } from "../../server/serverState";
-import { HOW_TO_ACCEPT, takeInventoryFromPod } from "../inventorySteps";
+import { HOW_TO_ACCEPT } from "../comparisonVerdict";
+import { takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { reusableTrial, setupDigest } from "./reusableTrial";
@@ -180,7 +181,7 @@ function trialCounts(
   copy: Inventory,
   allowed: CompareOptions,
   lost: number,
-): TrialComparison {
+): Partial<TrialComparison> {
   const { equal, newer, ...found } = compareInventory(before, copy, allowed);
   const differing = found.lost.length + found.regressed.length + found.changed.length;
   return {

@@ -3,6 +3,7 @@
 // Before: step pause has paused the deployment tool and the CronJobs, and the old server is still available.
 // After: an inventory of its content is stored under the label "cutover". The migrated store is later
 // compared with it.
+import { expectsToReuseTrial } from "../backup/reusableTrial";
 import { inventoryStep } from "../inventorySteps";
 
 declare module "../../cluster/stepFacts" {
@@ -11,4 +12,4 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const cutoverInventory = inventoryStep("inventory-cutover", "cutover");
+export const cutoverInventory = inventoryStep("inventory-cutover", "cutover", "source", expectsToReuseTrial);

@@ -1,5 +1,6 @@
 // Before: each node has been restarted and unsealed with the new unseal method.
-// After: every entry of the inventory "harden" is verified to still exist, unchanged or in a newer version.
+// After: the server differs from the inventory "harden" only in ways that ordinary client activity explains. In a
+// strict comparison, every item still exists, unchanged or in a newer version.
 import { CHECK_POLICY } from "../../openbao/keys/shareCheck";
 import { compareStep } from "../inventorySteps";
 import { HARDEN } from "./hardenInventory";

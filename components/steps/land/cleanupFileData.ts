@@ -1,6 +1,7 @@
 // Before: stage land is done, all nodes are voters, and the config names the volume that contains the old
 // file storage.
 // After: the file storage and its backup copy are removed from that volume. Raft's files are unchanged.
+import { isEntryOf } from "../../cluster/journal";
 import { raftPeers, sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
@@ -30,7 +31,9 @@ export const cleanupFileData: Step<"cleanup-file-data", Facts<"cleanup-file-data
     if (done !== undefined) return { state: "done", observed: done.observed };
     const [landed, compared] = await Promise.all([
       ctx.journal.done("resume"),
-      ctx.journal.done("compare-verify"),
+      ctx.journal
+        .entries()
+        .then((entries) => entries.findLast(isEntryOf(["compare-verify", "compare-restarted"], "done"))),
     ]);
     if (landed === undefined)
       return refuse("F72", "the journal has no record that stage land has completed the migration");

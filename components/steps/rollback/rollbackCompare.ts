@@ -3,14 +3,18 @@
 // After: the journal records how much of the inventory "cutover" was found, and how much of the content on
 // Raft is missing. Differences do not stop the rollback, because the file storage was verified against its
 // manifest, and no better store exists. In the mode keep-writes, the content is compared with what the trial
-// of the rollback read from Raft, and lost entries stop the step, as in the cutover.
+// of the rollback read from Raft, and the same differences stop the step as in the cutover.
 import { isForward, lastDone } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
-import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory";
+import { NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
+import { covers } from "../../openbao/inventory/coverage";
+import { mountsOfCopy } from "../../openbao/passiveEngines";
+import { compareInventory, differenceNames, shownId, TOKENS } from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { TokenRefused } from "../../openbao/inventory/inventoryReader";
 import { loadInventory } from "../../openbao/inventory/inventoryStore";
-import { assertNothingLost, comparisonFacts, takeInventoryFromPod } from "../inventorySteps";
+import { comparisonFacts, judgeLiveServer } from "../comparisonVerdict";
+import { takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { concludeComparison } from "../../run/comparisonLine";
 import { rollbackState } from "../../run/rollbackState";
@@ -23,7 +27,8 @@ declare module "../../cluster/stepFacts" {
       file: "rollbackCompare";
       facts: Comparison & {
         fileDataAsOf: string;
-        leftBehind: { entries: number; newerVersions: number };
+        /** The items that were created on Raft, got newer versions, or were otherwise changed or deleted there. */
+        leftBehind: { entries: number; newerVersions: number; others?: number };
       };
     };
   }
@@ -43,7 +48,7 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
   },
 
   async act(ctx): Promise<Facts<"rollback-compare">> {
-    const { release, volatile } = ctx.input;
+    const { release, volatile, strict } = ctx.input;
     const kept = (await ctx.journal.done("rollback-swap"))?.observed.kept;
     if (kept !== undefined) return compareKeptWrites(ctx);
     const before = await loadIfComplete(ctx, "cutover");
@@ -57,10 +62,11 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
     if (now.keyId !== before.keyId) return notCompared(ctx, "the HMAC key of the stored inventory is gone");
     const counted = (await hasRaftInventory(ctx)) ? await loadIfComplete(ctx, "rollback") : undefined;
     const onRaft = counted?.keyId === now.keyId ? counted : undefined;
-    const comparison = compareInventory(before, now, { volatile });
+    const options = { volatile, inUse: strict !== true && ctx.input.path.fromFileStorage };
+    const comparison = compareInventory(before, now, options);
     const left = onRaft && compareInventory(onRaft, now, { volatile: [] });
     writeNames(ctx, () => [
-      ...differenceNames(before, now, { volatile }),
+      ...differenceNames(before, now, options),
       ...(onRaft ? differenceNames(onRaft, now, { volatile: [] }).map((name) => `on Raft, ${name}`) : []),
     ]);
     const { fileDataAsOf } = rollbackState(await ctx.journal.entries());
@@ -71,10 +77,15 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
     const missing = comparison.lost.length + comparison.regressed.length;
     if (missing > 0) {
       ctx.log(
-        `the store has ${amount(missing, "entry")} of the inventory missing or older. Clients may have removed them before the stop. The journal has the counts [F23]`,
+        `the store has ${amount(missing, "item")} of the inventory missing or older. Clients may have removed them before the stop. The journal has the counts [F23]`,
       );
     }
-    const leftBehind = left && { entries: left.lost.length, newerVersions: left.regressed.length };
+    const oldIds = new Set(before.entries.map(shownId));
+    const leftBehind = left && {
+      entries: left.lost.length,
+      newerVersions: left.regressed.length,
+      others: left.changed.length + left.added.filter(({ id }) => oldIds.has(id)).length,
+    };
     concludeComparison(ctx, comparisonFacts(comparison), { basis: "from before the cutover" });
     return { ...comparisonFacts(comparison), fileDataAsOf, leftBehind };
   },
@@ -85,15 +96,20 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
 async function compareKeptWrites(ctx: StepContext): Promise<Facts<"rollback-compare">> {
   const before = await loadIfComplete(ctx, "rollback");
   if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
-  const now = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before });
-  const options = { volatile: [...ctx.input.volatile, TOKENS], accepted: ctx.input.accepted };
-  const comparison = compareInventory(before, now, options);
-  writeNames(ctx, () => differenceNames(before, now, options));
-  const stillIntact = "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume";
-  concludeComparison(ctx, comparisonFacts(comparison), {
-    judge: () => assertNothingLost(comparison, stillIntact),
+  const pod = `${ctx.input.release}-0`;
+  const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: true });
+  // The inventory was read from an isolated copy. What such a copy lacks was not compared, and must not count as added.
+  const { asleep, described } = await mountsOfCopy(ctx.bao(pod), await ctx.token());
+  const [onCopy, leftOut] = [new Set(before.entries.map(({ id }) => id)), [...asleep, ...NOT_ON_COPIES]];
+  const entries = now.entries.filter(
+    ({ id, name }) => onCopy.has(id) || !leftOut.some((path) => covers(path, name)),
+  );
+  const comparable = { ...now, entries, notCompared: [...now.notCompared, ...described] };
+  return judgeLiveServer(ctx, before, comparable, {
+    volatile: [...ctx.input.volatile, TOKENS],
+    inUse: ctx.input.strict !== true,
+    stillIntact: "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume",
   });
-  return comparisonFacts(comparison);
 }
 
 /**

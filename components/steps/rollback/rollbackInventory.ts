@@ -3,7 +3,7 @@
 // Before: the Raft nodes may be available or broken. A rollback must not depend on them.
 // After: if Raft is available and can be read within 30 seconds, an inventory is stored under the label
 // "rollback". It shows what the rollback discards.
-import { saveInventory } from "../../openbao/inventory/inventoryStore";
+import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import { takeInventoryFromPod } from "../inventorySteps";
 import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step";
 import { activePod, readServerState, podNames } from "../../server/serverState";
@@ -37,7 +37,9 @@ export const rollbackInventory: Step<"rollback-inventory", Facts<"rollback-inven
     try {
       const leader = await activePod(ctx, podNames(statefulSet));
       if (leader === undefined) throw new Error("no active node answers");
-      const inventory = await takeInventoryFromPod(ctx, leader, { seconds: COUNT_SECONDS });
+      // The inventory must have the same format as those that it is compared with.
+      const before = await loadInventory(ctx.kube, ctx.input.namespace, "cutover");
+      const inventory = await takeInventoryFromPod(ctx, leader, { before, seconds: COUNT_SECONDS });
       await ctx.lease.assertHeld();
       await saveInventory(ctx.kube, ctx.input.namespace, "rollback", inventory);
       return { entries: inventory.entries.length };

@@ -3,6 +3,7 @@
 // After: file storage can store the name of every entry. A copy of the Raft store was migrated to file
 // storage, and had the same content at its second start. That content is stored as the inventory "rollback",
 // and the volume has the mount tables for the real rollback.
+import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies";
 import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory";
 import { saveInventory } from "../../openbao/inventory/inventoryStore";
 import { mountsOfCopy } from "../../openbao/passiveEngines";
@@ -16,7 +17,7 @@ import {
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import { runRollbackTrial, type RollbackTrialOptions } from "../../server/trialBackRun";
-import { comparisonFacts, HOW_TO_ACCEPT } from "../inventorySteps";
+import { comparisonFacts, HOW_TO_ACCEPT } from "../comparisonVerdict";
 import { writeNames } from "../namesFile";
 import type { Membership } from "../replicas/votes";
 import { actAndRecord } from "../runStep";
@@ -34,8 +35,6 @@ declare module "../../cluster/stepFacts" {
     };
   }
 }
-
-const SHOWN = 10;
 
 export const rollbackTrial: Step<"rollback-trial", Facts<"rollback-trial">> = {
   id: "rollback-trial",
@@ -119,18 +118,16 @@ async function tryAndCompare(
   const allowed = { volatile: [...ctx.input.volatile, TOKENS], accepted: ctx.input.accepted };
   const comparison = compareInventory(onRaft, onFiles, allowed);
   concludeComparison(ctx, comparisonFacts(comparison), { basis: ON_TRIAL_COPY });
-  const { lost, regressed, changed, equal } = comparison;
-  const wrong = [...lost, ...regressed, ...changed];
+  const wrong = damagedItems(onRaft, onFiles, allowed);
   if (wrong.length > 0) {
     writeNames(ctx, () => differenceNames(onRaft, onFiles, allowed));
-    const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
     throw new Refused(
-      `the rollback would change this store: after its second start on file storage, a copy of the store had ${amount(wrong.length, "entry")} missing or different (${shown.join("; ")}). ` +
+      `the rollback would change this store: after its second start on file storage, a copy of the store had ${amount(wrong.length, "item")} missing or different (${describeDifferences(wrong)}). ` +
         `${HOW_TO_ACCEPT} you can do without go into inventory.accepted`,
       "F23",
     );
   }
   await ctx.lease.assertHeld();
   await saveInventory(ctx.kube, ctx.input.namespace, "rollback", onRaft);
-  return { ...facts, equal };
+  return { ...facts, equal: comparison.equal };
 }

@@ -1,5 +1,7 @@
 // Before: all Raft nodes are voters.
-// After: every entry of the inventory "cutover" is verified to exist, unchanged or in a newer version.
+// After: in a strict comparison, every item of the inventory "cutover" exists, unchanged or in a newer version. Otherwise
+// the step reads nothing, because step compare-restarted makes the same comparison after another node has loaded the store.
+import { toleratesClients } from "../comparisonVerdict";
 import { compareStep } from "../inventorySteps";
 
 declare module "../../cluster/stepFacts" {
@@ -8,4 +10,12 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const compareVerify = compareStep("compare-verify");
+const comparison = compareStep("compare-verify");
+
+export const compareVerify: typeof comparison = {
+  ...comparison,
+  act: async (ctx) =>
+    (await toleratesClients(ctx))
+      ? { note: "the content is compared after the failover test" }
+      : comparison.act(ctx),
+};

@@ -7,10 +7,11 @@ import { rename, rm } from "node:fs/promises";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { hasPermission, SNAPSHOT, allowRemedy } from "../../openbao/hardenNeeds";
+import { describeDifferences, differences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
 import {
   compareInventory,
   differenceNames,
-  TOKENS,
+  shownId,
   type CompareOptions,
   type Difference,
 } from "../../openbao/inventory/compareInventory";
@@ -25,7 +26,8 @@ import { verifiedByAct, Refused, type Facts, type Step, type StepContext } from 
 import { concludeComparison } from "../../run/comparisonLine";
 import { runDrill } from "../../server/drillRun";
 import { activePod, waitForSealStatus, podNames } from "../../server/serverState";
-import { HOW_TO_ACCEPT, takeInventoryFromLeader } from "../inventorySteps";
+import { HOW_TO_ACCEPT, toleratesClients } from "../comparisonVerdict";
+import { takeInventoryFromLeader } from "../inventorySteps";
 import { writeBackupFile, observeBackupFile } from "../keptFile";
 import { writeNames } from "../namesFile";
 import { amount, clean } from "../../cluster/text";
@@ -37,13 +39,6 @@ declare module "../../cluster/stepFacts" {
     "snapshot-drill": { file: "snapshotDrill"; facts: Drill };
   }
 }
-
-/**
- * The audit devices are left out of the comparison. The test server has none, because it must not write an
- * audit log.
- */
-const AUDIT = "sys/audit";
-const SHOWN = 10;
 
 export const snapshotDrill: Step<"snapshot-drill", Facts<"snapshot-drill">> = {
   id: "snapshot-drill",
@@ -99,7 +94,11 @@ export async function saveVerifiedSnapshot(
         return takeInventory(bao, token, { hmacKey, before, addedByName: true });
       },
     });
-    const allowed = { volatile: [...input.volatile, ...asleep, TOKENS, AUDIT], accepted: input.accepted };
+    const allowed = {
+      volatile: [...input.volatile, ...asleep, ...NOT_ON_COPIES],
+      accepted: input.accepted,
+      inUse: await toleratesClients(ctx),
+    };
     const counts = await compareCopy(
       ctx,
       { before, copy, after: () => takeInventoryFromLeader(ctx, pods, before) },
@@ -112,7 +111,7 @@ export async function saveVerifiedSnapshot(
       ? ""
       : `; ${facts.notCompared} were not compared, because clients changed them or the isolated test server cannot read them`;
   ctx.log(
-    `"${facts.file}" is verified: it was restored and unsealed with your seal, and ${facts.equal} entries are equal${rest}`,
+    `"${facts.file}" is verified: it was restored and unsealed with your seal, and ${facts.equal} items are equal${rest}`,
   );
   concludeComparison(ctx, facts, { basis: "in the snapshot" });
   return facts;
@@ -177,7 +176,8 @@ export interface Readings {
 /**
  * Checks that the restored copy has every entry that the real server had, unchanged, both before and after
  * the snapshot. A setting that exists but has a different value is only counted, because the value may depend
- * on network access that the copy lacks.
+ * on network access that the copy lacks. On a server that is in use, a client may have deleted an item just before the
+ * snapshot and written it again just after. A single item then only counts if its creation time rules that out.
  * @throws Refused if an entry is missing, or if a secret or transit key differs (F23)
  */
 export async function compareCopy(
@@ -185,23 +185,33 @@ export async function compareCopy(
   { before, copy, after }: Readings,
   allowed: CompareOptions,
 ): Promise<{ equal: number; notCompared: number; lost: number }> {
-  const { equal, lost, regressed, changed } = compareInventory(before, copy, allowed);
+  const { equal, lost, deleted = [], regressed, changed } = compareInventory(before, copy, allowed);
   const isContent = (one: Difference) => isSecret(one) || one.kind === "transit-key";
-  let wrong = [...lost, ...[...regressed, ...changed].filter(isContent)];
+  const created = creationTimes(before);
+  let wrong = [
+    ...lost,
+    ...regressed.filter(isContent),
+    ...(allowed.inUse === true ? deleted.filter(({ id }) => created.has(id)) : changed.filter(isContent)),
+  ];
   if (wrong.length > 0) {
-    const live = compareInventory(before, await after(), allowed);
-    const written = new Set(
-      [...live.lost, ...live.regressed, ...live.changed, ...live.newer].map(({ id }) => id),
-    );
-    wrong = wrong.filter(({ id }) => !written.has(id));
+    const now = await after();
+    const live = compareInventory(before, now, { ...allowed, inUse: false });
+    const written = new Set([...differences(live), ...live.newer].map(({ id }) => id));
+    const createdNow = creationTimes(now);
+    wrong = wrong.filter(({ id }) => !written.has(id) && created.get(id) === createdNow.get(id));
   }
   if (wrong.length === 0) return { equal, notCompared: before.entries.length - equal, lost: wrong.length };
   concludeComparison(ctx, { equal, lost: wrong.length }, { basis: "in the snapshot" });
   writeNames(ctx, () => differenceNames(before, copy, allowed));
-  const shown = wrong.slice(0, SHOWN).map(({ kind, id, why }) => `${kind} entry ${id}: ${why}`);
   throw new Refused(
-    `the snapshot failed verification: the restored copy has ${amount(wrong.length, "entry")} missing or different, compared with the real server (${shown.join("; ")}). ` +
+    `the snapshot failed verification: the restored copy has ${amount(wrong.length, "item")} missing or different, compared with the real server (${describeDifferences(wrong)}). ` +
       `The servers were not touched. ${HOW_TO_ACCEPT} clients delete and write again go into inventory.accepted`,
     "F23",
+  );
+}
+
+function creationTimes({ entries }: Inventory): Map<string, string> {
+  return new Map(
+    entries.flatMap((entry) => (entry.created === undefined ? [] : [[shownId(entry), entry.created]])),
   );
 }

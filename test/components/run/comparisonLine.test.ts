@@ -17,7 +17,7 @@ describe("the last line of a comparison", () => {
         excused: 6,
         entriesNotCompared: 7,
       }),
-      "Compared 1,010 entries: 1 lost, 2 older than before, 3 with newer writes, 4 changed, 6 allowed to differ, 7 unreadable",
+      "Compared 1,010 items: 1 lost, 2 older than before, 3 with newer writes, 4 changed, 6 allowed to differ",
     ));
 
   it("is not made up if a count is missing", () =>
@@ -41,7 +41,7 @@ describe("the last line of a comparison", () => {
       runWithNext(step, step.id, () => context, assert.ifError),
       Refused,
     );
-    assert.equal(said.at(-1), "Compared 3 entries: 1 lost.");
+    assert.equal(said.at(-1), "Compared 3 items: 1 lost.");
     const last = (await context.journal.entries()).at(-1);
     assert.deepEqual([last?.beat, last?.observed], ["refused", { equal: 2, lost: 1, why: "lost [F23]" }]);
   });

@@ -22,9 +22,9 @@ describe("a secret that a client deleted after the cutover (F23)", () => {
   it("stops the comparison, which says how to learn its name and how to let it go", async () => {
     const { context, said } = await comparing(lose);
     const error = await rejection(runPhases(compareStep("compare-verify"), context));
-    assert.match(error.message, /^found 1 entry lost .*inventory\.namesFile.*inventory\.accepted/);
+    assert.match(error.message, /^found 1 item lost .*inventory\.namesFile.*inventory\.accepted/);
     assert.ok(!error.message.includes("old/top"));
-    const [, id = ""] = /^lost: kv1 entry (\S{8}):/.exec(said.find((line) => line.startsWith("lost")) ?? "")!;
+    const [, id = ""] = /^lost: kv1 item (\S{8}):/.exec(said.find((line) => line.startsWith("lost")) ?? "")!;
     const { observed } = await runPhases(compareStep("compare-verify"), asking(context, { accepted: [id] }));
     assert.deepEqual([observed["lost"], observed["excused"]], [0, 1]);
   });
@@ -51,7 +51,7 @@ describe("a secret that a client deleted after the cutover (F23)", () => {
     writeFileSync(join(folder, "file"), "");
     const namesFile = join(folder, "file", "names.txt");
     const run = runPhases(compareStep("compare-verify"), asking(context, { namesFile }));
-    await assert.rejects(run, /^Refused: found 1 entry lost/);
+    await assert.rejects(run, /^Refused: found 1 item lost/);
     assert.ok(said.some((line) => /could not be written to .* name another path/.test(line)));
   });
 });

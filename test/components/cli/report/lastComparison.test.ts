@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { lastComparisonLine, runEnding } from "../../../../components/cli/report/lastComparison";
+import { closingLines, runEnding } from "../../../../components/cli/report/lastComparison";
 import type { Beat } from "../../../../components/cluster/journal";
 
 type Entry = readonly [step: string, beat: Beat, observed?: object];
 
 function lineOf(...entries: readonly Entry[]): string {
-  return lastComparisonLine(
+  return closingLines(
     entries.map(([step, beat, observed = {}]) => ({ time: "", holder: "me", step, beat, observed })),
-  );
+  ).join(" ");
 }
 
 const TRIAL: Entry = ["trial", "done", { compared: 40, lost: 0, excused: 0 }];
@@ -21,22 +21,22 @@ const CUTOVER: readonly Entry[] = [
 describe("the last line of a migration", () => {
   it("claims nothing before the first comparison, or after an earlier release's trial without counts", () => {
     for (const line of [lineOf(), lineOf(["trial", "done", { entries: 40 }])])
-      assert.equal(line, "The migrated entries have not been compared yet.");
+      assert.equal(line, "Nothing has been compared yet.");
   });
 
   it("says that only a trial copy was compared", () =>
-    assert.equal(lineOf(TRIAL), "Compared 40 entries on a trial copy: 0 lost."));
+    assert.equal(lineOf(TRIAL), "Compared 40 items on a trial copy: 0 lost."));
 
   it("has the newest comparison, and tells the writes of clients from losses", () =>
     assert.equal(
       lineOf(...CUTOVER, ["compare-verify", "done", { equal: 37, newer: 3, lost: 0, added: 9 }]),
-      "Compared 40 entries: 0 lost, 3 with newer writes.",
+      "Compared 40 items: 0 lost, 3 with newer writes.",
     ));
 
   it("does not hide a refused or unfinished comparison behind an earlier one", () => {
     assert.equal(
       lineOf(...CUTOVER, ["compare-verify", "refused", { equal: 38, lost: 2, why: "CANARY" }]),
-      "Compared 40 entries: 2 lost. The comparison did not pass.",
+      "Compared 40 items: 2 lost. The comparison did not pass.",
     );
     assert.match(lineOf(...CUTOVER, ["compare-verify", "refused"]), /^The last comparison did not pass/);
     assert.match(lineOf(...CUTOVER, ["compare-verify", "act"]), /^The last comparison has not finished/);
@@ -49,8 +49,36 @@ describe("the last line of a migration", () => {
   it("does not claim that a reseeded store has the old entries", () =>
     assert.equal(
       lineOf(["inventory-reseeded", "done"], ["compare-verify", "done", { equal: 5, lost: 0 }]),
-      "Compared 5 entries of the new store: 0 lost.",
+      "Compared 5 items of the new store: 0 lost.",
     ));
+});
+
+describe("the last lines after a verified copy", () => {
+  const CARRIED: readonly Entry[] = [TRIAL, ["carry", "done", { entries: 1223 }]];
+  const COUNTS = { equal: 30, lost: 0, deleted: 7, changed: 1, newer: 2, added: 12 };
+
+  it("say what was not compared and what clients did, and end with the storage entries", () =>
+    assert.equal(
+      lineOf(
+        ...CARRIED,
+        [
+          "compare-cutover",
+          "done",
+          { ...COUNTS, mountsNotCompared: 1, typesNotCompared: "aws", entriesNotCompared: 7, byNameOnly: 2 },
+        ],
+        ["compare-verify", "act"],
+        ["compare-verify", "done", { note: "later" }],
+      ),
+      "Not compared through the API: the content of 1 mount or path (aws); 7 items that could not be read; the values of 2 items that the inventory has only by name. " +
+        "Compared 40 items: 7 deleted, 3 changed, 12 added while the server was in use. " +
+        "Copied and verified 1,223 storage entries: 0 lost.",
+    ));
+
+  it("do not say that nothing was lost if the running server has failed its comparison", () => {
+    const text = lineOf(...CARRIED, ["compare-cutover", "refused", { ...COUNTS, lost: 300 }]);
+    assert.match(text, /300 missing or different without an explanation.*did not pass its comparison\.$/);
+    assert.doesNotMatch(text, /0 lost/);
+  });
 });
 
 describe("the last line of a rollback", () => {
@@ -66,40 +94,40 @@ describe("the last line of a rollback", () => {
   it("has the comparison after a rollback that keeps the writes", () =>
     assert.equal(
       lineOf(...CUTOVER, ...KEPT, compared(), END),
-      "Compared 41 entries after the rollback: 0 lost.",
+      "Compared 41 items after the rollback: 0 lost.",
     ));
 
   it("counts the discarded writes, or says that they were not counted", () => {
     const after = (entry: Entry) => lineOf(...CUTOVER, begin("discard-writes"), entry, END);
     assert.equal(
       after(compared({ leftBehind: { entries: 2, newerVersions: 1 } })),
-      "Compared 41 entries from before the cutover: 0 lost. Writes on Raft to 3 entries were discarded.",
+      "Compared 41 items from before the cutover: 0 lost. Writes on Raft to 3 items were discarded. Changes that the API does not show, such as rotated passwords and new leases, were discarded, too.",
     );
     assert.match(
       after(compared()),
       /0 lost\. Any writes on Raft were discarded, and could not be counted\.$/,
     );
-    assert.match(after(["rollback-compare", "done", { note: "x" }]), /^No entries were compared.* discarded/);
+    assert.match(after(["rollback-compare", "done", { note: "x" }]), /^Nothing was compared.* discarded/);
   });
 
   it("says that a rollback to one node has no comparison of its own", () =>
     assert.equal(
       lineOf(...CUTOVER, begin("one-node"), ["rollback-one-node", "done"]),
-      "Compared 40 entries before the rollback: 0 lost.",
+      "Compared 40 items before the rollback: 0 lost.",
     ));
 
   it("claims nothing for a rollback that has not finished, or that came before the cutover", () => {
     assert.match(lineOf(...CUTOVER, ...KEPT), /^The rollback has not finished/);
     assert.equal(
       lineOf(TRIAL, begin("keep-writes"), ["rollback-compare", "found", { note: "x" }], END),
-      "No entries were compared after the rollback. No server had started on Raft.",
+      "Nothing was compared after the rollback. No server had started on Raft, so no write was lost.",
     );
   });
 
   it("is not used once the migration has begun again", () =>
     assert.match(
       lineOf(...CUTOVER, ...KEPT, compared(), END, ["inventory-backup", "done"]),
-      /not been compared/,
+      /Nothing has been compared/,
     ));
 });
 

@@ -37,7 +37,7 @@ describe("the report of a move", () => {
     for (const row of [
       "| backup | passed | 2026-11-24 08:02:00 | me |",
       "| cutover | 2026-11-24 08:05:00 | 2026-11-24 08:09:00 | 240 to 300 s |",
-      "6,184 entries are identical on Raft and in file storage; SHA-256 of their list: ab12",
+      "6,184 storage entries are identical on Raft and in file storage; SHA-256 of their list: ab12",
       "| Secret | 2 |  |",
     ])
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
@@ -54,12 +54,12 @@ describe("the report of a move", () => {
     assert.match(markdown, /\| me \| before 1\.0\.0 \|\n.*\| me \| 1\.2\.3 \|\n/);
   });
 
-  it("ends with the counts of the last comparison, in Markdown and in HTML", async () => {
+  it("ends with the number of verified storage entries, in Markdown and in HTML", async () => {
     const { markdown, html } = await reportOf(
       withJournal(landed(), [...UNTIL_LAND, ["compare-restarted", "done", { equal: 1204, lost: 0 }]]),
     );
-    assert.ok(markdown.endsWith("\n\nCompared 1,204 entries: 0 lost.\n"), markdown);
-    assert.match(html, /Compared 1,204 entries: 0 lost\.<\/strong><\/p>\n<\/main>/);
+    assert.ok(markdown.endsWith("\n\nCopied and verified 6,184 storage entries: 0 lost.\n"), markdown);
+    assert.match(html, /Copied and verified 6,184 storage entries: 0 lost\.<\/strong><\/p>\n<\/main>/);
   });
 
   it("says how many servers were restarted, and why the others were not", async () => {
@@ -128,8 +128,8 @@ describe("the report after a rollback", () => {
     assert.deepEqual([verdict, isGood], ["rolled back", true]);
     for (const row of [
       "| keep-writes | 2026-11-24 08:11:00 | 2026-11-24 08:18:00 | me | OpenBao went back to file storage, and every write was kept. |",
-      "| rollback-compare | 2026-11-24 08:17:00 | 7 equal, 0 newer,",
-      "2,034 entries copied from Raft",
+      "| rollback-compare | 2026-11-24 08:17:00 | Compared 7 items: 0 lost.",
+      "2,034 storage entries copied from Raft",
       "| cutover | passed, then rolled back | 2026-11-24 08:10:00 |",
     ])
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
@@ -145,9 +145,12 @@ describe("the report after a rollback", () => {
       ...CUT_OVER,
       ...toFiles({}, [["rollback-swap", "act"]], compared),
     );
-    assert.match(markdown, /\| discard-writes \|.*new entries 3, newer versions 2/);
-    assert.match(markdown, /compared with the content before the cutover: 7 equal/);
-    assert.deepEqual(tiles.at(-1), ["5", "entries with discarded writes"]);
+    assert.match(
+      markdown,
+      /\| discard-writes \|.*Writes on Raft to 5 items were discarded.*rotated passwords/,
+    );
+    assert.match(markdown, /Compared 7 items from before the cutover/);
+    assert.deepEqual(tiles.at(-1), ["5", "items with discarded writes"]);
   });
 
   it("does not claim every write where the files were moved by hand, nor a comparison that was not made", async () => {

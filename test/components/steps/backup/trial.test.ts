@@ -60,11 +60,11 @@ describe("what differs on the trial's copy (F23)", () => {
     const { before, said, run } = await listed();
     const { compared, lost } = await run();
     assert.ok(Number(compared) > 0 && Number(compared) <= before.entries.length && lost === 0);
-    assert.equal(said.at(-1), `Compared ${Number(compared)} entries on a trial copy: 0 lost.`);
+    assert.equal(said.at(-1), `Compared ${Number(compared)} items on a trial copy: 0 lost.`);
     const losing = await listed();
     delete losing.raft.policies["default"];
     await assert.rejects(losing.run());
-    assert.match(losing.said.at(-1)!, /^Compared \d+ entries on a trial copy: 1 lost\.$/);
+    assert.match(losing.said.at(-1)!, /^Compared \d+ items on a trial copy: 1 lost\.$/);
   });
 
   it("is no fault of the move where a copy that stays on file storage differs in the same way", async () => {

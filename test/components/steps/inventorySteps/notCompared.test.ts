@@ -10,7 +10,7 @@ import { comparing } from "../../../support/comparing";
 import type { ModelContent } from "../../../support/fakes/modelOpenBao";
 import { refuses } from "../../../support/refuses";
 
-const NOT_COMPARED = /not compared: the content of 1 mount \(cloud\)/;
+const NOT_COMPARED = /Not compared through the API: the content of 1 mount or path \(cloud\)/;
 
 describe("a mount whose content no reader here knows (F23)", () => {
   it("is told by number and type, never by its path, in the log and in the facts that the report shows", async () => {
@@ -107,9 +107,9 @@ describe("what differs minutes after the stop, with the other writers paused (F2
     const { context, said } = await comparing(rewrite);
     await assert.rejects(
       runPhases(compareCutover, context),
-      /^Refused: 1 entry \(policy\) changed since .*inventory\.namesFile .*inventory\.accepted.*inventory\.volatile/,
+      /^Refused: 1 item \(policy\) changed since .*inventory\.namesFile .*inventory\.accepted.*inventory\.volatile/,
     );
-    const [, id = ""] = /^changed: policy entry (\S{8}):/.exec(
+    const [, id = ""] = /^changed: policy item (\S{8}):/.exec(
       said.find((line) => line.startsWith("changed"))!,
     )!;
     const input = { ...context.input, accepted: [id] };

@@ -5,12 +5,12 @@ import { inventoryKey, saveInventory } from "../../../../components/openbao/inve
 import { runPhases } from "../../../../components/steps/runStep";
 import type { StepContext } from "../../../../components/run/step";
 import { rollbackCompare } from "../../../../components/steps/rollback/rollbackCompare";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 
 /** Back on file storage, with an inventory that was taken of Raft; `later` are steps that were done after that. */
-async function back(...later: string[]): Promise<StepContext> {
+async function back(...later: string[]): Promise<StepContext & { content: ModelContent }> {
   const fixture = new StepFixture("rollback-compare");
   const { kube, context } = fixture;
   const model = new ModelOpenBao(modelContent());
@@ -23,6 +23,7 @@ async function back(...later: string[]): Promise<StepContext> {
 
   return {
     ...context,
+    content: model.content,
     bao: intercepted(context, ({ method, path, call }) => model.request(method, path, call)),
   };
 }
@@ -32,7 +33,17 @@ describe("what a rollback says that it left behind (hazard F67)", () => {
 
   it("is counted by the inventory that it took of Raft", async () => {
     const { observed } = await runPhases(rollbackCompare, await back("rollback-swap"));
-    assert.deepEqual(observed["leftBehind"], { entries: 0, newerVersions: 0 });
+    assert.deepEqual(observed["leftBehind"], { entries: 0, newerVersions: 0, others: 0 });
+  });
+
+  it("includes an overwritten secret that has no versions", async () => {
+    const ctx = await back("rollback-swap");
+    ctx.content.kv1["top"] = { n: "the old value" };
+    assert.deepEqual((await rollbackCompare.act(ctx)).leftBehind, {
+      entries: 0,
+      newerVersions: 0,
+      others: 1,
+    });
   });
 
   it("says, too, that transit decrypts the ciphertexts of the cutover again", async () => {
@@ -69,5 +80,30 @@ describe("what a rollback says that it left behind (hazard F67)", () => {
   it("is not counted by one of before a step forward, when that rollback was called off", async () => {
     const { observed } = await runPhases(rollbackCompare, await back("follower-1", "rollback-swap"));
     assert.equal(observed["leftBehind"], undefined);
+  });
+});
+
+describe("the comparison after a rollback that keeps the writes", () => {
+  async function afterClientDelete() {
+    const ctx = await back();
+    await ctx.journal.append({ step: "rollback-swap", beat: "done", observed: { kept: 50 } });
+    delete ctx.content.kv1["top"];
+    return ctx;
+  }
+
+  it("counts a client's delete, unless it is strict", async () => {
+    const ctx = await afterClientDelete();
+    const { lost, deleted } = await rollbackCompare.act(ctx);
+    assert.deepEqual([lost, deleted], [0, 1]);
+    await assert.rejects(
+      rollbackCompare.act({ ...ctx, input: { ...ctx.input, strict: true } }),
+      /1 item lost/,
+    );
+  });
+
+  it("stops at missing mounts", async () => {
+    const ctx = await afterClientDelete();
+    ctx.content.more = { "GET sys/mounts": {} };
+    await assert.rejects(rollbackCompare.act(ctx), /a mount is missing.*Raft's files are kept/);
   });
 });

@@ -39,9 +39,9 @@ describe("the drill's comparison (hazard F28)", () => {
   it("counts what is equal", async () =>
     assert.deepEqual(await compared(LIVE), { equal: 3, notCompared: 0, lost: 0 }));
   it("refuses a secret with another value", () =>
-    refuses(compared({ ...LIVE, "kv/a": "2" }), "F23", /1 entry /));
+    refuses(compared({ ...LIVE, "kv/a": "2" }), "F23", /1 item /));
   it("refuses a missing secret, and a missing setting", () =>
-    refuses(compared({ "kv/a": "1" }), "F23", /2 entries/));
+    refuses(compared({ "kv/a": "1" }), "F23", /2 items/));
 
   it("does not hold against the snapshot what clients wrote or deleted meanwhile", async () =>
     assert.deepEqual(await compared({ "kv/a": "2", "auth/c": "1" }, { "kv/a": "3", "auth/c": "1" }), {
@@ -52,6 +52,32 @@ describe("the drill's comparison (hazard F28)", () => {
 
   it("only counts a setting that a shut-in server shows differently", async () =>
     assert.deepEqual(await compared({ ...LIVE, "auth/c": "2" }), { equal: 2, notCompared: 1, lost: 0 }));
+});
+
+describe("the drill's comparison on a server that is in use", () => {
+  const secret = (created?: string): Inventory => {
+    const one = inventory({ "kv/a": "1" });
+    return { ...one, entries: one.entries.map((entry) => ({ ...entry, created })) };
+  };
+  const missingFromCopy = (before: Inventory, after: Inventory) =>
+    compareCopy(
+      new StepFixture("snapshot-drill").context,
+      { before, copy: inventory({}), after: () => Promise.resolve(after) },
+      { volatile: [], inUse: true },
+    );
+
+  it("accepts a secret that a client may have deleted and written again around the snapshot", async () => {
+    assert.equal((await missingFromCopy(secret(), secret())).lost, 0);
+    assert.equal((await missingFromCopy(secret("monday"), secret("friday"))).lost, 0);
+  });
+
+  it("refuses a secret that has existed all the time", () =>
+    refuses(missingFromCopy(secret("monday"), secret("monday")), "F23", /1 item /));
+
+  it("refuses an emptied mount", () => {
+    const full = inventory({ a: "1", b: "1", c: "1", d: "1", e: "1" });
+    return refuses(missingFromCopy(full, full), "F23", /5 items /);
+  });
 });
 
 describe("a snapshot is refused with nothing written", () => {
