@@ -71,7 +71,7 @@ export const TRIAL = "openbao-raft-trial";
 /**
  * Describes the Job of the trial migration, which migrates a copy of the data and starts a test server on it.
  * The configs of its server are in `secretFiles`.
- * @param unsealMethod how the store is unsealed. With key holders, the timeout allows for two unseals by
+ * @param unsealMethod how the store is unsealed. With key holders, the timeout allows for three unseals by
  * hand.
  */
 export function trialJob(
@@ -90,7 +90,7 @@ export function trialJob(
     script: "trial.sh",
     sourcedScripts: ["migrate.sh", "serve.sh"],
     sourceAt: "/openbao/source",
-    timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 2 * unsealTimeoutSeconds : 0),
+    timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 3 * unsealTimeoutSeconds : 0),
     besideServer: true,
     network: true,
     trial: { autoUnseal: unsealMethod === "itself" },
@@ -104,15 +104,11 @@ export function trialJob(
  * name and pod as the trial migration's Job, so any policy that admits one admits both.
  */
 export function trialBackJob(...args: Parameters<typeof trialJob>): NodeJob {
-  const [{ unsealTimeoutSeconds }, { unsealMethod }] = args;
   const job = trialJob(...args);
-  // The key holders unseal this Job's server three times, which is once more than in the trial migration.
-  const timeoutSeconds = job.timeoutSeconds + (unsealMethod === "people" ? unsealTimeoutSeconds : 0);
   return {
     ...job,
     script: "trialBack.sh",
     sourcedScripts: [...(job.sourcedScripts ?? []), "fromRaft.sh"],
-    timeoutSeconds,
   };
 }
 

@@ -7,7 +7,8 @@
 # 3. Start a server on it twice. Each time, the program unseals the server, checks it and seals it again
 #    (serve.sh).
 # 4. Save the mount tables and Raft's TLS keyring for carry.sh.
-# With TRIAL_ON=file, nothing is migrated or saved, and the server starts once on the copy as file storage.
+# 5. Log the result after "@facts", and start a server a third time, on the same copy as file storage. This is the
+#    control, with which the program compares the migrated copy. The program then deletes the Job.
 #
 # The server must not affect anything outside the pod. It listens on loopback, and its storage lacks the
 # leases of secrets engines (which it would revoke at real databases), the audit devices, and the data of all
@@ -52,6 +53,7 @@ copy_storage() {
     case $(basename "$path") in lost+found | raft) ;; *) cp "$1" "${path%/}" "$KEEP/trial/" 2> /dev/null || true ;; esac
   done
 }
+frozen_at=$(date +%s)
 copy_storage -al
 # Not every volume supports hard links.
 [ -f "$COPY/core/_keyring" ] || copy_storage -a
@@ -66,19 +68,14 @@ done
 mkdir -p "$WORK/raft" "$WORK/back"
 build_isolated_view "$COPY"
 started=$(date +%s)
-if [ "${TRIAL_ON:-}" = file ]; then
-  cp -RL "$VIEW" "$WORK/file" 2> "$WORK/forth.log" || finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/forth.log")\"}"
-else
-  run_migrate /job/forth.hcl "$WORK/forth.log" ||
-    finish "$EXIT_COPY_FAILED" "{\"problem\":\"migrate-failed\",\"why\":\"$(classify_failure "$WORK/forth.log")\"}"
-fi
+run_migrate /job/forth.hcl "$WORK/forth.log" ||
+  finish "$EXIT_COPY_FAILED" "{\"problem\":\"migrate-failed\",\"why\":\"$(classify_failure "$WORK/forth.log")\"}"
 copied=$(grep -c 'copied key' "$WORK/forth.log" || true)
 copied_at=$(date +%s)
 
 # --- 3. Start a server twice on the migrated copy ---
 serve 1
 report_server_log
-[ "${TRIAL_ON:-}" != file ] || finish "$EXIT_OK" '{}'
 serve 2
 report_server_log
 checked_at=$(date +%s)
@@ -111,4 +108,14 @@ fi
 # ignored, because the migration also works without the keyring.
 { cp "$WORK/back/core/raft/_tls" "$KEEP/raft-tls" && { tls_sums "$COPY" && list_tls_witnesses "$COPY"; } > "$KEEP/raft-tls.sum"; } 2> /dev/null || true
 mounts=$(hash_mount_tables "$COPY" | sha256sum | cut -d' ' -f1)
-finish "$EXIT_OK" "{\"copied\":$copied,\"mounts\":\"$mounts\",\"carrySeconds\":$((copied_at - started)),\"serveSeconds\":$((checked_at - copied_at)),\"tables\":$saved_tables}"
+facts="{\"copied\":$copied,\"frozenAt\":$frozen_at,\"mounts\":\"$mounts\",\"carrySeconds\":$((copied_at - started)),\"serveSeconds\":$((checked_at - copied_at)),\"tables\":$saved_tables}"
+
+# --- 5. Start a server on the copy as file storage ---
+rm -rf "$WORK/raft" "$WORK/back"
+cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
+  finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/control.log")\"}"
+# All work on the data volume ends here, because the program may delete the Job at any moment from now on.
+rm -rf "$KEEP/trial"
+echo "@facts $facts"
+serve 3
+finish "$EXIT_OK" "$facts"

@@ -32,6 +32,7 @@ const SEAL_OUT_OF_REACH = 27;
 /** How long to wait for the Job to report why its test server stopped responding. */
 const LAST_LINE_MS = 15_000;
 
+const FACTS = "@facts ";
 const UNTOUCHED = "The real server was not touched, and no data was migrated";
 
 /** The settings for the pod that runs a test server on a copy of the data. */
@@ -55,7 +56,7 @@ export interface Copy extends Pick<CopyPod, "unsealMethod" | "port" | "container
   readonly job: NodeJob;
   /**
    * If true, the Job has no work left after the last start of its server, so it is deleted while that server
-   * is still unsealed. @default false
+   * is still running. Its result is what it has logged after "@facts". @default false
    */
   readonly isDeletedEarly?: boolean;
 }
@@ -170,7 +171,7 @@ export async function runTestServer<T>(
   try {
     const done = opened.then(
       (): JobResult | Promise<JobResult> =>
-        copy.isDeletedEarly === true ? { exitCode: 0, facts: {} } : ended,
+        copy.isDeletedEarly === true ? { exitCode: 0, facts: loggedFacts(loggedLines) } : ended,
       (error: unknown) => jobFailureOrThrow(error, ended),
     );
     const end = await Promise.race([ended, done]).catch((error: unknown) =>
@@ -193,6 +194,11 @@ export async function runTestServer<T>(
     await removeOwnJob(ctx, job.name);
   }
   return runTestServer(ctx, next, starts);
+}
+
+function loggedFacts(lines: ReadonlySet<string>): JobResult["facts"] {
+  const line = [...lines].find((one) => one.startsWith(FACTS));
+  return line === undefined ? {} : (JSON.parse(line.slice(FACTS.length)) as JobResult["facts"]);
 }
 
 function describeContainers({ name, containers: { run, leftOut } }: Copy): string {
@@ -294,7 +300,7 @@ function refuseFailed({ input }: StepContext, result: JobResult, copy: Copy): vo
   }
   if (result.exitCode === SERVER_ENDED && said !== undefined) {
     throw new Refused(
-      `OpenBao cannot start with this data${copy.name === "rollback trial" ? "" : " on Raft"}: in the ${copy.name}, which uses a copy, the server exited during start number ${String(start)}. Its message: ${String(said)}. ` +
+      `OpenBao cannot start with this data${copy.name === "rollback trial" || (copy.name === "trial" && start === 3) ? "" : " on Raft"}: in the ${copy.name}, which uses a copy, the server exited during start number ${String(start)}. Its message: ${String(said)}. ` +
         `${UNTOUCHED}. Fix the problem that the message describes`,
       "I11",
     );

@@ -3,7 +3,8 @@ import { fitsMemory, trialJob } from "../jobs/stepJobs";
 import { trialConfig } from "../openbao/config/loopbackConfig";
 import { repairMountTables } from "../openbao/mountTables";
 import type { UnsealKey } from "../openbao/keys/keySecret";
-import { newestProof } from "../openbao/keys/unsealMethod";
+import { sealStatusIfUp } from "../openbao/openBaoStatus";
+import { newestProof, type UnsealMethod } from "../openbao/keys/unsealMethod";
 import type { OpenBao } from "../openbao/openBaoClient";
 import { largestFile, maxEntryBytes } from "../run/entrySize";
 import type { Facts, StepContext } from "../run/step";
@@ -13,6 +14,8 @@ import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
 import type { Credential } from "../openbao/keys/concealed";
 
+const KEEP_ALIVE_MS = 20_000;
+
 type Read<T> = (bao: OpenBao, token: Credential) => Promise<T>;
 
 export interface TrialOptions<T> {
@@ -20,42 +23,57 @@ export interface TrialOptions<T> {
   readonly node: string | undefined;
   /** The storage paths of the mounts whose data may be included in the test copy. */
   readonly quiet: readonly string[];
-  /** Reads the test server after it has been unsealed for the last time. */
+  /** Reads the test server, on Raft at its second start, and on file storage for the control. */
   readonly read: Read<T>;
+  /** Decides from what was read on Raft whether the control is unsealed and read, too. */
+  readonly needsControl: (migrated: T, unsealMethod: UnsealMethod) => Promise<boolean>;
+}
+
+export interface TrialResult<T> {
+  readonly facts: Facts<"trial">;
+  readonly migrated: T;
+  /** What the same frozen state contains when it stays on file storage. */
+  readonly control?: T;
 }
 
 /**
  * Runs the trial migration, without changing the real server. A Job migrates a copy of the file storage to
  * Raft, and starts a test server on it twice. After the first start, the mount tables are repaired if this
- * OpenBao version needs that. The second start shows how every later start will behave.
+ * OpenBao version needs that. The second start shows how every later start will behave. A third start serves the
+ * same copy from file storage, as the control.
  * @throws Refused with the test server's own error message if it cannot start on the copy
  */
 export async function runTrialMigration<T>(
   ctx: StepContext,
   options: TrialOptions<T>,
-): Promise<{ readonly facts: Facts<"trial">; readonly read: T }> {
-  const copy = await planCopy(ctx, options, false);
-  const { facts, found } = await serve(ctx, copy, async (during) => ({
-    repaired: await during(1, repairMountTables),
-    read: await during(2, options.read),
-  }));
+): Promise<TrialResult<T>> {
+  const copy = await planCopy(ctx, options);
   const { unsealMethod } = copy;
+  const { facts, found } = await runTestServer(ctx, copy, async (running) => {
+    const testedKey = unsealMethod === "secret" ? await provenKey(ctx) : undefined;
+    const key = () => (testedKey === undefined ? provenKey(ctx) : Promise.resolve(testedKey));
+    const during = await createStartHandler(ctx, copy, running, key);
+    const repaired = await during(1, repairMountTables);
+    const migrated = await during(2, options.read);
+    await running.waitForLogLine("@start 3", ctx.input.copyTimeoutSeconds);
+    if (!(await keepingAlive(running, options.needsControl(migrated, unsealMethod))))
+      return { repaired, migrated };
+    await unsealTestServer(ctx, running.pod, key, copy.port);
+    return { repaired, migrated, control: await options.read(running.bao, await ctx.token()) };
+  });
   const { store, terms, version } = newestProof(await ctx.journal.entries())?.observed ?? {};
   const opener = unsealMethod === "secret" ? undefined : unsealMethod;
-  const about: Facts<"trial"> = { opener, store, terms, version };
-  return { facts: { ...facts, repaired: found.repaired, ...about }, read: found.read };
+  const { repaired, ...read } = found;
+  return { facts: { ...facts, repaired, opener, store, terms, version }, ...read };
 }
 
-/**
- * Reads a copy that stays on file storage, in the same kind of test pod as the trial migration. This is the
- * control: a difference between this copy and the real server is not caused by the migration.
- */
-export async function readUnmigratedCopy<T>(ctx: StepContext, options: TrialOptions<T>): Promise<T> {
-  const copy = await planCopy(ctx, options, true);
-  return (await serve(ctx, copy, (during) => during(1, options.read))).found;
+/** Waits for other work, and meanwhile polls the test server, because the Job stops a server that gets no requests. */
+async function keepingAlive<T>({ bao }: RunningCopy, work: Promise<T>): Promise<T> {
+  const timer = setInterval(() => void sealStatusIfUp(bao).catch(() => undefined), KEEP_ALIVE_MS);
+  return work.finally(() => clearInterval(timer));
 }
 
-async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>, onFile: boolean): Promise<Copy> {
+async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>): Promise<Copy> {
   const { input } = ctx;
   const { release } = input;
   const [{ source, trial, ...pod }, entries, copied] = await Promise.all([
@@ -64,12 +82,11 @@ async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>, onFile: b
     ctx.journal.done("file-copy"),
   ]);
   const server = {
-    path: onFile ? "/scratch/file" : "/scratch/raft",
+    path: "/scratch/raft",
     nodeId: `${release}-0`,
     address: `${release}-0.${release}-internal:8201`,
     port: pod.port,
     maxEntryBytes: maxEntryBytes(largestFile(entries)),
-    onFile,
   };
   const job = trialJob(input, {
     unsealMethod: pod.unsealMethod,
@@ -80,30 +97,20 @@ async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>, onFile: b
     },
     secretFiles: {
       // The first start on Raft enables the raw storage endpoint, so that the mount tables can be repaired.
-      "start-1.hcl": trialConfig(source, { ...server, rawStorage: !onFile }),
+      "start-1.hcl": trialConfig(source, { ...server, rawStorage: true }),
       "start-2.hcl": trialConfig(source, { ...server, rawStorage: false }),
+      "start-3.hcl": trialConfig(source, {
+        ...server,
+        path: "/scratch/file",
+        onFile: true,
+        rawStorage: false,
+      }),
     },
-    env: { TRIAL_ADDRESS: `127.0.0.1:${server.port}`, TRIAL_ON: onFile ? "file" : "raft" },
+    env: { TRIAL_ADDRESS: `127.0.0.1:${server.port}` },
     memory: fitsMemory(copied?.observed),
     node: options.node,
   });
-  return { name: "trial", job, ...pod };
-}
-
-/**
- * Runs the Job that starts a test server on a copy of the data, and gives `starts` a function that unseals
- * and reads the test server at each of its starts.
- */
-function serve<T>(
-  ctx: StepContext,
-  copy: Copy,
-  starts: (during: StartHandler) => Promise<T>,
-): Promise<{ readonly facts: Facts<"trial">; readonly found: T }> {
-  return runTestServer(ctx, copy, async (running) => {
-    const testedKey = copy.unsealMethod === "secret" ? await provenKey(ctx) : undefined;
-    const key = () => (testedKey === undefined ? provenKey(ctx) : Promise.resolve(testedKey));
-    return starts(await createStartHandler(ctx, copy, running, key));
-  });
+  return { name: "trial", job, ...pod, isDeletedEarly: true };
 }
 
 /**

@@ -62,7 +62,7 @@ describe("seals of the real OpenBao", () => {
     const opened: number[] = [];
     const at = (start: number) => Promise.resolve(void opened.push(start));
     const done = await runTrial({ ...options, folder }, at);
-    assert.deepEqual([done.code, opened], [0, [1, 2]], done.lines.join("\n"));
+    assert.deepEqual([done.code, opened], [0, [1, 2, 3]], done.lines.join("\n"));
 
     renameSync(file, `${file}.away`);
     const { code, result } = await runTrial({ ...options, folder: away }, at);

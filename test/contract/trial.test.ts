@@ -61,7 +61,7 @@ describe("the trial with the real OpenBao", () => {
     const options = { folder, bao: baoBinary(), port: 18_200, quiet, ...keys };
     const { code, result, lines } = await runTrial(options, async (start, copy) => {
       if (start === 1) repaired = await repairMountTables(copy, keys.token);
-      else found.push(...(await secretsIn(copy, keys.token)));
+      if (start === 2) found.push(...(await secretsIn(copy, keys.token)));
     });
     assert.equal(code, 0, lines.join("\n"));
     assert.deepEqual(found, SECRETS);

@@ -129,7 +129,8 @@ describe("the trial's copy, with the real OpenBao", () => {
   it("is served as file storage for a comparison, and the real one is not written to", async () => {
     await call("POST", "sys/mounts/kv", { type: "kv" });
     const { quiet } = await mountsOfCopy(source.bao, keys.token);
-    await tried({ quiet, env: { TRIAL_ON: "file" } }, async (_start, copy) => {
+    await tried({ quiet }, async (start, copy) => {
+      if (start !== 3) return;
       const { body } = await copy.request("GET", "/v1/sys/seal-status");
       assert.equal((body as { storage_type: string }).storage_type, "file");
       const written = await copy.request("POST", "/v1/kv/new", { token: keys.token, body: { a: "b" } });

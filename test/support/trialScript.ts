@@ -66,9 +66,7 @@ export async function runTrial(
       .replaceAll("/job/", `${job}/`)
       .replaceAll("127.0.0.1:8200", `127.0.0.1:${port}`)
       .replaceAll("127.0.0.1:8201", `127.0.0.1:${port + 1}`);
-  const onFile = env["TRIAL_ON"] === "file";
-  const path = onFile ? "/scratch/file" : "/scratch/raft";
-  const server = { path, onFile, nodeId: "openbao-0", address: "openbao-0.openbao-internal:8201" };
+  const server = { path: "/scratch/raft", nodeId: "openbao-0", address: "openbao-0.openbao-internal:8201" };
   const config = (rawStorage: boolean) =>
     trialConfig(SOURCE + seal, { ...server, maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES, rawStorage });
   const onFiles = trialConfig(SOURCE + seal, {
@@ -80,10 +78,10 @@ export async function runTrial(
     ...migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES),
     "start-1.hcl": config(true),
     "start-2.hcl": config(false),
+    "start-3.hcl": onFiles,
     ...(back && {
       "start-0.hcl": blankConfig({ ...server, path: "/scratch/source" }),
       "start-2.hcl": onFiles,
-      "start-3.hcl": onFiles,
     }),
     ...readJobScripts({ script, sourcedScripts: ["migrate.sh", "serve.sh", "fromRaft.sh"] }),
     quiet: quiet.join("\n"),
@@ -101,7 +99,7 @@ export async function runTrial(
     while (child.exitCode === null && !(await look())) await delay(100);
   };
   await back?.({ pod: "", bao: copy, waitForLogLine: (line) => seen(() => lines.includes(line)) });
-  for (const start of back ? [1, 2, 3] : onFile ? [1] : [1, 2]) {
+  for (const start of [1, 2, 3]) {
     await seen(() => lines.includes(`@start ${start}`));
     await seen(async () => (await sealStatusIfUp(copy))?.initialized === true);
     await unseal(copy, key).catch(() => undefined);

@@ -90,15 +90,3 @@ export function withoutSelfMade(copy: Inventory): Inventory {
 export function isSecret({ kind }: Pick<InventoryEntry, "kind">): boolean {
   return kind === "kv1" || kind === "kv2";
 }
-
-/**
- * Combines two content inventories. The KV secrets come from `copy`, which was read from a test copy of the
- * store, because only their names were read on the live server. All other entries come from `server`.
- */
-export function withValues(server: Inventory, copy: Inventory): Inventory {
-  const entries = [
-    ...server.entries.filter((entry) => !isSecret(entry)),
-    ...copy.entries.filter((entry) => isSecret(entry)),
-  ].sort((a, b) => (a.id < b.id ? -1 : 1));
-  return { ...server, takenAt: copy.takenAt, entries, digest: digestOfEntries(entries) };
-}

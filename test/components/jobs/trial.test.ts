@@ -33,7 +33,12 @@ it("a trial opens the copy in its own pod, though one of a killed run is still t
     podOfJob(fixture.kube, JOB, { exitCode: 28, message: '{"start":1,"said":"enough"}' });
     throw new Error("no answer");
   };
-  const options = { node: "node-1", quiet: [], read: () => Promise.resolve(undefined) };
+  const options = {
+    node: "node-1",
+    quiet: [],
+    read: () => Promise.resolve(undefined),
+    needsControl: () => Promise.resolve(false),
+  };
   await assert.rejects(runTrialMigration({ ...fixture.context, bao }, options), /enough/);
   assert.deepEqual(asked, ["own"]);
 });

@@ -14,7 +14,7 @@ import { runMigrateJob } from "../../../../components/steps/cutover/runMigrateJo
 import { served } from "../../../support/comparing";
 import { StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { jobsEnd, jobsEndInTurn } from "../../../support/jobsEnd";
-import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
 import { tempFolder } from "../../../support/tempFolder";
 import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { prints } from "../../../support/printed";
@@ -36,9 +36,7 @@ async function listed() {
   const hmacKey = await inventoryKey(kube, "openbao");
   const before = await takeInventory(new ModelOpenBao(live), "token", { hmacKey, namesOnly: true });
   await saveInventory(kube, "openbao", "backup", before);
-  const { jobs, ends, copy } = trialJobs(fixture, (job) =>
-    JSON.stringify(job).includes('"value":"file"') ? file : raft,
-  );
+  const { jobs, ends, copy } = trialJobs(fixture, (_job, start) => (start === 3 ? file : raft));
   const run = async (input: Partial<StepContext["input"]> = {}) => {
     const context: StepContext = {
       ...fixture.with(input),
@@ -50,13 +48,13 @@ async function listed() {
 }
 
 describe("what differs on the trial's copy (F23)", () => {
-  it("takes one copy where nothing does", async () => {
+  it("is judged by a control from the same Job", async () => {
     const { jobs, run } = await listed();
-    await run();
+    assert.equal((await run()).control, true);
     assert.equal(jobs.length, 1);
   });
 
-  it("ends with the number of entries that were compared and lost", async () => {
+  it("ends with the number of items that were compared and lost", async () => {
     const { before, said, run } = await listed();
     const { compared, lost } = await run();
     assert.ok(Number(compared) > 0 && Number(compared) <= before.entries.length && lost === 0);
@@ -70,17 +68,53 @@ describe("what differs on the trial's copy (F23)", () => {
   it("is no fault of the move where a copy that stays on file storage differs in the same way", async () => {
     const { raft, file, kube, before, run } = await listed();
     for (const copy of [raft, file]) copy.policies["default"] = "as a server that is shut in shows it";
-    assert.equal((await run())["shutIn"], 1);
+    assert.equal((await run()).lost, 0);
     const policies = ({ entries }: typeof before) => entries.filter(({ kind }) => kind === "policy");
     assert.deepEqual(policies((await loadInventory(kube, "openbao", "backup"))!), policies(before));
   });
 
-  it("is none where an administrator has changed it since it was listed, and the inventory has the change", async () => {
-    const { live, raft, kube, jobs, run } = await listed();
-    for (const store of [live, raft]) delete store.policies["default"];
+  it("is none where clients change the live server before and after the copy is made", async () => {
+    const { live, raft, file, run } = await listed();
+    for (const copy of [raft, file]) {
+      delete copy.policies["default"];
+      delete copy.kv1["top"];
+    }
+    live.policies["default"] = "created again";
+    assert.equal((await run()).lost, 0);
+  });
+
+  it("is none where a timer has rotated a key or deleted a version between the two starts", async () => {
+    const { raft, file, run } = await listed();
+    file.transit["k1"] = 3;
+    raft.kv2["app/api"]![1]!.deletion_time = new Date().toISOString();
+    file.kv2["app/api"]![1] = { deletion_time: "2020-01-01T00:00:00Z" };
+    assert.equal((await run()).lost, 0);
+  });
+
+  for (const [what, inject] of Object.entries<(raft: ModelContent) => unknown>({
+    "a dropped secret": (raft) => delete raft.kv2["app/api"],
+    "an altered secret": (raft) => (raft.kv1["app/db"] = { password: "other" }),
+    "an emptied mount": (raft) => (raft.kv2 = {}),
+    "vanished mounts": (raft) => (raft.more = { "GET sys/mounts": {} }),
+  }))
+    it(`is refused for ${what} beside a client that deletes`, async () => {
+      const { live, raft, file, run } = await listed();
+      for (const store of [live, raft, file]) delete store.kv1["top"];
+      inject(raft);
+      await refuses(run(), "F23", /the migration would change this store/);
+    });
+
+  it("keeps a secret's creation time only if the secret is older than the copy", async () => {
+    const { raft, file, kube, ends, run } = await listed();
+    for (const copy of [raft, file]) copy.created = { "app/api": "2021-01-01T00:00:00.5Z" };
+    const whole = ends.log;
+    ends.log = (job) => whole(job).replaceAll("{}", `{"frozenAt":${Date.parse("2021-01-01") / 1000}}`);
     await run();
     const { entries } = (await loadInventory(kube, "openbao", "backup"))!;
-    assert.deepEqual([jobs.length, entries.some(({ name }) => name.endsWith("acl/default"))], [1, false]);
+    assert.deepEqual(
+      entries.filter(({ created }) => created).map(({ name }) => name),
+      ["secret/app/db"],
+    );
   });
 
   it("is refused by its id where only the move explains it, with its name in the file, until it is accepted", async () => {
@@ -89,7 +123,7 @@ describe("what differs on the trial's copy (F23)", () => {
     const folder = tempFolder("names");
     const namesFile = join(folder, "names");
     const { message } = (await run({ namesFile }).catch((error: unknown) => error)) as Error;
-    const [, id = ""] = /policy entry (\S{8}): absent after.*inventory\.accepted/.exec(message) ?? [];
+    const [, id = ""] = /policy item (\S{8}): absent after.*inventory\.accepted/.exec(message) ?? [];
     assert.ok(
       readFileSync(namesFile, "utf8").includes(`lost ${id}: policy "sys/policies/acl/default"`),
       message,
@@ -104,7 +138,8 @@ describe("the trial of stage cutover", () => {
     const { fixture, kube, live, before, jobs, ends, run } = await listed();
     const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
     await fixture.done("key-proof", proof);
-    ends.log = () => '@start 1\n@open 1\n@start 2\n@open 2\n@result 0 {"mounts":"m"}';
+    ends.log = () =>
+      '@start 1\n@open 1\n@start 2\n@open 2\n@facts {"mounts":"m"}\n@start 3\n@result 0 {"mounts":"m"}';
     await fixture.done("trial", await run());
     await saveInventory(kube, "openbao", "cutover", before);
     await fixture.done("inventory-cutover", { entries: before.entries.length });
@@ -188,22 +223,31 @@ describe("the server's pod in the trial (I11)", () => {
   });
 });
 
-describe("a secret that the trial's copy lacks (F23)", () => {
+describe("a secret that the trial's copy lacks, with key holders (F23)", () => {
+  const PEOPLE = { unseal: "people" } as const;
   for (const [engine, name] of [
     ["kv1", "top"],
     ["kv2", "app/api"],
   ] as const) {
-    it(`stops the migration if the live server still has it: ${engine}`, async () => {
+    it(`stops the migration if the control has it: ${engine}`, async () => {
       const { raft, kube, before, run } = await listed();
       Reflect.deleteProperty(raft[engine], name);
-      await refuses(run(), "F23", /may lose up to 1 secrets.*nothing was migrated/);
+      await refuses(run(PEOPLE), "F23", /1 item missing or different.*nothing was migrated/);
       assert.deepEqual((await loadInventory(kube, "openbao", "backup"))?.entries, before.entries);
     });
 
-    it(`is no loss if a client has deleted it in the meantime: ${engine}`, async () => {
+    it(`needs no further unseal if a client has deleted it in the meantime: ${engine}`, async () => {
       const { live, raft, run } = await listed();
       for (const store of [live, raft]) Reflect.deleteProperty(store[engine], name);
-      assert.equal((await run()).lost, 0);
+      const { lost, control } = await run(PEOPLE);
+      assert.deepEqual([lost, control], [0, false]);
+    });
+
+    it(`is no loss if a client has deleted it and created it again: ${engine}`, async () => {
+      const { file, raft, run } = await listed();
+      for (const store of [file, raft]) Reflect.deleteProperty(store[engine], name);
+      const { lost, control } = await run(PEOPLE);
+      assert.deepEqual([lost, control], [0, true]);
     });
   }
 });
