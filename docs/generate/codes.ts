@@ -96,7 +96,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F23: [
     "The content of OpenBao, or of a test copy, differs from the inventory that was taken earlier.",
-    "Read the list of the entries that differ, and accept those that were changed on purpose: docs/troubleshooting.md#the-content-differs.",
+    "Read the list of the items that differ, and accept those that were changed on purpose: docs/troubleshooting.md#the-content-differs.",
   ],
   F24: [
     "The unseal key does not unseal this store, there are too few key shares, or the auto-unseal key cannot be reached.",
