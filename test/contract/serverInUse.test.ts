@@ -1,0 +1,154 @@
+import assert from "node:assert/strict";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { migrateConfigs } from "../../components/jobs/migrateConfigs";
+import type { Inventory } from "../../components/openbao/inventory/entries";
+import { takeInventory } from "../../components/openbao/inventory/inventory";
+import { unseal } from "../../components/openbao/openBaoStatus";
+import { listMounts } from "../../components/openbao/passiveEngines";
+import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
+import { until } from "../../components/run/until";
+import { judgeLiveServer } from "../../components/steps/comparisonVerdict";
+import { ensureTools } from "../../rehearsal/tools/tools";
+import { StepFixture } from "../support/fixtures/stepContext";
+import { JobScript } from "../support/jobScript";
+import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { refuses } from "../support/refuses";
+
+const hmacKey = Buffer.alloc(32, 1);
+const POLICY = { policy: 'path "shop/*" { capabilities = ["read"] }' };
+/** What the clients delete and create again: the path to write, its body, and the path to delete if that is another. */
+const RECREATED = (n: number): [string, object, string?][] => [
+  ["apps/data/preview", { data: { n } }, "apps/metadata/preview"],
+  ["shop/folder/preview", { n }],
+  ["sys/policies/acl/preview", POLICY],
+  ["identity/entity/name/preview", {}],
+  ["identity/group/name/preview", {}],
+  ["auth/approle/role/preview", { token_ttl: 60 }],
+];
+
+// The tests follow one store from file storage to Raft, so each needs those before it.
+describe("loss beside clients that delete, with the real OpenBao", () => {
+  const job = new JobScript("carry.sh");
+  let server: RealBao;
+  let keys: Keys;
+  let baseline: Inventory;
+  /** The storage path of the mount shop/. */
+  let shop: string;
+  let round = 0;
+
+  async function call(method: string, path: string, body?: object) {
+    const reply = await server.bao.request(method, `/v1/${path}`, {
+      token: keys.token,
+      ...(body && { body }),
+    });
+    assert.ok(reply.status < 300, `${method} ${path}: ${JSON.stringify(reply.body)}`);
+  }
+
+  async function readBesideClients(before?: Inventory): Promise<Inventory> {
+    let isRead = false;
+    const clients = RECREATED(0).map(async (_item, at) => {
+      do {
+        const [path, body, deleted = path] = RECREATED(++round)[at]!;
+        await call("DELETE", deleted);
+        await call("POST", path, body);
+        if (at === 2) await call("PUT", "sys/policies/acl/shop", POLICY);
+      } while (!isRead);
+    });
+    const read = takeInventory(server.bao, keys.token, { hmacKey, before }).finally(() => (isRead = true));
+    return (await Promise.all([read, ...clients]))[0];
+  }
+
+  async function judge() {
+    const { context } = new StepFixture("compare-cutover");
+    return judgeLiveServer(context, baseline, await readBesideClients(baseline), {
+      volatile: [],
+      inUse: true,
+      stillIntact: "",
+    });
+  }
+
+  /** Runs the Job of step carry. `damage` is a command that changes the entries that the Job reads back from Raft. */
+  function carry(damage = ":") {
+    const configs = Object.entries(migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES)).map(
+      ([name, text]) => [name, text.replaceAll("/scratch", join(job.dir, "work"))] as const,
+    );
+    const bao = `${baoBinary()} "$@" && case $3 in *back.hcl) cd "$WORK/back" && ${damage} ;; esac`;
+    return job.run(bao, Object.fromEntries(configs));
+  }
+
+  async function startOnRaft(): Promise<void> {
+    await server.stop();
+    await server.start(`${PLAIN}\nraw_storage_endpoint = true\n`);
+    await unseal(server.bao, keys.key);
+    await server.active();
+  }
+
+  before(async () => {
+    await ensureTools(() => undefined, ["bao"]);
+    rmSync(job.data, { recursive: true });
+    server = new RealBao(job.dir);
+    await server.start(FILE_STORAGE);
+    keys = await initialised(server);
+    await call("POST", "sys/mounts/apps", { type: "kv-v2" });
+    for (const mount of ["shop", "archive"]) await call("POST", `sys/mounts/${mount}`, { type: "kv" });
+    await call("POST", "sys/auth/approle", { type: "approle" });
+    for (let n = 0; n < 20; n++) await call("POST", `shop/s${n}`, { n });
+    await until("the KV v2 mount to be ready", 30, () =>
+      call("POST", "apps/data/steady", { data: { a: "b" } }).then(
+        () => ({ value: true }),
+        () => ({ seen: "not yet" }),
+      ),
+    );
+    shop = (await listMounts(server.bao, keys.token)).find(({ path }) => path === "shop/")!.storage;
+    for (const [path, body] of RECREATED(0)) await call("POST", path, body);
+  });
+  after(() => server.stop());
+
+  it("is not found where clients only delete and recreate, also while the content is read", async () => {
+    for (let pass = 0; pass < 15; pass++) {
+      baseline = await readBesideClients();
+      assert.equal((await judge()).lost, 0);
+    }
+    assert.ok(baseline.entries.find(({ name }) => name === "apps/steady")?.created);
+    await call("DELETE", "shop/s0");
+    await server.stop();
+  });
+
+  for (const [what, damage] of Object.entries({
+    "a dropped entry": () => `rm ${shop}/_s1`,
+    "an altered entry": () => `cp ${shop}/_s2 ${shop}/_s1`,
+    "an emptied mount": () => `rm -r ${shop}`,
+  }))
+    it(`stops the copy at ${what}`, () => {
+      const original = readFileSync(join(job.data, shop, "_s1"));
+      const { result, output } = carry(damage());
+      assert.equal(result["problem"], "manifests-differ", output);
+      assert.deepEqual(
+        [job.has("raft/raft.db"), readFileSync(join(job.data, shop, "_s1"))],
+        [false, original],
+      );
+    });
+
+  it("is not found on Raft after an intact copy", async () => {
+    const { code, output } = carry();
+    assert.equal(code, 0, output);
+    await startOnRaft();
+    for (let pass = 0; pass < 10; pass++) {
+      const { lost, deleted = 0 } = await judge();
+      assert.ok(lost === 0 && deleted > 0);
+    }
+  });
+
+  it("stops the comparison at a mount that is emptied below the API", async () => {
+    for (let n = 1; n < 20; n++) await call("DELETE", `sys/raw/${shop}/s${n}`);
+    await refuses(judge(), "F23", /a mount had 2[01] kv1 items, and now has [01] /);
+  });
+
+  it("stops the comparison at a mount that vanishes at the second start, as mounts do with OpenBao 2.6", async () => {
+    const { storage } = (await listMounts(server.bao, keys.token)).find(({ path }) => path === "archive/")!;
+    await call("DELETE", `sys/raw/${storage.replace("logical", "core/mounts")}`);
+    await startOnRaft();
+    await refuses(judge(), "F23", /a mount is missing/);
+  });
+});
