@@ -10,6 +10,7 @@ import { isLeader } from "../openbao/openBaoStatus";
 import type { Inventory } from "../openbao/inventory/entries";
 import { NotActive } from "../openbao/inventory/inventoryReader";
 import { inventoryKey, loadInventory, saveInventory } from "../openbao/inventory/inventoryStore";
+import type { Pacing } from "../openbao/inventory/pacedTasks";
 import { judgeLiveServer, mountsNotCompared, toleratesClients } from "./comparisonVerdict";
 import { explainingOutOfMemory } from "../server/outOfMemory";
 import {
@@ -203,8 +204,19 @@ export async function takeInventoryFromPod(
     shown = done;
     logProgress(ctx, `${done} items read`);
   };
+  const pacing: Pacing = {
+    limitSeconds: ctx.input.copyTimeoutSeconds,
+    readsValuesLater: options.namesOnly === true && ctx.input.step.startsWith("inventory-"),
+    // An estimate is no reason to fail, so an inventory that cannot be loaded counts as absent.
+    loadEarlier: async () => {
+      const load = (label: string) =>
+        loadInventory(ctx.kube, ctx.input.namespace, label).catch(() => undefined);
+      return (await load(ctx.input.path.comparedWith)) ?? load("backup");
+    },
+    log: (message, isProgress) => (isProgress ? logProgress(ctx, message) : ctx.log(message)),
+  };
   return explainingOutOfMemory(ctx, pod, () =>
-    takeInventory(ctx.bao(pod), rootToken, { hmacKey: key, ...options, progress }),
+    takeInventory(ctx.bao(pod), rootToken, { hmacKey: key, ...options, progress, pacing }),
   );
 }
 

@@ -4,7 +4,7 @@ import { InventoryReader } from "./inventoryReader";
 import { InventoryWalk, type ValuesToRead } from "./inventoryWalk";
 import { EntryCollector } from "./entryCollector";
 import { readNamespace } from "./readNamespace";
-import { TaskStack } from "./taskStack";
+import { PacedTasks, type Pacing } from "./pacedTasks";
 import type { Inventory, TransitProbe, InventoryEntry } from "./entries";
 import type { Credential } from "../keys/concealed";
 
@@ -34,6 +34,7 @@ export interface InventoryOptions {
   readonly addedByName?: boolean;
   /** Called with the number of entries read so far, after every 100 entries and at the end. */
   readonly progress?: (done: number) => void;
+  readonly pacing?: Pacing;
 }
 
 /**
@@ -49,15 +50,17 @@ export async function takeInventory(
 ): Promise<Inventory> {
   const digester = new Digester(options.hmacKey);
   const collector = new EntryCollector(digester, options.progress);
-  const tasks = new TaskStack();
   const reader = new InventoryReader(bao, token, options.seconds);
+  const tasks = new PacedTasks(reader, options);
   const probes = options.before && probesOf(options.before);
   // Digests can only be compared within one format, and an earlier release may have stored the earlier inventory.
   const format = options.before === undefined ? 2 : options.before.format;
   const walk = new InventoryWalk(reader, digester, collector, tasks, probes, valuesToRead(options), format);
   tasks.push(() => readNamespace(walk));
   await tasks.drain(Math.max(1, options.parallel ?? DEFAULT_PARALLEL));
-  return { ...(format && { format }), ...collector.inventory() };
+  const inventory: Inventory = { ...(format && { format }), ...collector.inventory() };
+  tasks.forecast(inventory);
+  return inventory;
 }
 
 function valuesToRead({ namesOnly, addedByName, before }: InventoryOptions): ValuesToRead {

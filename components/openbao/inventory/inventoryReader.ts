@@ -4,8 +4,8 @@ import { at, isMap } from "../../cluster/fields";
 import { docsPath, bao as baoCommand } from "../../config/commands";
 import { withRemedy } from "../../config/remedy";
 import type { Credential } from "../keys/concealed";
-import { QuotaPacer, type PacerOptions } from "../quota/quotaPacer";
-import { readQuotaRules, type RequestPath } from "../quota/quotaRules";
+import type { QuotaPacer } from "../quota/quotaPacer";
+import { readQuotaRules, type QuotaRules, type RequestPath } from "../quota/quotaRules";
 
 const ATTEMPTS = 4;
 /**
@@ -47,27 +47,22 @@ export class NotActive extends Error {
  * of the requests writes to the store.
  */
 export class InventoryReader {
+  /** Once it is set, it decides when each request is sent. */
+  pacer: QuotaPacer | undefined;
   private serverErrors = 0;
-  private knowsQuotas = false;
   private readonly end: number;
-  private pacer: QuotaPacer | undefined;
 
   /** @param seconds the timeout for all requests together */
   constructor(
     private readonly bao: OpenBao,
     private readonly token: Credential,
-    readonly seconds = Infinity,
+    private readonly seconds = Infinity,
   ) {
     this.end = performance.now() + seconds * 1000;
   }
 
-  /**
-   * Reads the server's rate limit quotas, and makes all later requests keep to them.
-   * @returns undefined if there is no quota
-   */
-  async keepToQuotas(options: PacerOptions): Promise<QuotaPacer | undefined> {
-    this.knowsQuotas = true;
-    const rules = await readQuotaRules(async (method, path) => {
+  readQuotas(): Promise<QuotaRules> {
+    return readQuotaRules(async (method, path) => {
       try {
         return at((await this.send("", method, path, "")).body, "data");
       } catch (error) {
@@ -76,8 +71,6 @@ export class InventoryReader {
         throw error;
       }
     });
-    if (rules.quotas.length > 0) this.pacer = new QuotaPacer(rules, options);
-    return this.pacer;
   }
 
   /**
@@ -85,8 +78,6 @@ export class InventoryReader {
    * @throws Error if the failure concerns the whole node instead of this one path
    */
   async read(namespace: string, path: string, query = ""): Promise<Reading> {
-    if (!this.knowsQuotas && namespace === "")
-      await this.keepToQuotas({ parallel: Infinity, expected: [], onBacklog: () => undefined });
     const reply = await this.send(namespace, "GET", path, query);
     return { status: reply.status, data: objectIn(reply.body, "data") };
   }

@@ -31,7 +31,7 @@ export interface PacerOptions {
   /** The requests that will probably be sent. They only serve to estimate the backlog. */
   readonly expected: Iterable<RequestPath>;
   /** Receives the longest backlog while requests are held back. If it throws, they all fail with that error. */
-  readonly onBacklog: (backlog: Backlog) => void;
+  readonly onBacklog?: (backlog: Backlog) => void;
 }
 
 /** The requests that wait under one quota, or under none. */
@@ -73,6 +73,7 @@ export class QuotaPacer {
   private running = 0;
   private timer: NodeJS.Timeout | undefined;
 
+  /** @param rules at least one quota */
   constructor(
     private readonly rules: QuotaRules,
     private readonly options: PacerOptions,
@@ -115,14 +116,14 @@ export class QuotaPacer {
       for (const start of [...reads.splice(0), ...listings.splice(0)]) start();
   }
 
-  /** Returns the backlog that takes longest, or undefined if there is no quota. */
-  longestBacklog(): Backlog | undefined {
+  /** Returns the backlog that takes longest. */
+  longestBacklog(): Backlog {
     const backlogs = [...this.queues].flatMap(([quota, { waiting, expected, gapMs, nextAt }]) => {
       const requests = Math.max(waiting, expected);
       const ms = requests === 0 ? 0 : Math.max(0, nextAt - performance.now()) + (requests - 1) * gapMs;
       return quota === undefined ? [] : { quota, requests, seconds: ms / 1000 };
     });
-    return backlogs.sort((a, b) => b.seconds - a.seconds)[0];
+    return backlogs.sort((a, b) => b.seconds - a.seconds)[0]!;
   }
 
   private queueOf(request: RequestPath): Queue {
@@ -153,7 +154,7 @@ export class QuotaPacer {
 
   private wake(): void {
     try {
-      this.options.onBacklog(this.longestBacklog()!);
+      this.options.onBacklog?.(this.longestBacklog());
       this.advance();
     } catch (error) {
       this.abort(error);

@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { setImmediate as nextTick } from "node:timers/promises";
+import { QuotaPacer } from "../../../../components/openbao/quota/quotaPacer";
+
+describe("requests beside a mount with a tight quota", () => {
+  it("pass those that wait for the quota, a few at a time, until the pacer is aborted", async () => {
+    const quota = {
+      name: "slow",
+      path: "slow/",
+      rate: 2,
+      intervalSeconds: 3600,
+      blockSeconds: 0,
+      inheritable: false,
+    };
+    const pacer = new QuotaPacer({ quotas: [quota], exemptPaths: [] }, { parallel: 3, expected: [] });
+    let [running, most, sent] = [0, 0, 0];
+    const send = async (): Promise<void> => {
+      most = Math.max(most, ++running);
+      await nextTick();
+      running--;
+      sent++;
+    };
+    const twenty = (path: string) =>
+      Promise.all(Array.from({ length: 20 }, () => pacer.inTurn({ namespace: "", path }, false, send)));
+    const slow = twenty("slow/a");
+    await twenty("fast/a");
+    const { requests } = pacer.longestBacklog();
+    pacer.abort(new Error("sealed"));
+    await assert.rejects(slow, /sealed/);
+    assert.deepEqual({ most, sent, requests }, { most: 3, sent: 21, requests: 19 });
+  });
+});
