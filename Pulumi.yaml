@@ -120,7 +120,7 @@ config:
     description: "integer: timeout of each wait for a pod, in seconds, from 10 to 3600"
     default: 300
   copyTimeoutSeconds:
-    description: "integer: timeout of each Job that copies the data, and of each transfer of a Raft snapshot, in seconds, from 30 to 86400"
+    description: "integer: timeout of each Job that copies the data, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds, from 30 to 86400"
     default: 3600
   waivers:
     description: "array: checks whose failure you accept. Members of each: check, reason, expires"

@@ -300,7 +300,7 @@ export const configSchema = z.strictObject({
     .max(86400)
     .default(3600)
     .describe(
-      "timeout of each Job that copies the data, and of each transfer of a Raft snapshot, in seconds",
+      "timeout of each Job that copies the data, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds",
     ),
   waivers: z
     .array(waiver)
