@@ -6,6 +6,9 @@ import { expectedRequests } from "./expectedRequests";
 import type { InventoryReader } from "./inventoryReader";
 import { TaskStack, type Task } from "./taskStack";
 
+/** Bounds the memory of the requests that wait for their turn. */
+const MAX_STARTED_TASKS = 10_000;
+
 /** How an inventory deals with rate limit quotas. */
 export interface Pacing {
   /** Loads an earlier inventory for the estimate, if there is a quota and no inventory to compare with. */
@@ -58,8 +61,8 @@ export class PacedTasks extends TaskStack {
       expected: expectedRequests(this.earlier?.entries ?? [], namesOnly),
       onBacklog: backlogReporter(limitSeconds, this.earlier !== undefined, pacing.log),
     });
-    // All tasks start at once. Their requests wait in the pacer, which therefore knows what is left to do.
-    return super.drain(Infinity);
+    // The tasks start early. Their requests wait in the pacer, which therefore knows what is left to do.
+    return super.drain(MAX_STARTED_TASKS);
   }
 
   /**

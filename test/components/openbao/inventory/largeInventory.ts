@@ -2,6 +2,7 @@
 import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import { packInventory, unpackInventory } from "../../../../components/openbao/inventory/inventoryChunks";
+import type { OpenBao } from "../../../../components/openbao/openBaoClient";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 
 const ENTRIES = 100_000;
@@ -13,8 +14,16 @@ async function main(): Promise<void> {
   const hmacKey = Buffer.alloc(32, 1);
   // As steps do: the first one comes from where it was stored.
   const before = unpackInventory(packInventory(await takeInventory(model, "token", { hmacKey })));
-  const after = await takeInventory(model, "token", { hmacKey, before });
-  const { equal, verdict } = compareInventory(before, after, { volatile: [] });
+  // The second one is read under a rate limit quota, where requests wait in a queue.
+  const quota = { status: 200, body: { data: { keys: ["everyone"], rate: 100_000 } } };
+  const limited: OpenBao = {
+    where: model.where,
+    close: () => undefined,
+    request: (method, path, call) =>
+      path.includes("/quotas/") ? Promise.resolve(quota) : model.request(method, path, call),
+  };
+  const after = await takeInventory(limited, "token", { hmacKey, before });
+  const { equal, verdict } = compareInventory(before, after, { volatile: ["sys/quotas"] });
   console.log(JSON.stringify({ equal, verdict, peakMiB: Math.round(process.resourceUsage().maxRSS / 1024) }));
 }
 
