@@ -11,6 +11,7 @@ import {
 import { yamlEdit } from "./yamlEdit";
 import { plain, start, yamlFile } from "./yamlFile";
 import { yamlRemove } from "./yamlRemove";
+import { sealCredentialProblem, USE_A_SECRET } from "../openbao/config/literalCredentials";
 
 /** When a value is removed, the comment above it is removed too if the comment contains this word. */
 const COMMENT_KEYWORD = "unseal";
@@ -18,7 +19,8 @@ const COMMENT_KEYWORD = "unseal";
 /**
  * Returns the content of the release's file with the new seal configured and the old unseal key removed. The
  * rest of the file is preserved byte for byte.
- * @throws LandRefusal with file and line if the file's structure is not supported
+ * @throws LandRefusal with file and line if the file's structure is not supported, or if the file would
+ * get a credential
  */
 export function hardenedFile(
   source: string,
@@ -47,6 +49,9 @@ function planSealEdits(
   wanted: HardenedValues,
   line: string,
 ): ReturnType<typeof hardenedValues> {
+  const credential = sealCredentialProblem(wanted, values);
+  if (credential !== undefined)
+    throw refusal(line, `${credential}, which must not get into Git`, USE_A_SECRET);
   try {
     return hardenedValues(values, wanted);
   } catch (error) {

@@ -14,6 +14,8 @@ import { sealIsChanging } from "../progress";
 import { sealOf } from "../seal";
 import { docsPath } from "../../config/commands";
 import { writePolicy } from "./remedyParts";
+import { isEntryOf } from "../../cluster/journal";
+import { USE_A_SECRET } from "../../openbao/config/literalCredentials";
 
 /**
  * Checks the preconditions of the optional stage harden, which replaces the stored unseal key and can revoke
@@ -51,6 +53,28 @@ export const hardenChecks: readonly Check[] = [
       });
     },
     remedy: `Correct the files that the config key harden.seal names (${docsPath("seals.md")} has an example). The Helm value server.updateStrategyType must be OnDelete.`,
+  },
+  {
+    id: "harden-credential",
+    stage: "harden",
+    hazard: {
+      ids: ["F92"],
+      loss: "the seal's credential gets into the Helm values, and from there into Git or a log",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "the files of harden.seal, for a literal key, token or password",
+    judge: ({ wantedSeal, journal }, { harden }) => {
+      const expected = "only references to Secrets";
+      if (harden?.seal === undefined) return notApplicable("the config key harden.seal is not set");
+      // An earlier release accepted such values, and a change of the seal that it began must be able to finish.
+      if (valueOr(journal, []).some(isEntryOf("seal-values", "act", "done", "found")))
+        return notApplicable("step seal-values has begun, and itself refuses to commit a credential");
+      return judgeObserved(wantedSeal, expected, ({ credential }) =>
+        credential === undefined ? pass("no literal credential", expected) : fail(credential, expected),
+      );
+    },
+    remedy: `${USE_A_SECRET} (${docsPath("seals.md")} has an example).`,
   },
   {
     id: "harden-rights",

@@ -35,6 +35,7 @@ import { readApplication } from "./readApplication";
 import { deliveryOf } from "../../release/deliveryOf";
 import { isDisabled } from "../../release/flux/resourceSet";
 import { isMarked, pauseStateOf } from "../../release/pause/pauseRecord";
+import { sealCredentialProblem } from "../../openbao/config/literalCredentials";
 
 const MAX_OWNERS = 6;
 /**
@@ -180,11 +181,15 @@ export interface WantedSealView {
   /** What is wrong with the seal's files, if anything. */
   readonly fault?: string;
   readonly isPlugin?: boolean;
+  /** Says where the seal's files have a literal credential, without quoting it. */
+  readonly credential?: string;
 }
 
 function wantedSealView(config: MigrationConfig): WantedSealView {
   try {
-    return { isPlugin: readSeal(config)?.seal?.plugin !== undefined };
+    const wanted = readSeal(config);
+    const credential = wanted && sealCredentialProblem(wanted);
+    return { isPlugin: wanted?.seal?.plugin !== undefined, ...(credential !== undefined && { credential }) };
   } catch (error) {
     if (error instanceof ServerConfigError) return { fault: error.message };
     throw error;

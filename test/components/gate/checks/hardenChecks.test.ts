@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { checks } from "../../../../components/gate/checks/checks";
 import { TOKEN_PATHS } from "../../../../components/gate/read/readOpenBao";
 import type { MigrationConfig } from "../../../../components/config/configSchema";
@@ -11,6 +13,7 @@ import {
   RELEASE,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
+import { tempFolder } from "../../../support/tempFolder";
 
 const STANZA = 'seal "static" {\n  current_key_id = "1"\n  current_key = "file:///openbao/seal/key"\n}\n';
 const HARDEN = { stage: "harden", harden: { seal: { stanza: STANZA }, keepKeyIn: "key" } };
@@ -47,6 +50,12 @@ describe("the gate lets a killed run of stage harden go on (I45)", () => {
     Object.assign(first.seal, { type: "static", sealed: true, migration: true, recovery_seal: true });
     Object.assign(fixture.servers["openbao-1"]!, { health: 200, isLeader: true });
     assert.deepEqual(await blocking(fixture), []);
+  });
+
+  it("with a literal token in the seal's values, which an earlier release accepted", async () => {
+    const values = join(tempFolder("seal"), "values.yaml");
+    writeFileSync(values, "server: { extraEnvironmentVars: { BAO_TOKEN: a } }");
+    assert.deepEqual(await blocking(changing(), { seal: { stanza: STANZA, values } }), []);
   });
 
   it("with leases, which only the last step minds", async () => {

@@ -21,6 +21,17 @@ type Values = {
 const valuesOf = (text: string) => (parse(text) as { spec: { values: Values } }).spec.values;
 
 describe("the values with another seal in the old key's place", () => {
+  it("get no literal token into a commit, but keep one that an earlier release has committed", () => {
+    const edit = (text: string, BAO_TOKEN: string): string =>
+      hardenedFile(text, "hr.yaml", DESCRIBED, {
+        ...wanted(TRANSIT, "transit"),
+        extra: { server: { extraEnvironmentVars: { BAO_TOKEN } } },
+      });
+    assert.throws(() => edit(LANDED, "canary"), /BAO_TOKEN, which must not get into Git/);
+    const committed = edit(LANDED, "env://OTHER").replace("env://OTHER", "canary");
+    assert.equal(edit(committed, "canary"), committed);
+  });
+
   it("get the stanza and what it needs, and lose the unseal hook and the mounted key", () => {
     const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
     const { server } = valuesOf(edited);

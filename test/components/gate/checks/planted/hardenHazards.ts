@@ -12,6 +12,8 @@ const folder = mkdtempSync(join(tmpdir(), "token-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 const tokenFile = join(folder, "token");
 writeFileSync(tokenFile, ROOT_TOKEN);
+const values = join(folder, "values.yaml");
+writeFileSync(values, `server: { extraEnvironmentVars: { BAO_TOKEN: ${ROOT_TOKEN} } }`);
 
 export const hardenHazards: readonly PlantedHazard[] = [
   {
@@ -33,6 +35,13 @@ export const hardenHazards: readonly PlantedHazard[] = [
       },
     },
     found: /needs OpenBao 2\.6; the servers run 2\.4\.0/,
+  },
+  {
+    check: "harden-credential",
+    title: "a literal token in the seal's Helm values (F92)",
+    plant: () => undefined,
+    config: { stage: "harden", harden: { seal: { stanza: STANZA, values }, keepKeyIn: "key" } },
+    found: /a credential at server\.extraEnvironmentVars\.BAO_TOKEN$/,
   },
   {
     check: "harden-rights",
