@@ -28,19 +28,24 @@ import { StagePassed } from "./components/stages/stagePassed";
 import { VerifyStage } from "./components/stages/verifyStage";
 import type { Evidence } from "./components/run/evidence/evidence";
 import { lastMigrationStepTime, stageName } from "./components/run/rollbackState";
+import { readableConfig } from "./components/config/readableConfig";
+import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
 
 /**
  * The Pulumi program. It reads the config, runs the gate's checks, and then declares the stages up to the
  * config key `stage`. Each stage depends on the previous one.
  */
 async function plan() {
+  const configured = readConfig();
+  for (const warning of ignoreSensitiveFiles([readableConfig(configured)])) await pulumi.log.warn(warning);
   // The gate only reads the cluster. It reports all findings at once, before the first resource is declared.
-  const gate = await passGate(readConfig());
+  const gate = await passGate(configured);
   const { config, snapshot: state, kube, journal } = gate;
   const target = targetOf(gate);
   exportEarly({ target });
   // `journal` contains the entries since the last rollback, and `history` all entries since the first run.
   const history = await readJournal(kube, config.namespace);
+  for (const warning of ignoreRecordedBackups(history)) await pulumi.log.warn(warning);
   if (config.rollback) {
     exportEarly({ stage: "rollback", target, ...(config.rollback !== "one-node" && outageWarning(config)) });
     // A rollback replaces all stages. Pulumi removes their resources from its state, which deletes nothing in

@@ -2,14 +2,9 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { mutating } from "../cluster/failpoint";
 import { refusal } from "../run/landRefusal";
+import { gitEnvironment } from "../cluster/gitIgnore";
 
 const TIMEOUT_MS = 30_000;
-
-/**
- * Git sets these environment variables inside a hook. If they were passed on, the commits would go to the
- * hook's repository.
- */
-const HOOK_VARIABLES = new Set(["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_PREFIX"]);
 
 /**
  * Runs git in a checkout, without a shell or a credential prompt and with a timeout of 30 s. Returns the
@@ -52,12 +47,11 @@ export async function blobTexts(checkout: string, blobs: readonly string[]): Pro
 }
 
 async function run(checkout: string, args: readonly string[], input = ""): Promise<Buffer> {
-  const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => !HOOK_VARIABLES.has(key)));
   const running = promisify(execFile)("git", ["-C", checkout, ...args], {
     encoding: "buffer",
     timeout: TIMEOUT_MS,
     maxBuffer: 64 * 1024 * 1024,
-    env: { ...env, GIT_TERMINAL_PROMPT: "0", GIT_OPTIONAL_LOCKS: "0" },
+    env: gitEnvironment(),
   });
   // Ignore write errors: if git exits before it reads its input, git's own error explains why.
   running.child.stdin?.on("error", () => undefined).end(input);

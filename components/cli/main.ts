@@ -6,6 +6,7 @@ import { snapshotCommand } from "./snapshotCommand";
 import { stageCommand } from "./stage/stageCommand";
 import { statusCommand } from "./statusCommand";
 import { print, printError, type Command } from "./terminal";
+import { protectProject } from "./protectProject";
 
 const COMMANDS: Readonly<Record<string, Command>> = {
   init: initCommand,
@@ -41,6 +42,7 @@ export async function main([verb = "", ...args]: readonly string[]): Promise<voi
     if (command === undefined)
       throw new Error(`Expected a command, but found "${[verb, ...args].join(" ")}".\n${USAGE}`);
     if (args.includes("--help")) return print(command.usage);
+    protectProject().forEach(printError);
     process.exitCode = await command.run(args);
   } catch (error) {
     printError(error instanceof Error ? error.message : String(error));

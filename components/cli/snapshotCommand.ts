@@ -13,6 +13,7 @@ import { parseArguments, print, printError, type Command } from "./terminal";
 import { remedyOf, type Remedy } from "../config/remedy";
 import { messageText } from "../run/stepOutput";
 import { formatShareCount, isFurtherShare, type MessageKind } from "../run/stepEvents";
+import { ignoreOutput } from "../cluster/gitIgnore";
 
 const USAGE = `npm run snapshot -- STACK FILE [--image IMAGE]
   (with the installed package: npx openbao-raft-migration snapshot STACK FILE)
@@ -33,13 +34,14 @@ export const snapshotCommand: Command = {
     const { values, positionals } = parseArguments(args, { image: { type: "string" } }, USAGE);
     const [[name, file, ...more], { image }] = [positionals, values];
     const stack = stackName([name, ...more], USAGE);
-    if (!localPath.safeParse(file).success)
+    if (file === undefined || !localPath.safeParse(file).success)
       throw new Error(`Name the file to save the snapshot to.\n${USAGE}`);
     if (image !== undefined && !IMAGE.test(image))
       throw new Error(
         `--image is "${clean(image)}"; expected an image with its tag or digest, such as openbao/openbao:2.7.3. Nothing was done.`,
       );
     const configured = stackConfig(process.cwd(), stack);
+    ignoreOutput(file).forEach(printError);
     return withLiveAccess(configured, async (access) => {
       if (access.kube === undefined) throw new Error(`No snapshot was taken: ${access.why}`);
       const config = await located(configured, access);

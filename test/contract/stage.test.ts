@@ -271,6 +271,6 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     const run = await stacks.stage("prod", "network", "--yes");
     assert.equal(run.code, 0, run.text);
     assert.match(run.text, /act created/);
-    assert.deepEqual(readdirSync(join(stacks.dir, ".pulumi-plans")), []);
+    assert.deepEqual(readdirSync(join(stacks.dir, ".pulumi-plans")), [".gitignore"]);
   });
 });

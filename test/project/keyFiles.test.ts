@@ -39,6 +39,8 @@ const GET_NO_KEY: Readonly<Record<string, string>> = {
   "openbao/inventory/inventoryStore.ts": "reads and writes the inventory's own Secrets",
   "openbao/keys/keySource.ts": "has the word for messages",
   "release/flux/followedSource.ts": "only notes that a Kustomization refers to a Secret",
+  "run/sensitiveFiles.ts": "only hands the paths of the key files to Git's ignore rules",
+  "openbao/config/literalCredentials.ts": "only recognises a Secret that is written into Helm values",
 };
 
 const read = (file: string) => readFileSync(join(PROJECT_ROOT, file), "utf8");

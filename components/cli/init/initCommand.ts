@@ -22,6 +22,7 @@ import type { InitTerminal } from "./newPassphrase";
 import { absolutePath, isUnused, writeProjectFiles, PROJECT_FILES } from "./project";
 import { stackText, chooseUnsealMethod, type Answers } from "./stackText";
 import { deliveryOf } from "../../release/deliveryOf";
+import { protectProject } from "../protectProject";
 
 const USAGE = `npm run init -- [options]
   (with the installed package: npx openbao-raft-migration init)
@@ -84,6 +85,7 @@ export const initCommand: Command = {
       if (args.length > 0) throw new Error(`Nothing was written: ${found}`);
       if (present.length > 0) throw new Error(`${folderInUse}\nNo server was found: ${found}`);
       writeProjectFiles(folder);
+      protectProject().forEach(print);
       print(
         `Created ${PROJECT_FILES.join(", ")}.\nPulumi.prod.yaml has defaults only, because no server was selected: ${found}`,
       );
@@ -107,6 +109,8 @@ export const initCommand: Command = {
     if (present.length === 0) writeProjectFiles(folder);
     writeFileSync(stackFile(folder, stack), stackText(found, answers));
     print(`\nWrote ${basename(stackFile(folder, stack))}. It contains no secret.`);
+    // The user may interrupt the questions below. The second call adds Pulumi's state, and prints the warnings.
+    protectProject();
     // A script that calls init without options creates the stack itself.
     const remainingCommands =
       process.stdin.isTTY || args.length > 0
@@ -116,6 +120,7 @@ export const initCommand: Command = {
             terminalFor(folder),
           )
         : [`pulumi stack init ${stack}`];
+    protectProject().forEach(print);
     const stackAdvice =
       remainingCommands.length === 0
         ? []

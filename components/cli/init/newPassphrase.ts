@@ -1,6 +1,6 @@
 // Chooses the passphrase of a new stack, with at most one question.
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { quoteForShell } from "../../config/commands";
 import {
@@ -11,6 +11,7 @@ import {
 } from "../../config/savedPassphrase";
 import { prose } from "../../gate/statusText";
 import { savedPassphraseEnv, type PassphraseEnv, type Terminal } from "../passphrase";
+import { createIgnoredFolder } from "../../cluster/gitIgnore";
 
 /** A terminal that can also print. */
 export interface InitTerminal extends Terminal {
@@ -49,9 +50,7 @@ export async function chooseNewPassphrase(
   const typed = save ? "" : await terminal.askHidden(`New passphrase of stack ${stack} (or Enter): `);
   if (typed === undefined) return undefined;
   if (typed !== "") return { [PASSPHRASE_VARIABLE]: typed };
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  // The folder ignores itself, so that this also works in a project that has its own .gitignore.
-  writeFileSync(join(dirname(file), ".gitignore"), "*\n");
+  createIgnoredFolder(dirname(file));
   writeFileSync(file, `${randomBytes(32).toString("base64url")}\n`, { mode: 0o600, flag: "wx", flush: true });
   return savedPassphraseEnv(folder, stack);
 }

@@ -1,5 +1,5 @@
 // Creates the Pulumi project for the `init` command.
-import { copyFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -7,6 +7,7 @@ import { readTextFile } from "../../cluster/textFile";
 import { PROJECT_ROOT } from "../../config/projectRoot";
 import { stackFile, stackValues } from "../stackFile";
 import { REHEARSAL_STACK, VALUES_FILE } from "./stackText";
+import { addIgnoreRules } from "../../cluster/gitIgnore";
 
 const SETTINGS = ["Pulumi.yaml", "Pulumi.dev.yaml", "Pulumi.prod.yaml"];
 /** These small files in the user's project load the code of the installed package. */
@@ -40,9 +41,7 @@ export function writeProjectFiles(folder: string): void {
     copyFileSync(join(PROJECT_ROOT, "package/project", file), join(folder, file));
   }
   // The .gitignore is written here, because npm leaves files of that name out of a package.
-  const ignored = join(folder, ".gitignore");
-  if (!existsSync(ignored))
-    writeFileSync(ignored, `node_modules\n.pulumi-plans/\n${VALUES_FILE}\nopenbao-backup.*\n`);
+  addIgnoreRules(join(folder, ".gitignore"), ["node_modules", VALUES_FILE, "openbao-backup.*"]);
 }
 
 /** Returns the absolute form of a path that the user has typed. */

@@ -1,6 +1,5 @@
 // Counts and saves what `rollback --discard-writes` will lose. Raft may be broken at that point, so a failure
 // here never stops the rollback.
-import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { replacePrivateFile } from "../../cluster/privateFile";
 import type { KubeClient } from "../../cluster/kubeClient";
@@ -17,6 +16,7 @@ import { computeLoss, describeLoss, type Loss } from "./loss";
 import { readStatus } from "../statusCommand";
 import { readToken } from "../../openbao/keys/keySource";
 import type { Credential } from "../../openbao/keys/concealed";
+import { createIgnoredFolder } from "../../cluster/gitIgnore";
 
 /** The folder in the project that receives the snapshot and the names. Git ignores it. */
 const FOLDER = "discarded";
@@ -63,8 +63,7 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
         `${stack.split("/").at(-1)}-${new Date().toISOString().replace(/\.\d+|[-:]/g, "")}`,
       );
       const prepareFile = (extension: string) => {
-        mkdirSync(join(folder, FOLDER), { recursive: true, mode: 0o700 });
-        writeFileSync(join(folder, FOLDER, ".gitignore"), "*\n");
+        createIgnoredFolder(join(folder, FOLDER));
         return join(folder, base + extension);
       };
       const lines: string[] = [];

@@ -1,20 +1,12 @@
 // Runs Pulumi as a child process. Its output either goes to the screen, or goes to a log file while its
 // events drive the progress display.
 import { spawn, type StdioOptions } from "node:child_process";
-import {
-  closeSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  readSync,
-  rmSync,
-  writeFileSync,
-  writeSync,
-} from "node:fs";
-import { dirname, join } from "node:path";
+import { closeSync, openSync, readFileSync, readSync, rmSync, writeSync } from "node:fs";
+import { dirname } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import type { Progress } from "./progress";
 import { removeEvents, STEP_EVENTS } from "../../run/stepEvents";
+import { createIgnoredFolder } from "../../cluster/gitIgnore";
 
 type Env = Readonly<Record<string, string>>;
 
@@ -60,8 +52,7 @@ export class PulumiLog {
 
   /** Runs `pulumi`, and passes each of its events to `progress` as it happens. */
   async run(args: readonly string[], env: Env, progress: Progress): Promise<number> {
-    mkdirSync(dirname(this.file), { recursive: true, mode: 0o700 });
-    writeFileSync(join(dirname(this.file), ".gitignore"), "*\n");
+    createIgnoredFolder(dirname(this.file));
     const events = `${this.file}.events`;
     const [log, reader] = [openSync(this.file, "a", 0o600), openSync(events, "w+", 0o600)];
     this.lastFrom = this.size + writeSync(log, `\n$ pulumi ${args.join(" ")}\n`);

@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, rmSync } from "node:fs";
+import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { BOUND_PLAN, readBoundPlan, type BoundPlan, type Screen } from "../../gate/approval/boundPlan";
 import { SITTING_GOAL } from "../../gate/approval/sittingGoal";
@@ -9,6 +9,7 @@ import { stackFile } from "../stackFile";
 import type { Status } from "../../gate/status";
 import type { StageArguments } from "./stageArguments";
 import { setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
+import { createIgnoredFolder } from "../../cluster/gitIgnore";
 
 /** The folder for the plans that a preview saves. Git ignores it. */
 export const PLANS = ".pulumi-plans";
@@ -221,7 +222,7 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
     `${base}.world.json`,
     `${base}.config.yaml`,
   ];
-  mkdirSync(join(io.folder, PLANS), { recursive: true, mode: 0o700 });
+  createIgnoredFolder(join(io.folder, PLANS));
   const removePlanFiles = () =>
     [pulumiPlanFile, boundPlanFile, draftConfigFile].forEach((file) => rmSync(file, { force: true }));
   const env = {

@@ -111,8 +111,11 @@ async function writtenValues(
 ): Promise<RemedyPart[]> {
   if (input.valuesFile === undefined) return [];
   const all = merged(layerOf(await kube.find(layerPath(input.namespace, "raft"))), { ...values });
-  writeValuesFile(input.valuesFile, toYaml(all, wrapper));
-  return [`All values that the migration needs so far are in the file "${input.valuesFile}".`];
+  const warnings = writeValuesFile(input.valuesFile, toYaml(all, wrapper));
+  return [
+    `All values that the migration needs so far are in the file "${input.valuesFile}".`,
+    ...warnings.map(snippetOf),
+  ];
 }
 
 function conditions(wrapper: Wrapper | undefined, application: KubeObject | undefined): string[] {

@@ -1,14 +1,20 @@
 import { resolve } from "node:path";
 import { replacePrivateFile } from "../../cluster/privateFile";
 import { Refused } from "../../run/step";
+import { ignoreOutput } from "../../cluster/gitIgnore";
+import { fileHasCredential } from "../../openbao/config/literalCredentials";
 
 /**
- * Writes Helm values to the file that the config key `valuesFile` names.
+ * Writes Helm values to the file that the config key `valuesFile` names. Git ignores the file if the values
+ * contain a credential.
+ * @returns warnings for the user
  * @throws Refused if the file cannot be written (F65)
  */
-export function writeValuesFile(file: string, text: string): void {
+export function writeValuesFile(file: string, text: string): string[] {
+  const warnings = fileHasCredential(text) ? ignoreOutput(file) : [];
   try {
     replacePrivateFile(resolve(file), text);
+    return warnings;
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? "unknown";
     throw new Refused(

@@ -30,7 +30,7 @@ export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-gi
   const toYaml = (some: object) =>
     stringify(ownValues({ ...ctx.input, helmRelease }, some), { lineWidth: 0 });
   if (valuesFile !== undefined) {
-    writeValuesFile(valuesFile, toYaml(values));
+    for (const warning of writeValuesFile(valuesFile, toYaml(values))) ctx.log(warning);
     ctx.log(`${keepValues}: they are in the file "${valuesFile}"`);
     return { values: "written" };
   }

@@ -121,7 +121,7 @@ export class FakePulumi implements StageIo {
 
   left(): string[] {
     const plans = join(this.folder, PLANS);
-    return existsSync(plans) ? readdirSync(plans) : [];
+    return existsSync(plans) ? readdirSync(plans).filter((name) => name !== ".gitignore") : [];
   }
 }
 

@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import type { JournalEntry } from "../../../components/cluster/journal";
+import { ignoreRecordedBackups } from "../../../components/run/sensitiveFiles";
+import { GitFolder } from "../../support/gitFolder";
+
+describe("a backup that only the journal names", () => {
+  it("is ignored by Git if it is on this machine", () => {
+    const folder = new GitFolder();
+    const files = [folder.put("backups/daily"), folder.at("elsewhere")];
+    ignoreRecordedBackups(
+      files.map(
+        (file) => ({ step: "snapshot-command", beat: "done", observed: { file } }) as unknown as JournalEntry,
+      ),
+    );
+    folder.put("elsewhere");
+    assert.deepEqual(folder.added(), ["elsewhere"]);
+  });
+});
