@@ -365,7 +365,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Set `server.updateStrategyType` to OnDelete, which is the chart's default, apply that change, and run the stage again.",
   ],
   F92: [
-    "The seal in `harden.seal` cannot be added. It does not fit the server's config or version, or the servers already use auto-unseal.",
+    "The seal in `harden.seal` cannot be added. It contains a credential, it does not fit the server's config or version, or the servers already use auto-unseal.",
     "Correct or remove `harden.seal` as the message describes: docs/seals.md.",
   ],
   F93: [
