@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { chmodSync, existsSync, readdirSync, readFileSync, renameSync, symlinkSync } from "node:fs";
 import { ignoreFolder, ignoreInput, ignoreOutput } from "../../../components/cluster/gitIgnore";
-import { GitFolder } from "../../support/gitFolder";
+import { GitFolder } from "./gitFolder";
 import { keepEnvironment } from "../../support/keptEnvironment";
 
 const NAMES = ["key", "#a", "!b", "c*", "d?", "[e]", "f\\g", " h ", ":(i)", "-j", "ü'$k", "l\nm"];
