@@ -76,7 +76,7 @@ export type Drill = KeptFile & {
  * The numbers of damaged entries in the old file storage that a Job has restored, and that it could not
  * restore.
  */
-export type Repair = { restoredEntries: number; damagedEntries: number };
+export type Repair = { restoredEntries: number; damagedEntries: number; superseded: boolean };
 export type RaftAside = { aside: string; moved: number; manifest: string };
 export interface Restart {
   pods: PodIdentities;

@@ -3,24 +3,24 @@
 # carry.sh and rollbackAside.sh source this file after migrate.sh and guards.sh, and both define the function
 # `write_manifest` for it.
 #
-# File storage never calls fsync, so a power failure can leave its newest entries empty, outdated or missing,
-# and can bring deleted ones back. carry.sh syncs the entries before it writes its markers, but earlier
-# releases did not.
-# - While the fence file is intact, no server can have started on the file storage, so every difference is
-#   damage.
-# - Without the fence file, only an empty entry is damage, because OpenBao never writes one. Any other
-#   difference is a new write.
-# A damaged entry is restored from the Raft store or the backup copy, if one of them has a file with the
-# SHA-256 that the manifest lists.
+# File storage never calls fsync, so a power failure can damage its newest entries. carry.sh syncs the entries
+# before it writes its markers, but earlier releases did not.
+# - A file that no server can have written is damage: it is empty, or does not have the format of an entry. It
+#   is restored from the Raft store or the backup copy, if one of them has a file with the SHA-256 that the
+#   manifest lists.
+# - Any other changed, added or missing entry counts as a server's write, and is never undone. The fence file
+#   does not rule that out, because a server looks for it only when it starts. A power failure can cause the same
+#   differences, so the Raft store is then kept, too.
 #
 # Marker files in $KEEP
 #   Reads   carried, carried.manifest, carried.sum, promoting and incoming/ (carry.sh), and backup/ (fileCopy.sh).
-#   Writes  damaged/, which receives each non-empty file that a repair replaces or removes, and the temporary file restoring.
+#   Writes  damaged/, which receives each non-empty file that a repair replaces, superseded/, which receives each
+#           verified Raft store that no longer equals the file storage, and the temporary file restoring.
 
 EXIT_MANIFEST_FAILED=34
 EXIT_FILE_STORAGE_DAMAGED=37
 
-EMPTY_SHA256=e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855
+superseded=no
 restored=0
 repair_failure='not on Raft'
 
@@ -35,36 +35,49 @@ complete_promotion() {
   flush "$DATA"
 }
 
+# Succeeds if the file at path $1 of the file storage can be read, and contains no entry.
+is_damaged() {
+  grep_status=0
+  LC_ALL=C grep -aqE "$ENTRY_PATTERN" "$DATA/$1" 2> /dev/null || grep_status=$?
+  [ "$grep_status" -eq 1 ]
+}
+
+# Sets $entry_path to the path in line $1 of $WORK/damaged.
+read_entry_path() {
+  # The dot keeps the shell from dropping a line break at the end of the path.
+  entry_path=$(printf '%b.' "${1#*  }")
+  entry_path=${entry_path%.}
+}
+
 # Compares $WORK/source.manifest with the manifest $1, and sets $comparison to one of three words:
 #   intact   The manifests are equal.
 #   damaged  They differ only by damage.
-#   written  A server has written to the file storage. There may be damage, too.
+#   written  A server may have written to the file storage. There may be damage, too.
 # It lists the damaged paths in $WORK/damaged, and sets $damaged to their number. Each line has the expected
-# SHA-256 and the path, escaped for `printf %b`. A path that should not exist has dashes in place of the
-# SHA-256.
+# SHA-256 and the path, escaped for `printf %b`.
 # shellcheck disable=SC2034 # The callers read $comparison.
 compare_files() {
   comparison=intact damaged=0
   ! cmp -s "$WORK/source.manifest" "$1" || return 0
-  is_fenced=0
-  # Trust the manifest (the checksums of the entries that were copied to Raft) only if its own SHA-256 is the
-  # one in the marker `carried`. A damaged manifest would make intact entries look damaged.
-  if has_fence && grep -q "$(sha256sum < "$1" | cut -d' ' -f1)" "$KEEP/carried"; then is_fenced=1; fi
-  : > "$WORK/damaged"
-  comparison=$(awk -v fenced="$is_fenced" -v empty="$EMPTY_SHA256" -v list="$WORK/damaged" '
+  : > "$WORK/differing"
+  comparison=$(awk -v list="$WORK/differing" '
     # GNU sha256sum escapes backslashes and line breaks in a path, and begins that line with a backslash. Busybox does neither.
     { if (!sub(/^\\/, "")) gsub(/\\/, "&&"); sum = substr($0, 1, 64); path = substr($0, 67) }
     FILENAME == ARGV[1] { wanted[path] = sum; next }
     path in wanted {
-      if (sum != wanted[path]) { if (fenced || sum == empty) print wanted[path] "  " path > list; else written = 1 }
+      if (sum != wanted[path]) print wanted[path] "  " path > list
       delete wanted[path]
       next
     }
-    { if (fenced) { gsub(/./, "-", sum); print sum "  " path > list } else written = 1 }
+    { written = 1 }
     END {
-      for (path in wanted) { if (fenced) print wanted[path] "  " path > list; else written = 1 }
+      for (path in wanted) written = 1
       print (written ? "written" : "damaged")
     }' "$1" "$WORK/source.manifest")
+  while IFS= read -r line; do
+    read_entry_path "$line"
+    if is_damaged "$entry_path"; then printf '%s\n' "$line"; else comparison=written; fi
+  done < "$WORK/differing" > "$WORK/damaged"
   damaged=$(($(wc -l < "$WORK/damaged")))
 }
 
@@ -81,25 +94,33 @@ read_store() {
   fi
 }
 
-# Moves the entry at path $1 out of the file storage, into $KEEP/damaged. An empty file is deleted instead.
-keep_damaged_file() {
-  if [ -s "$DATA/$1" ]; then
-    mkdir -p "$KEEP/damaged/${1%/*}" && mv -f "$DATA/$1" "$KEEP/damaged/$1"
-  else
-    rm -f "$DATA/$1"
-  fi
+# Keeps the verified Raft database $1 in $KEEP/superseded, or ends the script. The folder is named after the
+# content, so that a repeated run keeps it only once.
+keep_superseded_store() {
+  kept_in=$KEEP/superseded/$(sha256sum < "$1" | cut -c1-12)
+  {
+    mkdir -p "$kept_in" && rm -f "$kept_in/vault.db" && { ln "$1" "$kept_in/" || cp "$1" "$kept_in/"; } &&
+      flush "$kept_in/vault.db" "$kept_in" "$KEEP/superseded" "$KEEP"
+  } 2> /dev/null || {
+    rm -rf "$kept_in"
+    [ -f "$KEEP/promoting" ] || rm -rf "$KEEP/incoming"
+    finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
+  }
+  superseded=yes
 }
 
 # Restores the entry at path $2 from a file with the SHA-256 $1, taken from the extracted Raft store or the
-# backup copy. If $1 consists of dashes, the entry should not exist, and is moved away.
+# backup copy.
 restore_entry() {
-  case $1 in -*) keep_damaged_file "$2"; return ;; esac
   for good in "$WORK/files/$2" "$KEEP/backup/$2"; do
     [ -f "$good" ] && [ "$(sha256sum < "$good")" = "$1  -" ] || continue
-    cp "$good" "$KEEP/restoring" && flush "$KEEP/restoring" && mkdir -p "$DATA/${2%/*}" || break
-    # Leave an empty entry in place until the rename replaces it. If a crash left the entry missing, and the
-    # volume has no fence file, compare_files would mistake that for a deletion by a server instead of damage.
-    { [ ! -s "$DATA/$2" ] || keep_damaged_file "$2"; } && mv -f "$KEEP/restoring" "$DATA/$2"
+    cp "$good" "$KEEP/restoring" && flush "$KEEP/restoring" || break
+    # The damaged file stays in place until the rename replaces it. If a crash left the entry missing,
+    # compare_files would take that for a deletion by a server.
+    [ ! -s "$DATA/$2" ] || { mkdir -p "$KEEP/damaged/${2%/*}" && cp "$DATA/$2" "$KEEP/damaged/$2"; } || break
+    # A server that somebody has started by hand may have written or deleted the entry since the comparison.
+    is_damaged "$2" || break
+    mv -f "$KEEP/restoring" "$DATA/$2"
     return
   done
   rm -f "$KEEP/restoring"
@@ -110,10 +131,9 @@ restore_entry() {
 # manifest $1 again.
 restore_damaged() {
   while IFS= read -r line; do
-    # The dot keeps the shell from dropping a line break at the end of the path.
-    unescaped=$(printf '%b.' "${line#*  }")
+    read_entry_path "$line"
     # Error output is discarded, because it would contain the name of the entry.
-    if restore_entry "${line%% *}" "${unescaped%.}" 2> /dev/null; then restored=$((restored + 1)); fi
+    if restore_entry "${line%% *}" "$entry_path" 2> /dev/null; then restored=$((restored + 1)); fi
   done < "$WORK/damaged"
   flush_volume
   write_manifest "$DATA" "$WORK/source.manifest" || finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed"}'
@@ -131,19 +151,31 @@ repair_files() {
   rm -rf "$WORK/files"
 }
 
-# Restores empty entries of the file storage after carry.sh crashed between writing the marker file
+# Restores damaged entries of the file storage after carry.sh crashed between writing the marker file
 # `promoting` and setting the fence file. That run has left a verified Raft store in incoming/, but perhaps no
-# manifest. The store may be the only good copy of those entries, so the script refuses to continue unless all
-# of them are restored.
+# intact manifest. The store may be the only good copy of those entries, so the script refuses to continue unless
+# all of them are restored, and keeps the store if other entries differ.
 repair_from_incoming() {
   [ -f "$KEEP/promoting" ] && [ -f "$KEEP/incoming/vault.db" ] && ! has_fence || return 0
   write_manifest "$DATA" "$WORK/source.manifest" || finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed"}'
-  damaged=$(grep -cE "^.?$EMPTY_SHA256" "$WORK/source.manifest") || return 0
-  read_store "$KEEP/incoming/vault.db" && write_manifest "$WORK/files" "$WORK/incoming.manifest" || refuse_damaged
-  compare_files "$WORK/incoming.manifest"
-  [ "$damaged" -eq 0 ] || restore_damaged "$WORK/incoming.manifest"
-  [ "$damaged" -eq 0 ] || refuse_damaged
-  rm -rf "$WORK/files"
+  ! matches_incoming_manifest || return 0
+  damaged=$(($(cd "$DATA" && manifest_paths "$WORK/source.manifest" | tr '\n' '\0' |
+    LC_ALL=C xargs -0 -r grep -aLE "$ENTRY_PATTERN" 2> /dev/null | wc -l)))
+  if [ "$damaged" -gt 0 ]; then
+    read_store "$KEEP/incoming/vault.db" && write_manifest "$WORK/files" "$WORK/incoming.manifest" || refuse_damaged
+    compare_files "$WORK/incoming.manifest"
+    [ "$damaged" -eq 0 ] || restore_damaged "$WORK/incoming.manifest"
+    [ "$damaged" -eq 0 ] || refuse_damaged
+    rm -rf "$WORK/files"
+  fi
+  matches_incoming_manifest || keep_superseded_store "$KEEP/incoming/vault.db"
+}
+
+# Succeeds if the file storage is what the store in incoming/ was copied from. carry.sh may have renamed the
+# manifest of that store already.
+matches_incoming_manifest() {
+  if [ -f "$KEEP/incoming/manifest" ]; then set -- incoming/manifest; else set -- carried.manifest; fi
+  cmp -s "$WORK/source.manifest" "$KEEP/$1"
 }
 
 refuse_damaged() {
@@ -152,6 +184,7 @@ refuse_damaged() {
 
 # Prints the JSON fields that report a repair, each preceded by a comma, for the script's result.
 repair_facts() {
+  [ "$superseded" = no ] || printf ',"superseded":true'
   [ "$restored" -eq 0 ] || printf ',"restoredEntries":%d' "$restored"
   [ "${damaged:-0}" -eq 0 ] || printf ',"damagedEntries":%d' "$damaged"
 }

@@ -59,7 +59,7 @@
 # What the next run does depends on the last thing that the crashed run wrote:
 #   nothing, or incoming/  The store is not known to be verified. The run deletes incoming/ and copies again.
 #   promoting              No server has used the new store. If a power failure has left entries of the file storage
-#                          empty, the run first restores them from incoming/vault.db, and refuses if it cannot. Then it
+#                          damaged, the run first restores them from incoming/vault.db, and refuses if it cannot. Then it
 #                          deletes incoming/ and Raft's files at the root, and copies again.
 #   a carried.* file       The same as after promoting.
 #   carried, or lock       The same as after promoting: the fence is not set, so the old server may have run since.
@@ -67,7 +67,7 @@
 #                          it into place and continues as in the next row. Otherwise it copies again.
 #   vault.db in place      The run compares vault.db with carried.sum, and the file storage with carried.manifest:
 #     Neither store was written to.  It copies nothing, makes sure that the fence is set, and returns the stored result.
-#     Only the file storage was.     It copies again, and keeps the outdated Raft store until the new one is verified.
+#     Only the file storage was.     It copies again, and moves the outdated store to superseded/ once the new one is verified.
 #     Only the Raft store was.       It refuses with EXIT_RAFT_STORE_USED, because a new copy would destroy those writes.
 #                                    Any difference from carried.sum counts as a write, and every start of a
 #                                    server on the Raft store causes one.
@@ -75,8 +75,8 @@
 # The row "vault.db in place" also applies if a repeated copy crashed before it had replaced the outdated Raft
 # store of an earlier run.
 #
-# While the fence is intact (equal to the marker `lock`), a difference in the file storage counts as damage from
-# a power failure, and not as a write. Without the fence, only an empty entry counts as damage. The run repairs
+# Only a file that no server can have written counts as damage from a power failure. Any other difference in the
+# file storage counts as a write, even under the fence, which a running server ignores. The run repairs
 # damage from the Raft store or the backup copy as far as it can (carriedFiles.sh). With vault.db in place, damage
 # that remains is reported in the result and does not stop the run, because the Raft store is complete.
 set -eu
@@ -104,7 +104,7 @@ EXIT_SOURCE_CHANGED=36
 # A second, read-only mount of the data volume.
 SOURCE=/openbao/source
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find grep id ln mkdir mv readlink rm sha256sum sleep sort stat sync tail tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find grep id ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
 # shellcheck source=migrate.sh
 . /job/migrate.sh
 # shellcheck source=guards.sh
@@ -420,6 +420,7 @@ fi
 if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && ! has_guard; then
   require_no_server "$EXIT_BOTH_STORES_USED"
   sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 || discard_and_finish "$EXIT_BOTH_STORES_USED" '{"problem":"both-have-been-live"}'
+  keep_superseded_store "$DATA/vault.db"
 fi
 
 # --- 4. Write the markers, and rename the new store into place ---

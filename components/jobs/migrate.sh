@@ -10,6 +10,10 @@
 # count it (hazard F20).
 VIEW=$WORK/view
 
+# Matches the one line that a server writes into the file of an entry: a JSON object with a value in base64.
+# fileDamage.ts has the same pattern.
+ENTRY_PATTERN='^[{]"Value":(null|"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]([AQgw]=|[A-Za-z0-9+/][AEIMQUYcgkosw048])=)?")[}]'
+
 # Builds $VIEW, a folder of symbolic links to the file storage in folder $1, for `bao operator migrate` to
 # read.
 build_view() {

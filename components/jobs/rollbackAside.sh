@@ -29,7 +29,7 @@ EXIT_BOTH_STORES_USED=27
 EXIT_SOURCE_ON_RAFT=28
 EXIT_MISSING_TOOL=29
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df find grep id mkdir mv rm rmdir sha256sum sort stat sync tail wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df find grep id ln mkdir mv rm rmdir sed sha256sum sort stat sync tail tr wc xargs
 
 ASIDE=$KEEP/rolled-back/$(cat /job/aside)
 ROLE=$(cat /job/role)

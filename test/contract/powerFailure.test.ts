@@ -183,7 +183,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
 
   it("carry.sh can be interrupted while it repairs the file storage", () => {
     volume.complete(GUARD, CARRY);
-    volume.write({ "logical/m1/_one": entry("outdated"), "sys/policy/_default": "" });
+    volume.write({ "logical/m1/_one": "\0\0\0\0", "sys/policy/_default": "" });
     onEach(failuresDuring(CARRY), { "the next carry": () => assertCarried(first), ...rollbacks(first) });
   });
 

@@ -4,8 +4,7 @@
 import type { StepContext } from "../../run/step";
 import { runMigrateJob, LIVE_COPY, assertCopied } from "./runMigrateJob";
 import { stopServer } from "../../server/serverPods";
-import { readServerState, type ServerState } from "../../server/serverState";
-import { setGuard } from "../../server/volumeGuard";
+import type { ServerState } from "../../server/serverState";
 
 /**
  * Returns true if a server may have run on the file storage since step carry copied it to Raft. Call this
@@ -30,12 +29,6 @@ export async function repeatMigrateJob(ctx: StepContext): Promise<void> {
   ctx.log(
     `${ctx.input.release}-0 may have served clients from the file storage after the data was copied to Raft. The program stops the server and copies the data again`,
   );
-  // Remove the fence file, which keeps servers from starting on the file storage, if a server is running on
-  // that storage. That is possible if it started before the file was written. With the fence file in place,
-  // the Job would treat that server's writes as damage.
-  const { status0, pod0 } = await readServerState(ctx);
-  if (status0?.storageType === "file" && (await ctx.journal.done("carry")) !== undefined)
-    await setGuard(ctx, "none", pod0?.spec?.nodeName);
   await stopServer(ctx);
   const result = await runMigrateJob(ctx);
   // A server has already run on the Raft store and the file storage is unchanged, so the Raft store has the

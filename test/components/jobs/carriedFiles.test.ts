@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdirSync, renameSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import {
   ASIDE,
@@ -23,9 +23,15 @@ const ONE = "logical/m1/_one";
 const DAMAGE: Readonly<Record<string, (volume: FakeVolume) => void>> = {
   empty: (volume) => volume.put(ONE, ""),
   "cut short": (volume) => volume.put(ONE, '{"Val'),
-  outdated: (volume) => volume.put(ONE, entry("older")),
-  missing: (volume) => volume.removeEntry(ONE),
-  "back after its deletion": (volume) => volume.put("sys/token/id/_revoked", entry("token")),
+  "filled with zero bytes": (volume) => volume.put(ONE, "\0".repeat(16)),
+  "not base64": (volume) => volume.put(ONE, '{"Value":"b2!l"}'),
+};
+
+/** What a server does that started before the fence was set. A power failure can look the same. */
+const WRITES: Readonly<Record<string, (volume: FakeVolume) => void>> = {
+  changed: (volume) => volume.put(ONE, entry("newer")),
+  deleted: (volume) => volume.removeEntry(ONE),
+  added: (volume) => volume.put("sys/token/id/_new", entry("token")),
 };
 
 describe("a file storage that differs from the manifest of the carry (F18)", () => {
@@ -37,6 +43,49 @@ describe("a file storage that differs from the manifest of the carry (F18)", () 
     volume.complete(GUARD, CARRY);
   });
 
+  const supersededStores = (): Entries[] =>
+    readdirSync(join(volume.data, KEEP, "superseded")).map((name) =>
+      volume.raftEntries(`${KEEP}/superseded/${name}`),
+    );
+
+  for (const [kind, write] of Object.entries(WRITES))
+    describe(`by an entry that a server may have ${kind} in spite of the fence`, () => {
+      let written: Entries;
+      beforeEach(() => {
+        write(volume);
+        written = volume.fileEntries();
+      });
+
+      it("is copied again, and the earlier Raft store is kept", () => {
+        assert.equal(volume.complete(CARRY)["superseded"], true);
+        assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [written, written]);
+        assert.deepEqual(supersededStores(), [carried]);
+      });
+
+      for (const [mode, rollback] of Object.entries({ DISCARD_WRITES, KEEP_WRITES }))
+        it(`keeps that difference in the rollback ${mode}, which repairs only the damage beside it`, () => {
+          volume.put("sys/policy/_default", "\0\0");
+          volume.complete(rollback);
+          assert.deepEqual([volume.fileEntries(), volume.raftEntries(ASIDE)], [written, carried]);
+        });
+
+      it("is refused and left alone once Raft has served, too", () => {
+        volume.serveFromRaft({});
+        const codes = [CARRY, DISCARD_WRITES, KEEP_WRITES].map((job) => volume.job(job).code);
+        assert.deepEqual(
+          [codes, volume.fileEntries(), volume.raftEntries()],
+          [[25, 27, 27], written, carried],
+        );
+      });
+    });
+
+  it("does not cost the verified store of a run that crashed before it set the fence", () => {
+    volume.write({ [`${KEEP}/promoting`]: "", [`${KEEP}/incoming/vault.db`]: volume.read("vault.db") });
+    for (const path of ["vault.db", FENCE_FILE, ONE]) volume.removeEntry(path);
+    volume.complete(CARRY);
+    assert.deepEqual([supersededStores(), volume.has(ONE)], [[carried], false]);
+  });
+
   describe("while the fence is intact", () => {
     for (const [kind, damage] of Object.entries(DAMAGE))
       it(`keeps the verified Raft store, and is repaired from it: an entry that is ${kind}`, () => {
@@ -44,7 +93,7 @@ describe("a file storage that differs from the manifest of the carry (F18)", () 
         const { code, result, output } = volume.job(CARRY);
         assert.deepEqual([code, result["entries"], result["restoredEntries"]], [0, 5, 1], output);
         assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [carried, carried]);
-        assert.doesNotMatch(output, /logical|revoked/);
+        assert.doesNotMatch(output, /logical/);
         for (const rollback of [DISCARD_WRITES, KEEP_WRITES]) {
           volume.complete(CARRY);
           damage(volume);
@@ -54,7 +103,7 @@ describe("a file storage that differs from the manifest of the carry (F18)", () 
       });
 
     it("loses no file by the repair", () => {
-      const differing = { [ONE]: entry("other"), "logical/m1/_new": entry("new") };
+      const differing = { [ONE]: '{"Value":"b3' };
       volume.write(differing);
       volume.complete(CARRY);
       assert.deepEqual(volume.fileEntries(`${KEEP}/damaged`), differing);

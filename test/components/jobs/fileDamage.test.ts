@@ -13,12 +13,15 @@ describe("what a step logs about a damaged file storage (F18)", () => {
   it("says what was restored, and that Raft has what was not", () =>
     assert.match(
       logged({ restoredEntries: 2, damagedEntries: 1 }),
-      /differed in 2 entries.*\n.*1 damaged entry.*Raft store is verified/,
+      /had 2 damaged storage entries.*\n.*1 damaged storage entry.*Raft store is verified/,
     ));
+
+  it("says where an earlier copy is kept", () =>
+    assert.match(logged({ superseded: true }), /kept in \.openbao-raft-migration\/superseded/));
 
   it("does not claim that Raft has entries which no copy has", () => {
     const text = logged({ emptyEntries: 3, damagedEntries: 1 });
-    assert.match(text, /3 empty entries/);
+    assert.match(text, /3 empty storage entries/);
     assert.doesNotMatch(text, /Raft/);
   });
 });

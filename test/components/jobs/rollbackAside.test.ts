@@ -86,7 +86,7 @@ describe("rollbackAside.sh on the volume of openbao-0", () => {
   it("goes on where one started so, and the old server took writes after the carry (hazard F67)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
-    script.put("logical/m1/_one", "other");
+    script.put("logical/m1/_one", '{"Value":"bmV3"}');
     script.put(`${ASIDE}/vault.db`, script.read("vault.db"));
     script.put("vault.db", "empty");
     assert.equal(script.run(NO_BAO).code, 0);
@@ -96,26 +96,26 @@ describe("rollbackAside.sh on the volume of openbao-0", () => {
   it("keeps what the old server took after the carry, while none has run on the copy (hazard F68)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
-    script.put("logical/m1/_one", "other");
+    script.put("logical/m1/_one", '{"Value":"bmV3"}');
     script.succeeds(NO_BAO);
-    assert.equal(script.read("logical/m1/_one"), "other");
+    assert.equal(script.read("logical/m1/_one"), '{"Value":"bmV3"}');
     assert.equal(script.has("vault.db"), false);
   });
 
   it("goes on after a death between its renames where the old server took writes after the carry (hazard F67)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
-    script.put("logical/m1/_one", "other");
+    script.put("logical/m1/_one", '{"Value":"bmV3"}');
     script.put(`${ASIDE}/vault.db`, script.read("vault.db"));
     rmSync(join(script.data, "vault.db"));
     script.succeeds(NO_BAO);
-    assert.deepEqual([script.has("raft"), script.read("logical/m1/_one")], [false, "other"]);
+    assert.deepEqual([script.has("raft"), script.read("logical/m1/_one")], [false, '{"Value":"bmV3"}']);
   });
 
   it("refuses when both were written to since, and moves nothing (hazard F68)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
-    script.put("logical/m1/_one", "other");
+    script.put("logical/m1/_one", '{"Value":"bmV3"}');
     script.put("vault.db", "a server has run here");
     assert.equal(script.run(NO_BAO).code, 27);
     assert.equal(script.has("vault.db") && script.has("raft/raft.db"), true);

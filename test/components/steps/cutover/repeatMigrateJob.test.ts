@@ -5,7 +5,7 @@ import { carry } from "../../../../components/steps/cutover/carry";
 import { flip } from "../../../../components/steps/cutover/flip";
 import { readServerState } from "../../../../components/server/serverState";
 import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { guardOf, jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/jobsEnd";
 import { carried } from "../../../support/fixtures/stepFixtures";
 import { prints } from "../../../support/printed";
 
@@ -51,11 +51,8 @@ describe("a server that was started by hand between the carry and the flip (haza
     assert.deepEqual(acts.slice(0, 2), ["carry", "applied"]);
   });
 
-  for (const [storageType, jobs] of [
-    ["file", ["openbao-raft-guard", "openbao-raft-carry"]],
-    ["raft", ["openbao-raft-carry"]],
-  ] as const)
-    it(`has the fence removed first only if it answers on file storage, so that its writes count: ${storageType}`, async () => {
+  for (const storageType of ["file", "raft"])
+    it(`leaves it to the copy's Job alone to find that server's writes: ${storageType}`, async () => {
       const fixture = jobsEnd((await carried()).statefulSet(1).pod0("rev-1"), 0, { entries: 5 });
       if (storageType === "raft") fixture.onRaft();
       const made: unknown[] = [];
@@ -64,8 +61,7 @@ describe("a server that was started by hand between the carry and the flip (haza
         if (verb === "create" && path === JOBS) made.push((body as KubeObject).metadata?.name);
       });
       await repeatMigrateJob(fixture.context);
-      assert.deepEqual(made, jobs);
-      assert.equal(guardOf(fixture), storageType === "file" ? "none" : undefined);
+      assert.deepEqual(made, ["openbao-raft-carry"]);
     });
 
   it("may not have been carried at all where the journal is lost: it is, before a Raft server starts (F5, F40)", async () => {
