@@ -20,9 +20,9 @@ command -v find > /dev/null || find() (
     # The first match of this glob is the folder itself.
     below=("${1%/}"/**)
     all+=("$1" "${below[@]:1}")
-    # A glob silently skips a folder that it cannot read, so report such a folder in the exit status.
+    # A glob silently skips a folder that it cannot read, so open such a folder to get the error message.
     for folder in "$1" "${1%/}"/**/; do
-      [[ ! -d $folder || (-r $folder && -x $folder) ]] || status=1
+      [[ ! -d $folder || (-r $folder && -x $folder) ]] || (: < "$folder/.") || status=1
     done
     shift
   done
@@ -47,9 +47,10 @@ command -v find > /dev/null || find() (
         ;;
       -name) condition="[[ \${path##*/} == $value ]]" ;;
       -path) condition="[[ \$path == $value ]]" ;;
-      -newer) condition="[[ \$path -nt $value ]]" ;;
+      # A file that has just been renamed must not count as old.
+      -newer) condition="[[ \$path -nt $value || ! -e \$path ]]" ;;
       -size) condition='[[ ! -s $path ]]' ;;
-      -mmin) condition='[ "$(($(date +%s) - $(stat -c %Y "$path")))" -gt 60 ]' ;;
+      -mmin) condition='[ "$(($(date +%s) - $(stat -c %Y "$path" || date +%s)))" -gt 60 ]' ;;
       -print) condition="printf '%s\\n' \"\$path\"" consumed=1 ;;
       -print0) condition="printf '%s\\0' \"\$path\"" consumed=1 ;;
       -exec) condition='found+=("$path")' command=("${arguments[@]:at + 1:$# - at - 3}") consumed=$(($# - at)) ;;
@@ -78,16 +79,6 @@ if ! command -v xargs > /dev/null; then
     # 400 paths fit into the argument list of one command, even if they are long.
     for ((at = 0; at < ${#all[@]}; at += 400)); do "$@" "${all[@]:at:400}" || status=$EXIT_COMMAND_FAILED; done
     exit "$status"
-  )
-  # Replaces timeout, because the real one cannot run a shell function such as the xargs above. It takes
-  # seconds and a command.
-  timeout() (
-    seconds=$1
-    shift
-    "$@" <&0 &
-    work=$!
-    { sleep "$seconds" && kill "$work"; } > /dev/null 2>&1 &
-    wait "$work"
   )
 fi
 

@@ -17,7 +17,7 @@
 #    store that this program did not create, or the lock of somebody else's `bao operator migrate`. If a new
 #    copy is needed, remove the fence of an earlier run, because migrate does not read a fenced storage.
 # 2. Copy the entries into a Raft store in $WORK with `bao operator migrate`, which reads them through a
-#    read-only mount. Refuse if an entry is empty or half written. Meanwhile, sync the file storage, because
+#    read-only mount. Refuse if an entry is empty or malformed. Meanwhile, sync the file storage, because
 #    OpenBao never does.
 # 3. Verify the Raft store, and copy it to $KEEP/incoming (see "Verification").
 # 4. Write the marker `promoting`, move Raft's folder raft/ to $DATA, write the other markers, set the fence,
@@ -34,6 +34,7 @@
 # - Two differences are intended, and the expected manifest includes their SHA-256. Both come from the trial
 #   migration (trial.sh): its mount tables replace the original ones if TABLES=repaired, and its TLS keyring
 #   for Raft is added if the store still has the key that decrypts it (can_decrypt_tls in migrate.sh).
+# - A file may differ in the line break after its value (expect_final_line_breaks).
 # - The manifests omit the locks and core/leader/, which describe a running server and are not data.
 # - The two database files in $KEEP/incoming are synced, and must equal those in $WORK byte for byte.
 # - The sizes and timestamps of the source files, in whole seconds, must be the same after the verification as
@@ -107,6 +108,8 @@ SOURCE=/openbao/source
 require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find grep id ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
 # shellcheck source=migrate.sh
 . /job/migrate.sh
+# shellcheck source=liveStorage.sh
+. /job/liveStorage.sh
 # shellcheck source=guards.sh
 . /job/guards.sh
 # shellcheck source=carriedFiles.sh
@@ -198,18 +201,24 @@ start_copy_to_raft() {
   migrate_pid=$!
 }
 
-# Prints why the copy to Raft failed, in fixed words. If migrate's log hides the cause, this function looks
-# for the cause in the file storage.
-why_not_copied() {
-  if ! cause_is_hidden "$WORK/forth.log"; then
-    classify_failure "$WORK/forth.log"
-  elif has_oversized_entry; then
-    echo 'too large'
-  elif ! write_manifest "$DATA" "$WORK/source.manifest"; then
-    echo 'unreadable entry'
-  else
-    echo other
+# Ends the script after the copy to Raft has failed, with the cause in fixed words. If migrate's log does not
+# show the cause, this function looks for it in the file storage.
+fail_copy() {
+  why=$(classify_failure "$WORK/forth.log")
+  if cause_is_hidden "$WORK/forth.log" && has_oversized_entry; then
+    why='too large'
+  elif [ "$why" = other ]; then
+    refuse_malformed_entries
+    [ "$unreadable" -eq 0 ] && write_manifest "$DATA" "$WORK/source.manifest" || why='unreadable entry'
   fi
+  finish "$EXIT_COPY_TO_RAFT_FAILED" "{\"problem\":\"migrate-failed\",\"copied\":$(count_copied < "$WORK/forth.log"),\"total\":$total,\"why\":\"$why\"}"
+}
+
+# Ends the script if an entry is malformed. keyProof.sh has checked that before the stop, so this function runs
+# only to explain a failure.
+refuse_malformed_entries() {
+  read_all_entries
+  [ "$malformed" -eq 0 ] || finish "$EXIT_DAMAGED_ENTRIES" "{\"problem\":\"damaged-entries\",\"malformed\":$malformed}"
 }
 
 # Succeeds if an entry is too large for Raft's max_entry_size. A file contains its value in base64, and Raft
@@ -323,7 +332,7 @@ progress_pid=$!
 ok=yes
 wait "$migrate_pid" || ok=no
 kill "$progress_pid" 2> /dev/null || true
-[ "$ok" = yes ] || finish "$EXIT_COPY_TO_RAFT_FAILED" "{\"problem\":\"migrate-failed\",\"copied\":$(count_copied < "$WORK/forth.log"),\"total\":$total,\"why\":\"$(why_not_copied)\"}"
+[ "$ok" = yes ] || fail_copy
 copySeconds=$(($(date +%s) - started))
 
 # --- 3. Verify the copy ---
@@ -368,11 +377,15 @@ copy_store_to_volume() {
 copy_store_to_volume &
 volume_copy_pid=$!
 
-# Removes incoming/, and ends the script with exit code $1 and JSON result $2. A rejected Raft store must not
-# stay on the volume, because a rollback needs free space, too (hazard F33).
-discard_and_finish() {
+# A rejected Raft store must not stay on the volume, because a rollback needs free space, too (hazard F33).
+discard_incoming() {
   wait "$volume_copy_pid" || true
   rm -rf "$KEEP/incoming"
+}
+
+# Removes incoming/, and ends the script with exit code $1 and JSON result $2.
+discard_and_finish() {
+  discard_incoming
   finish "$1" "$2"
 }
 
@@ -381,7 +394,22 @@ discard_and_finish() {
 manifests_match() {
   ! cmp -s "$WORK/expected" "$WORK/raft.manifest" || return 0
   write_manifest "$DATA" "$WORK/source.manifest" || fail_manifest
-  write_expected_manifest && cmp -s "$WORK/expected" "$WORK/raft.manifest"
+  write_expected_manifest && expect_final_line_breaks && cmp -s "$WORK/expected" "$WORK/raft.manifest"
+}
+
+# A file that has lost only its final line break, or has zero bytes after its value, is intact for a server and for
+# migrate, which writes it back with one line break. This function puts the SHA-256 of that form into $WORK/expected.
+expect_final_line_breaks() {
+  : > "$WORK/unmatched"
+  awk -v rest="$WORK/unmatched" 'FILENAME == ARGV[1] { found[$0]; next } { if ($0 in found) print; else print > rest }' \
+    "$WORK/raft.manifest" "$WORK/expected" > "$WORK/matched" || return 1
+  while IFS= read -r line; do
+    path=${line#*  }
+    grep -qxF "$line" "$WORK/source.manifest" && [ -f "$WORK/back/$path" ] || return 1
+    { tr -d '\000\n' < "$DATA/$path" && echo; } 2> /dev/null > "$WORK/line" && cmp -s "$WORK/line" "$WORK/back/$path" || return 1
+    printf '%s  %s\n' "$(sha256sum < "$WORK/line" | cut -c1-64)" "$path"
+  done < "$WORK/unmatched" >> "$WORK/matched"
+  sort "$WORK/matched" > "$WORK/expected"
 }
 
 fail_manifest() {
@@ -390,7 +418,9 @@ fail_manifest() {
 
 write_manifest "$WORK/back" "$WORK/raft.manifest" || fail_manifest
 if ! manifests_match; then
-  discard_and_finish "$EXIT_MANIFESTS_DIFFER" "{\"problem\":\"manifests-differ\",\"source\":$(wc -l < "$WORK/source.manifest"),\"raft\":$(wc -l < "$WORK/raft.manifest")}"
+  discard_incoming
+  refuse_malformed_entries
+  finish "$EXIT_MANIFESTS_DIFFER" "{\"problem\":\"manifests-differ\",\"source\":$(wc -l < "$WORK/source.manifest"),\"raft\":$(wc -l < "$WORK/raft.manifest")}"
 fi
 # Two empty manifests would be equal, too, so require an entry that every initialised storage has.
 grep -q '  core/_keyring$' "$WORK/source.manifest" || discard_and_finish "$EXIT_MANIFEST_WITHOUT_KEYRING" '{"problem":"manifest-without-keyring"}'

@@ -14,7 +14,6 @@
 # It changes no file on the volume, and writes no marker file.
 
 EXIT_STOP_NOT_ANNOUNCED=40
-EXIT_TERMINATED=143
 
 # The timeout of each wait for news about the old server. After this time, the migration program has died or
 # the server does not stop. This Job then ends, and a later Job copies the data.

@@ -20,9 +20,7 @@ EXIT_NO_KEYRING=22
 EXIT_COPY_FAILED=23
 EXIT_NO_SPACE=24
 EXIT_TABLES_CHANGED=26
-EXIT_MISSING_TOOL=29
 
-require_tools "$EXIT_MISSING_TOOL" du
 # shellcheck source=fromRaft.sh
 . /job/fromRaft.sh
 

@@ -1,7 +1,42 @@
-// Messages about a file storage that a power failure has damaged. carriedFiles.sh finds and repairs the
-// damage.
+// Messages about a damaged file storage. liveStorage.sh finds the damage before the stop, and carriedFiles.sh
+// repairs what a power failure has damaged after the copy.
+import { docsPath, kubectl } from "../config/commands";
+import type { RemedyPart } from "../config/remedy";
 import type { Facts, StepContext } from "../run/step";
 import { amount } from "../cluster/text";
+
+/** ENTRY_PATTERN of migrate.sh, for a whole line. */
+const ENTRY_LINE =
+  '^[{]"Value":(null|"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]([AQgw]=|[A-Za-z0-9+/][AEIMQUYcgkosw048])=)?")[}]$';
+
+export const DAMAGED_FILES_TEXT =
+  "the file storage has damaged files, as a crash, a power failure or a full disk leaves them: empty files, malformed files (cut short, " +
+  "or filled with zero bytes or other data), or leftover .temp files. The migration would silently drop them, or fail on them";
+
+/** Returns the instructions for finding and removing the damaged files while the server runs. */
+export function damagedFilesRemedy(release: string): readonly RemedyPart[] {
+  const onServer = (...command: readonly string[]) => kubectl(["exec", `${release}-0`, "--", ...command]);
+  const entries = ["-path", "/openbao/data/.*", "-prune", "-o", "-type", "f", "-name", "_*"];
+  const emptyOrTemp = ["(", "-name", "*.temp", "-o", "-size", "0", ")", "-print"];
+  const malformed = ["-exec", "grep", "-alvE", ENTRY_LINE, "{}", "+"];
+  return [
+    "List the files to check:",
+    onServer("find", "/openbao/data", ...entries, "(", ...emptyOrTemp, "-o", ...malformed, ")"),
+    `For a file that is in a folder named core, ends in .temp, or holds something that you cannot create again, first read "Files of the file storage are damaged" in ${docsPath("troubleshooting.md")}. Move each other FILE out of the storage:`,
+    onServer("sh", "-c", 'mv "$0" "$(mktemp -d /openbao/data/.damaged-XXXXXX)"', "FILE"),
+    "If you still need the secret or role that the file belonged to, write it again through OpenBao's API.",
+  ];
+}
+
+export const UNREADABLE_FILES: [text: string, hazard: string] = [
+  "the file storage has files or folders that the server's user cannot read, broken links, or names with two dots in a row. They would stop the migration during the outage. Check their owner and the disk, and move such links and names off the volume",
+  "F20",
+];
+
+export const LINE_BREAK_IN_NAME: [text: string, hazard: string] = [
+  "some storage entries have a line break in their name. The migration cannot verify them and would stop during the outage. Store them under other names, and delete the old ones",
+  "F90",
+];
 
 /**
  * Exit code of carry.sh and rollbackAside.sh if they need the file storage, but could not repair its damaged

@@ -70,8 +70,10 @@ convert_to_file_storage() {
   cp -R "$1/." "$FILES/"
 }
 
-# Refuses unless the data volume has space for $FILES, plus 4 MiB for the marker files.
+# Refuses unless the data volume has the bytes and inodes for $FILES, plus 4 MiB for the marker files. A folder
+# takes no space in a work folder in memory, but a block on ext4, so each counts as much as $KEEP does, up to 4 KiB.
 require_space_for_files() {
-  need=$(($(du -sk "$FILES" | cut -f1) + 4096))
-  [ "$(free_kib "$DATA")" -ge "$need" ] || finish "$EXIT_NO_SPACE" "{\"problem\":\"no-space\",\"freeKiB\":$(free_kib "$DATA"),\"neededKiB\":$need}"
+  sizes=$(find "$FILES" -exec stat -c '%b %F' '{}' + 2> /dev/null | awk -v folder="$(stat -c %b "$KEEP" 2> /dev/null || echo 8)" '
+    { n += ($2 == "directory" && $1 == 0 ? (folder < 8 ? folder : 8) : $1) } END { printf "%.0f %d", n / 2, NR }')
+  require_room "$EXIT_NO_SPACE" "$((${sizes% *} + 4096))" "${sizes#* }"
 }

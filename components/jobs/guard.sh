@@ -4,7 +4,8 @@
 #   GUARD=raft  Sets the guard, so that no server starts on Raft until carry.sh has put the real store there.
 #   GUARD=file  Sets the fence file, so that no server starts on the file storage.
 #   GUARD=none  Removes both.
-# Marker files in $KEEP: it writes and removes guard and lock (guards.sh), and reads carried (carry.sh).
+# Marker files in $KEEP: it writes and removes guard and lock (guards.sh), and reads carried (carry.sh). It also
+# removes the copies that a killed fileCopy.sh or trial.sh has left.
 set -eu
 # shellcheck source=prelude.sh
 . /job/prelude.sh
@@ -13,7 +14,7 @@ EXIT_FOREIGN_RAFT_STORE=20
 EXIT_NO_KEYRING=22
 EXIT_MISSING_TOOL=29
 
-require_tools "$EXIT_MISSING_TOOL" cat cmp cp date mkdir mv rm stat sync tr
+require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp date df mkdir mv rm stat sync tr
 # shellcheck source=guards.sh
 . /job/guards.sh
 
@@ -23,15 +24,18 @@ require_tools "$EXIT_MISSING_TOOL" cat cmp cp date mkdir mv rm stat sync tr
 [ "$GUARD" = file ] || [ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
 case $GUARD in
   raft)
+    remove_partial_copies || true
     move_empty_raft_store
     if [ -e "$DATA/vault.db" ] && ! has_guard; then
       [ -f "$KEEP/carried" ] || finish "$EXIT_FOREIGN_RAFT_STORE" '{"problem":"foreign-raft-state"}'
       finish "$EXIT_OK" '{"guard":"not needed"}'
     fi
+    has_guard || require_room "$EXIT_NO_SPACE" 1024 0
     install_blocker guard "$DATA/vault.db"
     ;;
   file) set_fence ;;
   none)
+    remove_partial_copies || true
     remove_blocker guard "$DATA/vault.db"
     remove_blocker lock "$DATA/core/_migration"
     ;;

@@ -17,7 +17,10 @@ install_blocker() {
     mkdir -p "$KEEP" "${2%/*}" && cp "/job/$1" "$KEEP/$1.copy" && cp "/job/$1" "$KEEP/$1.new" &&
       flush "$KEEP/$1.copy" "$KEEP/$1.new" && mv -f "$KEEP/$1.copy" "$KEEP/$1" && flush "$KEEP" "$DATA" &&
       mv -f "$KEEP/$1.new" "$2"
-  } 2> /dev/null || finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
+  } 2> /dev/null || {
+    rm -f "$KEEP/$1.copy" "$KEEP/$1.new" 2> /dev/null || true
+    finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
+  }
   flush "$KEEP" "${2%/*}"
 }
 

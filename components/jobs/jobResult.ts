@@ -2,8 +2,8 @@ import type { V1ContainerState, V1ContainerStateTerminated, V1Job, V1Pod } from 
 import { setTimeout as delay } from "node:timers/promises";
 import { isTransient, KubeError, type WaitLimits, type KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
-import { setConfig, bao as baoCommand, kubectl } from "../config/commands";
-import type { Remedy, RemedyPart } from "../config/remedy";
+import { setConfig, bao as baoCommand } from "../config/commands";
+import { partsOf, type Remedy } from "../config/remedy";
 import { Refused, type StepContext } from "../run/step";
 import { podsPath } from "../cluster/paths";
 
@@ -49,8 +49,27 @@ export function throwUnlessSucceeded(result: JobResult, texts: JobRefusals): voi
       "F17",
       ["Give it more memory:", setConfig({ "jobResources.limits.memory": "2Gi" })],
     );
-  if (refusal !== undefined) throw new Refused(`${refusal[0]} (${facts})`, refusal[1], refusal[2]);
-  throw new Error(`the Job ended with exit code ${result.exitCode}: ${facts}`);
+  if (refusal === undefined) throw new Error(`the Job ended with exit code ${result.exitCode}: ${facts}`);
+  const [text, hazard, remedy] = refusal;
+  throw new Refused(
+    `${text} (${describeShortage(result) || facts})`,
+    hazard,
+    "neededInodes" in result.facts ? [MORE_INODES, ...partsOf(remedy ?? [])] : remedy,
+  );
+}
+
+const MORE_INODES =
+  "Each file and folder takes one inode. On ext4 and XFS, the number of inodes grows in proportion to the size of the volume, so enlarge its PersistentVolumeClaim even if it has enough free bytes.";
+
+/** Describes the bytes and inodes that a script found missing on the volume. The text is empty if there are none. */
+function describeShortage({ facts }: JobResult): string {
+  const number = (name: string): string => Number(facts[name]).toLocaleString("en-US");
+  return Object.entries({ KiB: "KiB", Inodes: "inodes" })
+    .filter(([key]) => `free${key}` in facts && `needed${key}` in facts)
+    .map(
+      ([key, unit]) => `${number(`free${key}`)} ${unit} are free, and ${number(`needed${key}`)} are needed`,
+    )
+    .join("; ");
 }
 
 const TOO_LITTLE_MEMORY =
@@ -86,27 +105,6 @@ export const MISSING_TOOL: [text: string, hazard: string] = [
     "has it, such as quay.io/openbao/openbao with the server's version",
   "F82",
 ];
-
-/**
- * Explains the empty files and the leftover .temp files that the scripts find (see `filter_crash_leftovers`
- * in migrate.sh), and what to do about them.
- */
-export const DAMAGED_FILES_TEXT =
-  "the file storage has empty or .temp files that were left by a crash, a power failure or a full disk. The migration would " +
-  "silently drop them, or fail on them. A file NAME.temp is damaged if it does not end with }, if a file NAME is in the same " +
-  "folder, or if it is in core, sys/expire or sys/token. Every other .temp file is a valid entry that will be migrated, so leave " +
-  "it alone. If you have both a secret NAME and a readable secret NAME.temp, store NAME.temp under another name and delete it, " +
-  "because the next write of NAME would destroy it. Move the other damaged files off the volume";
-
-/** Returns the instructions for listing the empty and .temp files of the file storage. */
-export function listDamaged(release: string): readonly RemedyPart[] {
-  const tests = ["-type", "f", "(", "-name", "_*.temp", "-o", "-name", "_*", "-size", "0", ")"];
-  const outsideOwnFolder = ["-path", "/openbao/data/.*", "-prune", "-o"];
-  return [
-    "While the server runs, this command lists the files to check:",
-    kubectl(["exec", `${release}-0`, "--", "find", "/openbao/data", ...outsideOwnFolder, ...tests, "-print"]),
-  ];
-}
 
 /** The refusal for a script that lacks the permission to enter a folder of the file storage. */
 export const INACCESSIBLE_FOLDER: [text: string, hazard: string] = [
@@ -318,9 +316,9 @@ export function showProgress(log: (line: string) => void): (line: string) => voi
   };
 }
 
-/** Formats a line such as "1200 of 5000 keys copied, about 7 s left". */
+/** Formats a line such as "1200 of 5000 storage entries copied, about 7 s left". */
 function progressLine(copied: number, total: number, seconds: number): string {
   const left =
     copied > 0 && total > copied ? `, about ${Math.ceil((seconds / copied) * (total - copied))} s left` : "";
-  return `${copied} of ${total > 0 ? total : "?"} keys copied${left}`;
+  return `${copied} of ${total > 0 ? total : "?"} storage entries copied${left}`;
 }

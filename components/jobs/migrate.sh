@@ -77,7 +77,7 @@ build_isolated_view() {
 # The server writes each entry as NAME.temp and then renames it, but a user may also give an entry a name that
 # ends in .temp. The server and migrate treat any complete file as an entry, so such a file is migrated. A
 # .temp file is a leftover in three cases:
-# - It is incomplete.
+# - It is incomplete or malformed.
 # - It is in a folder in which only the server chooses the names.
 # - An entry NAME exists beside it. Writing NAME overwrites NAME.temp, also in the verification copy of
 #   carry.sh.
@@ -88,7 +88,8 @@ filter_crash_leftovers() {
       core/plugin-catalog/* | sys/token/roles/*) ;;
       core/* | sys/expire/* | sys/token/*) printf '%s\n' "$temp" && continue ;;
     esac
-    { [ ! -f "${temp%.temp}" ] && grep -q '^{"Value":.*}$' "$temp" 2> /dev/null; } || printf '%s\n' "$temp"
+    { [ ! -f "${temp%.temp}" ] && [ -r "$temp" ] && [ -s "$temp" ] && ! grep -aqvE "$ENTRY_PATTERN\$" "$temp" 2> /dev/null; } ||
+      printf '%s\n' "$temp"
   done
 }
 

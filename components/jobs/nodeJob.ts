@@ -97,6 +97,8 @@ export interface NodeJob {
    * @default false
    */
   readonly network?: boolean;
+  /** The time between SIGTERM and SIGKILL when the pod is deleted. @default 5 */
+  readonly graceSeconds?: number;
   readonly timeoutSeconds: number;
 }
 
@@ -161,7 +163,7 @@ export function buildJob(statefulSet: V1StatefulSet, job: NodeJob, settings: Job
     ...(template?.serviceAccountName !== undefined && { serviceAccountName: template.serviceAccountName }),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
-    terminationGracePeriodSeconds: 5,
+    terminationGracePeriodSeconds: job.graceSeconds ?? 5,
     securityContext: {
       ...podSecurity(template, server),
       // Changing the owner of 100,000 files would add many seconds to the outage.

@@ -15,8 +15,8 @@ DATA=/openbao/data
 KEEP=$DATA/.openbao-raft-migration
 # shellcheck disable=SC2034 # The scripts that source this file use it.
 WORK=/scratch
-# shellcheck disable=SC2034 # The scripts that source this file use it.
-EXIT_OK=0
+# shellcheck disable=SC2034 # The scripts that source this file use them.
+EXIT_OK=0 EXIT_TERMINATED=143
 
 # shellcheck source=/dev/null # bashTools.sh is checked separately, as bash.
 [ -z "${BASH_VERSION:-}" ] || . /job/bashTools.sh
@@ -122,4 +122,39 @@ flush_volume() {
 # Prints the free KiB of the file system that contains folder $1.
 free_kib() {
   df -Pk "$1" | awk 'NR == 2 { print $4 }'
+}
+
+# Prints the free inodes of the data volume, or nothing if its file system does not count them, as btrfs,
+# CephFS and some NFS servers do not.
+free_inodes() {
+  df -Pi "$DATA" 2> /dev/null | awk 'NR == 2 && $2 + 0 > 0 && $4 ~ /^[0-9]+$/ && length($4) < 16 { print $4 }'
+}
+
+# The inodes that stay free in any case, for the server's writes, the Raft store and the marker files.
+SPARE_INODES=256
+
+# Ends the script with exit code $1 unless the data volume has $2 KiB free, and inodes for $3 files and folders
+# with a margin.
+require_room() {
+  lacking=
+  free=$(free_kib "$DATA")
+  [ "$free" -ge "$2" ] || lacking=",\"freeKiB\":$free,\"neededKiB\":$2"
+  inodes=$(free_inodes)
+  needed_inodes=$(($3 + $3 / 10 + SPARE_INODES))
+  [ -z "$inodes" ] || [ "$inodes" -ge "$needed_inodes" ] || lacking="$lacking,\"freeInodes\":$inodes,\"neededInodes\":$needed_inodes"
+  [ -z "$lacking" ] || finish "$1" "{\"problem\":\"no-space\"$lacking}"
+}
+
+# Removes an unfinished backup copy. A copy that has its manifest is complete, and may be the only one.
+remove_partial_backup() {
+  [ -s "$KEEP/backup.partial.manifest" ] || rm -rf "$KEEP"/backup.partial* 2> /dev/null
+}
+
+remove_trial_copy() {
+  rm -rf "$KEEP/trial" "$KEEP/tables.partial" 2> /dev/null
+}
+
+# Removes what fileCopy.sh and trial.sh leave on the volume if they are killed.
+remove_partial_copies() {
+  remove_partial_backup && remove_trial_copy
 }

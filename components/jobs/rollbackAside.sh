@@ -43,6 +43,7 @@ write_manifest() {
 }
 
 require_access "$EXIT_FOLDER_NOT_ACCESSIBLE"
+remove_partial_copies || true
 
 moved=0
 # Moves the path $1 into $ASIDE, if it exists. This is a rename within the volume, so after a crash the file

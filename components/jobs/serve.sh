@@ -90,7 +90,7 @@ wait_for_seal_change() {
 serve() {
   log=$WORK/server-$1.log
   start_server "$1"
-  trap 'kill "$server" 2> /dev/null' TERM
+  trap 'kill "$server" 2> /dev/null || true; exit "$EXIT_TERMINATED"' TERM
   echo "@start $1"
   unsealed=no idle=0 seal_failure_seconds=0 seal=''
   while wait_for_seal_change; do

@@ -5,6 +5,9 @@ import type { StepInput } from "../run/stepInput";
 
 type Timeouts = Pick<StepInput, "podTimeoutSeconds" | "copyTimeoutSeconds">;
 
+/** The time that a terminated Job gets to remove its unfinished copy from the data volume. */
+const REMOVE_COPY_SECONDS = 30;
+
 /**
  * Describes the Job that makes the backup copy of the file storage. Steps run the Jobs of this file, and the
  * preflight gate submits them as dry runs beforehand, to check that the API server admits them.
@@ -13,7 +16,8 @@ export function fileCopyJob({ copyTimeoutSeconds }: Timeouts, node?: string): No
   return {
     name: "openbao-raft-file-copy",
     script: "fileCopy.sh",
-    sourcedScripts: ["migrate.sh"],
+    sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh"],
+    graceSeconds: REMOVE_COPY_SECONDS,
     besideServer: true,
     timeoutSeconds: copyTimeoutSeconds,
     ...onNode(node),
@@ -36,20 +40,22 @@ export function backupFileJob({ copyTimeoutSeconds }: Timeouts, port: number): N
 
 /**
  * Describes the Job that reads the encrypted keyring, with which the unseal key is tested. At offset 0 it
- * also reads every entry into the node's cache, for at most half of its timeout. The other half is left for
- * the pod's start.
+ * also reads every entry, to find those at which the copy to Raft would fail.
  * @param offset the position, in characters, of the slice of the keyring that the Job returns
  */
-export function keyProofJob({ podTimeoutSeconds }: Timeouts, offset: number, node?: string): NodeJob {
+export function keyProofJob(
+  { podTimeoutSeconds, copyTimeoutSeconds }: Timeouts,
+  offset: number,
+  node?: string,
+): NodeJob {
   return {
     name: "openbao-raft-key-proof",
     script: "keyProof.sh",
-    sourcedScripts: ["migrate.sh"],
+    sourcedScripts: ["migrate.sh", "liveStorage.sh"],
     files: { offset: String(offset) },
-    env: { READ_SECONDS: String(Math.ceil(podTimeoutSeconds / 2)) },
     readOnly: true,
     besideServer: true,
-    timeoutSeconds: podTimeoutSeconds,
+    timeoutSeconds: offset === 0 ? copyTimeoutSeconds : podTimeoutSeconds,
     ...onNode(node),
   };
 }
@@ -88,7 +94,8 @@ export function trialJob(
   return {
     name: TRIAL,
     script: "trial.sh",
-    sourcedScripts: ["migrate.sh", "serve.sh"],
+    sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh", "serve.sh"],
+    graceSeconds: REMOVE_COPY_SECONDS,
     sourceAt: "/openbao/source",
     timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 3 * unsealTimeoutSeconds : 0),
     besideServer: true,
@@ -108,7 +115,7 @@ export function trialBackJob(...args: Parameters<typeof trialJob>): NodeJob {
   return {
     ...job,
     script: "trialBack.sh",
-    sourcedScripts: [...(job.sourcedScripts ?? []), "fromRaft.sh"],
+    sourcedScripts: ["migrate.sh", "serve.sh", "fromRaft.sh"],
   };
 }
 
@@ -124,7 +131,7 @@ export function drillJob(
     ...rest
   }: Parameters<typeof trialJob>[1] & Pick<NodeJob, "ordinal" | "serverImage">,
 ): NodeJob {
-  const { sourceAt: _source, ...job } = trialJob(timeouts, rest);
+  const { sourceAt: _source, graceSeconds: _grace, ...job } = trialJob(timeouts, rest);
   return {
     ...job,
     script: "drill.sh",
@@ -199,7 +206,7 @@ export function carryJob(
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    sourcedScripts: ["migrate.sh", "guards.sh", "carriedFiles.sh"],
+    sourcedScripts: ["migrate.sh", "liveStorage.sh", "guards.sh", "carriedFiles.sh"],
     files: { ...files, guard: GUARD_TEXT, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },

@@ -2,7 +2,7 @@
 # Runs the trial migration on a copy of the file storage, while the real server may be running. It does not
 # change the source.
 #
-# 1. Copy the file storage to $KEEP/trial, with hard links if possible.
+# 1. Copy the file storage to $KEEP/trial, with hard links if possible. Refuse if the volume has no room for it.
 # 2. Migrate that copy to Raft in the work folder.
 # 3. Start a server on it twice. Each time, the program unseals the server, checks it and seals it again
 #    (serve.sh).
@@ -20,7 +20,8 @@
 #   raft-tls                The TLS keyring that the server made for Raft.
 #   raft-tls.sum            The SHA-256 of raft-tls, of core/_keyring, and of each witness (migrate.sh). Earlier releases
 #                           wrote only the first two lines.
-# trial/ is removed at the end, or by the next run after a crash. The log never contains the name of an entry.
+# trial/ is removed however the script ends, or by the next Job after a kill.
+# The log never contains the name of an entry.
 set -eu
 # shellcheck source=prelude.sh
 . /job/prelude.sh
@@ -35,40 +36,40 @@ EXIT_TABLES_NOT_READ=31
 # the data volume.
 COPY=/openbao/source/.openbao-raft-migration/trial
 
-before_finish() { rm -rf "$KEEP/trial"; }
-
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort sync tail tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
 # shellcheck source=migrate.sh
 . /job/migrate.sh
+# shellcheck source=liveStorage.sh
+. /job/liveStorage.sh
+# shellcheck source=liveCopy.sh
+. /job/liveCopy.sh
 # shellcheck source=serve.sh
 . /job/serve.sh
 
 # --- 1. Copy the file storage ---
-# Copies the file storage to $KEEP/trial, with the cp option $1. Hard links are as good as a copy, because the
-# server never modifies a file of its storage: it replaces the file.
-copy_storage() {
-  rm -rf "$KEEP/trial"
-  mkdir -p "$KEEP/trial"
-  for path in "$DATA"/*/; do
-    case $(basename "$path") in lost+found | raft) ;; *) cp "$1" "${path%/}" "$KEEP/trial/" 2> /dev/null || true ;; esac
-  done
+not_copied='{"problem":"no-space","what":"the copy could not be written"}'
+clean_up_with remove_trial_copy
+remove_partial_copies || finish "$EXIT_NO_SPACE" "$not_copied"
+[ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
+# Hard links need the room of a full copy, too, because they keep each file that the server replaces meanwhile.
+# 16 MiB stay free for the server's new entries and the mount tables.
+measure_storage
+require_room "$EXIT_NO_SPACE" "$((used + 16384))" "$used_inodes"
+
+copy_as() {
+  remove_trial_copy && mkdir -p "$KEEP/trial" && copy_storage "$KEEP/trial" "$1"
 }
 frozen_at=$(date +%s)
-copy_storage -al
-# Not every volume supports hard links.
-[ -f "$COPY/core/_keyring" ] || copy_storage -a
-[ -f "$COPY/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
-# Remove the .temp files that the server was just writing, which it has renamed by now. An entry whose real
-# name ends in .temp is still in the live storage, and stays.
-find "$KEEP/trial" -type f -name '_*.temp' | while IFS= read -r path; do
-  cmp -s "$path" "$DATA/${path#"$KEEP/trial"/}" || rm -f "$path"
-done
+# Hard links are as good as a copy, because the server never modifies a file of its storage: it replaces the
+# file. Not every volume supports them.
+copy_as links || copy_as files || finish "$EXIT_NO_SPACE" "$not_copied"
+remove_unfinished_writes "$KEEP/trial"
 
 # --- 2. Migrate the copy to Raft ---
 mkdir -p "$WORK/raft" "$WORK/back"
 build_isolated_view "$COPY"
 started=$(date +%s)
-run_migrate /job/forth.hcl "$WORK/forth.log" ||
+interruptible run_migrate /job/forth.hcl "$WORK/forth.log" ||
   finish "$EXIT_COPY_FAILED" "{\"problem\":\"migrate-failed\",\"why\":\"$(classify_failure "$WORK/forth.log")\"}"
 copied=$(grep -c 'copied key' "$WORK/forth.log" || true)
 copied_at=$(date +%s)
@@ -85,10 +86,10 @@ saved_tables=0
 rm -rf "$KEEP/tables.replaced" "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
 hash_mount_tables "$COPY" > "$WORK/tables"
 if grep -q '  namespaces/' "$WORK/tables"; then
-  run_migrate /job/back.hcl "$WORK/back.log" || finish "$EXIT_TABLES_NOT_READ" "{\"problem\":\"tables-not-read\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
+  interruptible run_migrate /job/back.hcl "$WORK/back.log" || finish "$EXIT_TABLES_NOT_READ" "{\"problem\":\"tables-not-read\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
   (cd "$WORK/back" && for folder in core namespaces/*/core; do
     for name in mounts auth local-mounts local-auth; do
-      [ ! -d "$folder/$name" ] || { mkdir -p "$KEEP/tables.partial/$folder" && cp -R "$folder/$name" "$KEEP/tables.partial/$folder/"; }
+      [ ! -d "$folder/$name" ] || { mkdir -p "$KEEP/tables.partial/$folder" && cp -R "$folder/$name" "$KEEP/tables.partial/$folder/"; } || exit
     done
   done) || finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
   flush_volume
@@ -112,7 +113,7 @@ facts="{\"copied\":$copied,\"frozenAt\":$frozen_at,\"mounts\":\"$mounts\",\"carr
 
 # --- 5. Start a server on the copy as file storage ---
 rm -rf "$WORK/raft" "$WORK/back"
-cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
+interruptible cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
   finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/control.log")\"}"
 # All work on the data volume ends here, because the program may delete the Job at any moment from now on.
 rm -rf "$KEEP/trial"

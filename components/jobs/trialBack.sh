@@ -25,7 +25,7 @@ EXIT_MISSING_TOOL=29
 EXIT_COPY_FAILED=30
 EXIT_TABLES_NOT_READ=31
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df du find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort sync tail tr wc
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc
 # shellcheck source=migrate.sh
 . /job/migrate.sh
 # shellcheck source=serve.sh
@@ -46,6 +46,7 @@ fi
 extract_raft_store "$WORK/source"
 rm -rf "$WORK/source"
 [ -f "$FILES/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
+remove_partial_copies || true
 require_space_for_files
 hash_raft_mount_tables > "$WORK/replaced"
 
@@ -76,6 +77,6 @@ report_server_log
 # The list `replaced` is written last, because it shows that the tables are complete.
 rm -rf "$TABLES/replaced" "$TABLES"
 { mkdir -p "$TABLES" && cp -R "$WORK/tables" "$TABLES/files" && flush_volume && cp "$WORK/replaced" "$TABLES/replaced"; } 2> /dev/null ||
-  finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
+  { rm -rf "$TABLES/replaced" "$TABLES"; finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'; }
 flush "$TABLES/replaced" "$TABLES"
 finish "$EXIT_OK" "{\"entries\":$copied,\"tables\":$(find "$TABLES/files" -type f | wc -l)}"

@@ -312,7 +312,7 @@ function refuseFailed({ input }: StepContext, result: JobResult, copy: Copy): vo
     ],
     22: ["no core/_keyring was found: the volume does not contain the file storage at its root", "I18"],
     24: [
-      `the volume has no room for ${copy.name === "trial" ? "the mount tables" : "the new file storage"}. Enlarge the volume`,
+      `the volume has no room for ${copy.name === "trial" ? "the trial's copy of the file storage" : "the new file storage"}. Enlarge the volume`,
       "F33",
     ],
     29: MISSING_TOOL,

@@ -83,8 +83,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Find out who created the store and whether clients wrote to it. Move `vault.db` and `raft/` to another folder only if you do not need their data.",
   ],
   F20: [
-    "The file storage contains empty, unreadable or half-written files, for example after a power failure.",
-    "Correct the owner of the files that the message names, or move the damaged files off the volume. Then run the stage again.",
+    "The file storage contains empty, malformed, unreadable or half-written files, for example after a power failure.",
+    "Correct the owner of unreadable files. List damaged files with the command in the message, and restore them or move them out of the storage. Then run the stage again.",
   ],
   F21: [
     "A storage entry is larger than Raft accepts by default.",
@@ -132,7 +132,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Free some space there, and take the backup again.",
   ],
   F33: [
-    "The data volume has too little free space for the backup copy or the new store, or is not writable.",
+    "The data volume has too few free bytes or inodes for a copy of the file storage or for the new store, or is not writable.",
     "Enlarge the PersistentVolumeClaim, or remove files that do not belong to OpenBao. Check that the server's user can write to the volume.",
   ],
   F34: [

@@ -83,7 +83,10 @@ export async function runTrial(
       "start-0.hcl": blankConfig({ ...server, path: "/scratch/source" }),
       "start-2.hcl": onFiles,
     }),
-    ...readJobScripts({ script, sourcedScripts: ["migrate.sh", "serve.sh", "fromRaft.sh"] }),
+    ...readJobScripts({
+      script,
+      sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh", "serve.sh", "fromRaft.sh"],
+    }),
     quiet: quiet.join("\n"),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(job, name), moved(text));

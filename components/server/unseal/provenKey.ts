@@ -3,13 +3,13 @@ import { NoKey, type UnsealKey } from "../../openbao/keys/keySecret";
 import { putBack } from "../../openbao/keys/keySecretWriter";
 import { isProvenKey, isProvenMethod, newestProof } from "../../openbao/keys/unsealMethod";
 import type { SealedEntries } from "../../openbao/keys/proveKey";
+import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import {
-  INACCESSIBLE_FOLDER,
   DAMAGED_FILES_TEXT,
-  MISSING_TOOL,
-  throwUnlessSucceeded,
-  listDamaged,
-} from "../../jobs/jobResult";
+  damagedFilesRemedy,
+  LINE_BREAK_IN_NAME,
+  UNREADABLE_FILES,
+} from "../../jobs/fileDamage";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
 import { Refused, type StepContext } from "../../run/step";
 import { recordedSnapshot } from "../snapshotFile";
@@ -75,7 +75,13 @@ async function readText(ctx: StepContext, node: string | undefined) {
         "the volume no longer has room for the Raft store. The server keeps running. Enlarge the volume, or remove files that are not OpenBao's",
         "F33",
       ],
-      25: [`the server keeps running, but ${DAMAGED_FILES_TEXT}`, "F20", listDamaged(ctx.input.release)],
+      25: [
+        `the server keeps running, but ${DAMAGED_FILES_TEXT}`,
+        "F20",
+        damagedFilesRemedy(ctx.input.release),
+      ],
+      26: LINE_BREAK_IN_NAME,
+      27: UNREADABLE_FILES,
       28: INACCESSIBLE_FOLDER,
       29: MISSING_TOOL,
     });

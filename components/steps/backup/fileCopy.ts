@@ -3,13 +3,13 @@
 // After: a verified copy is on the same volume. The journal has the digest of the copy's manifest, and its
 // counts and sizes.
 import { readServerState } from "../../server/serverState";
+import { MISSING_TOOL, throwUnlessSucceeded, MIGRATION_LOCK } from "../../jobs/jobResult";
 import {
   DAMAGED_FILES_TEXT,
-  MISSING_TOOL,
-  throwUnlessSucceeded,
-  MIGRATION_LOCK,
-  listDamaged,
-} from "../../jobs/jobResult";
+  damagedFilesRemedy,
+  LINE_BREAK_IN_NAME,
+  UNREADABLE_FILES,
+} from "../../jobs/fileDamage";
 import { runJob } from "../../jobs/nodeJob";
 import { verifiedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step";
 import { fileCopyJob } from "../../jobs/stepJobs";
@@ -19,7 +19,8 @@ declare module "../../cluster/stepFacts" {
   interface StepRegistry {
     "file-copy": {
       file: "fileCopy";
-      facts: OnNode & Manifest & { bytes: number; largest: number; zeroByte: number; temp: number };
+      facts: OnNode &
+        Manifest & { bytes: number; largest: number; zeroByte: number; malformed: number; temp: number };
     };
   }
 }
@@ -56,32 +57,28 @@ export const fileCopy: Step<"file-copy", Facts<"file-copy">> = {
       22: ["no core/_keyring was found: the file storage is not at the root of the data volume", "I18"],
       23: ["the list of copied files lacks core/_keyring, so the copy is not complete", "F83"],
       24: [
-        "the volume is too small for the backup copy and the Raft store, has no inodes left, is read-only, or has folders that do not belong to the server's user. Enlarge the volume, or check its disk and the owner of its folders",
+        "the volume has too little room for the backup copy, the trial migration and the Raft store, or cannot be written to. The server keeps running",
         "F33",
+        "Enlarge the volume, or remove files that are not OpenBao's. If it has enough room, check that it is not read-only, and that its folders belong to the server's user.",
       ],
-      26: [
-        "some entries have a line break in their name. The migration cannot verify such entries and would stop during the outage. Store them under other names, and delete the old entries",
-        "F90",
-      ],
+      25: UNREADABLE_FILES,
+      26: LINE_BREAK_IN_NAME,
       29: MISSING_TOOL,
-      25: [
-        "the file storage has files or folders that the server's user cannot read, or broken links. They are missing from the backup copy, and would stop the migration during the outage. Check their owner and the disk",
-        "F20",
-      ],
     });
     const facts: Facts<"file-copy"> = result.facts;
     if (!(Number(facts.entries) > 0)) {
       throw new Refused(
-        "the backup copy is empty, although the file storage should have entries. Check what the data volume contains",
+        "the backup copy is empty, although it should have storage entries. Check what the data volume contains",
         "F83",
       );
     }
-    const damaged = Number(facts.zeroByte) + Number(facts.temp);
+    const { zeroByte = 0, malformed = 0, temp = 0 } = facts;
+    const damaged = zeroByte + malformed + temp;
     if (damaged > 0) {
       throw new Refused(
-        `${facts.zeroByte} empty and ${facts.temp} .temp files are damaged: ${DAMAGED_FILES_TEXT}`,
+        `the server keeps running, but ${DAMAGED_FILES_TEXT} (found: ${zeroByte} empty, ${malformed} malformed, ${temp} .temp)`,
         "F20",
-        listDamaged(ctx.input.release),
+        damagedFilesRemedy(ctx.input.release),
       );
     }
     return facts;

@@ -3,7 +3,8 @@
 // After: the journal records that the unseal key in the key Secret decrypts this store's keyring, and names
 // an immutable copy of that Secret. The keyring is decrypted in the memory of the step's process. With key
 // holders or auto-unseal, the journal records the unseal method instead, and the trial migration tests the
-// unsealing. A key from the key file is tested in the same way, but is not copied.
+// unsealing. A key from the key file is tested in the same way, but is not copied. Every storage entry has
+// been read, and none is damaged.
 import { shareNames, type UnsealKey } from "../../openbao/keys/keySecret";
 import { unsealMethodOf } from "../../openbao/keys/unsealMethod";
 import { keyFingerprint, proveKey, storeDigest, type SealedEntries } from "../../openbao/keys/proveKey";

@@ -2,7 +2,6 @@
 import { DEFAULT_MAX_ENTRY_BYTES, largestFile, entryLimitMessage, maxEntryBytes } from "../../run/entrySize";
 import {
   INACCESSIBLE_FOLDER,
-  DAMAGED_FILES_TEXT,
   MISSING_TOOL,
   ranOutOfMemory,
   throwUnlessSucceeded,
@@ -11,7 +10,7 @@ import {
   MIGRATION_LOCK,
 } from "../../jobs/jobResult";
 import { rollback } from "../../config/commands";
-import { logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
+import { DAMAGED_FILES_TEXT, logDamage, NOT_REPAIRED, NOT_REPAIRED_CAUSE } from "../../jobs/fileDamage";
 import { runJob, type NodeJob } from "../../jobs/nodeJob";
 import { tryWhileStopped } from "../backup/trial";
 import { Refused, type StepContext } from "../../run/step";
@@ -44,7 +43,7 @@ const CARRY_REFUSALS: JobRefusals = {
     DAMAGED_FILES_TEXT,
     "F20",
     [
-      "First roll back, so that the old server runs again. The next cutover then shows how to list those files:",
+      "First roll back, so that the old server runs again. The next migration then shows how to list those files:",
       rollback("keep-writes"),
     ],
   ],
@@ -148,7 +147,7 @@ export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Pro
 export function assertCopied(result: JobResult): void {
   if (result.facts["why"] === "too large") {
     throw new Refused(
-      "an entry that was written just before the stop is too large for Raft (max_entry_size). The file storage is unchanged",
+      "a storage entry that was written just before the stop is too large for Raft (max_entry_size). The file storage is unchanged",
       "I13",
       [
         "Roll back, and then begin again with stage backup, which sets the right size:",
@@ -159,7 +158,7 @@ export function assertCopied(result: JobResult): void {
   throwUnlessSucceeded(result, CARRY_REFUSALS);
   if (Number(result.facts["entries"]) > 0) return;
   throw new Refused(
-    "no entry was found on Raft, so the copy could not be verified. Check what the data volume contains",
+    "no storage entry was found on Raft, so the copy could not be verified. Check what the data volume contains",
     "I18",
   );
 }

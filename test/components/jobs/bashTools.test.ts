@@ -25,7 +25,6 @@ const SCRIPTS: readonly [script: Name, code: number, files?: Record<string, stri
 function volumeFor(name: Name, files?: Record<string, string>): JobScript {
   const script = new JobScript(name, files, {
     MIGRATION: "this-migration",
-    READ_SECONDS: "20",
     GUARD: "raft",
   });
   if (name === "setOldRaftAside.sh") script.put("vault.db", "the store");

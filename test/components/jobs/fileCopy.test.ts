@@ -25,10 +25,18 @@ done
 exit $end`;
 }
 
+/** A grep that reports this error for the file with that name. */
+const failingGrep = (name: string, error: string): string =>
+  `${REAL}; case "$*" in *${name}*) echo "grep: ${name}: ${error}" >&2 ;; esac; exec grep "$@"`;
+
+/** A find that reports this error for a folder below logical. */
+const failingFind = (error: string): string =>
+  `${REAL}; find "$@"; case $1 in *logical) echo "find: canary: ${error}" >&2; exit 1 ;; esac`;
+
 describe("a data volume that is full (hazard F33)", () => {
   it("is none where a copy of an earlier run lies, whole or half: the volume was large enough for it", () => {
     const script = new JobScript("fileCopy.sh");
-    script.put("logical/big/_x", "x".repeat(20_000_000));
+    script.put("logical/big/_x", `{"Value":"${"x".repeat(20_000_000)}"}`);
     const size = "$(PATH=/usr/bin:/bin du -sk";
     // Of the size that is asked for, to the KiB.
     const disk = `total=$(( ${size} "$DATA/core" "$DATA/logical" "$DATA/sys" | PATH=/usr/bin:/bin awk '{ n += $1 } END { print n }') * 7 / 2 + 65600 ))`;
@@ -81,7 +89,7 @@ describe("an entry that cannot be read (hazards I18, F20)", () => {
     });
 
   it("is counted in stage backup, where it costs no outage, and is not named", () => {
-    const run = script.run("exit 1", {}, { fakes: { sha256sum: blind(DENIED) } });
+    const run = script.run("exit 1", {}, { fakes: { grep: failingGrep(CANARY, "Permission denied") } });
     assert.deepEqual(
       [run.code, run.result],
       [25, { problem: "unreadable-entries", unreadable: 1 }],
@@ -92,24 +100,20 @@ describe("an entry that cannot be read (hazards I18, F20)", () => {
   });
 
   it("is counted when it is the keyring", () => {
-    const sha256sum = blind(DENIED).replace("*canary-name*", "*core/_keyring");
-    const run = script.run("exit 1", {}, { fakes: { sha256sum } });
+    const run = script.run("exit 1", {}, { fakes: { grep: failingGrep("core/_keyring", "I/O error") } });
     assert.deepEqual([run.code, run.result["unreadable"]], [25, 1], run.output);
   });
 
   it("is counted when it is a whole folder, which find passes over", () => {
-    const find = `${REAL}; find "$@"; [ "$1" != logical ]`;
+    const find = failingFind("Permission denied");
     const run = script.run("exit 1", {}, { fakes: { find } });
     assert.deepEqual([run.code, run.result["unreadable"]], [25, 1], run.output);
   });
 
   it("is none that the running server removed meanwhile, file or folder", () => {
-    const find = `${REAL}; find "$@"; end=$?
-case "$*" in logical*-print0) ;; logical*) [ -e $WORK/seen ] || { : > $WORK/seen; exit 1; } ;; esac
-exit $end`;
-    // Not seen in the manifests, and gone when it is looked at by itself.
-    const sha256sum = blind(`case $path in /*) rm -f "$path" ;; esac`);
-    const run = script.succeeds("exit 1", {}, { fakes: { find, sha256sum } });
+    const gone = "No such file or directory";
+    const grep = `${REAL} rm -f "$DATA/${CANARY}"; ${failingGrep(CANARY, gone)}`;
+    const run = script.succeeds("exit 1", {}, { fakes: { find: failingFind(gone), grep } });
     assert.equal(run.result["entries"], 5);
   });
 

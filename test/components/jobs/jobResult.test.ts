@@ -66,7 +66,10 @@ describe("the result of a Job", () => {
   it("comes with the progress of the copy, once a number, from the same log (hazard F23)", async () => {
     saysInItsLog('@total 4\nof no concern\n@copied 3\n@copied 3\n@copied 4\n@result 0 {"entries":4}\n');
     await runJob(fixture.context, JOB);
-    assert.deepEqual(fixture.said, ["3 of 4 keys copied, about 1 s left", "4 of 4 keys copied"]);
+    assert.deepEqual(fixture.said, [
+      "3 of 4 storage entries copied, about 1 s left",
+      "4 of 4 storage entries copied",
+    ]);
   });
 
   for (const [how, fails] of [
@@ -81,7 +84,11 @@ describe("the result of a Job", () => {
         return `@copied 1\n@copied 2\n${reads < 3 ? "" : '@copied 3\n@result 0 {"entries":3}'}`;
       });
       assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 0, facts: { entries: 3 } });
-      assert.deepEqual(fixture.said, ["1 of ? keys copied", "2 of ? keys copied", "3 of ? keys copied"]);
+      assert.deepEqual(fixture.said, [
+        "1 of ? storage entries copied",
+        "2 of ? storage entries copied",
+        "3 of ? storage entries copied",
+      ]);
     });
 
   for (const log of ["@copied 3\n", '@result 0 {"entri', "@result 0 \n"])

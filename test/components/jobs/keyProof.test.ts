@@ -26,7 +26,7 @@ describe("a data volume that is full (hazard F33)", () => {
 
 describe("keyProof.sh", () => {
   let script: JobScript;
-  beforeEach(() => (script = new JobScript("keyProof.sh", {}, { READ_SECONDS: "20" })));
+  beforeEach(() => (script = new JobScript("keyProof.sh")));
 
   function put(store: SealedStore): string {
     const { storedKeys, keyring } = store.entries;
@@ -57,7 +57,7 @@ describe("keyProof.sh", () => {
 
   it("gives the size of the largest file as it is now, with the first slice (hazard I13)", () => {
     put(sealedStore());
-    script.put("logical/m1/_late", "x".repeat(2_000_000));
+    script.put("logical/m1/_late", `{"Value":"${"x".repeat(1_999_988)}"}`);
     for (const path of ["raft/raft.db", "lost+found/x", ".openbao-raft-migration/backup/x"])
       script.put(path, "x".repeat(3_000_000));
     assert.equal(script.run("exit 1", { offset: "0" }).result["largest"], 2_000_000);
@@ -66,25 +66,13 @@ describe("keyProof.sh", () => {
 
   it("reads every entry while the server serves: the carry then has them in the node's memory (hazard F23)", () => {
     put(sealedStore());
-    script.put("logical/m1/deep/_late", "{}");
-    const cat = `for one in "$@"; do echo "$one" >> "$DATA/../read"; done\nPATH=/usr/bin:/bin exec cat "$@"`;
-    assert.equal(script.run("exit 1", { offset: "0" }, { fakes: { cat } }).code, 0);
+    script.put("logical/m1/deep/_late", '{"Value":""}');
+    const grep = `for one in "$@"; do echo "$one" >> "$DATA/../read"; done\nPATH=/usr/bin:/bin exec grep "$@"`;
+    assert.equal(script.run("exit 1", { offset: "0" }, { fakes: { grep } }).code, 0);
     const read = script.read("../read").split("\n");
     const entries = readdirSync(script.data, { recursive: true }).map(String);
     for (const entry of entries.filter((path) => basename(path).startsWith("_")))
       assert.ok(read.includes(join(script.data, entry)), `${entry} is not among ${read.join(", ")}`);
-  });
-
-  it("goes on without that after its time: a slow disk holds up no step (hazard F23)", () => {
-    const text = put(sealedStore());
-    const slow = new JobScript("keyProof.sh", {}, { READ_SECONDS: "1" });
-    Object.assign(slow, { data: script.data });
-    // Only the reading of all entries names a policy.
-    const cat = `case "$*" in *policy*) exec sleep 25 ;; esac\nPATH=/usr/bin:/bin exec cat "$@"`;
-    const started = performance.now();
-    const { code, result } = slow.run("exit 1", { offset: "0" }, { fakes: { cat } });
-    assert.deepEqual([code, result["slice"]], [0, text]);
-    assert.ok(performance.now() - started < 15_000);
   });
 
   it("gives a keyring of 60 terms in slices that make the whole", () => {

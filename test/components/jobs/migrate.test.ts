@@ -16,7 +16,7 @@ describe("rate limit quotas", () => {
       script: "trial.sh",
       files: { "serve.sh": "report_server_log() { :; }; serve() { :; }" },
     });
-    const isolated = readFileSync(join(volume.dir, "work/raft/vault.db"), "utf8");
+    const isolated = readFileSync(join(volume.dir, "work/forth.log"), "utf8");
     assert.match(isolated, /sys\/policy/);
     assert.doesNotMatch(isolated, /quotas/);
     volume.complete(CARRY);

@@ -17,7 +17,7 @@ describe("carry.sh when its migrate is ended in the middle", () => {
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("carry.sh");
-    for (let n = 0; n < 95; n++) script.put(`logical/m1/_${n}`, `{"Value":"${n}"}`);
+    for (let n = 0; n < 95; n++) script.put(`logical/m1/_${n}`, `{"Value":"${btoa(String(n))}"}`);
   });
 
   for (const [what, end] of [

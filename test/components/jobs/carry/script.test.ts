@@ -201,7 +201,7 @@ describe("carry.sh", () => {
     ["other", 1_300_000, {}],
   ] as const)
     it(`finds the cause by itself where migrate reports only that it was canceled: ${why}`, () => {
-      script.put("logical/m1/_canary-name", "x".repeat(fileBytes));
+      script.put("logical/m1/_canary-name", `{"Value":"${"xxxx".repeat(fileBytes / 4)}"}`);
       const run = script.run(CANCELED, migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES), { fakes });
       assert.deepEqual([run.code, run.result["why"]], [30, why], run.output);
       assert.doesNotMatch(run.output, /canary/);
@@ -301,7 +301,7 @@ describe("fileCopy.sh", () => {
 
   it("gives the bytes above 2 GiB, where %d of busybox's awk ends (hazard F33)", () => {
     const awk = 'PATH=/usr/bin:/bin; busybox awk "$@" || awk "$@"';
-    const stat = "echo 3221225472; echo 3221225473";
+    const stat = '[ "$2" = %b ] || { echo 3221225472; echo 3221225473; }';
     const { result, output } = script.run("exit 1", {}, { fakes: { awk, stat } });
     assert.deepEqual([result["bytes"], result["largest"]], [6442450945, 3221225473], output);
   });

@@ -23,7 +23,7 @@ const LEFTOVERS = {
 for (const name of ["fileCopy.sh", "keyProof.sh", "carry.sh"] as const)
   describe(`names that end in .temp, in ${name} (hazard F20)`, () => {
     function run(files: Record<string, string>) {
-      const script = new JobScript(name, { offset: "0" }, { READ_SECONDS: "5" });
+      const script = new JobScript(name, { offset: "0" });
       for (const [path, text] of Object.entries(files)) {
         script.put(path, text);
         utimesSync(join(script.data, path), 1, 1);

@@ -17,7 +17,7 @@ describe("an entry that cannot be read (hazards I18, F20)", () => {
 describe("entries that migrate would drop (hazard F20)", () => {
   const copied = { entries: 5, bytes: 100, largest: 50, zeroByte: 0, temp: 0 };
 
-  for (const damaged of [{ zeroByte: 1 }, { temp: 2 }])
+  for (const damaged of [{ zeroByte: 1 }, { malformed: 1 }, { temp: 2 }])
     it(`stop step file-copy while the server serves: ${JSON.stringify(damaged)}`, () =>
       notDone(fileCopy, jobsEnd(running(), 0, { ...copied, ...damaged }), /silently drop.*\[F20\]/));
 

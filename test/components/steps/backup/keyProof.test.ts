@@ -80,9 +80,14 @@ describe("step key-proof (hazard F24)", () => {
     await assert.rejects(fixture.run(keyProof), /changed its keyring during each of three reads/);
   });
 
-  it("is waited for as any pod, not as a copy, and reads ahead for less than that (hazard F23)", () => {
-    const job = keyProofJob({ podTimeoutSeconds: 300, copyTimeoutSeconds: 3600 }, 0);
-    assert.deepEqual([job.timeoutSeconds, job.env], [300, { READ_SECONDS: "150" }]);
+  it("gets the time of a copy only for the first slice, for which it reads every entry (hazard F20)", () => {
+    const jobs = [0, 3000].map((offset) =>
+      keyProofJob({ podTimeoutSeconds: 300, copyTimeoutSeconds: 3600 }, offset),
+    );
+    assert.deepEqual(
+      jobs.map((job) => job.timeoutSeconds),
+      [3600, 300],
+    );
   });
 
   it("mounts the data read-only, without the rights of the server", () => {

@@ -51,7 +51,7 @@ describe("exit status 0 of a Job is no result (F16)", () => {
     notDone(carry, jobsEnd(stopped(), 0), /exit status 0, but its script did not finish.*\[F16\]/));
 
   it("carry: a Job that has verified no entry has carried nothing", () =>
-    notDone(carry, jobsEnd(stopped(), 0, { entries: 0 }), /no entry was found on Raft.*\[I18\]/));
+    notDone(carry, jobsEnd(stopped(), 0, { entries: 0 }), /no storage entry was found on Raft.*\[I18\]/));
 
   it("carry: what its Job says is journalled", async () => {
     const { observed } = await jobsEnd(stopped(), 0, { entries: 5 }).run(carry);
@@ -71,7 +71,7 @@ describe("what a Job's script refuses", () => {
       /migration lock.*the server cannot start again.*\[I14\]\n.*\n {2}bao operator migrate -reset$/,
     ],
     [carry, 20, /a Raft store that this program did not create.*\[F19\]$/],
-    [carry, 21, /empty or \.temp files.*\[F20\]\nFirst roll back/],
+    [carry, 21, /empty files, malformed files.*\.temp files.*\[F20\]\nFirst roll back/],
     [carry, 37, /damaged, most likely by a power failure.*\[F18\]\n.*Do not remove any file/],
     [carry, 23, /migration lock.*\[I14\]\n.*\n {2}bao operator migrate -reset$/],
   ] as const)

@@ -1,0 +1,83 @@
+# shellcheck shell=sh
+# Functions that copy the file storage to a folder on its own volume while a server may be running, and that
+# remove an unfinished copy however the script ends. fileCopy.sh and trial.sh source this file after
+# liveStorage.sh. No marker file is read or written.
+
+# Makes the script call the function $1 when it finishes, fails or is terminated.
+clean_up_with() {
+  clean_up=$1
+  # shellcheck disable=SC2317 # finish calls this function, before the program learns the result.
+  before_finish() { "$clean_up" || true; }
+  trap before_finish EXIT
+  trap 'stop_child; exit "$EXIT_TERMINATED"' TERM INT HUP
+}
+
+child=
+# Runs a long command so that a signal is handled at once. A shell would otherwise wait for the command's end,
+# and the kubelet would kill the script before it has cleaned up.
+interruptible() {
+  "$@" &
+  child=$!
+  child_status=0
+  wait "$child" || child_status=$?
+  child=
+  return "$child_status"
+}
+
+stop_child() {
+  [ -z "$child" ] || { kill "$child" && wait "$child"; } 2> /dev/null || true
+}
+
+# Sets $used and $used_inodes to the KiB and the inodes that a copy of the file storage takes.
+# shellcheck disable=SC2034 # The callers read both.
+measure_storage() {
+  sizes=$(find_in_storage '(' -type d -o -name '_*' ')' -print0 2> /dev/null | xargs -0 -r stat -c %b 2> /dev/null |
+    awk '{ n += $1 } END { printf "%.0f %d", n / 2, NR }')
+  used=${sizes% *} used_inodes=${sizes#* }
+}
+
+# Copies the entries whose paths are on standard input to folder $1, except those that the server has deleted.
+# It fails if one cannot be copied. The folder must not have hard links to these entries.
+# shellcheck disable=SC2094 # The loop reads its own error messages on purpose.
+copy_listed_entries() {
+  while IFS= read -r path; do
+    [ -f "$DATA/$path" ] || continue
+    [ -d "$1/${path%/*}" ] || mkdir -p "$1/${path%/*}" || return 1
+    # GNU cp would skip a file that the server replaces at this moment.
+    cat < "$DATA/$path" > "$1/$path" || [ "$(count_real_errors "$WORK/copy.errors")" -eq 0 ] || return 1
+  done 2> "$WORK/copy.errors"
+}
+
+# Prints the paths of the entries that the copy in folder $1 lacks.
+list_missing_entries() {
+  find "$1" -type f -name '_*' 2> /dev/null | cut -c"$((${#1} + 2))"- > "$WORK/copied"
+  find_in_storage -type f -name '_*' 2> /dev/null | cut -c"$((${#DATA} + 2))"- |
+    awk 'FILENAME == ARGV[1] { copied[$0]; next } !($0 in copied)' "$WORK/copied" -
+}
+
+# Copies the entries to the empty folder $1, and fails unless the copy is complete. $2 is "links" for hard links,
+# or "files".
+copy_storage() {
+  list_top_folders "$DATA" > "$WORK/folders"
+  while IFS= read -r top; do
+    options=-al
+    if [ "$2" = files ]; then
+      # Other files, such as an audit log, could fill the volume, so the entries beside them are copied one by one.
+      [ "$(find "$DATA/$top" '(' -type l -o -type f ! -name '_*' ')' 2> /dev/null | wc -l)" -eq 0 ] || continue
+      # Without -L, BusyBox takes a new file that has the inode number of a deleted one for a hard link to it.
+      options=-RL
+    fi
+    interruptible cp "$options" "$DATA/$top" "$1/" 2> "$WORK/copy.errors" ||
+      { [ "$?" -eq 1 ] && [ "$(count_real_errors "$WORK/copy.errors")" -eq 0 ]; } || return 1
+  done < "$WORK/folders"
+  # cp can miss an entry that the server replaces at the wrong moment.
+  interruptible list_missing_entries "$1" > "$WORK/missing" && copy_listed_entries "$1" < "$WORK/missing"
+}
+
+# Removes from the copy in folder $1 the .temp files that the server was just writing, and has renamed by now. An
+# entry whose real name ends in .temp is still in the live storage, and stays.
+remove_unfinished_writes() {
+  find "$1" -type f -name '_*.temp' | while IFS= read -r path; do
+    [ -s "$path" ] && cmp -s "$path" "$DATA/${path#"$1"/}" || rm -f "$path"
+  done 2> /dev/null
+}
