@@ -116,7 +116,7 @@ function ignoreInRepository(top: string, folder: string, paths: Paths): string[]
     return [];
   return addToGitignore(folder, paths)
     ? [
-        `Warning: a rule for "${shown(paths)}" was added to "${clean(gitignore, 4096)}", because Git would not ignore the file otherwise. Commit that change.`,
+        `A rule for "${shown(paths)}" was added to "${clean(gitignore, 4096)}", because Git would not ignore the file otherwise. Commit that change.`,
       ]
     : [exposedWarning(paths)];
 }
@@ -158,7 +158,7 @@ function trackedWarning(path: string): string {
     relative(top, path),
   ];
   return [
-    `Warning: Git tracks "${shown([path])}", which can contain a key, a token or OpenBao's data.`,
+    `Git tracks "${shown([path])}", which can contain a key, a token or OpenBao's data.`,
     "This command ends that, and deletes nothing from your disk:",
     `  ${command.map(quoteForShell).join(" ")}`,
     "If it was committed, commit its removal too. It then stays in Git's history:",
@@ -167,7 +167,7 @@ function trackedWarning(path: string): string {
 }
 
 function exposedWarning(paths: Paths): string {
-  return `Warning: Git may pick up "${shown(paths)}", because no rule for it can be written to a .gitignore. Use a path outside the repository.`;
+  return `Git may pick up "${shown(paths)}", because no rule for it can be written to a .gitignore. Use a path outside the repository.`;
 }
 
 function shown([path]: Paths): string {

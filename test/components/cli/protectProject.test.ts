@@ -69,7 +69,7 @@ describe("git add -A after a command", function () {
       folder.put("project/seal.hcl", 'seal "transit" {\n  token = "env://SEAL"\n}\n');
       folder.put("project/seal.yaml", "server: { extraEnvironmentVars: { SEAL: literal } }");
       folder.put("project/values.yaml", "server: { ha: { enabled: true } }");
-      assert.doesNotMatch(run(folder, ...args), /Warning/);
+      assert.doesNotMatch(run(folder, ...args), /Git (tracks|may|would)/);
       for (const name of [...LATER, ...args.slice(2)]) folder.put(`project/${name}`);
       assert.deepEqual(folder.added(), ["project/seal.hcl", "project/values.yaml"]);
     });
