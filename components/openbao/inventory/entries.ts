@@ -42,6 +42,8 @@ export interface Inventory {
    * such a mount, only its own settings are compared.
    */
   readonly notCompared: readonly string[];
+  /** The folders that the server failed to list. `notCompared` names only their mounts, because messages show it. */
+  readonly unlisted?: readonly string[];
   /** The number of entries that were listed, but no longer existed when they were read. */
   readonly vanished: number;
 }

@@ -9,6 +9,7 @@ const PROGRESS_STEP = 100;
 export class EntryCollector {
   private readonly byId = new Map<string, InventoryEntry>();
   private readonly notCompared = new Set<string>();
+  private readonly unlisted = new Set<string>();
   private readonly leases = new Map<string, number>();
   private tokens = 0;
   private vanished = 0;
@@ -28,6 +29,10 @@ export class EntryCollector {
 
   leaveOut(what: string): void {
     this.notCompared.add(what);
+  }
+
+  addUnlisted(folder: string): void {
+    this.unlisted.add(folder);
   }
 
   addTokens(count: number): void {
@@ -52,6 +57,7 @@ export class EntryCollector {
       entries,
       counts: { tokens: this.tokens, leases: Object.fromEntries([...this.leases].sort()) },
       notCompared: [...this.notCompared].sort(),
+      ...(this.unlisted.size > 0 && { unlisted: [...this.unlisted].sort() }),
       vanished: this.vanished,
     };
   }

@@ -1,7 +1,6 @@
 import type { Digester } from "./digester";
 import type { EntryKind, EntryNote, Inventory, TransitProbe } from "./entries";
 import type { EntryCollector } from "./entryCollector";
-import { describeFailedListing } from "./failedListings";
 import type { InventoryReader, JsonObject, Listing, Reading } from "./inventoryReader";
 import type { Task, TaskStack } from "./taskStack";
 
@@ -128,9 +127,14 @@ export class InventoryWalk {
     this.collector.leaveOut(this.namespace + what);
   }
 
-  /** Records that the items below a path are not known, because the server failed to list them. */
-  listingFailed(path: string, status: number): void {
-    this.leaveOut(describeFailedListing(path, status));
+  /**
+   * Records that some items are not known, because the server failed to list them.
+   * @param path the path that messages may show
+   * @param folder the path below which those items are
+   */
+  listingFailed(path: string, status: number, folder = path): void {
+    this.leaveOut(`${path} (LIST answered ${status})`);
+    this.collector.addUnlisted(this.namespace + folder);
   }
 
   tokens(count: number): void {

@@ -164,7 +164,7 @@ function noteSetting(walk: InventoryWalk, place: Place, { status, data }: Readin
 
 function readCollection(walk: InventoryWalk, kind: EntryKind, mount: string, collection: Collection): void {
   walk.later(async () => {
-    for (const key of await listNames(walk, mount, collection.list)) {
+    for (const key of await listNames(walk, mount, collection.list, collection.item)) {
       if (collection.item === undefined) {
         walk.noteContent({ kind, mount, path: `${collection.list}/${key}` }, null);
         continue;
@@ -180,9 +180,14 @@ function readCollection(walk: InventoryWalk, kind: EntryKind, mount: string, col
   });
 }
 
-async function listNames(walk: InventoryWalk, mount: string, path: string): Promise<readonly string[]> {
+async function listNames(
+  walk: InventoryWalk,
+  mount: string,
+  path: string,
+  itemsAt = path,
+): Promise<readonly string[]> {
   const { status, keys } = await walk.list(mount + path);
   if (status === 200) return keys;
-  if (status !== 404) walk.listingFailed(mount + path, status);
+  if (status !== 404) walk.listingFailed(mount + path, status, mount + itemsAt);
   return [];
 }

@@ -72,7 +72,7 @@ async function nextPage(
   }
   // Report the failed listing as not compared instead of recording an entry. Such an entry would count as
   // "lost" once the folder can be listed again.
-  if (status !== 404) walk.listingFailed(tree.mount, status);
+  if (status !== 404) walk.listingFailed(tree.mount, status, tree.mount + folder);
   return { status, keys: [], info: {} };
 }
 

@@ -133,6 +133,17 @@ describe("the comparison with a server that is in use (F23)", () => {
     assert.deepEqual([excused, added], [40, 2]);
   });
 
+  it("still judges the rest of a mount in which one folder can never be listed", async () => {
+    const { content, model, context, compare } = await migrated();
+    content.kv1["bad/one"] = {};
+    model.planted.set("old/bad/", 400);
+    await cutoverInventory.act(context());
+    delete content.kv1["s0"];
+    assert.equal((await compare()).deleted, 1);
+    content.kv1 = { "bad/one": {} };
+    await refuses(compare(), "F23", /a mount had 40 /);
+  });
+
   it("still misses the secrets of a mount that could not be listed before the stop, and says what it lacks", async () => {
     const { fixture, content, model, context, compare } = await migrated(300);
     model.planted.set("old/", 500);

@@ -28,7 +28,7 @@ describe("what a rollback that discards the writes would lose", () => {
   it("does not take an item that cannot be listed for deleted, and says that it was not read", () => {
     const [atStop, onRaft] = [
       inventory({ "kv/a": "a" }),
-      inventory({}, { notCompared: ["kv/ (LIST answered 500)"] }),
+      inventory({}, { unlisted: ["kv/"], notCompared: ["kv/ (LIST answered 500)"] }),
     ];
     const text = describeLoss(computeLoss(atStop, onRaft), atStop, onRaft, []).join(" ");
     assert.match(text.replace(/\s+/g, " "), /0 deleted items.* Not read 1 item, kv\/ \(LIST answered 500\)$/);
