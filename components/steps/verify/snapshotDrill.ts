@@ -40,6 +40,9 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
+/** How many items clients may have deleted at the moment of the snapshot, and then restored with the same content. */
+const MAX_RECREATED = 4;
+
 export const snapshotDrill: Step<"snapshot-drill", Facts<"snapshot-drill">> = {
   id: "snapshot-drill",
   observe: (ctx) => observeBackupFile(ctx, "snapshot-drill"),
@@ -177,7 +180,8 @@ export interface Readings {
  * Checks that the restored copy has every entry that the real server had, unchanged, both before and after
  * the snapshot. A setting that exists but has a different value is only counted, because the value may depend
  * on network access that the copy lacks. On a server that is in use, a client may have deleted an item just before the
- * snapshot and written it again just after. A single item then only counts if its creation time rules that out.
+ * snapshot and written it again just after. A few missing items therefore only cause a warning, unless
+ * their creation times rule that out.
  * @throws Refused if an entry is missing, or if a secret or transit key differs (F23)
  */
 export async function compareCopy(
@@ -185,20 +189,27 @@ export async function compareCopy(
   { before, copy, after }: Readings,
   allowed: CompareOptions,
 ): Promise<{ equal: number; notCompared: number; lost: number }> {
-  const { equal, lost, deleted = [], regressed, changed } = compareInventory(before, copy, allowed);
+  const strictly = { ...allowed, inUse: false };
+  const { equal, lost, regressed, changed } = compareInventory(before, copy, strictly);
   const isContent = (one: Difference) => isSecret(one) || one.kind === "transit-key";
   const created = creationTimes(before);
-  let wrong = [
-    ...lost,
-    ...regressed.filter(isContent),
-    ...(allowed.inUse === true ? deleted.filter(({ id }) => created.has(id)) : changed.filter(isContent)),
-  ];
+  let wrong = [...lost, ...[...regressed, ...changed].filter(isContent)];
   if (wrong.length > 0) {
     const now = await after();
-    const live = compareInventory(before, now, { ...allowed, inUse: false });
+    const live = compareInventory(before, now, strictly);
     const written = new Set([...differences(live), ...live.newer].map(({ id }) => id));
     const createdNow = creationTimes(now);
     wrong = wrong.filter(({ id }) => !written.has(id) && created.get(id) === createdNow.get(id));
+  }
+  if (wrong.length > 0 && wrong.length <= MAX_RECREATED) {
+    const deleted = new Set(compareInventory(before, copy, allowed).deleted?.map(({ id }) => id));
+    if (wrong.every(({ id }) => deleted.has(id) && !created.has(id))) {
+      writeNames(ctx, () => differenceNames(before, copy, allowed));
+      ctx.log(
+        `warning: the snapshot lacks ${amount(wrong.length, "item")} that the server had before and after it (${describeDifferences(wrong)}). That is expected if a client deletes items and writes them again. If none does, take another snapshot [F23]`,
+      );
+      wrong = [];
+    }
   }
   if (wrong.length === 0) return { equal, notCompared: before.entries.length - equal, lost: wrong.length };
   concludeComparison(ctx, { equal, lost: wrong.length }, { basis: "in the snapshot" });

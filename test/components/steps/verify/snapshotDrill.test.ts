@@ -59,10 +59,10 @@ describe("the drill's comparison on a server that is in use", () => {
     const one = inventory({ "kv/a": "1" });
     return { ...one, entries: one.entries.map((entry) => ({ ...entry, created })) };
   };
-  const missingFromCopy = (before: Inventory, after: Inventory) =>
+  const missingFromCopy = (before: Inventory, after: Inventory, copy = inventory({})) =>
     compareCopy(
       new StepFixture("snapshot-drill").context,
-      { before, copy: inventory({}), after: () => Promise.resolve(after) },
+      { before, copy, after: () => Promise.resolve(after) },
       { volatile: [], inUse: true },
     );
 
@@ -73,6 +73,15 @@ describe("the drill's comparison on a server that is in use", () => {
 
   it("refuses a secret that has existed all the time", () =>
     refuses(missingFromCopy(secret("monday"), secret("monday")), "F23", /1 item /));
+
+  it("refuses an altered secret", () =>
+    refuses(missingFromCopy(secret(), secret(), inventory({ "kv/a": "2" })), "F23", /content differs/));
+
+  it("refuses more than a few missing secrets, even in a large mount", () => {
+    const first = (count: number) =>
+      inventory(Object.fromEntries(Array.from({ length: count }, (_, n) => [n, "1"])));
+    return refuses(missingFromCopy(first(100), first(100), first(95)), "F23", /5 items /);
+  });
 
   it("refuses an emptied mount", () => {
     const full = inventory({ a: "1", b: "1", c: "1", d: "1", e: "1" });
