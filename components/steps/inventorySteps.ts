@@ -144,12 +144,14 @@ export function compareStep(
       const after = await takeInventoryFromLeader(ctx, podNames(statefulSet), before);
       // Every inventory but "cutover" was taken of the new store. It may list tokens that are about to
       // expire, such as the tokens in a snapshot or the tokens of the user's Jobs that filled the store.
-      const mayRunOut = label === "cutover" ? [] : [TOKENS];
+      // A later stage may also run days after the cutover.
+      const inUse = await toleratesClients(ctx);
+      const mayRunOut = label === "cutover" && (at === "cutover" || !inUse) ? [] : [TOKENS];
       const volatile = [...ctx.input.volatile, ...mayRunOut, ...(later?.removed ?? [])];
       if (at === "cutover") ctx.log(unreadLine(ctx));
       return judgeLiveServer(ctx, before, after, {
         volatile,
-        inUse: await toleratesClients(ctx),
+        inUse,
         refusesChanges: at === "cutover",
         stillIntact: later === undefined ? "the old store is untouched" : "the key Secret is untouched",
       });

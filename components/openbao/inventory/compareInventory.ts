@@ -12,6 +12,8 @@ import { findCauses } from "./missingItems";
 const SHOWN_ID_LENGTH = 8;
 /** The tolerated difference between this machine's clock and the server's clock. */
 const CLOCK_TOLERANCE_MS = 5 * 60_000;
+/** On a server that is in use, fewer tokens than this may all expire within minutes. */
+const MANY_TOKENS = 100;
 /** If `inventory.volatile` covers this path, the comparison accepts that all tokens but one have expired. */
 export const TOKENS = "auth/token/accessors";
 
@@ -60,11 +62,12 @@ export function hasFallen({ before, after }: BeforeAfter): boolean {
 
 /**
  * Returns true if the tokens appear to be lost: their count has dropped sharply, and only the token that took
- * the content inventory is left. One remaining token is accepted if the server is in use, or if tokens
+ * the content inventory is left. One remaining token is accepted if a server that is in use had only a few, or if tokens
  * are configured as volatile.
  */
 function areTokensLost(tokens: BeforeAfter, { volatile, inUse }: CompareOptions): boolean {
-  const mayRunOut = inUse === true || volatile.some((prefix) => covers(prefix, TOKENS));
+  const mayRunOut =
+    (inUse === true && tokens.before < MANY_TOKENS) || volatile.some((prefix) => covers(prefix, TOKENS));
   return hasFallen(tokens) && tokens.after <= (mayRunOut ? 0 : 1);
 }
 

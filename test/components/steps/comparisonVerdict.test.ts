@@ -26,7 +26,7 @@ async function migrated(count = 40) {
   const content = { ...modelContent(), kv1: secrets(count) } as ModelContent;
   Object.assign(content.policies, { shop: "", preview: "" });
   content.kv2["preview"] = { 1: { data: "a" }, 2: { data: "b" } };
-  content.tokens = Object.keys(secrets(30));
+  content.tokens = Object.keys(secrets(count));
   content.more = {
     [POLICY]: { policy: "text", version: 1, modified: "monday" },
     "GET sys/auth": { "people/": { type: "userpass" } },
@@ -118,6 +118,12 @@ describe("the comparison with a server that is in use (F23)", () => {
       if (stops) await refuses(compare(), "F23", /a mount had/);
       else assert.equal((await compare()).deleted, had - has);
     });
+
+  it("stops if all of many tokens are gone", async () => {
+    const { content, compare } = await migrated(100);
+    content.tokens = ["the program's"];
+    await refuses(compare(), "F23", /lists only one token/);
+  });
 
   it("goes on if short-lived secrets have all been replaced by others", async () => {
     const { content, compare } = await migrated();
