@@ -132,6 +132,7 @@ export class InventoryReader {
       const last = attempt === ATTEMPTS;
       try {
         const reply = await this.sendInTurn(method, { namespace, path }, READ_TIMEOUT_MS, query, body);
+        if (lacksVersionData(reply)) return reply;
         if (last || !(reply.status === 429 || reply.status >= 500))
           return this.checkReply(reply, method, path, namespace);
       } catch (error) {
@@ -219,6 +220,14 @@ export function assertNamespaceAccessible({ status, body }: OpenBaoReply, namesp
  */
 function knowsNoLeader({ status, body }: OpenBaoReply): boolean {
   return status === 500 && JSON.stringify(body ?? null).includes("active cluster node not found");
+}
+
+/**
+ * True if a KV v2 secret's metadata lists a version whose data is missing. That concerns only this version. A trial copy has
+ * such versions if a client deleted the secret while the copy was being made.
+ */
+function lacksVersionData({ status, body }: OpenBaoReply): boolean {
+  return status === 500 && JSON.stringify(body ?? null).includes("could not find version data");
 }
 
 /** Returns a field of `value` if that field is an object, and an empty object otherwise. */

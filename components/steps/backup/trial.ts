@@ -158,6 +158,9 @@ async function differsFromLiveServer(
   migrated: Inventory,
   allowed: CompareOptions,
 ): Promise<boolean> {
+  // The listing has only the names of secrets, so it cannot show whether such a secret was readable before.
+  if (migrated.entries.some((entry) => isSecret(entry) && entry.digests.some((one) => /(^|:)u$/.test(one))))
+    return true;
   const suspects = differences(compareInventory(before, migrated, allowed));
   if (suspects.length === 0) return false;
   const now = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before, namesOnly: true });

@@ -309,3 +309,17 @@ describe("the inventory of a copy", () => {
     );
   });
 });
+
+describe("a copy that has the metadata of deleted secrets without their versions", () => {
+  it("is read to its end, however many they are", async () => {
+    const model = new ModelOpenBao(modelContent());
+    model.content.kv2 = Object.fromEntries(Array.from({ length: 150 }, (_, n) => [n, { 1: { data: n } }]));
+    const answer = model.request.bind(model);
+    model.request = (method, path, call) =>
+      path.includes("/data/")
+        ? Promise.resolve({ status: 500, body: { errors: ["could not find version data"] } })
+        : answer(method, path, call);
+    const { entries } = await takeInventory(model, "token", { hmacKey: Buffer.alloc(32) });
+    assert.equal(entries.filter(({ digests }) => digests.includes("1:u")).length, 150);
+  });
+});

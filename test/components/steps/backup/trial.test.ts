@@ -225,6 +225,13 @@ describe("the server's pod in the trial (I11)", () => {
 
 describe("a secret that the trial's copy lacks, with key holders (F23)", () => {
   const PEOPLE = { unseal: "people" } as const;
+
+  it("stops the migration if only the control can read its value", async () => {
+    const { raft, run } = await listed();
+    raft.kv2["app/api"] = { 1: {} };
+    await refuses(run(PEOPLE), "F23", /unreadable after/);
+  });
+
   for (const [engine, name] of [
     ["kv1", "top"],
     ["kv2", "app/api"],
