@@ -20,9 +20,7 @@ export function withValues(listing: Inventory, values: Inventory): Inventory {
 /** Adds the names that an earlier inventory has below the paths that the server has now failed to list. */
 export function withUnlistedNames(inventory: Inventory, earlier: Inventory | undefined): Inventory {
   if (earlier?.keyId !== inventory.keyId) return inventory;
-  const names = earlier.entries
-    .filter(hiddenByFailedListing(inventory))
-    .map(({ id, kind, mount, name }) => ({ id, kind, mount, name, digests: [] }));
+  const names = earlier.entries.filter(hiddenByFailedListing(inventory)).map(nameOnly);
   return withEntries(inventory, [...names, ...inventory.entries]);
 }
 
@@ -36,6 +34,19 @@ export function withoutRecentCreationTimes(copy: Inventory, copiedAt: number): I
     created !== undefined && Date.parse(created) < copiedAt * 1000 ? { ...entry, created } : entry,
   );
   return { ...copy, entries };
+}
+
+/**
+ * Keeps only the names of the transit keys that rotate automatically. The server of a copy may have rotated one, and the real
+ * server would then have another key under the same version number.
+ */
+export function withoutRotatingKeys(copy: Inventory): Inventory {
+  const rotating = copy.entries.filter(({ kind, hasTimer }) => kind === "transit-key" && hasTimer);
+  return withEntries(copy, [...copy.entries, ...rotating.map(nameOnly)]);
+}
+
+function nameOnly({ id, kind, mount, name }: InventoryEntry): InventoryEntry {
+  return { id, kind, mount, name, digests: [] };
 }
 
 /** Replaces the items of an inventory. Of two items with the same id, the later one is kept. */

@@ -85,7 +85,7 @@ export interface EntryNote {
    * again. It is absent in format 1.
    */
   readonly created?: string;
-  /** True for a KV v2 secret with a version that the server will delete at a set time (`delete_version_after`). */
+  /** True if the server will delete a version of this KV v2 secret, or rotate this transit key, at a set time. */
   readonly hasTimer?: boolean;
 }
 

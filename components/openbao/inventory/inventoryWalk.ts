@@ -89,8 +89,8 @@ export class InventoryWalk {
     return this.digester.of(`${place.kind} ${part} ${this.nameOf(place)}`, value);
   }
 
-  note(place: Place, digests: readonly string[], version?: number, probe?: TransitProbe): void {
-    this.add(place, { digests, ...(version !== undefined && { version }), ...(probe && { probe }) });
+  note(place: Place, digests: readonly string[]): void {
+    this.add(place, { digests });
   }
 
   add(place: Place, found: Omit<EntryNote, "kind" | "mount" | "name">): void {

@@ -124,12 +124,13 @@ async function readTransitKey(walk: InventoryWalk, mount: string, key: string): 
   const settings: JsonObject = without(data, ["keys", "latest_version"]);
   const numbers = Object.keys(versions).sort((a, b) => Number(a) - Number(b));
   const digests = numbers.map((n) => `${n}:l:${walk.digestAt(place, n, versions[n])}`);
-  walk.note(
-    place,
-    [`c:${walk.digestAt(place, "c", normaliseSettings(settings))}`, ...digests],
-    Number(data["latest_version"] ?? 0),
-    await probeKey(walk, mount, key, data),
-  );
+  const probe = await probeKey(walk, mount, key, data);
+  walk.add(place, {
+    digests: [`c:${walk.digestAt(place, "c", normaliseSettings(settings))}`, ...digests],
+    version: Number(data["latest_version"] ?? 0),
+    ...(probe && { probe }),
+    ...(Number(data["auto_rotate_period"]) > 0 && { hasTimer: true }),
+  });
 }
 
 async function readSetting(walk: InventoryWalk, place: Place): Promise<void> {

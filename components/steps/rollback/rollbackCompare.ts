@@ -6,10 +6,15 @@
 // of the rollback read from Raft, and the same differences stop the step as in the cutover.
 import { isForward, lastDone } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
-import { NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
+import { differences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
 import { covers } from "../../openbao/inventory/coverage";
-import { mountsOfCopy } from "../../openbao/passiveEngines";
-import { compareInventory, differenceNames, shownId, TOKENS } from "../../openbao/inventory/compareInventory";
+import { listMounts } from "../../openbao/passiveEngines";
+import {
+  compareInventory,
+  differenceNames,
+  TOKENS,
+  type Difference,
+} from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { TokenRefused } from "../../openbao/inventory/inventoryReader";
 import { loadInventory } from "../../openbao/inventory/inventoryStore";
@@ -64,7 +69,6 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
     const onRaft = counted?.keyId === now.keyId ? counted : undefined;
     const options = { volatile, inUse: strict !== true && ctx.input.path.fromFileStorage };
     const comparison = compareInventory(before, now, options);
-    const left = onRaft && compareInventory(onRaft, now, { volatile: [] });
     writeNames(ctx, () => [
       ...differenceNames(before, now, options),
       ...(onRaft ? differenceNames(onRaft, now, { volatile: [] }).map((name) => `on Raft, ${name}`) : []),
@@ -80,12 +84,7 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
         `the store has ${amount(missing, "item")} of the inventory missing or older. Clients may have removed them before the stop. The journal has the counts [F23]`,
       );
     }
-    const oldIds = new Set(before.entries.map(shownId));
-    const leftBehind = left && {
-      entries: left.lost.length,
-      newerVersions: left.regressed.length,
-      others: left.changed.length + left.added.filter(({ id }) => oldIds.has(id)).length,
-    };
+    const leftBehind = onRaft && countLeftBehind(before, onRaft, now);
     concludeComparison(ctx, comparisonFacts(comparison), { basis: "from before the cutover" });
     return { ...comparisonFacts(comparison), fileDataAsOf, leftBehind };
   },
@@ -93,14 +92,41 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
   verify: verifiedByAct,
 };
 
+/**
+ * Counts the items whose writes on Raft are missing now. Clients have also used the file storage, both before the stop and
+ * since the rollback, so an item counts only if Raft differs in it from both inventories of the file storage.
+ */
+function countLeftBehind(
+  before: Inventory,
+  onRaft: Inventory,
+  now: Inventory,
+): Facts<"rollback-compare">["leftBehind"] {
+  const sinceStop = compareInventory(before, onRaft, { volatile: [] });
+  const written = new Set(
+    [...differences(sinceStop), ...sinceStop.newer, ...sinceStop.added].map(({ id }) => id),
+  );
+  const count = (found: readonly Difference[]) => found.filter(({ id }) => written.has(id)).length;
+  const { lost, regressed, changed, newer, added } = compareInventory(onRaft, now, { volatile: [] });
+  return {
+    entries: count(lost),
+    newerVersions: count(regressed),
+    others: count([...changed, ...newer, ...added]),
+  };
+}
+
 async function compareKeptWrites(ctx: StepContext): Promise<Facts<"rollback-compare">> {
   const before = await loadIfComplete(ctx, "rollback");
   if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
   const pod = `${ctx.input.release}-0`;
   const now = await takeInventoryFromPod(ctx, pod, { before, addedByName: true });
   // The inventory was read from an isolated copy. What such a copy lacks was not compared, and must not count as added.
-  const { asleep, described } = await mountsOfCopy(ctx.bao(pod), await ctx.token());
-  const [onCopy, leftOut] = [new Set(before.entries.map(({ id }) => id)), [...asleep, ...NOT_ON_COPIES]];
+  const withoutMounts = (await ctx.journal.done("rollback-trial"))?.observed.withoutMounts === true;
+  const empty = (await listMounts(ctx.bao(pod), await ctx.token())).filter(({ type, isQuiet }) =>
+    withoutMounts ? !/^(ns_)?(identity|system|token|cubbyhole)$/.test(type) : !isQuiet,
+  );
+  const leftOut = [...empty.map(({ path }) => path), ...NOT_ON_COPIES];
+  const described = empty.map(({ path, type }) => `${path} (${type})`);
+  const onCopy = new Set(before.entries.map(({ id }) => id));
   const entries = now.entries.filter(
     ({ id, name }) => onCopy.has(id) || !leftOut.some((path) => covers(path, name)),
   );
@@ -108,7 +134,8 @@ async function compareKeptWrites(ctx: StepContext): Promise<Facts<"rollback-comp
   return judgeLiveServer(ctx, before, comparable, {
     volatile: [...ctx.input.volatile, TOKENS],
     inUse: ctx.input.strict !== true,
-    stillIntact: "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume",
+    stillIntact:
+      "Raft's files are kept in .openbao-raft-migration/rolled-back/ on the volume. What the migration has paused stays paused until this step passes",
   });
 }
 

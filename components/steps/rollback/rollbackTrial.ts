@@ -3,6 +3,7 @@
 // After: file storage can store the name of every entry. A copy of the Raft store was migrated to file
 // storage, and had the same content at its second start. That content is stored as the inventory "rollback",
 // and the volume has the mount tables for the real rollback.
+import { withoutRotatingKeys } from "../../openbao/inventory/baseline";
 import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies";
 import { compareInventory, differenceNames, TOKENS } from "../../openbao/inventory/compareInventory";
 import { saveInventory } from "../../openbao/inventory/inventoryStore";
@@ -31,7 +32,15 @@ declare module "../../cluster/stepFacts" {
   interface StepRegistry {
     "rollback-trial": {
       file: "rollbackTrial";
-      facts: { entries: number; bytes: number; equal: number; tables: number; onDisk: boolean };
+      facts: {
+        entries: number;
+        bytes: number;
+        equal: number;
+        tables: number;
+        onDisk: boolean;
+        /** True if no server was running, so that the copy had the data of no mount except the identity store. */
+        withoutMounts: boolean;
+      };
     };
   }
 }
@@ -97,7 +106,11 @@ export async function assertReadyToKeepWrites(ctx: StepContext): Promise<void> {
 export async function tryStoppedStore(ctx: StepContext, node: string | undefined): Promise<void> {
   const counted = (await ctx.journal.done("rollback-trial")) ?? (await ctx.journal.done("file-copy"));
   const observed = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node });
-  await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
+  await ctx.journal.append({
+    step: "rollback-trial",
+    beat: "done",
+    observed: { ...observed, withoutMounts: true },
+  });
 }
 
 async function membershipOrThrow(ctx: StepContext): Promise<Membership | undefined> {
@@ -128,6 +141,6 @@ async function tryAndCompare(
     );
   }
   await ctx.lease.assertHeld();
-  await saveInventory(ctx.kube, ctx.input.namespace, "rollback", onRaft);
+  await saveInventory(ctx.kube, ctx.input.namespace, "rollback", withoutRotatingKeys(onRaft));
   return { ...facts, equal: comparison.equal };
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { withValues } from "../../../../components/openbao/inventory/baseline";
+import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
+import { withoutRotatingKeys, withValues } from "../../../../components/openbao/inventory/baseline";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 
@@ -25,4 +26,21 @@ describe("a secret that was listed, and is missing when the values are read", ()
 
   it("leaves the inventory if a client may have deleted it", async () =>
     assert.deepEqual(await namesAfter(({ content }) => delete content.kv1["top"]), ["old/app/db"]));
+});
+
+describe("a transit key that has a newer version on a copy than on the real server", () => {
+  for (const [period, regressed] of [
+    [3600, 0],
+    [0, 1],
+  ])
+    it(`is ${regressed ? "a" : "no"} loss with auto_rotate_period ${period}`, async () => {
+      const model = new ModelOpenBao({ ...modelContent(), transitSettings: { auto_rotate_period: period } });
+      const before = withoutRotatingKeys(await takeInventory(model, "token", { hmacKey }));
+      model.content.transit["k1"] = 1;
+      const after = await takeInventory(model, "token", { hmacKey, before });
+      assert.equal(
+        compareInventory(before, after, { volatile: [], inUse: true }).regressed.length,
+        regressed,
+      );
+    });
 });

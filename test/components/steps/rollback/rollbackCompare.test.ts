@@ -36,9 +36,13 @@ describe("what a rollback says that it left behind (hazard F67)", () => {
     assert.deepEqual(observed["leftBehind"], { entries: 0, newerVersions: 0, others: 0 });
   });
 
-  it("includes an overwritten secret that has no versions", async () => {
+  it("includes an overwritten secret that has no versions, but no delete after the rollback", async () => {
     const ctx = await back("rollback-swap");
-    ctx.content.kv1["top"] = { n: "the old value" };
+    const raft = new ModelOpenBao(modelContent());
+    raft.content.kv1["top"] = { n: "written on Raft" };
+    const hmacKey = await inventoryKey(ctx.kube, "openbao");
+    await saveInventory(ctx.kube, "openbao", "rollback", await takeInventory(raft, "token", { hmacKey }));
+    delete ctx.content.kv1["app/db"];
     assert.deepEqual((await rollbackCompare.act(ctx)).leftBehind, {
       entries: 0,
       newerVersions: 0,
@@ -99,6 +103,14 @@ describe("the comparison after a rollback that keeps the writes", () => {
       rollbackCompare.act({ ...ctx, input: { ...ctx.input, strict: true } }),
       /1 item lost/,
     );
+  });
+
+  it("says that the mounts were not compared if the trial had none of their data", async () => {
+    const ctx = await afterClientDelete();
+    await ctx.journal.append({ step: "rollback-trial", beat: "done", observed: { withoutMounts: true } });
+    ctx.content.kv1["not on the copy"] = {};
+    const { added, typesNotCompared } = await rollbackCompare.act(ctx);
+    assert.deepEqual([added, typesNotCompared], [0, "cloud, kv, transit"]);
   });
 
   it("stops at missing mounts", async () => {
