@@ -122,7 +122,7 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
       ...briefingRow("LOST", `every write since ${formatAge(fileDataAsOf, new Date(state.takenAt))}`),
       ...briefingRow(
         "Not counted",
-        "changes that the API does not show are lost, too: rotated and changed passwords, leases, tokens, AppRole secret ids and issued certificates. What was revoked on Raft becomes valid again",
+        "changes that the API does not show are lost, too: rotated and changed passwords, leases, tokens, AppRole secret ids and issued certificates. What was revoked on Raft becomes valid again, and a database whose password was rotated on Raft will reject the old one",
       ),
     ];
     return { lines, question: "DISCARD the writes on Raft of" };

@@ -63,7 +63,8 @@ export function notComparedSentence(counts: ComparisonCounts): string | undefine
     mounts > 0 &&
       `the content of ${mounts} ${mounts === 1 ? "mount or path" : "mounts or paths"} (${clean(typesNotCompared, 300)})`,
     entriesNotCompared > 0 && `${formatItems(entriesNotCompared)} that could not be read`,
-    byNameOnly > 0 && `the values of ${formatItems(byNameOnly)} that the inventory has only by name`,
+    byNameOnly > 0 &&
+      `the values of ${formatItems(byNameOnly)} that ${byNameOnly === 1 ? "was" : "were"} only checked to exist`,
   ].filter(Boolean);
   return parts.length === 0 ? undefined : `Not compared through the API: ${parts.join("; ")}.`;
 }

@@ -1,7 +1,6 @@
 import { resolve } from "node:path";
 import { replacePrivateFile } from "../cluster/privateFile";
 import type { StepContext } from "../run/step";
-import { amount } from "../cluster/text";
 
 /**
  * Writes the names of the differing entries to the file that `inventory.namesFile` names, if it is set. A
@@ -15,11 +14,11 @@ export function writeNames(ctx: StepContext, namesOf: () => readonly string[]): 
   const names = namesOf();
   try {
     replacePrivateFile(resolve(file), names.map((name) => `${name}\n`).join(""));
-    ctx.log(`"${file}" lists the names of the entries that differ: ${amount(names.length, "entry")}`);
+    ctx.log(`"${file}" lists the names of the items that differ`);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? "unknown";
     ctx.log(
-      `the names of the entries that differ could not be written to "${file}" (${code}); name another path in openbao-migration:inventory.namesFile`,
+      `the names of the items that differ could not be written to "${file}" (${code}); name another path in openbao-migration:inventory.namesFile`,
     );
   }
 }

@@ -106,8 +106,8 @@ function copyLines(verb: string, count: number, compared: JournalEntry | undefin
     ...(compared === undefined
       ? ["The running server has not been compared."]
       : comparisonLines(compared, basis)),
-    compared?.beat === "refused"
-      ? `${copied}, but the running server did not pass its comparison.`
+    compared !== undefined && compared.beat !== "done" && compared.beat !== "found"
+      ? `${copied}, but the running server has not passed its comparison.`
       : `${copied}: 0 lost.`,
   ];
 }

@@ -6,6 +6,13 @@ import { hiddenByFailedListing } from "./failedListings";
 
 /** The kinds of items whose removal is never taken for ordinary activity. */
 const STRUCTURE: readonly EntryKind[] = ["namespace", "mount", "auth", "audit", "transit-key"];
+const PLURALS: Partial<Record<EntryKind, string>> = {
+  kv1: "secrets",
+  kv2: "secrets",
+  policy: "policies",
+  identity: "identities",
+  "transit-key": "keys",
+};
 /** A mount that has shrunk to half or less is suspicious if it has this many items fewer. */
 const MIN_SHRINKAGE = 10;
 /** A mount that is empty is suspicious if it had this many items. */
@@ -37,13 +44,19 @@ export function findCauses(
     if (isHidden(missing))
       return wasHidden(missing)
         ? undefined
-        : { id, why: `the ${missing.kind} items of a mount can no longer be listed` };
+        : {
+            id,
+            why: `the ${PLURALS[missing.kind] ?? "roles and settings"} of a mount can no longer be listed`,
+          };
     if (STRUCTURE.includes(missing.kind)) return removal(missing);
     // New items count, too. A mount whose short-lived secrets have all been replaced by others has not shrunk.
     const left = sizesAfter.get(groupOf(missing))?.size ?? 0;
     const hasShrunk = left === 0 ? size >= MIN_EMPTIED : left * 2 <= size && size - left >= MIN_SHRINKAGE;
     return hasShrunk
-      ? { id, why: `a mount had ${size} ${missing.kind} items, and now has ${left}` }
+      ? {
+          id,
+          why: `a mount had ${size} ${PLURALS[missing.kind] ?? "roles and settings"}, and now has ${left}`,
+        }
       : undefined;
   };
 }

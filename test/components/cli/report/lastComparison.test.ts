@@ -69,15 +69,17 @@ describe("the last lines after a verified copy", () => {
         ["compare-verify", "act"],
         ["compare-verify", "done", { note: "later" }],
       ),
-      "Not compared through the API: the content of 1 mount or path (aws); 7 items that could not be read; the values of 2 items that the inventory has only by name. " +
+      "Not compared through the API: the content of 1 mount or path (aws); 7 items that could not be read; the values of 2 items that were only checked to exist. " +
         "Compared 40 items: 7 deleted, 3 changed, 12 added while the server was in use. " +
         "Copied and verified 1,223 storage entries: 0 lost.",
     ));
 
   it("do not say that nothing was lost if the running server has failed its comparison", () => {
     const text = lineOf(...CARRIED, ["compare-cutover", "refused", { ...COUNTS, lost: 300 }]);
-    assert.match(text, /300 missing or different without an explanation.*did not pass its comparison\.$/);
+    assert.match(text, /300 missing or different without an explanation.*has not passed its comparison\.$/);
     assert.doesNotMatch(text, /0 lost/);
+    for (const beat of ["failed", "act"] as const)
+      assert.doesNotMatch(lineOf(...CARRIED, ["compare-cutover", beat]), /0 lost/);
   });
 });
 
