@@ -30,6 +30,8 @@ import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { readSourceRootToken } from "../source/tokens";
 import { verifySource } from "../source/verifySource";
 import { readTls, tlsClaims, type TlsView } from "./tlsClaims";
+import { baoSession } from "../source/baoSession";
+import { ledgerClaims } from "./ledgerClaims";
 import { rollbackClaim } from "./rollbackClaim";
 import type { Claim } from "./claim";
 import { noChangeClaim } from "./runClaims";
@@ -43,6 +45,8 @@ export interface Outcome {
   /** The OpenBao version that each server reports. */
   readonly versions: readonly string[];
   readonly acknowledged: AcknowledgedCheck;
+  /** The claims about the items that the client deleted and recreated. Empty if it only added secrets. */
+  readonly ledger: readonly Claim[];
   /**
    * The test client's writes that were lost because the store that received them was later discarded. Present
    * only after a rollback that discards writes, or after restoring a snapshot file.
@@ -84,7 +88,9 @@ export async function observeOutcome(
     const window = sourceId === undefined ? onRaftBetween(journal) : sinceSnapshot(journal);
     const checks = [];
     const givenUp: LostWrites[] = [];
+    const ledger: Claim[] = [];
     for (const load of loads) {
+      ledger.push(...(await ledgerClaims(baoSession(active, rootToken), load, "at the end", window)));
       const check = await verifyAcknowledged(active, rootToken, load);
       const split = splitLost(load, check.lost, window);
       givenUp.push(split);
@@ -93,6 +99,7 @@ export async function observeOutcome(
     const inWindow = givenUp.reduce((sum, one) => sum + one.inWindow, 0);
     return {
       replicas,
+      ledger,
       peers: await raftPeers(active, rootToken),
       clusterIds: seals.map(({ clusterId }) => clusterId ?? "none"),
       versions: seals.map(({ version }) => version),
@@ -137,7 +144,6 @@ export function outcomeClaims(
   const voters = peers.filter((peer) => peer.voter).length;
   const leaders = peers.filter((peer) => peer.leader).length;
   const before = outcome.sourceId ?? recordedFacts(outcome, "inventory-cutover").clusterId;
-  const compared = recordedFacts(outcome, "compare-verify");
   const summary = summarise(load);
   const { startsEmpty, usesSnapshot } = REHEARSED_PATHS[carry];
   return [
@@ -168,18 +174,7 @@ export function outcomeClaims(
     dataPathClaim(outcome, carry, seal),
     ...(outcome.seals === undefined ? [] : [sealClaim(outcome.seals, seal)]),
     ...(outcome.tls === undefined ? [] : tlsClaims(outcome.tls, replicas)),
-    {
-      claim: "no entry of the content inventory is lost or has gone back to an older version",
-      ofContent: true,
-      holds: compared.lost === 0 && compared.regressed === 0 && Number(compared.equal) > 0,
-      seen: `${String(compared.equal)} equal, ${String(compared.newer)} newer, ${String(compared.lost)} lost`,
-    },
-    {
-      claim: "the content digests before and after are equal",
-      ofContent: true,
-      holds: compared.sameDigest === true && compared.changed === 0,
-      seen: `${String(compared.changed)} changed, ${String(compared.added)} added; keyed digests ${shortDigest(compared.digestBefore)} and ${shortDigest(compared.digestAfter)}`,
-    },
+    ...comparisonClaims(outcome, load),
     {
       claim: "the generated content is all there (checked by the rehearsal itself)",
       ofContent: true,
@@ -195,6 +190,7 @@ export function outcomeClaims(
       holds: acknowledged.checked > 0 && acknowledged.lost.length + acknowledged.wrong.length === 0,
       seen: `${acknowledged.checked} checked, ${acknowledged.lost.length} lost, ${acknowledged.wrong.length} wrong; longest outage ${(longestOutage(load).lengthMs / 1000).toFixed(1)} s, ${summary.failedWrites} failed`,
     },
+    ...outcome.ledger,
     ...abandonedStoreClaims(outcome, load),
     noChangeClaim(noChange),
     {
@@ -203,6 +199,32 @@ export function outcomeClaims(
       seen:
         "fault" in parsed ? parsed.fault : `run ${parsed.evidence.runId}: ${passed.join(", ") || "no stage"}`,
     },
+  ];
+}
+
+/** Returns the assertions about the program's last comparison with the live server. */
+function comparisonClaims(outcome: Outcome, load: LoadLog): Claim[] {
+  const compared = recordedFacts(outcome, "compare-restarted");
+  const { equal, newer, lost, regressed, deleted, changed, added, excused } = compared;
+  return [
+    {
+      claim: "no item of the content inventory is lost or has gone back to an older version",
+      ofContent: true,
+      holds: lost === 0 && regressed === 0 && Number(equal) > 0,
+      seen: `${equal} equal, ${newer} newer, ${lost} lost`,
+    },
+    load.changes === undefined
+      ? {
+          claim: "the content digests before and after are equal",
+          ofContent: true,
+          holds: compared.sameDigest === true && changed === 0,
+          seen: `${changed} changed, ${added} added; keyed digests ${shortDigest(compared.digestBefore)} and ${shortDigest(compared.digestAfter)}`,
+        }
+      : {
+          claim: "the comparison counted the client's deletes, and exempted no item",
+          holds: Number(deleted) > 0 && (excused ?? 0) === 0,
+          seen: `${deleted} deleted, ${changed} changed, ${added} added, ${excused ?? 0} exempted`,
+        },
   ];
 }
 

@@ -43,6 +43,8 @@ export interface LoadOptions {
    * @default true
    */
   readonly byIngress?: boolean;
+  /** Whether the client also deletes and recreates items, which needs `prepareServerInUse`. @default false */
+  readonly deletes?: boolean;
 }
 
 /** A client load that runs on the cluster. */
@@ -74,6 +76,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
     address: await serviceAddress(kube, names),
     ...(follows && { ingress: names.statefulSet }),
     prefix: `secret/load/${id}`,
+    ...(options.deletes === true && { changes: id }),
     intervalMs: options.intervalMs ?? (process.env[LIGHT_LOAD] === "1" ? 250 : 100),
     timeoutMs: 5000,
     ...(options.tls === true && { tls: true }),
@@ -161,6 +164,8 @@ function requireCompleteLog(log: LoadLog, file: string): LoadLog {
       `${file} has ${found} acknowledged writes, and the client counted ${log.counted}: lines of its log were lost`,
     );
   }
+  if (log.changes?.some(({ n }, at) => n !== at + 1) === true)
+    throw new Error(`${file} has a gap in the numbers of the client's changes: lines of its log were lost`);
   return log;
 }
 

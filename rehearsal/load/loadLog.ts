@@ -1,3 +1,5 @@
+import type { ChangeAttempt } from "./client/changes";
+
 /** One HTTP attempt of the client load. Times are in milliseconds since the epoch. */
 export interface Attempt {
   readonly op: "write" | "read";
@@ -21,6 +23,8 @@ export interface LoadLog {
    */
   readonly prefix: string;
   readonly attempts: readonly Attempt[];
+  /** The attempts to write, delete and recreate items, in order. Absent for a client that only adds secrets. */
+  readonly changes?: readonly ChangeAttempt[];
   /** The client's own count of acknowledged writes. Undefined if the log has no end line. */
   readonly counted?: number;
   /** Each Service that the Ingress has pointed to, in order. Empty if the client did not use an Ingress. */
@@ -70,6 +74,7 @@ interface Line {
   acknowledged?: unknown;
   prefix?: unknown;
   address?: unknown;
+  attempt?: ChangeAttempt;
 }
 
 /**
@@ -79,6 +84,7 @@ interface Line {
 export function parseLoadLog(lines: Iterable<string>): LoadLog {
   const attempts = new Map<string, Attempt>();
   const roads = new Map<number, IngressBackend>();
+  const changes = new Map<number, ChangeAttempt>();
   let counted: number | undefined;
   let prefix = "";
   for (const text of lines) {
@@ -87,6 +93,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     if (line?.o === "end" && typeof line.acknowledged === "number") counted = line.acknowledged;
     if (line?.o === "road" && typeof line.s === "number" && typeof line.address === "string")
       roads.set(line.s, { sinceMs: line.s, service: line.address.replace(/\..*/, "") });
+    if (line?.o === "change" && line.attempt !== undefined) changes.set(line.attempt.n, line.attempt);
     const attempt = line && attemptOf(line);
     if (attempt) attempts.set(`${attempt.op}/${attempt.sequence}/${attempt.try}/${attempt.startMs}`, attempt);
   }
@@ -95,6 +102,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     prefix,
     attempts: ordered,
     roads: [...roads.values()],
+    ...(changes.size > 0 && { changes: [...changes.values()].sort((a, b) => a.n - b.n) }),
     ...(counted !== undefined && { counted }),
   };
 }
@@ -130,8 +138,8 @@ function gapsOf(attempts: readonly Attempt[]): Outage[] {
 }
 
 /**
- * Returns true if the server answered the attempt. A read that finds no entry counts as answered, because
- * since OpenBao 2.5 a standby serves reads and may briefly lack the newest entry.
+ * Returns true if the server answered the attempt. A read that finds no secret counts as answered, because
+ * since OpenBao 2.5 a standby serves reads and may briefly lack the newest secret.
  */
 function isAnswered({ ok, why }: Attempt): boolean {
   return ok || why === "lost";

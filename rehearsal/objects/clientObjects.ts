@@ -44,6 +44,8 @@ export interface LoadSettings {
   readonly ingress?: string;
   /** KV v2 path to write below, without `data/`: `secret/load/<run>`. */
   readonly prefix: string;
+  /** The id in the names of the items that the client deletes and recreates. @default none: it only adds secrets */
+  readonly changes?: string;
   /** Milliseconds between two writes. */
   readonly intervalMs: number;
   /** Timeout of one attempt, in milliseconds. */
@@ -101,6 +103,7 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
     `--address=${settings.address}`,
     ...(settings.ingress === undefined ? [] : [`--ingress=${SOURCE_NAMESPACE}/${settings.ingress}`]),
     `--prefix=${[mount, "data", ...rest].join("/")}`,
+    ...(settings.changes === undefined ? [] : [`--changes=${settings.changes}`]),
     `--interval-ms=${settings.intervalMs}`,
     `--timeout-ms=${settings.timeoutMs}`,
     ...(settings.tls === true ? ["--ca-file=/token/ca.crt"] : []),

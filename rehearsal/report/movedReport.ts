@@ -49,7 +49,7 @@ export function movedReport({
       before: String(outcome.sourceId ?? inventory.clusterId ?? "?"),
       after: outcome.clusterIds.join(", "),
     },
-    inventory: recordedFacts(outcome, "compare-verify") as Record<string, number | boolean | string>,
+    inventory: recordedFacts(outcome, "compare-restarted") as Record<string, number | boolean | string>,
     lastLine: lastComparisonLine(outcome.journal),
     manifest: {
       entries: Number(carryFacts.entries),

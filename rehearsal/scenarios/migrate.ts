@@ -2,6 +2,10 @@ import { readJournal } from "../../components/cluster/journal";
 import { errorsClaim } from "../claims/runClaims";
 import { loadLogs, startLoad } from "../load/clientLoad";
 import type { LoadLog } from "../load/loadLog";
+import { prepareServerInUse } from "../load/serverInUse";
+import { withServer } from "../cluster/servers";
+import { baoSession } from "../source/baoSession";
+import { readSourceRootToken } from "../source/tokens";
 import { loseStore, saveSourceSnapshot } from "./restore";
 import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages";
 import { ArgoCdReview } from "../claims/argoCdReview";
@@ -46,7 +50,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
     !options.kill && !options.failedCutover && options.rollback === undefined && !options.way;
   const moreClaims = [
     ...(run.keyHolders !== undefined && isStraight
-      ? [roundsClaim(run.keyHolders.rounds, options.replicas)]
+      ? [roundsClaim(run.keyHolders.rounds, options.replicas, outcome.journal)]
       : []),
     ...(wayBack?.claims ?? []),
     ...undoClaims,
@@ -71,8 +75,14 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   undoClaims: Claim[];
 }> {
   const { options, kube, runDir, stack, keyHolders, review, log } = run;
-  const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
-  log("client load is writing");
+  // The other migration methods have no verified copy, so their comparisons take a deleted item for a lost one.
+  const deletes = REHEARSED_PATHS[options.carry].fromFileStorage;
+  if (deletes) {
+    const token = await readSourceRootToken(kube);
+    await withServer(kube, options, (bao) => prepareServerInUse(baoSession(bao, token)));
+  }
+  const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls, deletes });
+  log(`client load is writing${deletes ? ", deleting and recreating, under rate limit quotas" : ""}`);
   const wayBack = options.way && new KeepingRollback(run, options.way, running.file);
   const stages: StageRun[] = [];
   const undoClaims: Claim[] = [];

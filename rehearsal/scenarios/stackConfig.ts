@@ -75,7 +75,6 @@ export async function stackConfig(
     ...(!deliveryInfo(options).userAppliesValues && {
       git: { ...gitConfig(checkout, options.delivery, options.flux), ...sopsKeyFile },
     }),
-    inventory: { volatile: ["secret/load/"] },
     externalSecrets,
     ...(options.context === undefined && { alerts: ALERTS_CONFIG }),
     ...(options.tls && { tls: TLS_CONFIG }),

@@ -6,6 +6,7 @@ import type { WriteKeepingMode } from "../../components/config/wayBack";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
 import type { Claim } from "../claims/claim";
+import { ledgerClaims } from "../claims/ledgerClaims";
 import { findActiveServer, withServers } from "../cluster/servers";
 import { readLoadLog } from "../load/clientLoad";
 import { longestOutage } from "../load/loadLog";
@@ -59,8 +60,8 @@ export class KeepingRollback implements RollbackHooks {
         policy: `path "${NEW}/*" { capabilities = ["read"] }`,
       });
       // After a rollback to one node, stage verify still compares the content with the listing from the
-      // cutover, and would report a deleted secret from that listing as lost. So for this rollback mode,
-      // delete a secret that was created after the listing.
+      // cutover, and a strict comparison would report a deleted secret from that listing as lost. So for this
+      // rollback mode, delete a secret that was created after the listing.
       if (this.way === "one-node") await root.call("PUT", DELETED, VALUE);
       await root.call("DELETE", DELETED);
     });
@@ -86,6 +87,7 @@ export class KeepingRollback implements RollbackHooks {
             storageType === (this.way === "one-node" ? "raft" : "file"),
           seen: `${checked} checked on ${members} server with storage ${storageType}, ${lost.length} lost, ${wrong.length} wrong; ${pause}`,
         },
+        ...(await ledgerClaims(root, load, "after the rollback")),
         await changesClaim(root, "after the rollback"),
       );
     });

@@ -16,6 +16,8 @@ import { secret } from "./sourceSecrets";
 const COMMAND_SECONDS = 120;
 const PERIOD = "72h";
 export const ROOT_TOKEN_SECRET = "openbao-root-token";
+/** A policy of the client load's token. It exists only on a server whose client deletes items. */
+export const CHANGES_POLICY = "client-changes";
 
 /**
  * A shell script that runs, unchanged, the commands documented at the top of docs/openbao-policy.hcl. It
@@ -101,7 +103,7 @@ export async function makeLoadToken(
     policy: 'path "secret/data/load/*" {\n  capabilities = ["create", "update", "read"]\n}\n',
   });
   await root.call("POST", `auth/kubernetes/role/${SAMPLE_ROLE}`, sampleRole("client-load"));
-  const token = await orphan(root, { policies: ["client-load"] });
+  const token = await orphan(root, { policies: ["client-load", CHANGES_POLICY] });
   for (const [collection, object] of clientAccount()) await kube.create(collection, object);
   await put(kube, LOAD_TOKEN_SECRET, { token, ...(ca !== undefined && { "ca.crt": ca }) });
 }

@@ -13,6 +13,12 @@ provesWay(
 );
 
 provesWay(
+  "of a plain Helm release whose key shares people hold, rolled back from stage cutover without its writes (hazards F67, F68)",
+  "--keys 20 --delivery helm --release bao --probe exec --seal people:5/3 --rollback cutover",
+  [SAME_SEAL, "the rollback lost nothing that the file storage had"],
+);
+
+provesWay(
   "of a source whose key shares are in a local file, rolled back from stage replicas (hazards F24, F67)",
   "--keys 20 --seal file:5/3 --rollback replicas",
   [SAME_SEAL, "the rollback lost nothing that the file storage had"],

@@ -1,13 +1,14 @@
 // The client load: a program that writes to and reads from OpenBao at a steady rate, and prints one JSON line
 // for each attempt (../loadLog.ts parses them). It writes through the Service that the Ingress currently
 // names, as clients behind an ingress controller do. It reads through OpenBao's main Service, as clients in
-// the cluster do. It runs in a pod that has only Node.
+// the cluster do. With --changes, it also deletes and recreates items. It runs in a pod that has only Node.
 import { setMaxListeners } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { parseArgs } from "node:util";
 import { Caller, type Answer } from "./caller";
+import { isAcknowledged, MARK, plannedChanges, requestOf } from "./changes";
 import { followIngress } from "./ingress";
 import { withRetries } from "./retries";
 
@@ -20,17 +21,15 @@ const MAX_IN_FLIGHT = 1000;
  * Limit for concurrent reads. 64 reads at once can lock up a KV v2 mount on Raft (docs/troubleshooting.md).
  */
 const MAX_OPEN_READS = 16;
-/**
- * The marker in every written value. It is assembled from parts, because the leak scan also searches the
- * ConfigMap that contains this program for it.
- */
-const MARK = ["canary", "load"].join("-");
+/** The client makes one change of changes.ts for this many writes. */
+const WRITES_PER_CHANGE = 4;
 
 const { values: flags } = parseArgs({
   options: {
     address: { type: "string", default: "" },
     ingress: { type: "string" },
     prefix: { type: "string", default: "" },
+    changes: { type: "string" },
     "interval-ms": { type: "string" },
     "timeout-ms": { type: "string" },
     "token-file": { type: "string", default: "/token/token" },
@@ -80,7 +79,31 @@ async function request(
     print({ o, n, t: ++t, s, e: Date.now(), ok: why === undefined, c: answer.code, why });
     return answer;
   };
-  return (await withRetries(attempt, (ms) => delay(ms, true, ending).catch(() => false))).code === 200;
+  return (await withRetries(attempt, pause)).code === 200;
+}
+
+/** Waits, and returns false if the client is ending. */
+function pause(ms: number): Promise<boolean> {
+  return delay(ms, true, ending).catch(() => false);
+}
+
+/**
+ * Makes one change at a time, and repeats it until it is acknowledged. An outage therefore leaves the state of only one
+ * item in doubt.
+ */
+async function makeChanges(id: string): Promise<void> {
+  let n = 0;
+  for (const change of plannedChanges(id)) {
+    const attempt = async (address?: string): Promise<Answer> => {
+      const to = address === undefined ? (writeTarget ?? server) : new Caller(address, options);
+      const answer = await to.call(...requestOf(change));
+      print({ o: "change", attempt: { ...change, n: ++n, endMs: Date.now(), code: answer.code } });
+      return answer;
+    };
+    do {
+      if (!(await pause(WRITES_PER_CHANGE * Number(flags["interval-ms"])))) return;
+    } while (!isAcknowledged(await withRetries(attempt, pause)));
+  }
 }
 
 async function write(seq: number): Promise<void> {
@@ -131,6 +154,7 @@ async function end(): Promise<void> {
 print({ o: "start", s: Date.now(), prefix: flags.prefix });
 let ticks = 0;
 const ticker = setInterval(() => tick(++ticks), Number(flags["interval-ms"]));
+if (flags.changes !== undefined) inFlight.add(makeChanges(flags.changes));
 process.once("SIGTERM", () => void end());
 if (flags.ingress !== undefined)
   void followIngress(flags.ingress, (address) => {

@@ -22,12 +22,13 @@ const WELL: Outcome = {
   clusterIds: ["source", "source", "source"],
   versions: ["2.4.0", "2.4.0", "2.4.0"],
   acknowledged: { checked: 9, lost: [], wrong: [] },
+  ledger: [],
   contentDifferences: [],
   starts: [1, 1, 1],
   journal: [
     done("inventory-cutover", { clusterId: "source" }),
     done("carry", { entries: 5, copied: 5 }),
-    done("compare-verify", { equal: 5, lost: 0, regressed: 0, changed: 0, sameDigest: true }),
+    done("compare-restarted", { equal: 5, lost: 0, regressed: 0, changed: 0, sameDigest: true }),
   ],
 };
 
@@ -45,7 +46,7 @@ function broken(
 describe("what a rehearsal and each run of a fault campaign are held against", () => {
   it("holds for a move that has ended well", () => assert.deepEqual(broken({}), []));
 
-  const others = WELL.journal.filter(({ step }) => step !== "compare-verify");
+  const others = WELL.journal.filter(({ step }) => step !== "compare-restarted");
   const cases: readonly [title: string, claim: string, outcome: Partial<Outcome>, noChange?: boolean][] = [
     [
       "an acknowledged write that is gone (F47, F70)",
@@ -93,12 +94,12 @@ describe("what a rehearsal and each run of a fault campaign are held against", (
       { contentDifferences: ["secret/a is gone"] },
     ],
     [
-      "an entry that the program's own comparison has lost",
-      "no entry of the content inventory is lost or has gone back to an older version",
+      "an item that the program's own comparison has lost",
+      "no item of the content inventory is lost or has gone back to an older version",
       {
         journal: [
           ...others,
-          done("compare-verify", { equal: 4, lost: 1, regressed: 0, changed: 0, sameDigest: true }),
+          done("compare-restarted", { equal: 4, lost: 1, regressed: 0, changed: 0, sameDigest: true }),
         ],
       },
     ],
@@ -108,12 +109,12 @@ describe("what a rehearsal and each run of a fault campaign are held against", (
       { journal: [...WELL.journal, done("carry", { entries: 5, copied: 4 })] },
     ],
     [
-      "an entry that has changed (F2, F13)",
+      "an item that has changed (F2, F13)",
       "the content digests before and after are equal",
       {
         journal: [
           ...others,
-          done("compare-verify", { equal: 4, lost: 0, regressed: 0, changed: 1, sameDigest: true }),
+          done("compare-restarted", { equal: 4, lost: 0, regressed: 0, changed: 1, sameDigest: true }),
         ],
       },
     ],
@@ -122,11 +123,29 @@ describe("what a rehearsal and each run of a fault campaign are held against", (
       "each server has the same seal as the source server",
       { seals: ["shamir, 1 of 1", "static, 3 of 5"] },
     ],
+    [
+      "a fault that the ledger has found",
+      "ledger",
+      { ledger: [{ claim: "ledger", holds: false, seen: "" }] },
+    ],
     ["a server that started to serve twice", "each server started to serve once", { starts: [1, 2, 1] }],
     ["a second run that changes something", "a second pulumi up changes nothing", {}, false],
   ];
   for (const [title, claim, outcome, noChange] of cases)
     it(`does not hold for ${title}`, () => assert.deepEqual(broken(outcome, noChange), [claim]));
+
+  it("requires the comparison to count the deletes of a client that deletes, without exempting them", () => {
+    const holds = (counts: object): boolean => {
+      const facts = { equal: 4, lost: 0, regressed: 0, changed: 1, sameDigest: false, ...counts };
+      const outcome = { ...WELL, journal: [...others, done("compare-restarted", facts)] };
+      return outcomeClaims(outcome, { ...LOAD, changes: [] }, true, evidence(AT)).every((one) => one.holds);
+    };
+    assert.deepEqual([{ deleted: 2 }, { deleted: 0 }, { deleted: 2, excused: 1 }].map(holds), [
+      true,
+      false,
+      false,
+    ]);
+  });
 });
 
 describe("what a rehearsal that restores a snapshot at hand is held against", () => {
@@ -138,7 +157,7 @@ describe("what a rehearsal that restores a snapshot at hand is held against", ()
     journal: [
       done("snapshot", { sha256: "a", keyProved: true }),
       done("restore", { sha256: "a" }),
-      ...WELL.journal.filter(({ step }) => step === "compare-verify"),
+      ...WELL.journal.filter(({ step }) => step === "compare-restarted"),
     ],
   };
   const brokenIn = (outcome: Partial<Outcome>) => broken({ ...restored, ...outcome }, true, "restore-file");
