@@ -4,7 +4,7 @@ import type { Outage } from "../load/loadLog";
 
 /** The measurements for one store size. */
 export interface BenchRow {
-  /** Number of KV entries that `--sizes` requested. */
+  /** Number of KV secrets that `--sizes` requested. */
   readonly keys: number;
   /** Number of storage entries that the migration copied. */
   readonly entries: number;

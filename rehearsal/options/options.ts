@@ -34,7 +34,7 @@ export interface RehearsalOptions {
    * before they are parsed.
    */
   readonly like?: string;
-  /** Number of KV entries in the source, which is the OpenBao installation that the rehearsal migrates. */
+  /** Number of KV secrets in the source, which is the OpenBao installation that the rehearsal migrates. */
   readonly keys: number;
   readonly seed: string;
   /** Number of OpenBao namespaces in the source server, besides the root namespace. */

@@ -4,7 +4,7 @@ export const USAGE = `npm run rehearse -- [options]
   A rehearsal installs a test OpenBao with generated content, called the source, and migrates it on a throw-away cluster.
   --like STACK    read the server of that Pulumi stack, make the source resemble it, and save the evidence that the
                   stack requires before it migrates; this sets most of the options below
-  --keys N        number of KV entries in the source (default 1000, at most 200000)
+  --keys N        number of KV secrets in the source (default 1000, at most 200000)
   --seed S        the same seed generates the same content (default 1)
   --namespaces N  number of OpenBao namespaces besides the root; the second is nested in the first (default 2, at most 20)
   --openbao WHAT  the OpenBao to rehearse with: a static Linux binary "bao", or a version (default 2.4.0) that is on PATH

@@ -50,7 +50,7 @@ export const ODD_PATHS: readonly string[] = [
  */
 export interface SourceContent {
   readonly seed: string;
-  /** Number of KV entries. */
+  /** Number of KV secrets. */
   readonly keys: number;
   /** Number of OpenBao namespaces besides the root. @default NAMESPACES */
   readonly namespaces?: number;
@@ -83,7 +83,7 @@ export const LARGE_SIZES: readonly number[] = [
 
 export type SecretData = Record<string, unknown>;
 
-/** What happens to a KV v2 entry after its versions are written. */
+/** What happens to a KV v2 secret after its versions are written. */
 export type Fate = "kept" | "latest-deleted" | "first-destroyed" | "undeleted" | "metadata-deleted";
 
 export interface KvEntry {
@@ -91,10 +91,10 @@ export interface KvEntry {
   readonly namespace: string;
   readonly mount: typeof KV1_MOUNT | typeof KV2_MOUNT;
   readonly path: string;
-  /** The versions of the secret, oldest first. A KV v1 entry has exactly one. */
+  /** The versions of the secret, oldest first. A KV v1 secret has exactly one. */
   readonly versions: readonly SecretData[];
   readonly fate: Fate;
-  /** The request body for the KV v2 `metadata/` endpoint, if the entry has its own settings. */
+  /** The request body for the KV v2 `metadata/` endpoint, if the secret has its own settings. */
   readonly metadata?: SecretData;
 }
 
@@ -105,8 +105,8 @@ interface Place {
 }
 
 /**
- * Generates the KV entry with the given zero-based index. The function is deterministic, so the entry can be
- * generated again for comparison after the migration. The first entries are the special cases: unusual names
+ * Generates the KV secret with the given zero-based index. The function is deterministic, so the secret can be
+ * generated again for comparison after the migration. The first secrets are the special cases: unusual names
  * in both mounts, then large values.
  */
 export function kvEntry({ seed, namespaces }: Omit<SourceContent, "keys">, index: number): KvEntry {
@@ -126,7 +126,7 @@ export function kvEntry({ seed, namespaces }: Omit<SourceContent, "keys">, index
   return regularEntry(placeOf(random, index, namespaceNames(namespaces)), random, index);
 }
 
-/** Generates all KV entries, one at a time. */
+/** Generates all KV secrets, one at a time. */
 export function* kvEntries(content: SourceContent): Generator<KvEntry> {
   for (let index = 0; index < content.keys; index++) yield kvEntry(content, index);
 }
@@ -149,7 +149,7 @@ function placeOf(random: RandomStream, index: number, namespaces: readonly strin
     return { namespace, mount: KV2_MOUNT, path: `apps/secret-${index}` };
   }
   const mount = index % 3 === 0 ? KV1_MOUNT : KV2_MOUNT;
-  // Put some entries in one large folder and the rest in many small folders, because listing them has
+  // Put some secrets in one large folder and the rest in many small folders, because listing them has
   // different costs.
   if (index % 10 === 4) return { namespace: "", mount, path: `flat/secret-${index}` };
   const folder = `team-${random.below(8)}/app-${random.below(16)}/${["dev", "stage", "prod"][random.below(3)]!}`;

@@ -36,7 +36,7 @@ const CONTENT_ANNOTATION = "openbao-raft-migration/content";
 export const SOURCE_NAMESPACES = [SOURCE_NAMESPACE, LOAD_NAMESPACE, KEY_SERVER.namespace];
 
 /**
- * Options for installing the source server. By default it is loaded with 1000 KV entries generated from seed
+ * Options for installing the source server. By default it is loaded with 1000 KV secrets generated from seed
  * "1".
  */
 export interface SourceOptions extends SourceVariant, Partial<SourceContent> {
@@ -249,11 +249,11 @@ async function loadContent(
   await mountKv(root, content);
   const step = Math.max(1, Math.ceil(keys / 5));
   const requests = await loadKv(root, content, (done) => {
-    if (done % step === 0 && done < keys) log(`loaded ${done} of ${keys} KV entries`);
+    if (done % step === 0 && done < keys) log(`loaded ${done} of ${keys} KV secrets`);
   });
   await loadEngines(root, content);
   const seconds = ((Date.now() - started) / 1000).toFixed(1);
   log(
-    `loaded ${keys} KV entries with ${requests} writes, and policies, auth, transit, pki, identity, tokens in ${seconds} s`,
+    `loaded ${keys} KV secrets with ${requests} writes, and policies, auth, transit, pki, identity, tokens in ${seconds} s`,
   );
 }

@@ -7,7 +7,7 @@ import { randomStream } from "./randomStream";
 import { loadReader, type Reader } from "./reader";
 
 /**
- * The path of the witness entry, a KV v2 secret. It stores the values that cannot be regenerated from the
+ * The path of the witness, a KV v2 secret. It stores the values that cannot be regenerated from the
  * seed and are needed to check the server later: ciphertexts, tokens and the CA certificate.
  */
 export const WITNESS_PATH = "rehearsal/witness";

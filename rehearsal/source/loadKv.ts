@@ -28,7 +28,7 @@ export async function mountKv(root: BaoSession, { namespaces }: SourceContent): 
 }
 
 /**
- * Writes every generated KV entry.
+ * Writes every generated KV secret.
  * @returns the number of requests sent
  * @throws Error when OpenBao first rejects a request
  */
@@ -48,7 +48,7 @@ export async function loadKv(
 }
 
 /**
- * Writes a secret that exceeds Raft's default maximum entry size. It is not one of the generated entries,
+ * Writes a secret that exceeds Raft's default maximum entry size. It is not one of the generated secrets,
  * because a source server on Raft would reject it. Only the migration's own comparison verifies this secret.
  */
 export async function writeOverLimit(root: BaoSession, seed: string): Promise<void> {

@@ -25,7 +25,7 @@ export async function verifySource(
 }
 
 /**
- * Regenerates the KV entries and compares each version with what the server returns now.
+ * Regenerates the KV secrets and compares each version with what the server returns now.
  * @returns one line for each difference (at most 20), without secret values. The list is empty if everything
  * matches.
  */
@@ -89,7 +89,7 @@ async function checkEngines(root: BaoSession): Promise<string[]> {
   const { status, body } = await root.reply("GET", path, undefined, [404]);
   if (status !== 200)
     return [
-      `${path}: found nothing, expected the entry that lists the tokens, logins and ciphertexts to test`,
+      `${path}: found nothing, expected the secret that lists the tokens, logins and ciphertexts to test`,
     ];
   const witness = (body as { data: { data: Witness } }).data.data;
   const differences: string[] = [];

@@ -33,7 +33,7 @@ import { pastGate, runFaultedStage, type FaultedStage } from "./faultedStage";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { serverLog } from "../../rehearsal/cluster/servers";
 
-/** Each acknowledged write is an entry that each inventory of the run reads, and the look at its end. */
+/** Each acknowledged write is an item that each inventory of the run reads, and the look at its end. */
 const WRITE_EVERY_MS = 200;
 /** Where a step dies at every call, the move takes an hour. */
 const WRITE_SELDOM_MS = 3000;

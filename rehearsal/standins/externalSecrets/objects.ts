@@ -6,14 +6,14 @@ export const OPERATOR = "external-secrets";
 /** The sample ExternalSecret that the rehearsal lists in the migration's config. */
 export const SAMPLE = { namespace: LOAD_NAMESPACE, name: "sample" };
 /**
- * The KV v2 entry in the mount `secret` that the sample ExternalSecret reads. The client load's token may
+ * The KV v2 secret in the mount `secret` that the sample ExternalSecret reads. The client load's token may
  * read and write this path.
  */
 export const SAMPLE_KEY = "load/external-secret";
 /** The role of OpenBao's Kubernetes auth method that the operator's ServiceAccount logs in with. */
 export const SAMPLE_ROLE = "external-secrets-sample";
 /**
- * Returns the definition of the operator's Kubernetes auth role. `policy` must allow reading the entry at
+ * Returns the definition of the operator's Kubernetes auth role. `policy` must allow reading the secret at
  * SAMPLE_KEY.
  */
 export const sampleRole = (policy: string) => ({
