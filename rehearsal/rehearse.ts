@@ -157,6 +157,7 @@ async function migrateSource(prepared: Prepared, controllers: readonly Controlle
     if (verdict(report) === "passed") {
       await finishRun(report, runDir, log);
       like?.saveEvidence((await run.stack.outputs())["evidence"]);
+      for (const line of report.comparison ?? []) log(line);
       if (report.lastLine !== undefined) log(report.lastLine);
       return 0;
     }

@@ -17,7 +17,7 @@ export function roundsClaim(
   const most = MOST_ROUNDS + 2 * Math.max(0, replicas - 3);
   const controls = journal
     .filter(isEntryOf(["trial", "trial-cutover"], "done"))
-    .filter(({ observed }) => observed.control === true && observed.reused !== true).length;
+    .filter(({ observed }) => observed.control === true).length;
   const numbered = rounds.filter((round) => round !== "round");
   const isInOrder = numbered.every((round, at) => round === `round ${at + 1} of ${numbered.length}`);
   return {

@@ -1,4 +1,4 @@
-import { lastComparisonLine } from "../../components/cli/report/lastComparison";
+import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison";
 import { DATA_PATHS } from "../../components/config/dataPath";
 import type { LoadLog } from "../load/loadLog";
 import type { StageRun } from "../pulumi/runStages";
@@ -49,7 +49,8 @@ export function movedReport({
       before: String(outcome.sourceId ?? inventory.clusterId ?? "?"),
       after: outcome.clusterIds.join(", "),
     },
-    inventory: recordedFacts(outcome, "compare-restarted") as Record<string, number | boolean | string>,
+    inventory: recordedFacts(outcome, "compare-restarted") as RunReport["inventory"],
+    comparison: closingLines(outcome.journal).slice(0, -1),
     lastLine: lastComparisonLine(outcome.journal),
     manifest: {
       entries: Number(carryFacts.entries),

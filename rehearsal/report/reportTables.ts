@@ -39,7 +39,7 @@ export function documentOf(report: RunReport): ReportDocument {
 
 /** Returns the tables of the report, in reading order. */
 export function reportTables(report: RunReport): ReportTable[] {
-  const { outage, manifest, clusterLogs } = report;
+  const { outage, manifest, clusterLogs, comparison = [] } = report;
   const failed = failedOutsideCutover(report);
   return [
     {
@@ -120,19 +120,23 @@ export function reportTables(report: RunReport): ReportTable[] {
       head: ["Measure", "Value"],
       numbers: [1],
       rows: [
-        ["Entries in the ciphertext manifest", count(manifest.entries)],
+        ["Storage entries copied and verified", count(manifest.entries)],
         ["Manifest digest", manifest.digest],
         ["Copy time", seconds(manifest.seconds)],
-        ["Copy rate in keys/s", count(manifest.keysPerSecond)],
+        ["Copy rate in entries/s", count(manifest.keysPerSecond)],
       ],
     },
     {
       title: "Content inventory, before and after the migration",
       about:
-        "The entries are compared by digests that are computed with a random key. Entries below inventory.volatile may differ.",
+        "The items are read through OpenBao's API, and compared by digests that are computed with a random key. The digests differ if the client has deleted or changed items.",
       head: ["Measure", "Value"],
       numbers: [1],
-      rows: Object.entries(report.inventory).map(([name, value]) => [name, text(value)]),
+      // The journal's field entriesNotCompared counts items.
+      rows: Object.entries(report.inventory).map(([name, value]) => [
+        name.replace(/^entries/, "items"),
+        text(value),
+      ]),
     },
     {
       title: "Raft peers",
@@ -165,6 +169,9 @@ export function reportTables(report: RunReport): ReportTable[] {
       rows: report.journal.map((event) => [clock(event.time), event.step, event.beat]),
       long: true,
     },
+    ...(comparison.length === 0
+      ? []
+      : [{ title: "Last comparison", head: ["Result"], rows: comparison.map((line) => [line]) }]),
   ];
 }
 
@@ -187,7 +194,7 @@ function clock(time: string): string {
   return Number.isNaN(ms) ? time : `${new Date(ms).toISOString().slice(11, 21)} UTC`;
 }
 
-function text(value: number | boolean | string): string {
+function text(value: number | boolean | string | readonly string[]): string {
   if (typeof value === "boolean") return value ? "yes" : "no";
-  return typeof value === "number" ? count(value) : value;
+  return typeof value === "number" ? count(value) : [value].flat().join("; ");
 }

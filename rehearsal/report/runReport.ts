@@ -28,8 +28,10 @@ export interface RunReport {
   readonly peers: readonly ReportPeer[];
   readonly clusterId: { readonly before: string; readonly after: string };
   /** Counts and digests of the comparison of OpenBao's content before and after the migration. */
-  readonly inventory: Readonly<Record<string, number | boolean | string>>;
-  /** How many entries the last comparison compared, and how many were lost. Absent if a stage failed. */
+  readonly inventory: Readonly<Record<string, number | boolean | string | readonly string[]>>;
+  /** The lines before `lastLine`, which count the items that were read through the API and say what was not compared. */
+  readonly comparison?: readonly string[];
+  /** How many storage entries were copied, or else how many items were compared, and how many were lost. Absent if a stage failed. */
   readonly lastLine?: string;
   readonly manifest: {
     readonly entries: number;

@@ -1,4 +1,4 @@
-import { lastComparisonLine } from "../../components/cli/report/lastComparison";
+import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison";
 import { readJournal } from "../../components/cluster/journal";
 import { readKeySecret } from "../../components/openbao/keys/keySecret";
 import { unreviewedClaims } from "../claims/driftClaims";
@@ -68,5 +68,5 @@ export async function reseedReport(
   if (failed !== undefined) return failedReport({ facts, failed, journal: eventsOf(journal) });
   const all = [stagesClaim(passed), ...claims];
   const report = bareReport({ facts, passed, claims: all, journal: eventsOf(journal) });
-  return { ...report, lastLine: lastComparisonLine(journal) };
+  return { ...report, comparison: closingLines(journal).slice(0, -1), lastLine: lastComparisonLine(journal) };
 }

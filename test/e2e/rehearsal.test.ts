@@ -47,6 +47,14 @@ describe("the rehearsal, killed once in each stage and started again (hazards F1
 
   it("ends with exit code 0", () => assert.equal(rehearsed.code, 0));
 
+  it("ends with the items that were compared, and then with the storage entries that were copied", () => {
+    assert.match(report.comparison?.at(-1) ?? "", /^Compared [\d,]+ items: [1-9][\d,]* deleted, /);
+    assert.equal(
+      report.lastLine,
+      `Copied and verified ${report.manifest.entries.toLocaleString("en")} storage entries: 0 lost.`,
+    );
+  });
+
   it("misses no aim", () => assertEveryClaimHolds(report));
 
   it("took the dev stack through every stage in order, each by npm run stage", () => {

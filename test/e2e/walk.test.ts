@@ -38,7 +38,7 @@ function blocksOf(page: string, kind: string): string[] {
 function steady(text: string): string {
   return text
     .replace(/trial-\w{5}\b/g, "trial")
-    .replace(/\d+\.\d s|\d+(?= checks| entries| min)/g, "N")
+    .replace(/\d+\.\d s|\d+(?= checks| items| storage entries| entries| min)/g, "N")
     .replace(/\s+/g, " ")
     .trim();
 }

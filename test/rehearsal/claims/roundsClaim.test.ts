@@ -15,7 +15,7 @@ describe("the claim about the key holders' rounds", () => {
     const done = { time: "", holder: "tester", beat: "done" } as const;
     const journal = [
       { ...done, step: "trial", observed: { control: true } },
-      { ...done, step: "trial-cutover", observed: { control: true, reused: true } },
+      { ...done, step: "trial-cutover", observed: { reused: true } },
     ];
     const holds = (more: string[]): boolean => roundsClaim([...numbered(6), ...more], 3, journal).holds;
     assert.deepEqual([[], ["round"], ["round", "round"]].map(holds), [false, true, false]);

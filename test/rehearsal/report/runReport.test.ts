@@ -25,7 +25,7 @@ const REPORT: RunReport = {
   gate: [`<script>alert("x")</script>`],
   peers: [],
   clusterId: { before: "a", after: "a" },
-  inventory: { lost: 0 },
+  inventory: { lost: 0, warnings: ["few leases are left"] },
   manifest: { entries: 1, digest: "d", seconds: 1, keysPerSecond: 1 },
   outage: { longestMs: 1500, from: "", to: "", acknowledged: 1, failedWrites: 0, lost: 0, wrong: 0 },
   availability: Array.from({ length: 1000 }, (_, i) => ({ atMs: i * 250, ok: 3, failed: i % 2 })),
