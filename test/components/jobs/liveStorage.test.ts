@@ -99,23 +99,25 @@ describe("reading every entry before the stop (F20)", () => {
       assert.equal(volume.job(KEY_PROOF).code, code);
     });
 
-  it("passes once the remedy has been followed", () => {
-    volume.write({ ...MALFORMED, "logical/m1/_empty": "" });
-    const [list = [], move = []] = damagedFilesRemedy("bao").flatMap((part) =>
-      typeof part === "object" && "args" in part ? [part.args.slice(3)] : [],
-    );
-    const follow = ([tool = "", ...args]: readonly string[], file = ""): string =>
-      spawnSync(
-        tool,
-        args.map((arg) => (arg === "FILE" ? file : arg.replace("/openbao/data", volume.data))),
-        { encoding: "utf8" },
-      ).stdout;
-    const files = follow(list).trim().split("\n");
-    assert.equal(files.length, 10);
-    for (const file of files) follow(move, file);
-    assert.equal(follow(list), "");
-    volume.complete(KEY_PROOF);
-  });
+  for (const prefix of ["env", "busybox"])
+    it(`passes once the remedy has been followed, with the tools of ${prefix}`, function () {
+      if (spawnSync(prefix, ["true"]).status !== 0) return this.skip();
+      volume.write({ ...MALFORMED, "logical/m1/_empty": "" });
+      const [list = [], move = []] = damagedFilesRemedy("bao").flatMap((part) =>
+        typeof part === "object" && "args" in part ? [part.args.slice(3)] : [],
+      );
+      const follow = (args: readonly string[], file = ""): string =>
+        spawnSync(
+          prefix,
+          args.map((arg) => (arg === "FILE" ? file : arg.replace("/openbao/data", volume.data))),
+          { encoding: "utf8" },
+        ).stdout;
+      const files = follow(list).trim().split("\n");
+      assert.equal(files.length, 10);
+      for (const file of files) follow(move, file);
+      assert.equal(follow(list), "");
+      volume.complete(KEY_PROOF);
+    });
 });
 
 describe("a file that the copy to Raft is the first to read (F20)", () => {
