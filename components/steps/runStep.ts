@@ -8,6 +8,7 @@ import { reportLine } from "../cluster/text";
 import { LeaseHeld, runIdentity, withLease, type OwnedLease } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
 import { openBaoInPod } from "../openbao/openBaoStatus";
+import { withThrottledPolls } from "../openbao/quota/throttledPolls";
 import { quotaWaitOf } from "../run/quotaWait";
 import { programDigest } from "../run/evidence/programDigest";
 import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
@@ -211,7 +212,8 @@ function createContext(
     journal,
     lease,
     bao(pod, port) {
-      const client = pods.get(pod) ?? openBaoInPod(kube, input, pod, port, quotaWaitOf(ctx, pod));
+      const client =
+        pods.get(pod) ?? withThrottledPolls(openBaoInPod(kube, input, pod, port, quotaWaitOf(ctx, pod)));
       pods.set(pod, client);
       return client;
     },

@@ -46,13 +46,14 @@ export async function waitOutQuota<T>(waits: readonly QuotaWait[], send: () => P
     } catch (error) {
       const leftMs = end - performance.now();
       if (!(error instanceof RateLimited) || leftMs < FIRST_PAUSE_MS) throw error;
-      await pause(Math.min(pauseMs, leftMs));
+      await pauseForQuota(Math.min(pauseMs, leftMs));
     }
     for (const { beforeRetry } of waits) await beforeRetry?.();
   }
 }
 
-async function pause(ms: number): Promise<void> {
+/** Waits, without using up the limits of `startTimeLimit`. */
+export async function pauseForQuota(ms: number): Promise<void> {
   const started = performance.now();
   await delay(ms);
   const now = performance.now();
