@@ -13,6 +13,7 @@ import { listMounts } from "../../openbao/passiveEngines";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { computeLoss, describeLoss, type Loss } from "./loss";
+import { print } from "../terminal";
 import { readStatus } from "../statusCommand";
 import { readToken } from "../../openbao/keys/keySource";
 import type { Credential } from "../../openbao/keys/concealed";
@@ -130,6 +131,7 @@ async function readLoss(
     before,
     addedByName: true,
     seconds: COUNT_SECONDS,
+    pacing: { log: (message) => print(`Counting the writes on Raft: ${message}.`) },
   });
   const loss = computeLoss(before, onRaft);
   return { loss, rows: describeLoss(loss, before, onRaft, await listMounts(bao, token)) };
