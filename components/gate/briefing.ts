@@ -210,7 +210,7 @@ function estimatedOutage({ journal, path, statefulSet }: ClusterState): string {
   const entries = copy?.observed.entries;
   if (entries === undefined) return "from when the server stops until the data is on Raft";
   const hook = valueOr(statefulSet, undefined)?.hookDelay;
-  return `${describeExpectedOutage(entries, hook)} on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} entries`;
+  return `${describeExpectedOutage(entries, hook)} on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} storage entries`;
 }
 
 function describeAction(stage: Stage, state: ClusterState, config: MigrationConfig): string {

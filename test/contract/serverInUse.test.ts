@@ -142,7 +142,7 @@ describe("loss beside clients that delete, with the real OpenBao", () => {
 
   it("stops the comparison at a mount that is emptied below the API", async () => {
     for (let n = 1; n < 20; n++) await call("DELETE", `sys/raw/${shop}/s${n}`);
-    await refuses(judge(), "F23", /a mount had 2[01] secrets, and now has [01] /);
+    await refuses(judge(), "F23", /a mount had 2[01] KV secrets, and now has [01] /);
   });
 
   it("stops the comparison at a mount that vanishes at the second start, as mounts do with OpenBao 2.6", async () => {

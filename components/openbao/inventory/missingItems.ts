@@ -7,8 +7,8 @@ import { hiddenByFailedListing } from "./failedListings";
 /** The kinds of items whose removal is never taken for ordinary activity. */
 const STRUCTURE: readonly EntryKind[] = ["namespace", "mount", "auth", "audit", "transit-key"];
 const PLURALS: Partial<Record<EntryKind, string>> = {
-  kv1: "secrets",
-  kv2: "secrets",
+  kv1: "KV secrets",
+  kv2: "KV secrets",
   policy: "policies",
   identity: "identities",
   "transit-key": "keys",

@@ -65,7 +65,7 @@ export const backupFile: Step<"backup-file", Facts<"backup-file">> = {
       }
     });
     ctx.log(
-      `"${facts.file}" contains the ${entries} encrypted entries that were copied at ${copy?.time}. ${docsPath("backups.md")} describes how to restore a server from it`,
+      `"${facts.file}" contains the encrypted file storage as it was at ${copy?.time}. ${docsPath("backups.md")} describes how to restore a server from it`,
     );
     return { ...facts, entries, manifest };
   },

@@ -39,7 +39,7 @@ describe("what stage says before its question", () => {
     assert.equal(
       await briefed(beforeCutover(), { stage: "cutover", unseal: "people" }),
       "Stage cutover stops openbao-0, copies all its data to Raft, and compares the content." +
-        " Outage about 7 s on a local disk if the store has not grown since stage backup counted 6,184 entries, then until it is unsealed by 3 key holders" +
+        " Outage about 7 s on a local disk if the store has not grown since stage backup counted 6,184 storage entries, then until it is unsealed by 3 key holders" +
         " Key shares 1 unseal round in this run, 4 in total until stage land, each with 3 of 5 shares" +
         " Rollback possible until stage land, and keeps every write Stop the server of",
     );

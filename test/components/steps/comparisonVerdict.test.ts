@@ -73,7 +73,10 @@ describe("the comparison with a server that is in use (F23)", () => {
   });
 
   const LOSSES: Record<string, [(content: ModelContent, model: ModelOpenBao) => unknown, RegExp]> = {
-    "an emptied mount": [(content) => (content.kv1 = { new: {} }), /a mount had 40 secrets, and now has 1/],
+    "an emptied mount": [
+      (content) => (content.kv1 = { new: {} }),
+      /a mount had 40 KV secrets, and now has 1/,
+    ],
     "vanished mounts": [(content) => (content.more!["GET sys/mounts"] = {}), /a mount is missing/],
     "a replaced mount": [(content) => (content.mountUuid = "other"), /a different mount at the same path/],
     "a missing auth method": [(content) => (content.more!["GET sys/auth"] = {}), /an auth method is missing/],
@@ -159,7 +162,7 @@ describe("the comparison with a server that is in use (F23)", () => {
     model.planted.clear();
     assert.ok(Number((await compare()).byNameOnly) >= 300);
     content.kv1 = {};
-    await refuses(compare(), "F23", /a mount had 300 secrets, and now has 0/);
+    await refuses(compare(), "F23", /a mount had 300 KV secrets, and now has 0/);
   });
 });
 
