@@ -1,4 +1,8 @@
+import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
 import { provesWay } from "../support/rehearsedRun";
+
+// The rollback and the second migration copy and read every secret that the client has added by then.
+process.env[LIGHT_LOAD] = "1";
 
 const LEDGER =
   "the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted";
