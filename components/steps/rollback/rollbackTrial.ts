@@ -105,12 +105,9 @@ export async function assertReadyToKeepWrites(ctx: StepContext): Promise<void> {
  */
 export async function tryStoppedStore(ctx: StepContext, node: string | undefined): Promise<void> {
   const counted = (await ctx.journal.done("rollback-trial")) ?? (await ctx.journal.done("file-copy"));
-  const observed = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node });
-  await ctx.journal.append({
-    step: "rollback-trial",
-    beat: "done",
-    observed: { ...observed, withoutMounts: true },
-  });
+  const tried = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node });
+  const observed: Facts<"rollback-trial"> = { ...tried, withoutMounts: true };
+  await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
 }
 
 async function membershipOrThrow(ctx: StepContext): Promise<Membership | undefined> {
