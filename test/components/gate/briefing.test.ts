@@ -107,7 +107,7 @@ describe("what stage says before its question", () => {
     const text = await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback: true });
     assert.match(
       text,
-      /LOST every write since 2026-11-24T08:05:00.000Z, 55 minutes ago DISCARD the writes on Raft of$/,
+      /LOST every write since 2026-11-24T08:05:00.000Z, 55 minutes ago Not counted .*rotated and changed passwords.*will reject the old one DISCARD the writes on Raft of$/,
     );
   });
 

@@ -46,7 +46,7 @@ describe("the screen of a preview in a sitting", () => {
     const first = await screenIn(standaloneFixture(), { stage: "network" });
     const fixture = withJournal(standaloneFixture(), UNTIL_BACKUP);
     const second = await screenIn(fixture, { stage: "cutover" });
-    assert.match(flat(second.briefing), /^Stage cutover .* counted 6,184 entries/);
+    assert.match(flat(second.briefing), /^Stage cutover .* counted 6,184 storage entries/);
     assert.doesNotMatch(flat(second.briefing), /asked once more/);
     assert.deepEqual(
       [second.question, second.stopsServer, second.subject],

@@ -84,9 +84,9 @@ describe("what clients delete while stage harden is under way (F23)", () => {
     assert.equal(await inventories(), 1);
     await assert.rejects(
       run("second", compareHardened),
-      /^Refused: found 1 entry lost .*inventory\.accepted.*stop here: the key Secret is untouched \[F23\]$/,
+      /^Refused: found 1 item lost .*inventory\.accepted.*stop here: the key Secret is untouched \[F23\]$/,
     );
-    const [, id = ""] = /^lost: kv1 entry (\S{8}):/.exec(said.find((line) => line.startsWith("lost")) ?? "")!;
+    const [, id = ""] = /^lost: kv1 item (\S{8}):/.exec(said.find((line) => line.startsWith("lost")) ?? "")!;
     const inventory = { accepted: [id], namesFile: "/tmp/names" };
     const { accepted, namesFile } = stepInput("compare-hardened", configOf({ inventory }), "harden");
     assert.equal(namesFile, inventory.namesFile);
