@@ -1,5 +1,6 @@
 // Builds the last lines of a run and of a report from the journal. They contain no message of a step.
 import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
+import { prose } from "../../gate/statusText";
 import {
   comparisonSentence,
   formatItems,
@@ -47,7 +48,10 @@ export function lastComparisonLine(history: readonly JournalEntry[]): string {
  */
 export function runEnding(history: readonly JournalEntry[] | undefined, afterUpdate: boolean): string[] {
   if (!afterUpdate && !history?.length) return [];
-  return ["", ...(history === undefined ? [NO_JOURNAL] : closingLines(history))];
+  return [
+    "",
+    ...(history === undefined ? [NO_JOURNAL] : closingLines(history).flatMap((line) => prose(line))),
+  ];
 }
 
 function migrationLines(entries: readonly JournalEntry[], when = ""): string[] {
@@ -107,7 +111,7 @@ function copyLines(verb: string, count: number, compared: JournalEntry | undefin
       ? ["The running server has not been compared."]
       : comparisonLines(compared, basis)),
     compared !== undefined && compared.beat !== "done" && compared.beat !== "found"
-      ? `${copied}, but the running server has not passed its comparison.`
+      ? `${copied}, but the comparison has not passed.`
       : `${copied}: 0 lost.`,
   ];
 }

@@ -53,7 +53,7 @@ export function describeLoss(
   return [
     ...briefingRow(
       "Counted",
-      `${loss.new.length} new and ${loss.changed.length} changed items so far. ${amount(loss.deleted.length, "deleted item")} will reappear`,
+      `${loss.new.length} new and ${loss.changed.length} changed items since shortly before the stop. ${amount(loss.deleted.length, "deleted item")} will reappear`,
     ),
     ...briefingRow("Not read", unread.length > 0 ? listFirst(unread) : undefined),
     ...briefingRow(

@@ -14,8 +14,10 @@ const comparison = compareStep("compare-verify");
 
 export const compareVerify: typeof comparison = {
   ...comparison,
-  act: async (ctx) =>
-    (await toleratesClients(ctx))
-      ? { note: "the content is compared after the failover test" }
-      : comparison.act(ctx),
+  async act(ctx) {
+    if (!(await toleratesClients(ctx))) return comparison.act(ctx);
+    const note = "the content is compared later in this stage, after the failover test and the restarts";
+    ctx.log(note);
+    return { note };
+  },
 };

@@ -76,7 +76,10 @@ describe("the last lines after a verified copy", () => {
 
   it("do not say that nothing was lost if the running server has failed its comparison", () => {
     const text = lineOf(...CARRIED, ["compare-cutover", "refused", { ...COUNTS, lost: 300 }]);
-    assert.match(text, /300 missing or different without an explanation.*has not passed its comparison\.$/);
+    assert.match(
+      text,
+      /300 missing or different without an explanation.*but the comparison has not passed\.$/,
+    );
     assert.doesNotMatch(text, /0 lost/);
     for (const beat of ["failed", "act"] as const)
       assert.doesNotMatch(lineOf(...CARRIED, ["compare-cutover", beat]), /0 lost/);
