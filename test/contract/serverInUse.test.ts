@@ -37,11 +37,14 @@ describe("loss beside clients that delete, with the real OpenBao", () => {
   let shop: string;
   let round = 0;
 
-  async function call(method: string, path: string, body?: object) {
+  async function call(method: string, path: string, body?: object, retries = 20): Promise<void> {
     const reply = await server.bao.request(method, `/v1/${path}`, {
       token: keys.token,
       ...(body && { body }),
     });
+    // On Raft, the transactions of concurrent clients can conflict. A real client repeats its request then.
+    if (retries > 0 && JSON.stringify(reply.body ?? "").includes("transaction commit failed"))
+      return call(method, path, body, retries - 1);
     assert.ok(reply.status < 300, `${method} ${path}: ${JSON.stringify(reply.body)}`);
   }
 
