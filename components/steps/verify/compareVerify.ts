@@ -1,6 +1,7 @@
 // Before: all Raft nodes are voters.
 // After: in a strict comparison, every item of the inventory "cutover" exists, unchanged or in a newer version. Otherwise
 // the step reads nothing, because step compare-restarted makes the same comparison after another node has loaded the store.
+import type { Facts } from "../../run/step";
 import { toleratesClients } from "../comparisonVerdict";
 import { compareStep } from "../inventorySteps";
 
@@ -14,7 +15,7 @@ const comparison = compareStep("compare-verify");
 
 export const compareVerify: typeof comparison = {
   ...comparison,
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"compare-verify">> {
     if (!(await toleratesClients(ctx))) return comparison.act(ctx);
     const note = "the content is compared later in this stage, after the failover test and the restarts";
     ctx.log(note);
