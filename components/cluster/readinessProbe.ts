@@ -1,0 +1,27 @@
+// Decides whether the server's readiness probe can keep clients away from a sealed server.
+import type { V1PodSpec } from "@kubernetes/client-node";
+import { serverContainer } from "./serverContainer";
+
+const HEALTH_PATH = /^\/?v1\/sys\/health(?:\?(.*))?$/;
+/** A parameter of sys/health that makes a sealed or uninitialised server answer with a code below 400. */
+const ACCEPTS_SEALED = /^(?:sealedcode|uninitcode)=(?![45]\d\d$)/;
+const SHELL = /^(?:\S*\/)?(?:ba|a|da)?sh -[a-z]*c /;
+/** `bao status` with flags only, so that its exit code 2 for a sealed server is the result of the probe. */
+const STATUS_COMMAND = /^(?:exec )?(?:[\w/]*\/)?(?:bao|vault) status(?: +-[\w=:/.-]+)*$/;
+
+/**
+ * Returns true if the readiness probe of the server container is known to fail while the server is sealed or
+ * not initialised. The result is false for every probe that is not understood.
+ */
+export function readinessRejectsSealed(pod: V1PodSpec | undefined): boolean {
+  const { httpGet, exec } = serverContainer(pod?.containers)?.readinessProbe ?? {};
+  if (exec !== undefined)
+    return STATUS_COMMAND.test((exec.command ?? []).join(" ").replace(SHELL, "").trim());
+  return healthParameters(httpGet?.path)?.every((one) => !ACCEPTS_SEALED.test(one)) === true;
+}
+
+/** Returns the query parameters of a path of sys/health, or undefined for any other path. */
+function healthParameters(path: string = ""): string[] | undefined {
+  const match = HEALTH_PATH.exec(path);
+  return match === null ? undefined : (match[1] ?? "").split("&").filter((one) => one !== "");
+}
