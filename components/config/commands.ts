@@ -29,7 +29,8 @@ export interface Place {
 /** A named namespace, all namespaces, or no namespace flag at all (for cluster-scoped objects). */
 export type Scope = { readonly namespace: string } | "all-namespaces" | "cluster";
 
-export type OwnVerb = "status" | "stage" | "rollback" | "snapshot" | "report" | "rehearse" | "init";
+export type OwnVerb =
+  "status" | "stage" | "rollback" | "unseal" | "restart" | "snapshot" | "report" | "rehearse" | "init";
 
 export type Command =
   | {
