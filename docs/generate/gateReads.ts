@@ -72,11 +72,14 @@ export const CLUSTER_READS: readonly KubePermission[] = [
  * Read permissions that the gate can use, but that the Role deliberately omits. `nodes/proxy` gives access to
  * every container of a node. Without it, check data-room cannot see the free space on the volumes, and step
  * file-copy measures it instead. Without listing the claims of all namespaces, the gate cannot conclude from
- * the number of snapshots that a Velero backup is complete.
+ * the number of snapshots that a Velero backup is complete. Without listing the workloads of all namespaces, it
+ * looks for unsealers only in OpenBao's namespace, and says so.
  */
 export const SPARED_READS: readonly KubePermission[] = [
   ...permissions("get", "nodes/proxy"),
-  ...permissions("list", "persistentvolumeclaims"),
+  ...permissions("list", "persistentvolumeclaims pods"),
+  ...permissions("list", "cronjobs jobs", "batch"),
+  ...permissions("list", "deployments statefulsets daemonsets", "apps"),
 ];
 
 function permissions(verb: string, resources: string, group = ""): KubePermission[] {

@@ -44,6 +44,7 @@ import { deepFreeze, notKnown, observe, type Observed } from "./observed";
 import type { FoundServer, LikelyKeySecret } from "./findServers";
 import type { Reader } from "./reader";
 import type { ApplicationView } from "./readApplication";
+import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
 
 /**
  * The state of the cluster, read once without changing anything. The object is immutable and contains no
@@ -178,6 +179,8 @@ export interface ClusterState {
     readonly (JobView & { readonly suspended: boolean; readonly schedule: string })[]
   >;
   readonly jobs: Observed<readonly JobView[]>;
+  /** The workloads that unseal or initialise a server. */
+  readonly unsealers: Observed<UnsealersView>;
   readonly externalWriters: Observed<readonly WriterView[]>;
   /**
    * Possible clients of OpenBao (External Secrets stores, Ingresses, HTTPRoutes and CronJobs), with the
@@ -288,6 +291,7 @@ export async function readClusterState(
     ...servers,
     ...readSymptoms(reader, { ...cluster, servers: servers.servers, journal: cluster.parts.journal }),
     admission,
+    unsealers: readUnsealers(reader, cluster.set),
     raftWrites: readRaftWrites(reader, cluster),
     rehearsal,
     stackTarget: observe("this stack's outputs", reader.timeoutMs, async () => access.stackTarget?.()),

@@ -11,12 +11,16 @@ export interface ClientView {
 
 const INSTANCE = "app.kubernetes.io/instance";
 
-const KINDS = [
+export const ROUTE_KINDS = [
   { kind: "Ingress", path: (space: string) => `/apis/networking.k8s.io/v1/namespaces/${space}/ingresses` },
   {
     kind: "HTTPRoute",
     path: (space: string) => `/apis/gateway.networking.k8s.io/v1/namespaces/${space}/httproutes`,
   },
+] as const;
+
+const KINDS = [
+  ...ROUTE_KINDS,
   { kind: "CronJob", path: (space: string) => `/apis/batch/v1/namespaces/${space}/cronjobs` },
 ] as const;
 
@@ -60,6 +64,16 @@ function ofSameRelease(object: unknown, set: unknown): boolean {
  * host of a variable are kept, because a URL can contain a password.
  */
 function servicesOf(object: unknown): string[] {
+  const pod = at(object, "spec", "jobTemplate", "spec", "template", "spec");
+  const values = [...listAt(pod, "initContainers"), ...listAt(pod, "containers")]
+    .flatMap((one) => listAt(one, "env"))
+    .map((one) => /^https?:\/\/[a-z0-9.-]{1,253}(?=$|[:/])/.exec(textAt(one, "value") ?? "")?.[0]);
+  const servers = [...backendsOf(object).map((name) => `http://${name}`), ...values];
+  return [...new Set(servers.filter((one): one is string => one !== undefined && one !== ""))];
+}
+
+/** Returns the names of the Services to which an Ingress or HTTPRoute sends requests. */
+export function backendsOf(object: unknown): string[] {
   const rules = listAt(object, "spec", "rules");
   const paths = rules.flatMap((rule) => listAt(rule, "http", "paths"));
   const backends = [at(object, "spec", "defaultBackend"), ...paths.map((one) => at(one, "backend"))];
@@ -67,10 +81,5 @@ function servicesOf(object: unknown): string[] {
     ...backends.map((one) => textAt(one, "service", "name")),
     ...rules.flatMap((rule) => listAt(rule, "backendRefs")).map((one) => textAt(one, "name")),
   ];
-  const pod = at(object, "spec", "jobTemplate", "spec", "template", "spec");
-  const values = [...listAt(pod, "initContainers"), ...listAt(pod, "containers")]
-    .flatMap((one) => listAt(one, "env"))
-    .map((one) => /^https?:\/\/[a-z0-9.-]{1,253}(?=$|[:/])/.exec(textAt(one, "value") ?? "")?.[0]);
-  const servers = [...names.map((name) => name && `http://${name}`), ...values];
-  return [...new Set(servers.filter((one): one is string => one !== undefined && one !== ""))];
+  return names.filter((name) => name !== undefined);
 }

@@ -1,4 +1,5 @@
 import { gunzipSync, gzipSync } from "node:zlib";
+import { at, listAt } from "../../cluster/fields";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
@@ -39,6 +40,8 @@ export interface HelmRecord {
   readonly chart: Readonly<Record<string, unknown>>;
   /** What was applied, as YAML. */
   readonly manifest: string;
+  /** The chart's hooks, each as YAML. They are not part of the manifest. */
+  readonly hooks: readonly string[];
   /**
    * True if Helm 4 used server-side apply. It then does so for later upgrades too, and reports a conflict for
    * a field that has another manager.
@@ -95,6 +98,9 @@ export function helmRecord({ secret }: HelmRevision): HelmRecord {
     config: record(config),
     chart: record(chart),
     manifest: typeof manifest === "string" ? manifest : "",
+    hooks: listAt(read, "hooks")
+      .map((hook) => at(hook, "manifest"))
+      .filter((text) => typeof text === "string"),
     serverSide: method === "ssa",
   };
 }

@@ -1,0 +1,127 @@
+// Collects what the containers of a pod run: their commands, hooks, mounted scripts and variables.
+import { posix } from "node:path";
+import { at, listAt, textAt, textsAt } from "../../../cluster/fields";
+import { serverContainer } from "../../../cluster/serverContainer";
+import { clean } from "../../../cluster/text";
+import { isUnsealTool, type Script } from "./scriptActions";
+
+type Texts = Readonly<Record<string, string>>;
+
+/** Returns the data of a ConfigMap or Secret in the pod's namespace, or nothing if it does not exist. */
+export type ReadData = (kind: "configmaps" | "secrets", name: string) => Promise<Texts>;
+
+export interface ContainerScript extends Script {
+  /** Describes the script as a part of the server's pod, such as "the postStart hook". */
+  readonly what: string;
+  readonly container: unknown;
+}
+
+const MAX_SCRIPT = 65_536;
+const SCRIPT_FILE = /\/[\w./-]{1,250}\.(?:sh|bash|py)\b/g;
+
+/** Returns one script for each container. The main container's postStart hook is a script of its own. */
+export function readScripts(pod: unknown, read: ReadData): Promise<ContainerScript[]> {
+  const main = serverContainer(listAt(pod, "containers"));
+  const hookOf = (one: unknown) => textsAt(one, "lifecycle", "postStart", "exec", "command");
+  const commandOf = (one: unknown) => [...textsAt(one, "command"), ...textsAt(one, "args")];
+  const script = async (what: string, container: unknown, words: readonly string[], image: string) => {
+    const text = await withFiles({ image, text: words.map(plain).join(" ") }, pod, container, read);
+    return { what, container, image, text };
+  };
+  const beside = (kind: string) => (one: unknown) =>
+    script(
+      `${kind} "${clean(textAt(one, "name") ?? "")}"`,
+      one,
+      [...commandOf(one), ...hookOf(one)],
+      textAt(one, "image") ?? "",
+    );
+  return Promise.all([
+    script("the postStart hook", main, hookOf(main), ""),
+    script("the server's command", main, commandOf(main), textAt(main, "image") ?? ""),
+    ...listAt(pod, "containers")
+      .filter((one) => one !== main)
+      .map(beside("sidecar")),
+    ...listAt(pod, "initContainers").map(beside("init container")),
+  ]);
+}
+
+/** Returns a container's variables. Those from Secrets are left out, because they usually are the keys. */
+export async function readVariables(container: unknown, read: ReadData): Promise<Map<string, string>> {
+  const variables = new Map<string, string>();
+  const dataOf = async (reference: unknown): Promise<Texts> => {
+    const name = textAt(reference, "name");
+    return name === undefined ? {} : read("configmaps", name);
+  };
+  for (const source of listAt(container, "envFrom"))
+    for (const [key, value] of Object.entries(await dataOf(at(source, "configMapRef"))))
+      variables.set((textAt(source, "prefix") ?? "") + key, value);
+  for (const one of listAt(container, "env")) {
+    const reference = at(one, "valueFrom", "configMapKeyRef");
+    const value = textAt(one, "value") ?? textAt(await dataOf(reference), textAt(reference, "key") ?? "");
+    if (value !== undefined) variables.set(textAt(one, "name") ?? "", value);
+  }
+  return variables;
+}
+
+/** Returns the decoded data of a ConfigMap or Secret. */
+export function dataIn(kind: "configmaps" | "secrets", object: unknown): Texts {
+  const decode = (value: string) => (kind === "secrets" ? Buffer.from(value, "base64").toString() : value);
+  return Object.fromEntries(
+    Object.entries(at(object, "data") ?? {}).map(([key, value]) => [key, decode(String(value))]),
+  );
+}
+
+/**
+ * Appends the mounted files that the script names, and those that they name in turn. Other files do not count,
+ * because workloads often share one ConfigMap of scripts. A ready-made unsealer finds its config by itself.
+ */
+async function withFiles(script: Script, pod: unknown, container: unknown, read: ReadData): Promise<string> {
+  const takesAll = isUnsealTool(script);
+  let { text } = script;
+  if (text === "" && !takesAll) return text;
+  let left = await mountedFiles(pod, container, text.match(SCRIPT_FILE) ?? [], read);
+  for (;;) {
+    const words = new Set(text.split(/[^\w.-]+/));
+    const named = left.filter(({ path }) => takesAll || words.has(posix.basename(path)));
+    if (named.length === 0) return text;
+    text = [text, ...named.map((file) => plain(file.text))].join("\n");
+    left = left.filter((file) => !named.includes(file));
+  }
+}
+
+/** Returns the files from ConfigMaps. Of the files from Secrets, it returns only those in `scripts`. */
+async function mountedFiles(
+  pod: unknown,
+  container: unknown,
+  scripts: readonly string[],
+  read: ReadData,
+): Promise<{ path: string; text: string }[]> {
+  const files = listAt(container, "volumeMounts").flatMap((mount) => {
+    const volume = listAt(pod, "volumes").find((one) => textAt(one, "name") === textAt(mount, "name"));
+    const folder = textAt(mount, "mountPath") ?? "";
+    return [volume, ...listAt(volume, "projected", "sources")].map(async (source) => {
+      const secret = scripts.some((path) => path.startsWith(folder)) ? at(source, "secret") : undefined;
+      const reference = secret ?? at(source, "configMap");
+      const name = textAt(reference, "secretName") ?? textAt(reference, "name");
+      if (name === undefined) return [];
+      const items = listAt(reference, "items");
+      const data = await read(secret === undefined ? "configmaps" : "secrets", name);
+      return Object.entries(data).flatMap(([key, text]) => {
+        const item = items.find((one) => textAt(one, "key") === key);
+        const inside = posix.relative(textAt(mount, "subPath") ?? "", textAt(item, "path") ?? key);
+        const path = posix.join(folder, inside);
+        const isMounted = (items.length === 0 || item !== undefined) && !inside.startsWith("..");
+        return isMounted && (secret === undefined || scripts.includes(path)) ? [{ path, text }] : [];
+      });
+    });
+  });
+  return (await Promise.all(files)).flat();
+}
+
+/** Removes comments, and joins continued lines. */
+function plain(text: string): string {
+  return text
+    .slice(0, MAX_SCRIPT)
+    .replace(/^[ \t]*#.*$/gm, "")
+    .replace(/\\\r?\n/g, " ");
+}

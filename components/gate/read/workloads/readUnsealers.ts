@@ -1,0 +1,196 @@
+// Finds the workloads that unseal or initialise the server, in every namespace that the user may read.
+import { at, labelsAt, listAt, matches, nameOf, textAt, textsAt } from "../../../cluster/fields";
+import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { clean } from "../../../cluster/text";
+import { appliedByHelm } from "../../../release/helm/appliedByHelm";
+import { objectsOf } from "../../../release/helm/manifestDrift";
+import { findRelease } from "../../../release/releaseReader";
+import { mapObserved, valueOr, type Observed } from "../observed";
+import type { Reader } from "../reader";
+import { backendsOf, ROUTE_KINDS } from "../readRoutes";
+import { listWorkloads, WORKLOAD_APIS, type Listed, type Workload } from "./listWorkloads";
+import { dataIn, readScripts, readVariables, type ReadData } from "./readScripts";
+import { initialises, unseals } from "./scriptActions";
+import { targetOf, type ServerNames, type Target } from "./scriptTargets";
+
+/** A container that unseals or initialises a server. Its script is not kept, because it may contain a key. */
+export interface UnsealerView extends Omit<Workload, "template"> {
+  /** Set for a part of the server's own pod, such as "the postStart hook". */
+  readonly part?: string;
+  readonly unseals: boolean;
+  readonly initialises: boolean;
+  readonly target: Target;
+  readonly podLabels: Readonly<Record<string, string>>;
+}
+
+export interface UnsealersView {
+  readonly found: readonly UnsealerView[];
+  /** What could not be searched, such as "CronJobs". */
+  readonly unread: readonly string[];
+  /** True if a read failed for another reason than a missing permission, so that the next run may find more. */
+  readonly isIncomplete: boolean;
+}
+
+/** Runs a read. If it fails, the search notes that, and continues without the result. */
+type TryRead = <T>(what: string, read: (kube: KubeClient) => Promise<T>) => Promise<T | undefined>;
+
+/** Selects the pods that belong to no Deployment, StatefulSet, DaemonSet or Job. */
+const BARE_PODS = "!pod-template-hash,!controller-revision-hash,!job-name";
+const ELSEWHERE = "other namespaces, and Deployments and DaemonSets without a pod";
+
+/** Returns the names of the chart's Services that have a cluster IP. */
+export function chartServices(release: string): string[] {
+  return ["", "-active", "-standby", "-ui"].map((suffix) => release + suffix);
+}
+
+export function readUnsealers(
+  reader: Reader,
+  set: Promise<Observed<KubeObject | undefined>>,
+): Promise<Observed<UnsealersView>> {
+  return mapObserved(set, "the workloads that unseal or initialise", async (server) => {
+    const { namespace } = reader.config;
+    const unread = new Set<string>();
+    let isIncomplete = false;
+    const tryRead: TryRead = async (what, read) => {
+      const seen = await reader.read(what, read);
+      if (!seen.known) unread.add(what);
+      // A large cluster may never list all of its workloads in time.
+      isIncomplete ||= !seen.known && seen.failure !== "forbidden" && what !== ELSEWHERE;
+      return valueOr(seen, undefined);
+    };
+    const [objects, hooks = [], names] = await Promise.all([
+      readObjects(namespace, tryRead),
+      tryRead("the hooks in Helm's record", (kube) => readHooks(kube, reader)),
+      readNames(reader, server, tryRead),
+    ]);
+    const dataFor = dataReader(names, hooks, tryRead);
+    const all = listWorkloads([{ kind: "StatefulSet", namespace, object: server }, ...objects, ...hooks]);
+    const found = await Promise.all(all.map((one) => examine(one, names, dataFor(one))));
+    return { found: found.flat(), unread: [...unread].sort(), isIncomplete };
+  });
+}
+
+async function examine(
+  { template, ...workload }: Workload,
+  names: ServerNames,
+  read: ReadData,
+): Promise<UnsealerView[]> {
+  const { kind, namespace, name } = workload;
+  const isServer = kind === "StatefulSet" && namespace === names.namespace && name === names.release;
+  const found: UnsealerView[] = [];
+  for (const script of await readScripts(at(template, "spec"), read)) {
+    const actions = { unseals: unseals(script), initialises: initialises(script) };
+    if (!actions.unseals && !actions.initialises) continue;
+    const target = targetOf(script, await readVariables(script.container, read), namespace, names);
+    found.push({
+      ...workload,
+      ...actions,
+      name: clean(name),
+      ...(isServer && { part: script.what }),
+      target: isServer && target.kind === "unknown" ? { kind: "own-pod" } : target,
+      podLabels: labelsAt(template, "metadata", "labels"),
+    });
+  }
+  return found;
+}
+
+async function readObjects(namespace: string, tryRead: TryRead): Promise<Listed[]> {
+  const lists = Object.entries(WORKLOAD_APIS).map(async ([kind, api]) => {
+    const resource = `${kind.toLowerCase()}s`;
+    // The published Roles cannot list all of these kinds. Their pods then stand for them.
+    const hasPods = kind === "Deployment" || kind === "DaemonSet";
+    const query = kind === "Pod" ? { labelSelector: BARE_PODS } : undefined;
+    const [near = [], all = []] = await Promise.all([
+      hasPods
+        ? []
+        : tryRead(`${kind}s`, (kube) => listIfServed(kube, `${api}/namespaces/${namespace}/${resource}`)),
+      tryRead(ELSEWHERE, (kube) => listIfServed(kube, `${api}/${resource}`, query)),
+    ]);
+    const far = all
+      .map((object) => ({ kind, object, namespace: textAt(object, "metadata", "namespace") ?? namespace }))
+      .filter((one) => hasPods || one.namespace !== namespace);
+    return [...near.map((object) => ({ kind, namespace, object })), ...far];
+  });
+  return (await Promise.all(lists)).flat();
+}
+
+async function listIfServed(
+  kube: KubeClient,
+  path: string,
+  query?: Record<string, string>,
+): Promise<unknown[]> {
+  return itemsOf(path, await kube.find<KubeObject>(path, query));
+}
+
+async function readHooks(kube: KubeClient, { config }: Reader): Promise<Listed[]> {
+  const release = await findRelease(kube, config);
+  const applied = release && (await appliedByHelm(kube, config, release));
+  return (applied?.recorded.hooks ?? []).flatMap(objectsOf).map((object) => ({
+    kind: object.kind ?? "",
+    namespace: textAt(object, "metadata", "namespace") ?? config.namespace,
+    object,
+    isRecorded: true,
+  }));
+}
+
+async function readNames({ config }: Reader, server: unknown, tryRead: TryRead): Promise<ServerNames> {
+  const { namespace, release } = config;
+  const [all = [], ...routes] = await Promise.all([
+    tryRead("Services", (kube) => listIfServed(kube, `/api/v1/namespaces/${namespace}/services`)),
+    ...ROUTE_KINDS.map(({ path }) => tryRead("routes", (kube) => listIfServed(kube, path(namespace)))),
+  ]);
+  const labels = labelsAt(server, "spec", "template", "metadata", "labels");
+  const selecting = all.filter(
+    (one) => at(one, "spec", "selector") !== undefined && matches(labelsAt(one, "spec", "selector"), labels),
+  );
+  const services = [...chartServices(release), `${release}-internal`, ...selecting.map(nameOf)];
+  const hostsOf = (one: unknown) =>
+    [
+      textAt(one, "spec", "clusterIP"),
+      ...textsAt(one, "spec", "hostnames"),
+      ...listAt(one, "spec", "rules").map((rule) => textAt(rule, "host")),
+      ...listAt(one, "status", "loadBalancer", "ingress").map(
+        (at) => textAt(at, "ip") ?? textAt(at, "hostname"),
+      ),
+    ].filter((host) => host !== undefined);
+  const aliasesOf = (one: unknown, service: string) => hostsOf(one).map((host) => [host, service] as const);
+  return {
+    namespace,
+    release,
+    services,
+    otherServices: all.map(nameOf).filter((name) => !services.includes(name)),
+    aliases: [
+      ...all.flatMap((one) => aliasesOf(one, nameOf(one))),
+      ...routes.flat().flatMap((one) => backendsOf(one).flatMap((service) => aliasesOf(one, service))),
+    ],
+  };
+}
+
+/**
+ * Returns a reader of ConfigMaps and Secrets for each workload. In other namespaces it reads no Secret, and only
+ * the ConfigMaps of likely workloads, because a cluster may have thousands.
+ */
+function dataReader(
+  names: ServerNames,
+  hooks: readonly Listed[],
+  tryRead: TryRead,
+): (workload: Workload) => ReadData {
+  const answers = new Map<string, Promise<unknown>>();
+  for (const { kind, namespace, object } of hooks)
+    answers.set(`${namespace}/${kind.toLowerCase()}s/${nameOf(object)}`, Promise.resolve(object));
+  return (workload) => async (kind, name) => {
+    const isNear = workload.namespace === names.namespace;
+    const isLikely = () =>
+      /bao|vault|seal|\.(?:sh|py)\b|"kind":"(?:Cron)?Job"/i.test(JSON.stringify(workload));
+    if (!isNear && (kind === "secrets" || !isLikely())) return {};
+    const path = `${workload.namespace}/${kind}/${encodeURIComponent(name)}`;
+    const what = isNear ? `${kind === "secrets" ? "Secret" : "ConfigMap"} ${clean(name)}` : ELSEWHERE;
+    if (!answers.has(path))
+      answers.set(
+        path,
+        tryRead(what, (kube) => kube.find(`/api/v1/namespaces/${path}`)),
+      );
+    return dataIn(kind, await answers.get(path));
+  };
+}
