@@ -111,7 +111,23 @@ export function hasNewKeys({ path, journal }: ClusterState): boolean {
  */
 export function replicasAreUnderWay(state: ClusterState): boolean {
   const set = valueOr(state.statefulSet, undefined);
-  return isDataMigrated(state) && (set?.replicas ?? 0) > 1 && !hasQuorumOfAll(state);
+  return isDataMigrated(state) && (set?.replicas ?? 0) > 1 && !isPastReplicas(state);
+}
+
+/**
+ * Returns true if the journal shows that stage replicas has added this many servers. A voter that is missing
+ * afterwards is a fault, and does not mean that the stage is still under way.
+ */
+export function replicasWereAdded({ journal }: Pick<ClusterState, "journal">, replicas: number): boolean {
+  const entries = valueOr(journal, []);
+  const joined =
+    replicas === 1 ? 0 : entries.findIndex(isEntryOf(`follower-${replicas - 1}`, "done", "found"));
+  const isApplied = joined >= 0 && entries.slice(joined).some(isEntryOf("apply-replicas", "done", "found"));
+  return isApplied && !rollbackState(entries).underWay;
+}
+
+function isPastReplicas(state: ClusterState): boolean {
+  return replicasWereAdded(state, state.replicas) || hasQuorumOfAll(state);
 }
 
 /**
@@ -132,7 +148,7 @@ export function observedStage(state: ClusterState): Stage | "none" {
   const recorded = cannotSeeFollowers(state) ? recordedStage(state) : undefined;
   if (recorded !== undefined) return recorded;
   if (isDataMigrated(state)) {
-    if (!hasQuorumOfAll(state)) return "cutover";
+    if (!isPastReplicas(state)) return "cutover";
     if (!journalHas(state, "verify")) return "replicas";
     if (!journalHas(state, "land")) return "verify";
     // The steps of stage harden, which replaces the unseal key and revokes the root token, depend on the

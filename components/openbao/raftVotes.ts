@@ -4,7 +4,9 @@
 // accept only the id of an existing member.
 import { at, booleanAt, textsAt } from "../cluster/fields";
 import { mutatingOpenBao, type OpenBao, type OpenBaoReply } from "./openBaoClient";
-import { record, unexpected } from "./openBaoStatus";
+import { peerOf, record, unexpected, type RaftPeer } from "./openBaoStatus";
+import { bao as baoCommand, docsPath } from "../config/commands";
+import type { RemedyPart } from "../config/remedy";
 import type { Credential } from "./keys/concealed";
 
 /**
@@ -99,4 +101,23 @@ function write(bao: OpenBao, token: Credential, verb: string, nodeId: string): P
   return mutatingOpenBao(`PUT ${path}`, () =>
     bao.request("PUT", path, { token, body: { server_id: nodeId } }),
   );
+}
+
+/** Lists how the voters of the Raft configuration differ from `pods`. */
+export function voterProblems(peers: readonly RaftPeer[], pods: readonly string[]): string[] {
+  const members = pods.map((pod) => peerOf(peers, pod));
+  return [
+    ...pods.filter((_, at) => members[at]?.voter !== true).map((pod) => `${pod} is not a voter`),
+    ...peers
+      .filter((one) => one.voter && !members.includes(one))
+      .map(({ nodeId }) => `voter ${nodeId} has no pod`),
+  ];
+}
+
+/** The remedy for a cluster that once had all its voters. Pulumi does not repeat the steps that added them. */
+export function restoreVoters(): RemedyPart[] {
+  return [
+    `Make every server a voter again, as ${docsPath("troubleshooting.md#a-voter-is-missing")} describes. This lists the members:`,
+    baoCommand("operator", "raft", "list-peers"),
+  ];
 }

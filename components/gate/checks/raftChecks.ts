@@ -1,8 +1,20 @@
 import { peerOf } from "../../openbao/openBaoStatus";
 import { rollbackState } from "../../run/rollbackState";
-import { fail, notApplicable, pass, judgeObserved, judgeExisting, shortList, type Check } from "./check";
+import { restoreVoters, voterProblems } from "../../openbao/raftVotes";
+import { remedyWithWarning } from "../diagnosis/diagnosis";
+import { diagnosePod } from "../diagnosis/podDiagnosis";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  type Check,
+} from "./check";
 import { valueOr } from "../read/observed";
-import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay } from "../progress";
+import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, replicasWereAdded } from "../progress";
 import { amount } from "../../cluster/text";
 import { bao, docsPath, setConfig } from "../../config/commands";
 import { waive } from "../waivers";
@@ -145,7 +157,8 @@ export const raftChecks: readonly Check[] = [
       if (!state.statefulSet.known || state.statefulSet.value === undefined) {
         return notApplicable("the StatefulSet is not known");
       }
-      if (state.statefulSet.value.replicas < config.replicas || replicasAreUnderWay(state)) {
+      const isGrowing = state.statefulSet.value.replicas < config.replicas || replicasAreUnderWay(state);
+      if (isGrowing && !replicasWereAdded(state, config.replicas)) {
         return notApplicable("stage replicas has not added all voters yet");
       }
       return judgeObserved(state.token, expected, ({ peers }) =>
@@ -157,11 +170,43 @@ export const raftChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: (config) => [
-      "Run stage replicas, which adds the missing voters or reports why a server does not join:",
-      ...runStage(config, "replicas"),
-    ],
+    remedy: restoreVoters(),
     source: "docs/codes.md F42, F43",
+  },
+  {
+    id: "raft-healthy",
+    stage: "land",
+    hazard: {
+      ids: ["F42", "F43"],
+      loss: "the rollback is given up for a cluster that may not survive the loss of another server",
+    },
+    severity: "block",
+    waivable: false,
+    explains: ["raft-voters", "servers-unsealed"],
+    observe:
+      "the seal status of every server, and the voters in the Raft configuration. Step resume checks both again, and waits until every follower has caught up",
+    judge: (state, config) => {
+      const expected = amount(config.replicas, "unsealed voter");
+      if (rollbackState(valueOr(state.journal, [])).landedAt !== undefined)
+        return notApplicable("the migration is already permanent");
+      if (!replicasWereAdded(state, config.replicas))
+        return notApplicable("step resume checks this after stage replicas has added all voters");
+      const pods = Array.from({ length: config.replicas }, (_, at) => `${config.release}-${at}`);
+      return judgeObserved(state.pods, expected, () => {
+        const findings = pods.flatMap((pod) => diagnosePod(state, config, pod) ?? []);
+        const remedy = findings.flatMap((one) => [...one.evidence, ...remedyWithWarning(one)]);
+        if (findings.length > 0)
+          return fail(
+            shortList(findings.map(({ cause }) => cause)),
+            expected,
+            remedy.length > 0 ? remedy : undefined,
+          );
+        return judgeObserved(state.token, expected, ({ peers }) =>
+          judgeObserved(peers, expected, (list) => failIfAny(voterProblems(list, pods), expected, expected)),
+        );
+      });
+    },
+    remedy: restoreVoters(),
   },
   {
     id: "one-node",

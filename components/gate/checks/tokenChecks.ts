@@ -172,7 +172,10 @@ function tokenPlace(config: MigrationConfig, state: ClusterState | undefined): s
 }
 
 /** Returns the reason why the token does not have to be checked, or undefined if it does. */
-function whyTokenIsNotNeeded(state: ClusterState, { stage, replicas }: MigrationConfig): string | undefined {
+function whyTokenIsNotNeeded(
+  state: ClusterState,
+  { stage, replicas, cleanup }: MigrationConfig,
+): string | undefined {
   if (cutoverIsUnderWay(state)) return "the cutover is in progress";
   if (!state.token.known && followersAreDue(state, replicas))
     return "the cluster has no leader until stage replicas unseals the other voters";
@@ -180,6 +183,8 @@ function whyTokenIsNotNeeded(state: ClusterState, { stage, replicas }: Migration
   // store, which may have no quorum, or be newly created and not know that token.
   if (state.path.fromSnapshotFile && !isDataMigrated(state))
     return "the token cannot be tested yet, because it belongs to the store in the snapshot file, which has not been restored";
+  const isCleanedUp = valueOr(state.journal, []).some(isEntryOf("cleanup-file-data", "done"));
+  if (cleanup !== undefined && !isCleanedUp) return undefined;
   // Until the data is migrated, the token is checked even if the configured stage is done, because a later
   // stage needs it.
   return isDataMigrated(state) && isDone(observedStage(state), stage) ? `stage ${stage} is done` : undefined;

@@ -2,11 +2,11 @@
 // file storage.
 // After: the file storage and its backup copy are removed from that volume. Raft's files are unchanged.
 import { isEntryOf } from "../../cluster/journal";
-import { raftPeers, sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
-import { verifiedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
-import { leaderPod, readServerState, podNames } from "../../server/serverState";
+import { verifiedByAct, type Facts, type Observation, type Step } from "../../run/step";
+import { readServerState } from "../../server/serverState";
+import { whyClusterIsDegraded } from "./wholeCluster";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -43,10 +43,10 @@ export const cleanupFileData: Step<"cleanup-file-data", Facts<"cleanup-file-data
         "the journal has no record that stage verify found all content. Run stage verify first",
       );
     }
-    const missing = await missingNodes(ctx);
-    return missing === undefined
-      ? { state: "todo", observed: { claim } }
-      : refuse("F43", `${missing}. The old file storage is kept until all nodes are healthy`);
+    const degraded = await whyClusterIsDegraded(ctx);
+    if (degraded === undefined) return { state: "todo", observed: { claim } };
+    const why = `${degraded.why}. The old file storage is kept until all nodes are healthy`;
+    return { state: "refuse", hazard: "F43", ...degraded, why };
   },
 
   async act(ctx): Promise<Facts<"cleanup-file-data">> {
@@ -76,24 +76,4 @@ export const cleanupFileData: Step<"cleanup-file-data", Facts<"cleanup-file-data
 
 function refuse(hazard: string, why: string): Observation<"cleanup-file-data"> {
   return { state: "refuse", hazard, why };
-}
-
-/**
- * Returns the reason why the Raft cluster is incomplete, or undefined if it has a leader and all nodes are
- * unsealed voters.
- */
-async function missingNodes(ctx: StepContext): Promise<string | undefined> {
-  const pods = podNames((await readServerState(ctx)).statefulSet);
-  const { replicas } = ctx.input;
-  if (pods.length !== replicas) return `the StatefulSet has ${pods.length} replicas, expected ${replicas}`;
-  const leader = await leaderPod(ctx, pods);
-  if (leader === undefined) return "no node reports that it is the active node";
-  const peers = await raftPeers(ctx.bao(leader), await ctx.token());
-  const voters = peers.filter((peer) => peer.voter).length;
-  if (voters !== replicas) return `${voters} voters, expected ${replicas}`;
-  for (const pod of pods) {
-    const status = await sealStatusIfUp(ctx.bao(pod));
-    if (status?.storageType !== "raft" || status.sealed) return `${pod} is not unsealed on Raft`;
-  }
-  return undefined;
 }

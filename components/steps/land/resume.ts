@@ -1,6 +1,7 @@
 // Before: the change is merged, so the Git revision that Flux follows has the live Helm values. If the config
 // names no checkout, this can be checked only by letting Flux apply Git while the HelmRelease is suspended.
-// The live objects equal Helm's manifest, or an earlier run has reported each difference.
+// The live objects equal Helm's manifest, or an earlier run has reported each difference. Every server is an
+// unsealed voter, and has caught up with the leader.
 // After: everything that this program paused runs again, Flux has reconciled the HelmRelease without changing
 // any pod, and the stored inventories are removed. This is THE POINT OF NO RETURN: from here on, no rollback
 // is possible.
@@ -17,6 +18,8 @@ import { remedyOf } from "../../config/remedy";
 import type { Release } from "../../release/release";
 import { gitValuesOf } from "../../checkout/gitValues";
 import { deliveryOf } from "../../release/deliveryOf";
+import { rollbackState } from "../../run/rollbackState";
+import { whyClusterIsDegraded } from "./wholeCluster";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -46,6 +49,13 @@ export const resume: Step<"resume"> = {
     if (why !== undefined) return { state: "refuse", hazard: "F69", why };
     const drift = await driftBeforeResume(ctx, release);
     if (drift !== undefined) return { state: "refuse", hazard: "I39", why: drift };
+    // A run that was killed past the point of no return has to finish, or the release would stay half paused.
+    const hasLanded = rollbackState(await ctx.journal.entries()).landedAt !== undefined;
+    const degraded = hasLanded ? undefined : await whyClusterIsDegraded(ctx);
+    if (degraded !== undefined) {
+      const message = `${degraded.why}. The migration is made permanent only while all nodes are healthy, so nothing was resumed`;
+      return { state: "refuse", hazard: "F43", ...degraded, why: message };
+    }
     return { state: "todo", observed: await recordBeforeResume(ctx, release) };
   },
 

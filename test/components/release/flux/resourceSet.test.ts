@@ -88,7 +88,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     runOperator(fixture.kube, RELEASE);
     await fixture.runAs(pause);
     await fixture.kube.mergePatch(RELEASE, { spec: { values: { server: RAFT } } });
-    fixture.onRaft().statefulSet(3);
+    fixture.threeVoters().statefulSet(3);
     await fixture.done("land-git");
   }
 

@@ -139,7 +139,7 @@ describe("a parent whose Git says suspend: false for the owner (hazards I38, F53
     it(`takes it over again though the resuming was killed at its write ${killedAt}`, async () => {
       const fixture = ownedFixture({}, READY);
       await fixture.runAs(pause);
-      fixture.onRaft().statefulSet(3);
+      fixture.threeVoters().statefulSet(3);
       await fixture.done("land-git");
       let writes = 0;
       fixture.kube.onWrite(({ path }) => {

@@ -70,7 +70,7 @@ describe("delivery by another tool", () => {
     const policy = () => fixture.kube.peek<{ spec: { syncPolicy: object } }>(APPLICATION)!.spec.syncPolicy;
     await fixture.applied().runAs(askRaftValues);
     assert.deepEqual(policy(), { syncOptions: ["a=b"] });
-    fixture.onRaft().statefulSet(3);
+    fixture.threeVoters().statefulSet(3);
     await fixture.done("land-git");
     // Argo CD takes the wish to look again off.
     fixture.kube.onWrite(({ path, body }) => {

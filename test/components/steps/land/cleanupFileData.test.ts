@@ -36,12 +36,8 @@ describe("cleanup is refused (hazard F38)", () => {
 describe("the removal of the old file storage (hazard F38)", () => {
   /** Three unsealed voters after stage land. */
   async function healthy(): Promise<StepFixture> {
-    const fixture = moved("cleanup-file-data").statefulSet(3);
+    const fixture = moved("cleanup-file-data").statefulSet(3).threeVoters();
     Object.assign(fixture.context.input, { cleanup: { fileData: "data-openbao-0" } });
-    for (const n of [0, 1, 2]) {
-      const server = { ...fakeServer("raft", fixture.servers["openbao-0"]!.token), isLeader: n === 0 };
-      fixture.servers[`openbao-${n}`] = { ...server, peers: [peer(0), peer(1), peer(2)] };
-    }
     await fixture.done("resume");
     return fixture.done("compare-verify", { lost: 0, regressed: 0 });
   }

@@ -1,4 +1,11 @@
-import { JOURNAL, journalOf, NS, raftFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import {
+  JOURNAL,
+  journalOf,
+  NS,
+  raftFixture,
+  raftFixtureAfter,
+  STATEFUL_SET,
+} from "../../../../support/fixtures/gateFixture";
 import { template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
@@ -83,6 +90,14 @@ export const raftHazards: readonly PlantedHazard[] = [
         one.peers = one.peers!.map((peer) => ({ ...peer, leader: true }));
     },
     found: /3 leader/,
+  },
+  {
+    check: "raft-healthy",
+    title: "a follower that was sealed after stage verify (F43)",
+    fixture: () => raftFixtureAfter("verify"),
+    plant: ({ servers }) => (servers["openbao-1"]!.seal["sealed"] = true),
+    config: { stage: "land" },
+    found: /^openbao-1 is sealed$/,
   },
   {
     check: "replicas-landed",

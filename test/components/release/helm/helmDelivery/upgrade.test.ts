@@ -207,7 +207,7 @@ describe("delivery by Helm itself", () => {
 
   it("gives the release back by removing the Secret, and waits until it is deployed", async () => {
     const fixture = await new HelmFixture("resume").carried();
-    fixture.statefulSet(3);
+    fixture.threeVoters().statefulSet(3);
     await fixture.done("land-git");
     await fixture.runAs(resume);
     assert.equal(fixture.kube.peek(`/api/v1/namespaces/openbao/secrets/${PAUSE_SECRET}`), undefined);

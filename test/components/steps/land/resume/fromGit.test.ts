@@ -134,7 +134,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     made.kube.put(SOURCE, { spec: {}, status: { artifact: { revision: `main@sha1:${mainCommit()}` } } });
     made.kube.put(VARIABLES, { data: { openbao_replicas: "3" } });
     await runPhases(pause, { ...made.context, kube: recordingRights(made.kube, used) });
-    made.onRaft().statefulSet(3);
+    made.threeVoters().statefulSet(3);
     await made.done("land-git");
     followGit(made.kube, { source: SOURCE, owner: OWNER, release: RELEASE }, () => ({
       commit: mainCommit(),

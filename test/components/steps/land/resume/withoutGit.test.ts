@@ -14,6 +14,7 @@ import { followGit } from "./followGit";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { StepFixture, RELEASE, pausedOnRaft } from "../../../../support/fixtures/stepContext";
 import { refusesToAct } from "../../../../support/refuses";
+import { fakeServer, peer } from "../../../../support/fakes/fakeOpenBao";
 import { tempFolder } from "../../../../support/tempFolder";
 import { logTo } from "../../../../support/printed";
 
@@ -64,7 +65,7 @@ describe("stage land without a checkout", () => {
       .put(SOURCE, { spec: {}, status: { artifact: { revision: `main@sha1:${OLD}` } } })
       .put(revisionPath(3), releaseSecret({ revision: 3, values }));
     await fixture.run(pause);
-    fixture.onRaft().statefulSet(3);
+    fixture.threeVoters().statefulSet(3);
     await fixture.done("services");
     followGit(fixture.kube, { source: SOURCE, owner: OWNER, release: RELEASE }, () => git);
   }
@@ -102,6 +103,35 @@ describe("stage land without a checkout", () => {
     await fixture.done("land-git");
     assert.equal((await runPhases(resume, context("resume"))).result, "done");
     assert.equal(peek(RELEASE).spec.suspend, undefined);
+  });
+
+  for (const [pod, change, words] of [
+    [0, { peers: [peer(0), peer(1), peer(2, { voter: false })] }, /openbao-2 is not a voter/],
+    [0, { peers: undefined }, /the Raft configuration: HTTP/],
+    [0, { isLeader: false }, /no node reports that it is the active node/],
+    [0, { applied: 9 }, /openbao-1 has applied index 1 of 9/],
+    [0, { held: new Set(), healthy: { "openbao-2": false } }, /reports openbao-2 as unhealthy/],
+    [1, { seal: { ...fakeServer("raft", "").seal, sealed: true } }, /openbao-1 is not unsealed/],
+    [2, { up: false }, /openbao-2 is not unsealed/],
+  ] as const)
+    it(`resumes nothing until a degraded cluster has recovered: ${words.source} (F43)`, async () => {
+      await moved();
+      await fixture.done("land-git");
+      git = { commit: NEW, applies: raft() };
+      Object.assign(fixture.servers[`openbao-${pod}`]!, change);
+      await assert.rejects(runPhases(resume, context("resume")), new RegExp(`${words.source}.*\\[F43\\]`));
+      assert.deepEqual([peek(OWNER).spec.suspend, peek(RELEASE).spec.suspend], [true, true]);
+      assert.equal(rollbackState(await fixture.context.journal.entries()).landedAt, undefined);
+      fixture.threeVoters();
+      assert.equal((await runPhases(resume, context("resume"))).result, "done");
+    });
+
+  it("finishes on a degraded cluster if a killed run has passed the point of no return", async () => {
+    await moved(raft(), false);
+    await fixture.done("land-git");
+    await fixture.wrote("resume", "act", {});
+    fixture.servers["openbao-2"]!.up = false;
+    assert.equal((await runPhases(resume, context("resume"))).result, "done");
   });
 
   it("refuses an object that differs from Helm's manifest before it resumes anything (I39)", async () => {
