@@ -1,6 +1,18 @@
-import type { V1EndpointSlice } from "@kubernetes/client-node";
+// Reads where the chart's Services send clients.
+import type { V1EndpointSlice, V1Pod, V1Service } from "@kubernetes/client-node";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { StepContext } from "../run/step";
+import { KubeError } from "../cluster/kubeClient";
+import { until } from "../run/until";
+import { serverPods } from "./serverPods";
+
+export function servicesPath({ input }: StepContext): string {
+  return `/api/v1/namespaces/${input.namespace}/services`;
+}
+
+export function listServices(ctx: StepContext): Promise<(V1Service & KubeObject)[]> {
+  return ctx.kube.list<V1Service & KubeObject>(servicesPath(ctx));
+}
 
 export function listEndpointSlices(ctx: StepContext, service: string) {
   return ctx.kube.list<V1EndpointSlice & KubeObject>(
@@ -10,12 +22,31 @@ export function listEndpointSlices(ctx: StepContext, service: string) {
 }
 
 /**
- * Returns the names of the pods in a Service's EndpointSlices, without duplicates. A dual-stack Service lists
+ * Returns the names of the pods to which a Service routes, without duplicates. A dual-stack Service lists
  * each pod in two slices.
  */
 export function podsBehind(slices: readonly V1EndpointSlice[]): string[] {
   const names = slices
     .flatMap((slice) => slice.endpoints ?? [])
+    .filter((endpoint) => endpoint.conditions?.ready !== false)
     .map((endpoint) => endpoint.targetRef?.name ?? "?");
   return [...new Set(names)];
+}
+
+export function isPodReady(pod: V1Pod | undefined): boolean {
+  return pod?.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
+}
+
+/** @throws KubeError with reason Timeout if one of the server pods does not become ready */
+export async function untilReady(ctx: StepContext, pods: readonly string[], seconds: number): Promise<void> {
+  await until(`${pods.join(" and ")} to be ready`, seconds, async () => {
+    const ready = (await serverPods(ctx)).filter(isPodReady).map(({ metadata }) => metadata?.name);
+    const waiting = pods.find((pod) => !ready.includes(pod));
+    return waiting === undefined ? { value: true } : { seen: `${waiting} is not ready` };
+  });
+}
+
+/** Returns true if a wait ended because its time was up, or because this user may not read what it waited for. */
+export function isUnconfirmed(error: unknown): error is KubeError {
+  return error instanceof KubeError && (error.reason === "Timeout" || error.status === 403);
 }

@@ -1,8 +1,6 @@
-// Temporarily restricts the chart's main Service to the Raft leader. Normally that Service routes to every
-// server, including one that is starting, sealed or shutting down. While servers are added or restarted, and
-// while the leader changes, its selector is narrowed to the active node, like that of the chart's Service
-// NAME-active.
-import { setTimeout as delay } from "node:timers/promises";
+// Temporarily restricts the chart's main Service to the Raft leader, by narrowing its selector like that of the
+// Service NAME-active. A step-down always needs that (see stepDown.ts). Adding or restarting a server needs it
+// only if the Service would route to a sealed one.
 import type { V1Service } from "@kubernetes/client-node";
 import { disowningPatch } from "../cluster/fieldOwners";
 import { KubeError } from "../cluster/kubeClient";
@@ -11,7 +9,8 @@ import { deliveryOf } from "../release/deliveryOf";
 import { ACTIVE_LABEL } from "../release/values/raftObjects";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
-import { podsBehind, listEndpointSlices } from "./endpoints";
+import { isUnconfirmed, listEndpointSlices, listServices, podsBehind, servicesPath } from "./endpoints";
+import { readinessRejectsSealed } from "../cluster/readinessProbe";
 import { serverPods } from "./serverPods";
 
 /**
@@ -25,26 +24,40 @@ const ENDPOINTS_SECONDS = 30;
  * once a second.
  */
 const PROXY_MS = 2000;
-/** How often to check that nothing has restored the selector. */
-const RECHECK_MS = 1000;
+
+export function isNarrowed(service: V1Service | undefined): boolean {
+  return service?.metadata?.annotations?.[LEADER_ONLY_ANNOTATION] !== undefined;
+}
+
+/** The contexts that are inside `withLeaderOnly`. Only the outermost call restores the Service. */
+const narrowing = new WeakSet<StepContext>();
+
+/** Runs `work`, which starts or restarts servers, while the main Service routes to no sealed server. */
+export async function withoutSealedServers<T>(ctx: StepContext, work: () => Promise<T>): Promise<T> {
+  const [service, pods] = await Promise.all([serverService(ctx), serverPods(ctx)]);
+  const routesToSealed =
+    service?.spec?.publishNotReadyAddresses === true ||
+    !pods.every(({ spec }) => readinessRejectsSealed(spec));
+  if (routesToSealed) return withLeaderOnly(ctx, work);
+  await endLeaderOnly(ctx);
+  return work();
+}
 
 /**
  * Runs `work` while the Service routes clients only to the leader, and then restores the Service. If the run
  * is killed in between, the next run restores it.
  */
 export async function withLeaderOnly<T>(ctx: StepContext, work: () => Promise<T>): Promise<T> {
-  const [service, pods] = await Promise.all([serverService(ctx), serverPods(ctx)]);
-  // Without Kubernetes service registration, no server has the active label, and the narrowed Service would
-  // have no endpoints.
-  const isLabelled = pods.some(({ metadata }) => metadata?.labels?.[ACTIVE_LABEL] === "true");
-  const selector = service?.spec?.selector;
+  if (narrowing.has(ctx)) return narrow(ctx).then(work);
+  narrowing.add(ctx);
   let result: T;
   try {
-    if (isLabelled && selector !== undefined && selector[ACTIVE_LABEL] === undefined) await narrow(ctx);
-    result = await whileKeptNarrow(ctx, work);
+    result = await narrow(ctx).then(work);
   } catch (error) {
     await endLeaderOnly(ctx).catch(() => undefined);
     throw error;
+  } finally {
+    narrowing.delete(ctx);
   }
   await endLeaderOnly(ctx);
   return result;
@@ -52,42 +65,20 @@ export async function withLeaderOnly<T>(ctx: StepContext, work: () => Promise<T>
 
 /** Narrows the selector. If the API server rejects that, it is only logged, because few requests are at risk. */
 async function narrow(ctx: StepContext): Promise<void> {
+  const [service, pods] = await Promise.all([serverService(ctx), serverPods(ctx)]);
+  // Without Kubernetes service registration, no server has the active label, and the narrowed Service would
+  // have no endpoints.
+  const isLabelled = pods.some(({ metadata }) => metadata?.labels?.[ACTIVE_LABEL] === "true");
+  const selector = service?.spec?.selector;
+  if (!isLabelled || selector === undefined || selector[ACTIVE_LABEL] !== undefined) return;
   try {
     await deliveryOf(ctx.input).pauseSelfHeal?.(ctx, servicePath(ctx));
     await patchSelector(ctx, "true");
   } catch (error) {
     if (!(error instanceof KubeError) || ![400, 403, 404, 422].includes(error.status)) throw error;
     ctx.log(
-      `Service ${ctx.input.release} could not be changed (HTTP ${error.status}), so its clients may reach a server that is sealed or restarting. Clients of Service ${ctx.input.release}-active are not affected`,
+      `Service ${ctx.input.release} could not be changed (HTTP ${error.status}), so some requests of its clients may fail during this step. Clients of Service ${ctx.input.release}-active are not affected`,
     );
-  }
-}
-
-/**
- * Runs `work`, and narrows the selector again whenever something restores it, as a sync of the chart with
- * server-side apply does. Such a sync leaves this program's annotation in place.
- */
-async function whileKeptNarrow<T>(ctx: StepContext, work: () => Promise<T>): Promise<T> {
-  const ended = new AbortController();
-  const recheck = async () => {
-    const service = await serverService(ctx);
-    const isOurs = service?.metadata?.annotations?.[LEADER_ONLY_ANNOTATION] !== undefined;
-    if (!isOurs || service.spec?.selector?.[ACTIVE_LABEL] !== undefined) return;
-    ctx.log(
-      `the tool that applies the chart has restored the selector of Service ${ctx.input.release}, so a few requests may have reached a server that is sealed or restarting. Pointing the Service at the leader again`,
-    );
-    await patchSelector(ctx, "true");
-  };
-  const watching = (async () => {
-    // A check that fails is repeated by the next one, and must not end the step.
-    while (await delay(RECHECK_MS, true, { signal: ended.signal }).catch(() => false))
-      await recheck().catch(() => undefined);
-  })();
-  try {
-    return await work();
-  } finally {
-    ended.abort();
-    await watching;
   }
 }
 
@@ -98,7 +89,7 @@ async function whileKeptNarrow<T>(ctx: StepContext, work: () => Promise<T>): Pro
  */
 export async function untilLeaderOnly(ctx: StepContext): Promise<void> {
   const { release, podTimeoutSeconds } = ctx.input;
-  if ((await serverService(ctx))?.metadata?.annotations?.[LEADER_ONLY_ANNOTATION] === undefined) return;
+  if (!isNarrowed(await serverService(ctx))) return;
   let since: number | undefined;
   const poll = async () => {
     const pods = podsBehind(await listEndpointSlices(ctx, release));
@@ -110,7 +101,7 @@ export async function untilLeaderOnly(ctx: StepContext): Promise<void> {
     const seconds = Math.min(ENDPOINTS_SECONDS, podTimeoutSeconds) + PROXY_MS / 1000;
     await until(`Service ${release} to have the leader as its only endpoint`, seconds, poll);
   } catch (error) {
-    if (!(error instanceof KubeError) || (error.reason !== "Timeout" && error.status !== 403)) throw error;
+    if (!isUnconfirmed(error)) throw error;
     ctx.log(
       `Service ${release} may still route to standby nodes, so a few requests may fail when the leader changes (${error.message})`,
     );
@@ -123,7 +114,7 @@ export async function untilLeaderOnly(ctx: StepContext): Promise<void> {
  */
 export async function endLeaderOnly(ctx: StepContext): Promise<void> {
   const service = await serverService(ctx);
-  if (service?.metadata?.annotations?.[LEADER_ONLY_ANNOTATION] !== undefined) await patchSelector(ctx, null);
+  if (isNarrowed(service)) await patchSelector(ctx, null);
   if (service !== undefined) await deliveryOf(ctx.input).resumeSelfHeal?.(ctx, servicePath(ctx), service);
   await disownSelector(ctx);
 }
@@ -154,14 +145,9 @@ async function patchSelector(ctx: StepContext, leader: "true" | null): Promise<v
 }
 
 async function serverService(ctx: StepContext): Promise<(V1Service & KubeObject) | undefined> {
-  const services = await ctx.kube.list<V1Service & KubeObject>(servicesPath(ctx));
-  return services.find(({ metadata }) => metadata?.name === ctx.input.release);
+  return (await listServices(ctx)).find(({ metadata }) => metadata?.name === ctx.input.release);
 }
 
 function servicePath(ctx: StepContext): string {
   return `${servicesPath(ctx)}/${ctx.input.release}`;
-}
-
-function servicesPath({ input }: StepContext): string {
-  return `/api/v1/namespaces/${input.namespace}/services`;
 }

@@ -8,7 +8,7 @@ import { untilCaughtUp } from "./catchUp";
 import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { requireLeader } from "./leader";
-import { withLeaderOnly } from "./leaderOnly";
+import { withoutSealedServers } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
 import { kubectl } from "../config/commands";
@@ -39,7 +39,9 @@ export async function rollingRestart(
   // Do not narrow the Service for a single node. There is no other node to send clients to, and they would
   // only reach the restarted node later.
   const isAlone = (await podUids(ctx)).size === 1;
-  return isAlone ? restartAll(ctx, pendingPods) : withLeaderOnly(ctx, () => restartAll(ctx, pendingPods));
+  return isAlone
+    ? restartAll(ctx, pendingPods)
+    : withoutSealedServers(ctx, () => restartAll(ctx, pendingPods));
 }
 
 async function restartAll(ctx: StepContext, pendingPods: PendingPods): Promise<Facts<"restart-nodes">> {

@@ -7,18 +7,20 @@
 // loaded its mounts. The client fails on that second redirect. A client that reached the leader directly has
 // not used up its one redirect, and can follow it to the successor.
 import { mutatingOpenBao } from "../openbao/openBaoClient";
-import { unexpected } from "../openbao/openBaoStatus";
+import { sealStatusIfUp, unexpected } from "../openbao/openBaoStatus";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
-import { untilLeaderOnly } from "./leaderOnly";
+import { isUnconfirmed, listServices, untilReady } from "./endpoints";
+import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly";
 import { leaderPod } from "./serverState";
 
 const ELECTION_SECONDS = 60;
+const READY_SECONDS = 30;
 /** If the same node is still the leader after this many seconds, it has ignored the step-down request. */
 const STEP_DOWN_SECONDS = 15;
 
 /**
- * Asks the leader to step down. Call it inside `withLeaderOnly`.
+ * Asks the leader to step down.
  * @returns the new leader, and how long the election took. Raft may elect the same node again
  * @throws KubeError with reason Timeout if no leader is elected
  */
@@ -28,14 +30,30 @@ export async function stepDown(
   leader: string,
 ): Promise<{ readonly leader: string; readonly seconds: number }> {
   const rootToken = await ctx.token();
-  await untilLeaderOnly(ctx);
-  await ctx.lease.assertHeld();
-  const started = Date.now();
-  const reply = await mutatingOpenBao("PUT /v1/sys/step-down", () =>
-    ctx.bao(leader).request("PUT", "/v1/sys/step-down", { token: rootToken }),
-  );
-  if (reply.status !== 204 && reply.status !== 200) throw unexpected(ctx.bao(leader), "step-down", reply);
-  return { leader: await nextLeader(ctx, pods, leader), seconds: (Date.now() - started) / 1000 };
+  await untilSuccessorsAreReady(ctx, pods);
+  return withLeaderOnly(ctx, async () => {
+    await untilLeaderOnly(ctx);
+    await ctx.lease.assertHeld();
+    const started = Date.now();
+    const reply = await mutatingOpenBao("PUT /v1/sys/step-down", () =>
+      ctx.bao(leader).request("PUT", "/v1/sys/step-down", { token: rootToken }),
+    );
+    if (reply.status !== 204 && reply.status !== 200) throw unexpected(ctx.bao(leader), "step-down", reply);
+    return { leader: await nextLeader(ctx, pods, leader), seconds: (Date.now() - started) / 1000 };
+  });
+}
+
+/** A server that was just unsealed can win the election before its readiness probe lets clients reach it. */
+async function untilSuccessorsAreReady(ctx: StepContext, pods: readonly string[]): Promise<void> {
+  const { release, podTimeoutSeconds } = ctx.input;
+  const service = (await listServices(ctx)).find(({ metadata }) => metadata?.name === release);
+  if (service === undefined || service.spec?.publishNotReadyAddresses === true) return;
+  const statuses = await Promise.all(pods.map((pod) => sealStatusIfUp(ctx.bao(pod))));
+  const unsealed = pods.filter((_, at) => statuses[at]?.sealed === false);
+  await untilReady(ctx, unsealed, Math.min(READY_SECONDS, podTimeoutSeconds)).catch((error: unknown) => {
+    if (!isUnconfirmed(error)) throw error;
+    ctx.log(`requests may fail until the next leader's pod is ready (${error.message})`);
+  });
 }
 
 /**

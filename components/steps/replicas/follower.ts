@@ -14,7 +14,7 @@ import { VOTE_PATHS } from "../../openbao/raftVotes";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { hasRun, isSetAside } from "../../run/setAside";
 import { joinPod } from "../../server/joining";
-import { withLeaderOnly } from "../../server/leaderOnly";
+import { withoutSealedServers } from "../../server/leaderOnly";
 import { describePodTrouble, untilServer } from "../../server/crashLog";
 import { StuckFollower } from "../../server/stuckFollower";
 import { readUnsealMethod } from "../../server/unseal/unseal";
@@ -135,7 +135,7 @@ async function addFollowers(ctx: StepContext, mayRetry = true): Promise<readonly
       `OpenBao will make ${pod} a voter ten seconds after it has joined, even if it then crashes. To prevent that, autopilot must be on, and the token needs "update" on ${VOTE_PATHS.join(", ")}`,
     );
   }
-  const outcome = await withLeaderOnly(ctx, async () => {
+  const outcome = await withoutSealedServers(ctx, async () => {
     let currentPod = pod;
     try {
       return await whileMarkingNewMembers(ctx, async () => {

@@ -13,7 +13,6 @@ import {
   type StepContext,
 } from "../../run/step";
 import { until } from "../../run/until";
-import { withLeaderOnly } from "../../server/leaderOnly";
 import { podNames, readServerState } from "../../server/serverState";
 import { stepDown } from "../../server/stepDown";
 import { controlsVotes, demote, readMembership, type Membership } from "../replicas/votes";
@@ -92,7 +91,7 @@ async function makeFirstPodLeader(ctx: StepContext): Promise<Membership> {
         ["Read the server's log:", kubectl(["logs", first])],
       );
     ctx.log(`${raft.leader} is the leader, and is asked to step down`);
-    await withLeaderOnly(ctx, () => stepDown(ctx, pods, raft.leader));
+    await stepDown(ctx, pods, raft.leader);
   }
 }
 

@@ -4,7 +4,6 @@
 import { kubectl } from "../../config/commands";
 import { raftPeers } from "../../openbao/openBaoStatus";
 import { untilCaughtUp } from "../../server/catchUp";
-import { withLeaderOnly } from "../../server/leaderOnly";
 import { stepDown } from "../../server/stepDown";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
@@ -63,7 +62,7 @@ export const failoverDrill: Step<"failover-drill", Facts<"failover-drill">> = {
       ctx.log("skipping the failover test: there is only one node, so no other node could take over");
       return {};
     }
-    return withLeaderOnly(ctx, () => handOver(ctx, pods));
+    return handOver(ctx, pods);
   },
 
   async verify(ctx, drill): Promise<Facts<"failover-drill">> {

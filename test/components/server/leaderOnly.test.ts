@@ -2,14 +2,13 @@ import assert from "node:assert/strict";
 import type { V1Service } from "@kubernetes/client-node";
 import { OUR_MANAGERS, ownersOf } from "../../../components/cluster/fieldOwners";
 import { KubeError } from "../../../components/cluster/kubeClient";
-import { endLeaderOnly, withLeaderOnly } from "../../../components/server/leaderOnly";
+import { endLeaderOnly, withLeaderOnly, withoutSealedServers } from "../../../components/server/leaderOnly";
 import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin";
 import { managedBy } from "../../support/fakes/fakeFields";
 import { PODS, SERVER_LABELS, StepFixture } from "../../support/fixtures/stepContext";
 import { fixtures } from "../../support/fixtures/stepFixtures";
 import { at } from "../../../components/cluster/fields";
 import { resumeSelfHeal } from "../../../components/release/external/selfHeal";
-import { until } from "../../../components/run/until";
 import { APPLICATION, application, ExternalFixture } from "../../support/fixtures/externalFixture";
 import { logTo } from "../../support/printed";
 
@@ -32,7 +31,7 @@ function served(selector: object = ALL, active = "true", fixture = new StepFixtu
 /** As a run leaves it that is killed at its work. */
 async function killed(fixture?: StepFixture) {
   const one = served(ALL, "true", fixture);
-  await new Promise((begun) => void withLeaderOnly(one.ctx, () => new Promise(() => begun(true))));
+  await new Promise((begun) => void withLeaderOnly({ ...one.ctx }, () => new Promise(() => begun(true))));
   assert.deepEqual(one.now(), LEADER);
   return one;
 }
@@ -154,15 +153,29 @@ describe("the narrowed Service under a tool that reverts changes", () => {
     assert.deepEqual(automatedOf(fixture), { prune: true, selfHeal: false });
   });
 
-  it("is narrowed again if its selector is restored anyway, and the log says so", async () => {
-    const { fixture, ctx, now } = served();
+  it("is narrowed again for a step-down if its selector was restored, and stays so afterwards", async () => {
+    const { fixture, ctx, now, during } = served();
     await withLeaderOnly(ctx, async () => {
       fixture.kube.patch(SERVICE, { spec: { selector: { "openbao-active": null } } });
-      await until("the selector", 5, () =>
-        Promise.resolve(now()?.["openbao-active"] === "true" ? { value: true } : { seen: "all servers" }),
-      );
+      assert.deepEqual([await withLeaderOnly(ctx, during), now()], [LEADER, LEADER]);
     });
     assert.deepEqual(now(), ALL);
-    assert.match(fixture.said.join(), /has restored the selector of Service openbao/);
   });
+});
+
+describe("keeping clients away from sealed servers", () => {
+  const STATUS = { exec: { command: ["bao", "status"] } };
+  for (const [what, publishNotReadyAddresses, readinessProbe, selector] of [
+    ["is left to a Service that routes to ready pods", false, STATUS, ALL],
+    ["narrows a Service that routes to every pod", true, STATUS, LEADER],
+    ["narrows the Service if a sealed server is ready", false, { tcpSocket: { port: 8200 } }, LEADER],
+  ] as const)
+    it(what, async () => {
+      const { fixture, ctx, during } = served();
+      fixture.kube.patch(SERVICE, { spec: { publishNotReadyAddresses } });
+      fixture
+        .noPod()
+        .kube.patch(`${PODS}/openbao-1`, { spec: { containers: [{ name: "openbao", readinessProbe }] } });
+      assert.deepEqual(await withoutSealedServers(ctx, during), selector);
+    });
 });
