@@ -7,6 +7,7 @@ import { passGate } from "./components/gate/gate";
 import { valueOr } from "./components/gate/read/observed";
 import { planPartsOf } from "./components/gate/planParts";
 import { isDataMigrated } from "./components/gate/progress";
+import { plannedServiceValues } from "./components/gate/servicePlan";
 import {
   exportAfter,
   exportEarly,
@@ -97,7 +98,8 @@ async function plan() {
       "cutover",
       (name, o) => new CutoverStage(name, { config, ...live, applied: isDataMigrated(state) }, o),
     );
-  stage("replicas", (name, o) => new ReplicasStage(name, { config }, o));
+  const serviceValues = plannedServiceValues(state, config);
+  stage("replicas", (name, o) => new ReplicasStage(name, { config, serviceValues }, o));
   stage(
     "verify",
     (name, o) => new VerifyStage(name, { config, rulesServed: valueOr(state.prometheusRules, true) }, o),

@@ -115,6 +115,7 @@ function raftValuesCommit(plan: LandPlan): PlannedCommit {
         ...(plan.plainValues === true && { plainValues: true }),
         ...(plan.ref !== undefined && { ref: plan.ref }),
         referred: plan.referred,
+        serviceValues: plan.serviceValues,
         ...(variables !== undefined && substitutes !== false && { replicasVariable: plan.replicasVariable }),
         ...plan.raft,
         runningConfig: plan.runningConfig,

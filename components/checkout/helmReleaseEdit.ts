@@ -29,6 +29,8 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
   readonly runningConfig?: string | object | undefined;
   /** The values from the objects in `spec.valuesFrom`. The file's own values override them. @default none */
   readonly referred?: unknown;
+  /** The names of the Helm values for the Services that are written as false. @default none */
+  readonly serviceValues?: readonly string[] | undefined;
   /** The Flux variable that contains the replica count. @default none: the number itself is written */
   readonly replicasVariable?: string;
 }
@@ -37,7 +39,7 @@ const HA = ["server", "ha"];
 
 /**
  * Returns the file's content with the Helm values switched to Raft. The rest of the file is preserved byte
- * for byte. If the file already selects Raft, only the replica count is changed: the other settings,
+ * for byte. If the file already selects Raft, only the values of stage replicas change: the other settings,
  * including those left to the chart's defaults, are the user's, and the existing Raft server runs with them.
  * @throws LandRefusal or ServerConfigError, with file and line, if the file's structure is not supported.
  */
@@ -58,7 +60,8 @@ export function helmReleaseEdit(source: string, options: HelmReleaseEditOptions)
         ...configEdits(values, options, line),
       ];
   const valuesPrefix = valuesPath(options);
-  const placed = edits.map((edit) => ({ ...edit, path: [...valuesPrefix, ...edit.path] }));
+  const services = (options.serviceValues ?? []).map((name) => scalarEdit(name.split("."), false));
+  const placed = [...edits, ...services].map((edit) => ({ ...edit, path: [...valuesPrefix, ...edit.path] }));
   return yamlEdit(source, options.file, index, placed);
 }
 

@@ -33,6 +33,7 @@ export type PlannedConfig = Pick<MigrationConfig, "release" | "namespace" | "rep
   /** The part of the live values that comes from the objects in `spec.valuesFrom`. @default none */
   readonly referred?: unknown;
   readonly override?: LandPlan["override"];
+  readonly serviceValues?: LandPlan["serviceValues"];
 };
 
 /** Returns the fields of a `LandPlan` that identify the file with the release's Helm values. */
@@ -62,6 +63,7 @@ export function landPlan(
     liveValues,
     referred,
     override,
+    serviceValues = [],
     helmRelease,
   }: PlannedConfig,
   policies: readonly RaftPolicyObject[],
@@ -78,6 +80,7 @@ export function landPlan(
     runningConfig: haRaftConfig(liveValues),
     ...(referred !== undefined && { referred }),
     ...(override !== undefined && { override }),
+    ...(serviceValues.length > 0 && { serviceValues }),
     ...(variables !== undefined && { variables }),
     ...(talosPatch !== undefined &&
       talos !== undefined && { talos: { file: talosPatch, nodeSubnets: talos.nodeSubnets } }),
@@ -131,6 +134,8 @@ export interface LandPlan extends ClusterVariables {
    * config. @default such a file is refused
    */
   readonly runningConfig?: string | object | undefined;
+  /** The names of the Helm values for the Services that are written as false. @default none */
+  readonly serviceValues?: readonly string[];
   /** The exact Helm values to write. @default they are derived from the values in the file */
   readonly override?: ValuesOverride | undefined;
   /**

@@ -12,6 +12,7 @@ import { refusal } from "../run/landRefusal";
 import { onlyDocument } from "./releaseDocument";
 import { lineOf, yamlEdit, type YamlPath } from "./yamlEdit";
 import { documentIndex, plain, valueAt, yamlFile, type YamlFile } from "./yamlFile";
+import { SERVICE_VALUES } from "../release/values/serviceValues";
 
 /**
  * Returns the content of a Helm values file with the override written into it. The rest of the file is
@@ -63,7 +64,7 @@ function editValues(file: YamlFile, index: number, above: YamlPath, override: Va
   const paths = override.valuePaths.map((path) => [...above, ...path]);
   const root = paths.find((path) => valueAt(object, [...path, "server"]) !== undefined) ?? paths[0]!;
   refuseNewCredential(valueAt(object, root), override, lineOf(file, index, root));
-  const edits = OWNED_VALUES.flatMap((path) => {
+  const edits = [...OWNED_VALUES, ...SERVICE_VALUES.map((name) => name.split("."))].flatMap((path) => {
     const value = valueAt(override.values, path);
     return value === undefined ? [] : [{ path: [...root, ...path], value }];
   });

@@ -58,7 +58,7 @@ export const ROLLBACK_END = "rollback-resume";
  */
 export const ONE_NODE_END = "rollback-one-node";
 /** Matches the steps that can be the first step of stage replicas. */
-const AFTER_CUTOVER = /^(?:ask-replicas|follower-\d+|apply-replicas)$/;
+const AFTER_CUTOVER = /^(?:service-values|ask-replicas|follower-\d+|apply-replicas)$/;
 
 interface ConfigMap extends KubeObject {
   data?: Record<string, string>;

@@ -25,6 +25,8 @@ import { isDataMigrated, server0 } from "./progress";
 import { nodesToRestart, sealOf, unsealMethodIn, unsealRounds } from "./seal";
 import { stagesOf } from "./status";
 import { prose } from "./statusText";
+import { addedServiceValues } from "../release/values/serviceValues";
+import { plannedServiceValues } from "./servicePlan";
 
 export interface Briefing {
   readonly lines: readonly string[];
@@ -313,7 +315,8 @@ export async function readChanges(
   config: MigrationConfig,
 ): Promise<string[]> {
   const due = config.rollback ? [] : dueStages(state, config);
-  if (!due.includes("cutover") && !due.includes("replicas")) return [];
+  const services = serviceChanges(state, config);
+  if (!due.includes("cutover") && !due.includes("replicas") && services.length === 0) return [];
   const release = await readRelease(kube, config);
   const isFlipped = wantsRaft(release) || !due.includes("cutover");
   const values = OWNED_VALUES.filter((path) => path.at(-1) !== "config").flatMap((path) => {
@@ -329,6 +332,7 @@ export async function readChanges(
     const before = isStaged ? `${JSON.stringify(first)} in stage cutover, then ` : "";
     return `  ${path.join(".")}: ${clean(JSON.stringify(from) ?? "not set")} -> ${before}${JSON.stringify(to)}`;
   });
+  values.push(...services);
   const lines = values.length === 0 ? [] : ["Changes to the Helm values:", ...values];
   if (isFlipped) return lines;
   const [before, after] = await Promise.all([
@@ -336,6 +340,15 @@ export async function readChanges(
     raftTarget(kube, config, release, largestFile(valueOr(state.journal, []))),
   ]);
   return [...lines, "Changes to the server config (server.ha.raft.config):", ...configDiff(before, after)];
+}
+
+/** These values are also added after stage replicas has passed, if something stood in their way until now. */
+function serviceChanges(state: ClusterState, config: MigrationConfig): string[] {
+  if (config.rollback || !reaches(config.stage, "replicas")) return [];
+  const added = addedServiceValues(valueOr(state.journal, []));
+  return plannedServiceValues(state, config)
+    .filter((value) => !added.includes(value))
+    .map((value) => `  ${value}: true -> false in stage replicas`);
 }
 
 /**

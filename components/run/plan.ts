@@ -152,6 +152,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["inventory-reseeded",   "reseededInventory", "0",   "keys", RESEED,   "F23"],
   ],
   replicas: [
+    ["service-values",       "applyServiceValues", "all", "",    EVERY,    "H2 F54"],
     ["ask-replicas",         "askReplicas",       "0",   "keys", EVERY,    "F26 F53 H5 I33 I35", ASKS],
     ["follower-N",           "follower",          "N",   "keys", EVERY,    "I5 I27 I28 I31 I33 F42 F51 F52"],
     ["apply-replicas",       "applyReplicas",     "all", "keys", EVERY,    "I35 I36 I37", { after: [RESOURCES.replicas] }],
@@ -173,7 +174,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   land: [
     ["git-keys-land",        "gitKeys",           "",    "keys", EVERY,    "H6 I49 F69", IF_KEYS_IN_GIT],
     ["land-git",             "landGit",           "",    "",     EVERY,    "F69"],
-    ["resume",               "resume",            "all", "",     EVERY,    "I39 F53 F69"],
+    ["resume",               "resume",            "all", "keys", EVERY,    "I39 F53 F69"],
     ["zero-drift",           "zeroDrift",         "",    "",     EVERY,    "I39 I1 F53 F69"],
     ["ending",               "ending",            "all", "keys", EVERY,    "F38 I12"],
   ],

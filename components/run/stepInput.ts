@@ -90,6 +90,8 @@ const schema = z.strictObject({
    * its dry run is wrong. Set only for step stop.
    */
   nextPodWaived: z.boolean().optional(),
+  /** The names of the Helm values to set to false. Set only for step service-values. */
+  serviceValues: z.array(z.string()).readonly().optional(),
   /** The plan that the preflight gate approved. Set only for the steps passed-STAGE. */
   plan: planParts.optional(),
   /** The ids of the stage's steps for this config, in order. Set only for the steps passed-STAGE. */

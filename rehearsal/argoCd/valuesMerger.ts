@@ -7,6 +7,7 @@ import { merged } from "../../components/release/values/mergeValues";
 import { APPLICATIONS } from "../objects/gitOps";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { SERVER_APPLICATION, SYNC_POLICY } from "./applications";
+import { addedServiceValues, replicasLayer } from "../../components/release/values/serviceValues";
 
 const POLL_INTERVAL_MS = 1_000;
 
@@ -18,7 +19,10 @@ type Values = Record<string, unknown>;
  */
 const VALUES_BY_STEP: Readonly<Record<string, (kube: KubeClient, replicas: number) => Promise<Values>>> = {
   "ask-raft-values": raftLayer,
-  "ask-replicas": async (kube, replicas) => merged(await raftLayer(kube), { server: { ha: { replicas } } }),
+  "ask-replicas": async (kube, replicas) => {
+    const added = addedServiceValues(currentEntries(await readJournal(kube, SOURCE_NAMESPACE)));
+    return merged(await raftLayer(kube), replicasLayer(replicas, added));
+  },
   "rollback-ask-values": () => Promise.resolve({}),
 };
 

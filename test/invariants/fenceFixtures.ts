@@ -31,7 +31,7 @@ import { FollowerFixture } from "../support/fixtures/followerFixture";
 import { annotated, moved, noServer, OLD_VALUES } from "../support/fixtures/rollbackFixture";
 import { VotersFixture } from "../support/fixtures/votersFixture";
 import { jobsEnd } from "../support/jobsEnd";
-import { carryFixtures, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
+import { carryFixtures, scriptOf, fixtures, withServiceValues } from "../support/fixtures/stepFixtures";
 import { tempFolder } from "../support/tempFolder";
 import { UPGRADE_ANNOTATION, fluxRelease } from "../../components/release/flux/helmRelease";
 import { ArgocdFixture, RAFT_LAYER } from "../support/fixtures/argocdFixture";
@@ -327,6 +327,7 @@ function byHelm(step: string, state: (typeof HELM)[number]): FenceFixture {
 const BY_ARGO_CD: Readonly<Record<string, (fixture: ArgocdFixture) => Promise<ArgocdFixture>>> = {
   pause: (fixture) => Promise.resolve(fixture),
   flip: async (fixture) => (await fixture.paused()).layer("raft", RAFT_LAYER).carriedOver(),
+  "service-values": async (fixture) => withServiceValues(await fixture.withAllNodes()),
   resume: async (fixture) => (await fixture.withAllNodes()).merged().done("land-git"),
   "rollback-values": async (fixture) => (await fixture.withAllNodes()).swappedBack(),
   "rollback-resume": async (fixture) => (await fixture.paused()).wrote("rollback-begin", "act"),

@@ -13,9 +13,13 @@ import { unsyncedObjects } from "../../release/argocd/serverObjects";
 import { deliveryOf } from "../../release/deliveryOf";
 import type { ReleaseName } from "../../release/release";
 import type { Obstacle } from "../../run/step";
+import { applicationServiceValues, pinSources } from "../../release/argocd/syncOperation";
 
 /** The Argo CD Application through which this program applies its Helm values. */
-export type ApplicationView = PausedApplication | RunningApplication;
+export type ApplicationView = (PausedApplication | RunningApplication) & {
+  /** The Helm values for the Services that the Application sets. */
+  readonly serviceValues: readonly string[];
+};
 
 export interface PausedApplication {
   readonly isPaused: true;
@@ -50,6 +54,7 @@ export async function readApplication(
   if (pin !== undefined)
     return {
       isPaused: true,
+      serviceValues: applicationServiceValues(pin),
       broken: await whyPauseIsBroken(kube, name),
       undo: repeatSync(await kube.get(pin.path)),
     };
@@ -59,6 +64,7 @@ export async function readApplication(
   const owner = hasAutoSync(application) ? await syncOwner(kube, application) : undefined;
   return {
     isPaused: false,
+    serviceValues: applicationServiceValues(pinSources(found)),
     name: describeApplication(application),
     ...(owner?.ignoresSyncPolicy === false && { putBackBy: owner }),
     error: applicationError(application),

@@ -17,6 +17,8 @@ import type { Remedy } from "../../config/remedy";
 import type { ValuesOverride } from "../../release/landing";
 import { merged } from "../../release/values/mergeValues";
 import { raftLayer } from "../../release/values/raftLayer";
+import { serviceValuesIn } from "../../release/values/serviceValues";
+import { plain, valueAt, yamlFile } from "../../checkout/yamlFile";
 
 const run = promisify(execFile);
 
@@ -55,6 +57,8 @@ export interface CheckoutView {
    * would.
    */
   readonly unfit?: string;
+  /** The Helm values for the Services that the file `git.values` sets, if the cluster does not show that file. */
+  readonly serviceValues?: readonly string[];
 }
 
 /**
@@ -101,7 +105,22 @@ export async function readCheckout(
     ? await whyLandWouldRefuse(plan, live)
     : undefined;
   const seen = { folder: "repository", files, changed: changed.slice(0, 20), branch } as const;
-  return { ...seen, ...(unfit !== undefined && { unfit }) };
+  const isReadable = unfit === undefined && files.every(({ state }) => state === "file");
+  const serviceValues = isReadable ? await committedServiceValues(plan, timeoutMs) : [];
+  return {
+    ...seen,
+    ...(unfit !== undefined && { unfit }),
+    ...(serviceValues.length > 0 && { serviceValues }),
+  };
+}
+
+async function committedServiceValues(plan: LandPlan, timeoutMs: number): Promise<string[]> {
+  if (plan.override === undefined || plan.plainValues !== true) return [];
+  const text = await readGitState(plan.checkout, ["show", `HEAD:./${plan.helmRelease}`], timeoutMs);
+  const documents = yamlFile(text ?? "", plan.helmRelease).documents.map((document) => plain(document));
+  return plan.override.valuePaths.flatMap((path) =>
+    documents.flatMap((values) => serviceValuesIn(valueAt(values, path))),
+  );
 }
 
 /**

@@ -8,6 +8,7 @@ import { clean } from "../../cluster/text";
 import { at, booleanAt, labelsAt, listAt, nameOf, numberAt, textAt } from "../../cluster/fields";
 import { type HelmRelease, helmReleaseIn } from "../../release/flux/helmRelease";
 import { isMarked } from "../../release/pause/pauseRecord";
+import { serviceValuesIn } from "../../release/values/serviceValues";
 
 /**
  * A Helm value together with its YAML type. The type matters, because the chart renders 3 replicas if the
@@ -59,6 +60,8 @@ export interface ReleaseView {
   readonly pdbMaxUnavailable: ScalarView;
   /** True if the Helm values disable the chart's PodDisruptionBudget. */
   readonly pdbOff: boolean;
+  /** The Helm values `publishNotReadyAddresses` that are set. */
+  readonly serviceValues: readonly string[];
   /** The Services that the chart creates in HA mode but not in standalone mode. */
   readonly addedServices: {
     readonly count: number;
@@ -145,6 +148,7 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
     pdbMaxUnavailable: scalar(at(server, "ha", "disruptionBudget", "maxUnavailable")),
     // The chart compares this value as text, and its default is true.
     pdbOff: !["undefined", "true"].includes(String(at(server, "ha", "disruptionBudget", "enabled"))),
+    serviceValues: serviceValuesIn(values),
     addedServices: addedServices(server),
     ...referredView(release),
     chart: release.chart.name,

@@ -25,10 +25,11 @@ const ADDED: readonly Row[] = [
   ["", "Service", "-standby"],
 ];
 
-/** The objects that differ between standalone mode and HA mode. */
+/** The objects that exist in both modes, and that the migration's values change. */
 const CHANGED: readonly Row[] = [
   ["", "ConfigMap", "-config"],
   ["apps", "StatefulSet", ""],
+  ["", "Service", ""],
   ["", "Service", "-ui"],
   ["networking.k8s.io", "Ingress", ""],
   ["route.openshift.io", "Route", ""],

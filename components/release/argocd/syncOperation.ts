@@ -7,6 +7,7 @@ import { GO_YAML } from "../values/goYaml";
 import { mergedChanges } from "../values/mergeValues";
 import { hasSeveralSources, sourcesOf, type ServerApplication } from "./serverApplication";
 import type { SyncResource } from "./serverObjects";
+import { SERVICE_VALUES, serviceValuesIn, type ServiceValue } from "../values/serviceValues";
 
 /** The name under which Argo CD shows this program's syncs. */
 export const INITIATOR = "openbao-raft-migration";
@@ -86,6 +87,20 @@ function withValues(
     .map((path) => path.reduceRight((inner, key) => ({ [key]: inner }), values))
     .reduce(mergedChanges, inlineValues(source));
   return { ...record(source), helm: { ...helm, values: JSON.stringify(all) } };
+}
+
+/** Returns the Service values that the Application sets itself, inline or as Helm parameters. */
+export function applicationServiceValues({
+  sources,
+  chartSource,
+  valuePaths,
+}: PinnedSources): ServiceValue[] {
+  const source = sources[chartSource];
+  const parameters = listAt(source, "helm", "parameters").map((one) => textAt(one, "name"));
+  return valuePaths.flatMap((above) => [
+    ...serviceValuesIn(at(inlineValues(source), ...above)),
+    ...SERVICE_VALUES.filter((name) => parameters.includes([...above, name].join("."))),
+  ]);
 }
 
 /** Returns the source's inline values. Argo CD ignores `values` if `valuesObject` is set. */

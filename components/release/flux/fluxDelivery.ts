@@ -29,6 +29,7 @@ import {
 } from "./helmRelease";
 import { RECONCILE, applierOf } from "./fluxOwner";
 import { fluxLanding } from "./fluxLanding";
+import { ownedValues } from "../values/serviceValues";
 
 /**
  * The delivery for a chart that Flux's helm-controller deploys from a HelmRelease. The HelmRelease is
@@ -72,7 +73,7 @@ export const fluxDelivery: Delivery = {
 
   async restoreValues(ctx, release) {
     const original = originalValues(release);
-    const values = original && restorePatch(release.values, original);
+    const values = original && restorePatch(release.values, original, await ownedValues(ctx));
     if (values === undefined) return;
     await ctx.lease.assertHeld();
     await ctx.kube.mergePatch(releasePath(ctx.input), { spec: { values: ownValues(ctx.input, values) } });

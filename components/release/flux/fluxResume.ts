@@ -1,6 +1,6 @@
 import type { EveryStep } from "../../cluster/stepFacts";
 import { differenceLine, valueDifferences } from "../values/valueDifferences";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { ownedValues } from "../values/serviceValues";
 import { OWNERS_ANNOTATION, ownersNow } from "./fieldConflicts";
 import { appliedSince, describeReadyCondition, runSeconds, type Kustomization } from "./fluxObjects";
 import { restorePatch, VALUES_ANNOTATION, valuesAsRecord } from "../values/originalValues";
@@ -127,7 +127,11 @@ async function resumeOwner(
     },
   );
   const now = requireHelmRelease(await readRelease(ctx.kube, ctx.input));
-  const differences = valueDifferences(now.spec?.values ?? {}, release.spec?.values ?? {}, OWNED_VALUES);
+  const differences = valueDifferences(
+    now.spec?.values ?? {},
+    release.spec?.values ?? {},
+    await ownedValues(ctx),
+  );
   if (differences.length === 0) {
     const same = now.metadata?.generation === release.metadata?.generation;
     ctx.log(
@@ -171,7 +175,9 @@ async function resumeResourceSets(
   const absent = wantsRaft(fluxRelease(release)) ? await valuesNotInTemplate(ctx, path) : [];
   const now = requireHelmRelease(await readRelease(ctx.kube, ctx.input));
   const faults = [
-    ...valueDifferences(now.spec?.values ?? {}, release.spec?.values ?? {}, OWNED_VALUES).map(differenceLine),
+    ...valueDifferences(now.spec?.values ?? {}, release.spec?.values ?? {}, await ownedValues(ctx)).map(
+      differenceLine,
+    ),
     ...absent.map((value) => `${value} (missing)`),
   ];
   if (faults.length === 0) return ctx.log(`the template of ResourceSet ${name} has the HelmRelease's values`);
@@ -208,7 +214,12 @@ async function pauseAgain(
   for (const path of owners) await ctx.kube.mergePatch(path, ownerPause(path, ctx.lease.holder));
   // A ResourceSet cannot be kept away from the HelmRelease, so its last reconciliation has to end first.
   for (const path of owners.filter(isResourceSet)) await waitForResourceSet(ctx, path);
-  const values = restorePatch(now.spec?.values ?? {}, valuesAsRecord(release.spec?.values ?? {}));
+  const owned = await ownedValues(ctx);
+  const values = restorePatch(
+    now.spec?.values ?? {},
+    valuesAsRecord(release.spec?.values ?? {}, owned),
+    owned,
+  );
   await ctx.kube.mergePatch(releasePath(ctx.input), {
     metadata: {
       annotations: {

@@ -2,7 +2,7 @@ import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { refusal } from "../../run/landRefusal";
 import { differenceLine, valueDifferences } from "../values/valueDifferences";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { ownedValues } from "../values/serviceValues";
 import { substitutes, variableValue, type Kustomization } from "./fluxObjects";
 import {
   commitOf,
@@ -46,7 +46,7 @@ export async function whySourceIsOutdated(
   if (followed === undefined) return undefined;
   const variables = await readFluxVariables(ctx, await ctx.kube.get<Kustomization>(path), namespaceOf(path));
   const values = await checkout.at(followed.commit, variables);
-  const differences = valueDifferences(values, release.values, OWNED_VALUES);
+  const differences = valueDifferences(values, release.values, await ownedValues(ctx));
   if (differences.length > 0) {
     return (
       `Flux follows ${followed.from}, ` +

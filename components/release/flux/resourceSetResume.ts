@@ -1,6 +1,6 @@
 import { ownersOf } from "../../cluster/fieldOwners";
 import { at, textAt } from "../../cluster/fields";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { ownedValues } from "../values/serviceValues";
 import type { StepContext } from "../../run/step";
 import { until, adviseOnTimeout } from "../../run/until";
 import { isMarked, pauseStateOf, type PauseRecord } from "../pause/pauseRecord";
@@ -64,7 +64,7 @@ export async function reconcileResourceSet(ctx: StepContext, path: string): Prom
 export async function valuesNotInTemplate(ctx: StepContext, path: string): Promise<string[]> {
   const read = async () => requireHelmRelease(await readRelease(ctx.kube, ctx.input));
   const release = await read();
-  if (notManagedByOperator(release).length === 0) return [];
+  if (notManagedByOperator(release, await ownedValues(ctx)).length === 0) return [];
   // The operator skips an object that already equals its template, and then does not become a field manager of
   // the new values. Spell the interval differently, with the same duration, so that it applies the HelmRelease.
   // That also restores the spelling.
@@ -72,11 +72,12 @@ export async function valuesNotInTemplate(ctx: StepContext, path: string): Promi
   await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(releasePath(ctx.input), { spec: { interval } });
   await reconcileResourceSet(ctx, path);
-  return notManagedByOperator(await read());
+  return notManagedByOperator(await read(), await ownedValues(ctx));
 }
 
-function notManagedByOperator(release: HelmRelease): string[] {
-  return OWNED_VALUES.filter((path) => at(release.spec?.values, ...path) !== undefined)
+function notManagedByOperator(release: HelmRelease, owned: readonly (readonly string[])[]): string[] {
+  return owned
+    .filter((path) => at(release.spec?.values, ...path) !== undefined)
     .filter(
       (path) =>
         !ownersOf(release, ["spec", "values", ...path]).some(({ manager }) => manager === OPERATOR_MANAGER),

@@ -3,7 +3,7 @@ import { appliedRevision, type Kustomization } from "./fluxObjects";
 import { sourceOf, describeSource } from "./fluxSources";
 import { journaledRecord, shortName } from "../pause/pauseRecord";
 import { differenceLine, valueDifferences } from "../values/valueDifferences";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { ownedValues } from "../values/serviceValues";
 import { type StepContext, Refused } from "../../run/step";
 import { refreshSource } from "./followedSource";
 import { namespaceOf, applierOf, pausedOwners, RECONCILE } from "./fluxOwner";
@@ -36,7 +36,8 @@ export async function checkGitWithoutCheckout(
   const { path } = applier;
   const commit = "Commit the values that are shown above";
   const applied = await appliedValues(ctx, release);
-  const differences = applied === undefined ? [] : valueDifferences(release.values, applied, OWNED_VALUES);
+  const differences =
+    applied === undefined ? [] : valueDifferences(release.values, applied, await ownedValues(ctx));
   // These differences are left over from a run that was killed while Flux was applying Git.
   if (differences.length > 0)
     return (

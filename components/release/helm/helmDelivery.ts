@@ -16,6 +16,7 @@ import { helm } from "../../config/commands";
 import { layerPath, overlayOf, overlayPatch } from "../values/layers";
 import { mergedChanges } from "../values/mergeValues";
 import { helmLanding } from "./helmLanding";
+import { ownedValues } from "../values/serviceValues";
 
 /**
  * The delivery for a chart that is installed with the Helm CLI. No controller reconciles the release, so
@@ -95,7 +96,7 @@ export const helmDelivery: Delivery = {
     for (const layer of ["replicas", "raft"] as const) {
       await removeIfExists(ctx.kube, layerPath(ctx.input.namespace, layer));
     }
-    await writeOverlay(ctx, restorePatch(config, original) ?? {});
+    await writeOverlay(ctx, restorePatch(config, original, await ownedValues(ctx)) ?? {});
   },
 
   async apply(ctx, missing) {

@@ -37,9 +37,12 @@ export function valuesRecord(release: Release): Record<string, string> {
 }
 
 /** Returns the current settings of the Helm values that this program changes, keyed by dotted path. */
-export function valuesAsRecord(values: Readonly<Record<string, unknown>>): OriginalValues {
+export function valuesAsRecord(
+  values: Readonly<Record<string, unknown>>,
+  paths = OWNED_VALUES,
+): OriginalValues {
   return Object.fromEntries(
-    OWNED_VALUES.flatMap((path) => {
+    paths.flatMap((path) => {
       const value = valueOf(values, path);
       return value === undefined ? [] : [[path.join("."), value] as const];
     }),
@@ -65,9 +68,10 @@ export function originalValues(release: Release): OriginalValues | undefined {
 export function restorePatch(
   values: Readonly<Record<string, unknown>>,
   original: OriginalValues,
+  paths = OWNED_VALUES,
 ): Record<string, unknown> | undefined {
   const wanted = structuredClone(values) as Record<string, unknown>;
-  for (const path of OWNED_VALUES) put(wanted, path, original[path.join(".")]);
+  for (const path of paths) put(wanted, path, original[path.join(".")]);
   return exactPatch(values, wanted);
 }
 

@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { OUR_MANAGERS } from "../../cluster/fieldOwners";
 import type { ReleaseName } from "../../release/release";
 import { valuesLayer } from "./valuesLayer";
+import { replicasLayer, type ServiceValue } from "../../release/values/serviceValues";
 
 const TYPE = "openbao-migration:components:ReplicaChange";
 
@@ -11,6 +12,8 @@ export interface ReplicaChangeArgs extends ReleaseName {
    * other type (I35).
    */
   readonly replicas: number;
+  /** The values that step service-values sets to false. This resource shows and records them. @default none */
+  readonly serviceValues?: readonly ServiceValue[];
 }
 
 /**
@@ -20,14 +23,14 @@ export interface ReplicaChangeArgs extends ReleaseName {
 export class ReplicaChange extends pulumi.ComponentResource {
   constructor(name: string, args: ReplicaChangeArgs, opts?: pulumi.ComponentResourceOptions) {
     super(TYPE, name, args, opts);
-    const { replicas, ...release } = args;
+    const { replicas, serviceValues = [], ...release } = args;
     valuesLayer(
       name,
       {
         ...release,
         manager: OUR_MANAGERS.replicas,
         layer: "replicas",
-        values: { server: { ha: { replicas } } },
+        values: replicasLayer(replicas, serviceValues),
       },
       // The values are kept when Pulumi deletes this resource, because going back to one replica would lose
       // the quorum.

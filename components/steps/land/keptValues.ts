@@ -9,6 +9,7 @@ import type { Facts, StepContext } from "../../run/step";
 import { snippetOf } from "../../config/remedy";
 import { writeValuesFile } from "../../release/values/valuesFile";
 import { merged } from "../../release/values/mergeValues";
+import { ownedValues } from "../../release/values/serviceValues";
 
 const HIDDEN =
   '# server.ha.raft.config is left out, because it contains a credential. Set "openbao-migration:valuesFile" to have it written to a file';
@@ -22,7 +23,10 @@ const HIDDEN =
 export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-git">> {
   const release = await readRelease(ctx.kube, ctx.input);
   const override = await deliveryOf(ctx.input).override?.read(ctx.kube, ctx.input);
-  const values = managedValues(override?.values ?? (await appliedValues(ctx, release)) ?? release.values);
+  const values = managedValues(
+    override?.values ?? (await appliedValues(ctx, release)) ?? release.values,
+    await ownedValues(ctx),
+  );
   const helmRelease =
     override === undefined ? ctx.input.helmRelease : { dependency: override.valuePaths[0]?.[0] };
   const { keepValues } = deliveryOf(ctx.input).advice;
@@ -42,8 +46,11 @@ export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-gi
 }
 
 /** Returns only the Helm values that this program manages, as a nested object. */
-function managedValues(values: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const owned = Object.entries(valuesAsRecord(values));
+function managedValues(
+  values: Readonly<Record<string, unknown>>,
+  paths: readonly (readonly string[])[],
+): Record<string, unknown> {
+  const owned = Object.entries(valuesAsRecord(values, paths));
   return owned.reduce<Record<string, unknown>>(
     (all, [path, value]) =>
       merged(

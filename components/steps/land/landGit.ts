@@ -13,7 +13,7 @@ import { git, pushBranch } from "../../checkout/git";
 import { land, type LandPlan, type LandResult } from "../../checkout/landing";
 import { landPlan } from "../../checkout/landPlan";
 import { livePolicies } from "../../checkout/livePolicies";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { addedServiceValues, ownedValues } from "../../release/values/serviceValues";
 import { differenceLine, valueDifferences } from "../../release/values/valueDifferences";
 import { evidenceDigest, pullRequestText } from "../../checkout/pullRequest";
 import { largestFile } from "../../run/entrySize";
@@ -85,7 +85,9 @@ export const landGit: Step<"land-git", Facts<"land-git">> = {
       const result = await land(plan);
       const { release } = await readServerState(ctx);
       const differences =
-        plan.override !== undefined ? [] : valueDifferences(result.values, release.values, OWNED_VALUES);
+        plan.override !== undefined
+          ? []
+          : valueDifferences(result.values, release.values, await ownedValues(ctx));
       if (differences.length > 0) {
         throw new Refused(
           `Git and the live release differ: ${differences.slice(0, 10).map(differenceLine).join("; ")}. Expected no difference: edit the file on the branch so that it has the values of the live release`,
@@ -143,10 +145,14 @@ async function buildLandPlan(
       "the cluster has no network policy openbao-raft, because no policy restricts the server's pods. So no network policy is written to Git",
     );
   }
-  const largest = largestFile(await ctx.journal.entries());
+  const entries = await ctx.journal.entries();
   const release = await readRelease(ctx.kube, input);
   const override = await deliveryOf(input).override?.read(ctx.kube, input);
   const values = { liveValues: effectiveValues(release), referred: release.merged?.referred, override };
-  const plan = landPlan(git, { ...input, largestFile: largest, ...values }, policies);
+  const plan = landPlan(
+    git,
+    { ...input, largestFile: largestFile(entries), serviceValues: addedServiceValues(entries), ...values },
+    policies,
+  );
   return { ...plan, ...(await deliveryOf(input).landing?.variables?.(ctx, release)) };
 }

@@ -1,7 +1,7 @@
 import type { DeliveryFacts } from "../../release/deliveryFacts";
 import { deliveryOf } from "../../release/deliveryOf";
 import { valueDifferences, type ValueDifference } from "../../release/values/valueDifferences";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
+import { ownedValues } from "../../release/values/serviceValues";
 import { Refused, type StepContext } from "../../run/step";
 import { wantedReplicas, wantsRaft, type Release } from "../../release/release";
 import { amount } from "../../cluster/text";
@@ -52,7 +52,7 @@ export async function compareLandedValues(ctx: StepContext, release: Release): P
     );
   }
   const landed = await git.at(commit, rules.variables);
-  const owned = new Set(valueDifferences(landed, release.values, OWNED_VALUES).map(key));
+  const owned = new Set(valueDifferences(landed, release.values, await ownedValues(ctx)).map(key));
   const drift: Drift[] = [];
   const besides: string[] = [];
   for (const one of valueDifferences(landed, release.values)) {

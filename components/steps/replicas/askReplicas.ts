@@ -12,6 +12,7 @@ import { readServerState } from "../../server/serverState";
 import { refuseLeftovers } from "./follower";
 import { withholdVote } from "./votes";
 import { amount } from "../../cluster/text";
+import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -52,13 +53,14 @@ export const askReplicas: Step<"ask-replicas"> = {
     await resumeSync(ctx);
     if (before === replicas) return;
     const why = `OpenBao is available, and runs on Raft with ${amount(before, "node")}.`;
-    await showValues(ctx, why, "set", { server: { ha: { replicas } } });
+    const added = addedServiceValues(await ctx.journal.entries());
+    await showValues(ctx, why, "set", replicasLayer(replicas, added));
     const what = `your tool to apply server.ha.replicas: ${replicas}`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {
       const now = await replicasNow(ctx);
       return now === replicas ? { value: true } : { seen: `the StatefulSet has ${amount(now, "replica")}` };
     }).catch(
-      keepWaiting("OpenBao keeps running, so there is no hurry. Apply the value that is shown above."),
+      keepWaiting("OpenBao keeps running, so there is no hurry. Apply the values that are shown above."),
     );
   },
 

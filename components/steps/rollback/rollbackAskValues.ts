@@ -12,6 +12,8 @@ import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import { until, keepWaiting } from "../../run/until";
 import { setGuard } from "../../server/volumeGuard";
 import { currentLeader, readServerState } from "../../server/serverState";
+import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
+import { merged } from "../../release/values/mergeValues";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -59,7 +61,8 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
 async function untilValuesReverted(ctx: StepContext): Promise<void> {
   const { flipped, statefulSet, status0 } = await readServerState(ctx);
   if (!flipped) return;
-  const values = await raftValuesToApply(ctx.kube, ctx.input.namespace);
+  const added = serviceLayer(addedServiceValues(await ctx.journal.entries()));
+  const values = merged(await raftValuesToApply(ctx.kube, ctx.input.namespace), added);
   const replicas = statefulSet.spec?.replicas ?? 0;
   const isAvailable = replicas > 1 ? (await currentLeader(ctx)) !== undefined : status0?.sealed === false;
   const state = isAvailable

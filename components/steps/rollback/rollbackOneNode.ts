@@ -1,7 +1,8 @@
 // Step rollback-one-node shrinks the Raft cluster to a single node.
 // Before: openbao-0 is the leader and the only voter.
-// After: openbao-0 is the only Raft member and the only pod, and the release has one replica. This ends the
-// rollback in the mode one-node. The migration is back at the end of stage cutover, so what that stage paused
+// After: openbao-0 is the only Raft member and the only pod, and the release has one replica. The values of
+// step service-values are removed. This ends the rollback
+// in the mode one-node. The migration is back at the end of stage cutover, so what that stage paused
 // stays paused.
 import { removeIfExists } from "../../cluster/kubeClient";
 import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
@@ -16,6 +17,8 @@ import { readServerState, scale } from "../../server/serverState";
 import { removeRaftPeers } from "../replicas/takeOut";
 import { readMembership, type Membership } from "../replicas/votes";
 import { layerPath } from "../../release/values/layers";
+import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
+import { mergedChanges } from "../../release/values/mergeValues";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -80,11 +83,12 @@ async function applyOneReplica(ctx: StepContext): Promise<void> {
   await ctx.lease.assertHeld();
   await pauseIfLeftResumed(ctx);
   const current = await readServerState(ctx);
-  if (wantedReplicas(current.release) !== 1 || !delivery.isApplied(current.release)) {
+  const added = addedServiceValues(await ctx.journal.entries());
+  if (added.length > 0 || wantedReplicas(current.release) !== 1 || !delivery.isApplied(current.release)) {
     // Some delivery methods (config key `delivery`) keep the replica count in a separate object with
     // additional Helm values. That object would override the value that is set below, so it is removed.
     if (delivery.patched === undefined) await removeIfExists(ctx.kube, layerPath(namespace, "replicas"));
-    await delivery.patchValues(ctx, ONE_REPLICA);
+    await delivery.patchValues(ctx, mergedChanges(ONE_REPLICA, serviceLayer(added, null)));
     await applyRelease(ctx, () => Promise.resolve(undefined));
   }
   // Scale explicitly: the followers were started before the Helm values had their count, and Helm may not
@@ -95,12 +99,15 @@ async function applyOneReplica(ctx: StepContext): Promise<void> {
 
 async function askForOneReplica(ctx: StepContext): Promise<void> {
   if ((await replicasNow(ctx)) === 1) return;
+  const added = addedServiceValues(await ctx.journal.entries());
   await showValues(
     ctx,
     `${ctx.input.release}-0 is available, and no longer needs the other nodes.`,
     "set",
     ONE_REPLICA,
   );
+  if (added.length > 0)
+    ctx.log(`in the same change, remove ${added.join(" and ")}, which a single server does not need`);
   const what = "your deployment tool to apply server.ha.replicas: 1";
   await until(what, ctx.input.podTimeoutSeconds, async () => {
     const now = await replicasNow(ctx);

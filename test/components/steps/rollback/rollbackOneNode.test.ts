@@ -21,6 +21,17 @@ describe("step rollback-one-node", () => {
     assert.deepEqual(raft.fixture.kube.writesTo(SCALE, "mergePatch"), []);
   });
 
+  it("removes the values of step service-values", async () => {
+    const raft = await begun();
+    await raft.fixture.done("service-values", { added: ["ui.publishNotReadyAddresses"] });
+    raft.fixture.kube.patch(RELEASE, {
+      spec: { values: { ui: { enabled: true, publishNotReadyAddresses: false } } },
+    });
+    await raft.run(rollbackOneVoter, "one-node");
+    await raft.run(rollbackOneNode, "one-node");
+    assert.deepEqual(fluxRelease(raft.fixture.kube.peek(RELEASE)!).values["ui"], { enabled: true });
+  });
+
   it("leaves one member, one pod and values that ask for one, and ends the rollback", async () => {
     const raft = await begun();
     await raft.run(rollbackOneVoter, "one-node");

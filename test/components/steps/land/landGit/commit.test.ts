@@ -67,6 +67,15 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
     assert.match(text, /NetworkPolicy openbao-raft; already applied in the cluster/);
     assert.ok(text.includes(`- \`${RAFT_POLICY_FILE}\``) && text.includes(REPLICA_FLOOR_FILE));
   });
+
+  it("commits the values that step service-values has added", async () => {
+    await fixture.done("service-values", { added: ["server.service.publishNotReadyAddresses"] });
+    fixture.kube.patch(RELEASE, {
+      spec: { values: { server: { service: { publishNotReadyAddresses: false } } } },
+    });
+    await run();
+    assert.match(made.read(made.plan.helmRelease), /service:\n +publishNotReadyAddresses: false/);
+  });
 });
 
 describe("step land-git of a source with large entries (hazard I13)", () => {

@@ -1,0 +1,51 @@
+// Decides which of the Helm values for the chart's Services the migration sets.
+import { isEntryOf } from "../cluster/journal";
+import type { MigrationConfig } from "../config/configSchema";
+import {
+  addedServiceValues,
+  SERVICE_VALUES,
+  servicesOf,
+  type ServiceValue,
+} from "../release/values/serviceValues";
+import { isDataMigrated } from "./progress";
+import type { ClusterState } from "./read/clusterState";
+import { valueOr } from "./read/observed";
+import { servicesOfUnsealers } from "./unsealers";
+
+/**
+ * Returns the values that stage replicas sets to false, including those that it has already set. A single
+ * server gets none, because its clients have no other server to go to, and would only wait longer for it.
+ */
+export function plannedServiceValues(state: ClusterState, config: MigrationConfig): ServiceValue[] {
+  const added = addedServiceValues(valueOr(state.journal, []));
+  if (config.replicas === 1 || hasHandedOverValues(state)) return added;
+  const own = userServiceValues(state);
+  const needed = servicesOfUnsealers(state);
+  const publishing = valueOr(state.services, []).filter(({ publishesNotReady }) => publishesNotReady);
+  const mayAdd = (value: ServiceValue): boolean => {
+    const services = servicesOf(value, config.release);
+    return (
+      publishing.some(({ name }) => services.includes(name)) &&
+      !own.includes(value) &&
+      !needed.some((name) => services.includes(name))
+    );
+  };
+  return SERVICE_VALUES.filter((value) => added.includes(value) || mayAdd(value));
+}
+
+/** Returns the Service values that the user has set, in any place that the gate can read. */
+export function userServiceValues(state: ClusterState): ServiceValue[] {
+  const added = addedServiceValues(valueOr(state.journal, []));
+  const set = [
+    valueOr(state.release, undefined),
+    valueOr(state.application, undefined),
+    valueOr(state.checkout, undefined),
+  ].flatMap((view) => view?.serviceValues ?? []);
+  return SERVICE_VALUES.filter((value) => set.includes(value) && !added.includes(value));
+}
+
+/** Returns true once stage land has given the values to the user. A value that came later would be missing there. */
+function hasHandedOverValues(state: ClusterState): boolean {
+  const isResumed = isDataMigrated(state) && valueOr(state.release, undefined)?.pausedByUs !== true;
+  return isResumed || valueOr(state.journal, []).some(isEntryOf("land-git", "act", "done"));
+}

@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readChanges } from "../../../components/gate/briefing";
+import { plannedServiceValues } from "../../../components/gate/servicePlan";
+import { SERVICE_VALUES } from "../../../components/release/values/serviceValues";
+import { APPLICATION } from "../../support/fakes/fakeArgoCd";
+import { argocdSource } from "../../support/fixtures/argocdFixture";
+import {
+  BATCH,
+  configOf,
+  NS,
+  raftFixture,
+  RELEASE,
+  standaloneFixture,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+import { LandingCheckout } from "../../support/fixtures/landingCheckout";
+import { withJournal } from "../../support/fixtures/movedStates";
+
+const [MAIN, UI] = SERVICE_VALUES;
+const ON = { publishNotReadyAddresses: true };
+
+function withServices(fixture = standaloneFixture(), names = ["openbao", "openbao-ui"]): GateFixture {
+  for (const name of names) fixture.kube.put(`${NS}/services/${name}`, { spec: ON });
+  return fixture;
+}
+
+async function planned(fixture: GateFixture, values = {}) {
+  const config = configOf(values);
+  return plannedServiceValues(await fixture.snapshot(config), config);
+}
+
+describe("the Helm values that the migration sets for the Services", () => {
+  it("cover the Services that exist, and none for a single server", async () => {
+    assert.deepEqual(await planned(withServices()), [MAIN, UI]);
+    assert.deepEqual(await planned(withServices(standaloneFixture(), ["openbao"])), [MAIN]);
+    assert.deepEqual(await planned(withServices(), { replicas: 1 }), []);
+  });
+
+  it("leave out a value that the user has set", async () => {
+    const fixture = withServices().patch(RELEASE, { spec: { values: { server: { service: ON } } } });
+    assert.deepEqual(await planned(fixture), [UI]);
+  });
+
+  it("leave out a value that an Argo CD Application sets", async () => {
+    for (const helm of [
+      { valuesObject: { openbao: { ui: ON } } },
+      { parameters: [{ name: `openbao.${UI}`, value: "true" }] },
+    ]) {
+      const fixture = withServices(argocdSource()).patch(APPLICATION, { spec: { source: { helm } } });
+      assert.deepEqual(await planned(fixture, { delivery: "argocd" }), [MAIN]);
+    }
+  });
+
+  it("leave out a value in the Application's values file", async () => {
+    const made = await LandingCheckout.make();
+    const { checkout } = made.plan;
+    writeFileSync(
+      join(checkout, "values.yaml"),
+      "openbao:\n  server:\n    service:\n      publishNotReadyAddresses: true\n",
+    );
+    made.git("add", "values.yaml");
+    made.commitAll();
+    const git = { checkout, values: "values.yaml" };
+    assert.deepEqual(await planned(withServices(argocdSource()), { delivery: "argocd", git }), [UI]);
+  });
+
+  it("never cut an unsealer off", async () => {
+    const fixture = withServices();
+    const env = [{ name: "BAO_ADDR", value: "http://openbao:8200" }];
+    const containers = [{ name: "open", env, command: ["sh", "-c", "bao operator unseal $KEY"] }];
+    fixture.kube.put(`${BATCH}/cronjobs/opener`, {
+      spec: { jobTemplate: { spec: { template: { spec: { containers } } } } },
+    });
+    assert.deepEqual(await planned(fixture), [UI]);
+  });
+
+  it("stay as they are once stage land has handed them over, also without a journal", async () => {
+    const entries = [
+      ["service-values", "done", { added: [UI] }],
+      ["land-git", "done"],
+    ] as const;
+    assert.deepEqual(await planned(withJournal(withServices(raftFixture()), entries)), [UI]);
+    const resumed = { metadata: { annotations: null }, spec: { suspend: false } };
+    assert.deepEqual(await planned(withServices(raftFixture()).patch(RELEASE, resumed)), []);
+  });
+
+  it("are shown before the question, also if an earlier release has passed stage replicas", async () => {
+    const fixture = withJournal(withServices(raftFixture()), [["passed-verify", "done"]]);
+    const config = configOf({ stage: "land" });
+    assert.deepEqual(await readChanges(fixture.kube, await fixture.snapshot(config), config), [
+      "Changes to the Helm values:",
+      `  ${MAIN}: true -> false in stage replicas`,
+      `  ${UI}: true -> false in stage replicas`,
+    ]);
+  });
+});
