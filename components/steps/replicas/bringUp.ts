@@ -44,7 +44,7 @@ export async function startFollower(ctx: StepContext, ordinal: number): Promise<
 }
 
 /**
- * Waits until a started follower is an unsealed member of the cluster with all data. It does not make the
+ * Waits until a running follower is an unsealed member of the cluster with all data. It does not make the
  * follower a voter.
  * @param wasAddedBefore the result of `startFollower`
  * @returns true if the follower has to pass a test restart before it becomes a voter
@@ -55,7 +55,6 @@ export async function joinFollower(
   wasAddedBefore: boolean,
 ): Promise<boolean> {
   const pod = `${ctx.input.release}-${ordinal}`;
-  await untilRunning(ctx, pod);
   if (!wasAddedBefore) await makeLogFolders(ctx, pod, ordinal);
   await joinPod(ctx, pod);
   await assertSameCluster(ctx, pod);
@@ -104,7 +103,7 @@ async function startAgain(ctx: StepContext, pod: string, { status }: V1StatefulS
  * Waits until the pod's server container is running.
  * @throws Refused if it is in a crash loop (F42)
  */
-async function untilRunning(ctx: StepContext, pod: string): Promise<void> {
+export async function untilRunning(ctx: StepContext, pod: string): Promise<void> {
   const observedPod = await explainingStuck(ctx, pod, () => waitForRunning(ctx, pod, MAX_RESTARTS));
   if (serverRuns(observedPod)) return;
   await assertNotStuck(ctx, pod);

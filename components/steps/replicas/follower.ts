@@ -2,11 +2,11 @@
 // After: the pod with this ordinal has joined the same cluster, is unsealed, and has caught up with the leader.
 // If the ordinal is even, this pod and the previous one have stayed up, and all pods up to this one are voters.
 // Before they vote, pods with a hook, a sidecar or an init container are restarted once, which takes longer if
-// the hook waits. If a follower fails, the followers that are not voters yet are removed again.
+// the hook waits. If a follower fails, the followers that are not voters yet are removed again. Before the
+// first follower is unsealed, the step checks that no Service routes to it.
 import type { V1PersistentVolumeClaim, V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError, podEventsHint } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import type { PodIdentities } from "../../cluster/stepFacts";
 import { docsPath, kubectl, bao as baoCommand } from "../../config/commands";
 import { remedyOf, withRemedy } from "../../config/remedy";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
@@ -21,7 +21,8 @@ import { readUnsealMethod } from "../../server/unseal/unseal";
 import { WRONG_KEY } from "../../server/unseal/giveKey";
 import { activePod, readServerState, podNames } from "../../server/serverState";
 import { podUids } from "../../server/serverPods";
-import { bringUpInPairs, endsPair } from "./pair";
+import { bringUpInPairs, endsPair, type BroughtUp } from "./pair";
+import type { SealedFollower } from "./sealedFollower";
 import { assertSameCluster, untilHealthy, untilSteady } from "./probation";
 import { isScaledByUser, removeNonVoters } from "./takeOut";
 import {
@@ -45,6 +46,8 @@ declare module "../../cluster/stepFacts" {
         clusterId: string;
         /** The pods that run since a test restart. */
         restartedPods: PodIdentities;
+        /** Whether the Services routed to the first follower while it was sealed. */
+        sealedFollower: SealedFollower;
       };
     };
   }
@@ -61,7 +64,7 @@ const VOTER_SECONDS = 120;
  */
 const OWN_FAULTS = ["F42", "I28", WRONG_KEY];
 
-export const follower: Step<`follower-${number}`, PodIdentities> = {
+export const follower: Step<`follower-${number}`, Facts<`follower-${number}`>> = {
   id: "follower",
   needsPause: true,
 
@@ -97,21 +100,23 @@ export const follower: Step<`follower-${number}`, PodIdentities> = {
     return { state: "todo", observed: { replicas } };
   },
 
-  async act(ctx): Promise<PodIdentities> {
+  async act(ctx): Promise<Facts<`follower-${number}`>> {
     const { ordinal } = target(ctx);
-    const restarted = await addFollowers(ctx);
+    const { restarted, sealedFollower } = await addFollowers(ctx);
     const restartedPods = [...(await podUids(ctx))].filter(([pod]) => restarted.includes(pod));
     const raft = await readMembership(ctx);
     if (endsPair(ordinal) && raft !== undefined)
       await clearNonVoterMarks(ctx, raft, followersUpTo(ctx, ordinal));
-    return Object.fromEntries(restartedPods);
+    return { restartedPods: Object.fromEntries(restartedPods), sealedFollower };
   },
 
-  async verify(ctx, restartedPods): Promise<Facts<`follower-${number}`>> {
+  async verify(ctx, { restartedPods, sealedFollower }): Promise<Facts<`follower-${number}`>> {
     const { pod, ordinal } = target(ctx);
     if (endsPair(ordinal)) await untilVoters(ctx, followersUpTo(ctx, ordinal));
     const clusterId = await assertSameCluster(ctx, pod);
-    return endsPair(ordinal) ? { voter: pod, clusterId, restartedPods } : { member: pod, clusterId };
+    return endsPair(ordinal)
+      ? { voter: pod, clusterId, restartedPods }
+      : { member: pod, clusterId, sealedFollower };
   },
 };
 
@@ -119,9 +124,8 @@ export const follower: Step<`follower-${number}`, PodIdentities> = {
  * Brings up this step's follower, and any lower follower that is not a voter yet. If one of them fails,
  * removes the non-voters again.
  * @param mayRetry whether a follower that is stuck with an incomplete store is added a second time
- * @returns the pods that have passed a test restart
  */
-async function addFollowers(ctx: StepContext, mayRetry = true): Promise<readonly string[]> {
+async function addFollowers(ctx: StepContext, mayRetry = true): Promise<BroughtUp> {
   const { pod, ordinal } = target(ctx);
   const { statefulSet } = await readServerState(ctx);
   await unsealVoters(ctx, podNames(statefulSet), ordinal);
@@ -139,11 +143,11 @@ async function addFollowers(ctx: StepContext, mayRetry = true): Promise<readonly
     let currentPod = pod;
     try {
       return await whileMarkingNewMembers(ctx, async () => {
-        const { uptimes, restarted } = await bringUpInPairs(ctx, ordinals, (one) => (currentPod = one));
+        const broughtUp = await bringUpInPairs(ctx, ordinals, (one) => (currentPod = one));
         // The first follower of a pair gets no vote in its own step, and serves its probation in the next.
         if (holdsVotes && !endsPair(ordinal)) await untilHealthy(ctx, newcomers);
-        else if (newcomers.length > 0) await untilSteady(ctx, newcomers, uptimes);
-        return restarted;
+        else if (newcomers.length > 0) await untilSteady(ctx, newcomers, broughtUp.uptimes);
+        return broughtUp;
       });
     } catch (error) {
       if (!(await hasFailed(ctx, currentPod, error))) throw error;

@@ -3,14 +3,17 @@
 // (docs/adr/0011-followers-vote-last.md).
 import type { StepContext } from "../../run/step";
 import { waitForPod } from "../../server/serverState";
-import { beginTestRestart, finishTestRestart, joinFollower, startFollower } from "./bringUp";
+import { beginTestRestart, finishTestRestart, joinFollower, startFollower, untilRunning } from "./bringUp";
 import { readUptime, type Uptime } from "./probation";
+import { checkSealedFollower, type SealedFollower } from "./sealedFollower";
 
 export interface BroughtUp {
   /** Since when each follower has been seen unsealed, by the name of its pod. */
   readonly uptimes: ReadonlyMap<string, Uptime>;
   /** The pods that have passed a test restart. */
   readonly restarted: readonly string[];
+  /** Undefined unless the first follower was added. */
+  readonly sealedFollower: SealedFollower | undefined;
 }
 
 /** Returns true if this follower makes the number of nodes odd again. Followers become voters in pairs. */
@@ -31,6 +34,7 @@ export async function bringUpInPairs(
 ): Promise<BroughtUp> {
   const uptimes = new Map<string, Uptime>();
   const restarted: string[] = [];
+  let sealedFollower: SealedFollower | undefined;
   let toRestart: string[] = [];
   for (const ordinal of ordinals) {
     const pod = `${ctx.input.release}-${ordinal}`;
@@ -40,6 +44,8 @@ export async function bringUpInPairs(
     // exist before the previous one is stopped.
     if (toRestart.length > 0) await waitForPod(ctx, pod);
     for (const previous of toRestart) await beginTestRestart(ctx, previous);
+    await untilRunning(ctx, pod);
+    if (ordinal === 1 && !wasAddedBefore) sealedFollower = await checkSealedFollower(ctx, pod);
     const needsRestart = await joinFollower(ctx, ordinal, wasAddedBefore);
     uptimes.set(pod, await readUptime(ctx, pod));
     const restarting = needsRestart && endsPair(ordinal) ? [...toRestart, pod] : toRestart;
@@ -52,5 +58,5 @@ export async function bringUpInPairs(
     }
     toRestart = needsRestart && !endsPair(ordinal) ? [pod] : [];
   }
-  return { uptimes, restarted };
+  return { uptimes, restarted, sealedFollower };
 }

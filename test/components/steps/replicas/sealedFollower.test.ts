@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { checkSealedFollower } from "../../../../components/steps/replicas/sealedFollower";
+import { fakeServer } from "../../../support/fakes/fakeOpenBao";
+import { StepFixture } from "../../../support/fixtures/stepContext";
+
+const NS = "/api/v1/namespaces/openbao";
+const POD = "openbao-1";
+
+/** A sealed follower, whose probe has already failed once while its server was starting. */
+function sealedFollower(routing: string[], isProbedAgain = true): StepFixture {
+  const fixture = new StepFixture("follower-1").pod(POD, "uid");
+  const server = fakeServer("raft", "token");
+  fixture.servers[POD] = { ...server, seal: { ...server.seal, sealed: true } };
+  for (const name of ["openbao", "openbao-ui", "openbao-internal"]) {
+    fixture.kube.put(`${NS}/services/${name}`, { spec: {} });
+    fixture.kube.put(`/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/${name}`, {
+      metadata: { labels: { "kubernetes.io/service-name": name } },
+      endpoints: [{ targetRef: { name: POD }, conditions: { ready: routing.includes(name) } }],
+    });
+  }
+  let count = 0;
+  fixture.kube.answer("get", `${NS}/pods/${POD}`, () => {
+    if (count === 0 || isProbedAgain) count++;
+    const event = {
+      type: "Warning",
+      involvedObject: { uid: "uid" },
+      message: "Readiness probe failed: ",
+      count,
+    };
+    fixture.kube.put(`${NS}/events/probe`, event);
+    return undefined;
+  });
+  return fixture;
+}
+
+const check = (fixture: StepFixture, podTimeoutSeconds = 20) =>
+  checkSealedFollower(fixture.with({ podTimeoutSeconds }), POD);
+
+describe("the check that a sealed follower gets no traffic", () => {
+  it("passes when its probe has rejected it, and only the headless Service lists it", async () =>
+    assert.equal(await check(sealedFollower(["openbao-internal"])), "no-traffic"));
+
+  it("names a Service that routes to it", async () => {
+    const fixture = sealedFollower(["openbao-ui"]);
+    assert.equal(await check(fixture), "gets-traffic");
+    assert.match(fixture.said.join(), /from Service openbao-ui,/);
+  });
+
+  it("does not pass because this program has pointed the Service at the leader", async () => {
+    const fixture = sealedFollower([]);
+    fixture.kube.patch(`${NS}/services/openbao`, {
+      metadata: { annotations: { "openbao-raft-migration/leader-only": "true" } },
+      spec: { publishNotReadyAddresses: true },
+    });
+    assert.equal(await check(fixture), "gets-traffic");
+  });
+
+  it("claims nothing before the probe has run against the sealed server", async () =>
+    assert.equal(await check(sealedFollower([], false), 1), "not-seen"));
+
+  it("claims nothing about a follower that has unsealed itself", async () => {
+    const fixture = sealedFollower(["openbao"]);
+    fixture.servers[POD] = fakeServer("raft", "token");
+    assert.equal(await check(fixture), "not-seen");
+  });
+});
