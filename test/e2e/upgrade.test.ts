@@ -4,6 +4,7 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { currentEntries, readJournal } from "../../components/cluster/journal";
 import { FAILPOINT } from "../../components/cluster/failpoint";
+import { at } from "../../components/cluster/fields";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
 import { sealStatus } from "../../components/openbao/openBaoStatus";
@@ -180,6 +181,18 @@ describe("a move that a released version has begun", () => {
       });
   }
 
+  describe("80648c44", () => {
+    for (const stage of ["cutover", "verify"] as const)
+      it(`goes on from stage ${stage} up to land, and the Service then routes only to ready pods`, async () => {
+        const move = await Move.begin(kube, "80648c44");
+        await move.byReleased(stage);
+        await move.goOn("land");
+        await move.assertMoved();
+        const service = await kube.get(`/api/v1/namespaces/${SOURCE_NAMESPACE}/services/openbao`);
+        assert.equal(at(service, "spec", "publishNotReadyAddresses") ?? false, false);
+      });
+  });
+
   describe("9d4c711", () => goesOnFromMidway("9d4c711"));
 
   describe("729c86a", () => {
@@ -208,6 +221,14 @@ describe("a move that a released version has begun", () => {
   describe("193e37c", () => {
     goesOnFromMidway("193e37c");
 
+    it("goes on from stage land, with no new commit", async () => {
+      const move = await Move.begin(kube, "193e37c");
+      await move.byReleased("land");
+      const committed = move.commits();
+      await move.goOn("land");
+      assert.equal(move.commits(), committed);
+    });
+
     /** After each stage of the released program this one takes the same stage over, and the released one goes on from there. */
     describe("taking turns", () => {
       let move: Move;
@@ -215,7 +236,8 @@ describe("a move that a released version has begun", () => {
         move = await Move.begin(kube, "193e37c");
       });
 
-      for (const stage of MIGRATION_STAGES)
+      // The released program cannot land the Helm values that this one adds in stage replicas.
+      for (const stage of MIGRATION_STAGES.filter((one) => one !== "land"))
         it(`goes on from stage ${stage}: nothing is replaced or deleted, and no finished step acts again`, async () => {
           await move.byReleased(stage);
           const committed = move.commits();
