@@ -9,6 +9,7 @@ import { planPartsOf } from "./components/gate/planParts";
 import { isDataMigrated } from "./components/gate/progress";
 import { plannedServiceValues } from "./components/gate/servicePlan";
 import {
+  dutiesOutput,
   exportAfter,
   exportEarly,
   outageWarning,
@@ -110,7 +111,7 @@ async function plan() {
 
   if (config.cleanup !== undefined) new CleanupStage("cleanup", { config }, { dependsOn: previous });
 
-  return { stage: config.stage, target, evidence };
+  return { stage: config.stage, target, evidence, ...dutiesOutput(gate, evidence) };
 }
 
 /**

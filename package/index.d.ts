@@ -11,6 +11,8 @@ export interface MigrationOutputs {
   readonly target?: { readonly context: string; readonly namespace: string; readonly namespaceUid: string };
   /** The record that this stack passed its stages. Another stack can use it as evidence of a rehearsal. */
   readonly evidence?: Output<unknown>;
+  /** The lines of text with which stage land ends. */
+  readonly whatYouMustDo?: Output<string[]>;
 }
 
 /**

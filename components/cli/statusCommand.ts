@@ -1,5 +1,7 @@
 import { isDeadLocalProcess, runIdentity } from "../cluster/lease";
 import type { MigrationConfig } from "../config/configSchema";
+import { clientServices, isUnprotected } from "../gate/availability/clientServices";
+import { protectClients } from "../gate/availability/protectClients";
 import type { ClusterAccess } from "../gate/read/clusterState";
 import { contextOf, withLiveAccess } from "../gate/read/liveAccess";
 import { readStatusFacts } from "../gate/read/readStatusFacts";
@@ -13,8 +15,8 @@ export const STATUS_EXIT = { served: 0, unknown: 1, notServed: 12 } as const;
 
 const USAGE = `npm run status -- STACK [--json]
   (with the installed package: npx openbao-raft-migration status STACK)
-  Shows the state of the migration, and the command to type next. It only reads
-  the cluster.
+  Shows the state of the migration, how many servers may fail, and the command
+  to type next. It only reads the cluster.
   --json  prints the status as one line of JSON (use npm run -s status to hide
           npm's own output)
 Exit code: 0 OpenBao is available, 12 OpenBao is NOT available, 1 unknown`;
@@ -42,8 +44,8 @@ export async function liveStatus(folder: string, stack: string, afterUpdate = fa
 }
 
 /**
- * Reads the status of the migration. It needs no OpenBao token, writes nothing, and reads no Secret except
- * the one with the listener's CA.
+ * Reads the status of the migration. It needs no OpenBao token, and writes nothing. It searches for
+ * unsealers only before it advises a change of the Services.
  * @param afterUpdate true if an update from this machine has just ended. A Lease that this machine still owns
  * then does not mean that a run is active.
  */
@@ -56,6 +58,17 @@ export async function readStatus(
   const [machine] = runIdentity().split("/");
   const hasEnded = (holder: string): boolean =>
     isDeadLocalProcess(holder) || (afterUpdate && holder.startsWith(`${machine}/`));
-  const { facts, config } = await readStatusFacts(configured, live, hasEnded);
-  return statusOf(facts, config, { stack, context: contextOf(config, live) });
+  const { facts, config, findUnsealers } = await readStatusFacts(configured, live, hasEnded);
+  const status = statusOf(facts, config, { stack, context: contextOf(config, live) });
+  const { availability, stages, diagnosis, run } = status;
+  const unprotected = clientServices(facts, config.release)?.filter(isUnprotected) ?? [];
+  // The Helm values must not change under a stage, or while the diagnosis asks for something more urgent.
+  const mayChange =
+    run === undefined &&
+    stages.every(({ stage, state }) => state === "passed" || (stage === "harden" && state === "to do")) &&
+    ["available", "sealed"].includes(diagnosis.state);
+  if (availability === undefined || availability.members === 1 || unprotected.length === 0 || !mayChange)
+    return status;
+  const fix = protectClients(unprotected, { ...facts, unsealers: await findUnsealers() }, config, true);
+  return { ...status, availability: { ...availability, fix } };
 }

@@ -1,5 +1,7 @@
+import type { V1PodSpec } from "@kubernetes/client-node";
 import { at, booleanAt, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
 import { hookDelay, hookView, type HookDelay, type HookView } from "./postStartHook";
+import { readinessRejectsSealed } from "./readinessProbe";
 import { restartControllers } from "./restartMarkers";
 import { selectorMatchesLabels } from "./selector";
 import { serverContainer, serverToken } from "./serverContainer";
@@ -44,6 +46,8 @@ export interface StatefulSetView {
   readonly image: string;
   readonly readiness: "none" | "http" | "exec" | "tcp";
   readonly readinessPath?: string;
+  /** True if the readiness probe is known to fail on a sealed server. */
+  readonly rejectsSealed: boolean;
   readonly hasLiveness: boolean;
   readonly livenessPath?: string;
   /** The server container's postStart hook. It is set only if the hook sleeps. */
@@ -140,6 +144,7 @@ export function statefulSetView(object: unknown): StatefulSetView {
     image: textAt(server, "image") ?? "",
     readiness: probeKind(probe),
     readinessPath: textAt(probe, "httpGet", "path"),
+    rejectsSealed: readinessRejectsSealed(pod as V1PodSpec | undefined),
     hook: hookView(server),
     hookDelay: hookDelay(server),
     hasLiveness: at(server, "livenessProbe") !== undefined,

@@ -1,5 +1,6 @@
 // Decides whether the server's readiness probe can keep clients away from a sealed server.
 import type { V1PodSpec } from "@kubernetes/client-node";
+import { at, listAt, textAt, textsAt } from "./fields";
 import { serverContainer } from "./serverContainer";
 
 const HEALTH_PATH = /^\/?v1\/sys\/health(?:\?(.*))?$/;
@@ -14,10 +15,22 @@ const STATUS_COMMAND = /^(?:exec )?(?:[\w/]*\/)?(?:bao|vault) status(?: +-[\w=:/
  * not initialised. The result is false for every probe that is not understood.
  */
 export function readinessRejectsSealed(pod: V1PodSpec | undefined): boolean {
-  const { httpGet, exec } = serverContainer(pod?.containers)?.readinessProbe ?? {};
-  if (exec !== undefined)
-    return STATUS_COMMAND.test((exec.command ?? []).join(" ").replace(SHELL, "").trim());
-  return healthParameters(httpGet?.path)?.every((one) => !ACCEPTS_SEALED.test(one)) === true;
+  const probe = at(serverContainer(listAt(pod, "containers")), "readinessProbe");
+  const command = textsAt(probe, "exec", "command").join(" ");
+  if (command !== "") return STATUS_COMMAND.test(command.replace(SHELL, "").trim());
+  return (
+    healthParameters(textAt(probe, "httpGet", "path"))?.every((one) => !ACCEPTS_SEALED.test(one)) === true
+  );
+}
+
+/**
+ * Returns a probe path that a sealed server fails and a standby passes. It keeps the other parameters of the
+ * present path.
+ */
+export function pathRejectingSealed(path: string | undefined): string {
+  const kept = (healthParameters(path) ?? []).filter((one) => !ACCEPTS_SEALED.test(one));
+  const saysStandby = kept.some((one) => /^standby(?:ok|code)=/.test(one));
+  return `/v1/sys/health?${[...(saysStandby ? [] : ["standbyok=true"]), ...kept].join("&")}`;
 }
 
 /** Returns the query parameters of a path of sys/health, or undefined for any other path. */

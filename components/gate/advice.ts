@@ -54,6 +54,8 @@ export function pendingManualAction(
   if (seen.diagnosis.served !== false && isUnderWay && seen.run === undefined) return undefined;
   const sealed = serversToUnseal(facts, config);
   const [first] = sealed;
+  if (first !== undefined && !isUnderWay && seen.run === undefined)
+    return { text: `To unseal ${sealed.map(({ pod }) => pod).join(", ")}:`, commands: [own("unseal")] };
   return (
     first && {
       text: `${sharesNeeded(first)}. ${config.keyFile === undefined ? "Each key holder types:" : `Type this once for each share, and paste the share from ${describeKeyFile(config.keyFile)}:`}`,

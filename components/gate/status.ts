@@ -9,8 +9,10 @@ import { remedyText } from "../config/remedy";
 import { planSteps } from "../run/plan";
 import { rollbackState } from "../run/rollbackState";
 import { nextAdvice, openRequest, rollbackAdvice, pendingManualAction, type Advice } from "./advice";
+import { availabilityOf, type Availability } from "./availability/availability";
 import { diagnose, type Diagnosis } from "./diagnosis/diagnosis";
 import { missingActiveLabel } from "./diagnosis/earlyValues";
+import { dutiesAfterLand } from "./duties";
 import { repeatsForMoreNodes } from "./growth";
 import { NO_CONTEXT } from "./read/liveAccess";
 import { valueOr } from "./read/observed";
@@ -63,6 +65,8 @@ export interface Status extends Target {
     readonly since?: string;
   };
   readonly diagnosis: Diagnosis;
+  /** Present from the end of stage replicas on, while OpenBao is available. */
+  readonly availability?: Availability;
   /** The run that holds the Lease. */
   readonly run?: { readonly holder: string; readonly step?: string };
   /** The manual action that the migration is waiting for, such as unsealing a server. */
@@ -74,6 +78,8 @@ export interface Status extends Target {
   readonly rehearsal?: Advice;
   readonly next: Advice;
   readonly wayBack?: Advice;
+  /** What the user must do from now on. Present once the migration is permanent. */
+  readonly duties?: readonly Advice[];
 }
 
 /** Returns the stack, namespace and context to insert into the commands that are printed for the user. */
@@ -99,6 +105,8 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   const seen = { servers, stages, clients, diagnosis, ...(run && { run }) };
   const waitsFor = pendingManualAction(facts, config, seen);
   const wayBack = facts.journal.known ? rollbackAdvice(facts, config) : undefined;
+  const availability = availabilityOf(facts, config, diagnosis);
+  const hasLanded = rollbackState(journal).landedAt !== undefined;
   return {
     format: 1,
     takenAt: facts.takenAt,
@@ -106,15 +114,17 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
     release: config.release,
     ...target,
     ...seen,
+    ...(availability && { availability }),
     ...(waitsFor && { waitsFor }),
     next: nextAdvice(facts, config, seen),
     ...(wayBack && { wayBack }),
+    ...(hasLanded && { duties: dutiesAfterLand(facts, config) }),
   };
 }
 
 /** Returns the status as JSON, with each command formatted as the line that a user would type. */
 export function statusJson(status: Status): string {
-  const { diagnosis, waitsFor, rehearsal, next, wayBack } = status;
+  const { diagnosis, availability, waitsFor, rehearsal, next, wayBack, duties } = status;
   const place = placeOf(status, status);
   const printed = (advice: Advice | undefined): object | undefined =>
     advice && { ...advice, commands: advice.commands.map((command) => commandLine(command, place)) };
@@ -122,10 +132,15 @@ export function statusJson(status: Status): string {
     ...status,
     programVersion: programVersion(),
     diagnosis: diagnosisJson(diagnosis, place),
+    availability: availability && {
+      ...availability,
+      fix: availability.fix && remedyText(availability.fix, place),
+    },
     waitsFor: printed(waitsFor),
     rehearsal: printed(rehearsal),
     next: printed(next),
     wayBack: printed(wayBack),
+    duties: duties?.map(printed),
   });
 }
 

@@ -4,7 +4,9 @@ import { clean } from "../cluster/text";
 import { commandLine, type Place } from "../config/commands";
 import { remedyLines } from "../config/remedy";
 import type { Advice } from "./advice";
+import { availabilitySentences } from "./availability/availability";
 import type { Diagnosis } from "./diagnosis/diagnosis";
+import { DUTIES_TITLE } from "./duties";
 import { placeOf, type ServerStatus, type Status } from "./status";
 
 export const COLUMNS = 80;
@@ -65,10 +67,23 @@ export function statusLines(status: Status, paint = PLAIN): string[] {
     ...(stages.length === 0 ? [] : ["", ...prose(stages.join("  "), "  ")]),
     ...status.servers.map((server) => `  ${server.pod.padEnd(width)}  ${describeServer(server, paint)}`),
     "",
+    ...availabilityLines(status, place),
     ...(run === undefined ? [] : prose(`A run by ${run.holder} is in progress${at}.`)),
     ...diagnosisLines({ ...diagnosis, remedy }, place),
     ...advice.filter((one) => !isRepeated(one)).flatMap((one) => adviceLines(one, place)),
   ];
+}
+
+function availabilityLines({ availability }: Status, place: Place): string[] {
+  if (availability === undefined) return [];
+  const parts = [...availabilitySentences(availability), ...(availability.fix ?? [])];
+  return [...remedyLines(parts, place, prose).map((line) => clean(line, 1000)), ""];
+}
+
+/** Formats what the user must do after stage land as a numbered list. */
+export function dutyLines(duties: readonly Advice[], place: Place): string[] {
+  const numbered = duties.map((one, at) => ({ ...one, text: `${at + 1}. ${one.text}` }));
+  return [`${DUTIES_TITLE}:`, ...numbered.flatMap((one) => adviceLines(one, place))];
 }
 
 export function warningLines({ warning }: Diagnosis, columns = COLUMNS): string[] {

@@ -5,6 +5,8 @@ import { currentEntries, readJournalRun, isEntryOf, type JournalRun } from "../c
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import { STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
 import { boundPlanFile } from "../gate/approval/boundPlan";
+import { dutiesAfterLand } from "../gate/duties";
+import { dutyLines } from "../gate/statusText";
 import type { PassedGate } from "../gate/gate";
 import { valueOr } from "../gate/read/observed";
 import type { StackTarget } from "../gate/read/readRehearsal";
@@ -48,6 +50,19 @@ export function outageWarning({ namespace }: MigrationConfig): { readonly warnin
   if (boundPlanFile() !== undefined) return {};
   const status = commandLine(own("status"), { stack: pulumi.getStack(), namespace });
   return { warning: `OpenBao may be DOWN, because this run has not finished. To find out: ${status}` };
+}
+
+/**
+ * Returns the output with which stage land ends once `steps` have finished. A log message would scroll away,
+ * because Pulumi prints the outputs after it. The name sorts after those of the other outputs.
+ */
+export function dutiesOutput(
+  { config, snapshot }: PassedGate,
+  steps: pulumi.Output<unknown>,
+): { readonly whatYouMustDo?: pulumi.Output<string[]> } {
+  if (config.stage !== "land") return {};
+  const place = { stack: pulumi.getStack(), namespace: config.namespace };
+  return { whatYouMustDo: steps.apply(() => dutyLines(dutiesAfterLand(snapshot, config), place)) };
 }
 
 /**

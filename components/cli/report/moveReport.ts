@@ -1,9 +1,12 @@
 // Builds the report of a real migration from its journal. The report avoids the messages and other free text
 // of journal entries, because they may contain the name of a secret. It uses counts, digests and times.
 import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
+import { commandLine } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { programVersion } from "../../config/programVersion";
-import type { Status } from "../../gate/status";
+import { availabilitySentences } from "../../gate/availability/availability";
+import { DUTIES_TITLE } from "../../gate/duties";
+import { placeOf, type Status } from "../../gate/status";
 import { targetLine } from "../../gate/statusText";
 import { comparisonSentence, formatItems, notComparedSentence } from "../../run/comparisonLine";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
@@ -75,10 +78,14 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
         : [[rollback.mode, "mode of the rollback"], ...outageTiles(outages), ...dataTiles(rollback, history)],
     lastLine: lastComparisonLine(history),
     tables: [
+      ...dutyTables(status),
       ...(rollbacks.length === 0 ? [] : [rollbackTable(rollbacks)]),
       {
         title: "Servers",
-        about: `As of ${formatTime(status.takenAt)} UTC, read by openbao-raft-migration ${programVersion()}.`,
+        about: [
+          `As of ${formatTime(status.takenAt)} UTC, read by openbao-raft-migration ${programVersion()}.`,
+          ...(status.availability === undefined ? [] : availabilitySentences(status.availability)),
+        ].join(" "),
         head: ["Pod", "Storage", "State", "Seal", "OpenBao"],
         rows: status.servers.map(({ pod, storage = "", state, seal = "", version = "" }) => [
           pod,
@@ -172,6 +179,15 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
       },
     ],
   };
+}
+
+function dutyTables(status: Status): ReportTable[] {
+  const place = placeOf(status, status);
+  const rows = status.duties?.map(({ text, commands }) => [
+    text,
+    commands.map((one) => commandLine(one, place)).join("; "),
+  ]);
+  return rows === undefined ? [] : [{ title: DUTIES_TITLE, head: ["Task", "Command"], rows }];
 }
 
 type Tile = ReportDocument["tiles"][number];
@@ -271,6 +287,9 @@ function describeVerification(entry: JournalEntry): string | undefined {
   if (restart?.whyNotRestarted !== undefined)
     return `servers restarted and unsealed: ${formatCount(restart.restarted)} of ${formatCount(restart.nodes)}. ${restart.whyNotRestarted}`;
   if (restart) return `servers restarted and unsealed: ${formatCount(restart.restarted)}`;
+  const sealedFollower = lastDone(entries, "follower-1")?.observed.sealedFollower;
+  if (sealedFollower === "no-traffic") return "the Services sent no client to a sealed follower";
+  if (sealedFollower === "gets-traffic") return "a Service sends clients to a sealed follower";
   const copiedBack = lastDone(entries, "rollback-swap")?.observed.kept;
   if (copiedBack !== undefined)
     return `${formatCount(copiedBack)} storage entries copied from Raft to file storage, and verified`;

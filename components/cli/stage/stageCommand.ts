@@ -5,7 +5,8 @@ import { STAGES } from "../../config/configSchema";
 import { DATA_PATHS } from "../../config/dataPath";
 import { VERBOSE } from "../../gate/report";
 import { withLiveAccess } from "../../gate/read/liveAccess";
-import { statusLines } from "../../gate/statusText";
+import { placeOf } from "../../gate/status";
+import { dutyLines, statusLines } from "../../gate/statusText";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { isInOutage, isRolledBack } from "../../run/rollbackState";
 import { runEnding } from "../report/lastComparison";
@@ -38,7 +39,7 @@ export function isVerbose(byFlag: boolean): boolean {
 
 /**
  * Creates the real `StageIo` for one run, which uses the terminal, Pulumi and the cluster.
- * @param name becomes part of the log file's name
+ * @param name the stage or the rollback. It becomes part of the log file's name.
  */
 export function createStageIo(
   name: string,
@@ -105,6 +106,8 @@ export function createStageIo(
           liveHistory(folder, stack),
         ]);
         show(["", ...statusLines(status, paint), ...runEnding(history, afterUpdate)].join("\n"));
+        if (name === "land" && afterUpdate && status.duties !== undefined)
+          show(["", ...dutyLines(status.duties, placeOf(status, status))].join("\n"));
       }),
     writeReport: () => showFailureOnly(async () => show(await writeReport(folder, stack, folder))),
     requestsRollback,

@@ -1,7 +1,13 @@
 import type { StatefulSetView } from "../../cluster/readWorkload";
+import { own } from "../../config/commands";
 import { usesProxy, routeBypassingProxy } from "../../openbao/config/joinRoute";
 import { podHost } from "../../openbao/config/retryJoin";
 import { missingVotePaths, VOTE_PATHS } from "../../openbao/raftVotes";
+import { rollbackState } from "../../run/rollbackState";
+import { clientServices, isUnprotected } from "../availability/clientServices";
+import { protectClients } from "../availability/protectClients";
+import { isDown, migrationHasBegun } from "../progress";
+import { userServiceValues } from "../servicePlan";
 import { valueOr } from "../read/observed";
 import { withFollowersDue } from "../withFollowersDue";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "./check";
@@ -193,6 +199,53 @@ export const followerChecks: readonly Check[] = [
     source: "planton#473",
   },
   {
+    id: "sealed-traffic",
+    stage: "every",
+    hazard: {
+      ids: ["I7"],
+      loss: "after a pod has restarted, its share of the requests fails until somebody unseals it, although the other servers could answer them",
+    },
+    severity: "warn",
+    waivable: true,
+    followersOnly: true,
+    observe:
+      "the server's readiness probe, and whether your Helm values set publishNotReadyAddresses to true for a Service",
+    judge: (state, config) => {
+      const expected = "Services that send clients only to unsealed servers";
+      if (isDown(state)) return notApplicable("the cutover is under way");
+      if (rollbackState(valueOr(state.journal, [])).landedAt !== undefined)
+        return notApplicable("the status command reports this after stage land");
+      const [set, all] = [valueOr(state.statefulSet, undefined), clientServices(state, config.release)];
+      if (set === undefined || all === undefined)
+        return notApplicable("the Services or the pods are not known");
+      // Stage replicas sets the values that the user has not set.
+      const kept = userServiceValues(state).filter((value) => all.some((one) => one.publishedBy === value));
+      const services = all
+        .map((one) => ({ ...one, publishedBy: kept.find((value) => value === one.publishedBy) }))
+        .filter(isUnprotected);
+      if (services.length === 0)
+        return pass("neither the probe nor your values let a sealed server in", expected);
+      const causes = [
+        ...(services.some((one) => one.trustsWeakProbe) ? [describeWeakProbe(set)] : []),
+        ...kept.map((value) => `your Helm values set ${value} to true`),
+      ];
+      const remedy = migrationHasBegun(state)
+        ? [
+            "Leave the Helm values as they are until stage land has passed. This command then prints the change:",
+            own("status"),
+          ]
+        : protectClients(services, state, config, false);
+      return fail(
+        `clients will get HTTP 503 from a sealed server, because ${causes.join(", and ")}`,
+        expected,
+        remedy,
+      );
+    },
+    remedy:
+      'Set server.readinessProbe.path to "/v1/sys/health?standbyok=true", and server.service.publishNotReadyAddresses and ui.publishNotReadyAddresses to false. Before that, let every unsealer address each pod. The finding prints the change for your release.',
+    source: "openbao.org/api-docs/system/health; openbao-helm templates/server-service.yaml",
+  },
+  {
     id: "vote-rights",
     stage: "replicas",
     hazard: {
@@ -220,6 +273,13 @@ export const followerChecks: readonly Check[] = [
   },
 ];
 
+function describeWeakProbe({ readiness, readinessPath }: StatefulSetView): string {
+  if (readiness === "none") return "the server has no readiness probe";
+  return readiness === "http"
+    ? `the readiness probe ${readinessPath ?? "/"} accepts a server that is sealed or not initialised`
+    : `the ${readiness} readiness probe is not known to reject it`;
+}
+
 /**
  * Returns true if a standby fails this probe: the path is OpenBao's health endpoint, and no query parameter
  * makes a standby return success.
@@ -237,8 +297,8 @@ function failsStandby(path: string | undefined): boolean {
  * and survives a restart.
  */
 function isOwnName(address: string, release: string): boolean {
-  const own = /^https?:\/\/\$\((?:HOSTNAME|\w*POD_NAME)\)\.([^.:]+)[^:]*:8201\/?$/.exec(address);
-  return own?.[1] === `${release}-internal`;
+  const match = /^https?:\/\/\$\((?:HOSTNAME|\w*POD_NAME)\)\.([^.:]+)[^:]*:8201\/?$/.exec(address);
+  return match?.[1] === `${release}-internal`;
 }
 
 function findDnsProblem(

@@ -14,8 +14,10 @@ import { valueOr, mapObserved } from "./observed";
 import { readApplication } from "./readApplication";
 import { readActiveEndpoints } from "./readCluster";
 import { leaseView } from "./readLease";
+import { serviceView } from "./readNetwork";
 import { readEach } from "./readServers";
 import { readSymptoms } from "./readSymptoms";
+import { readUnsealers } from "./workloads/readUnsealers";
 
 export type StatusFacts = Pick<
   ClusterState,
@@ -31,6 +33,7 @@ export type StatusFacts = Pick<
   | "troubles"
   | "elections"
   | "revisions"
+  | "services"
   | "activeEndpoints"
   | "application"
 >;
@@ -52,7 +55,12 @@ export async function readStatusFacts(
   asked: MigrationConfig,
   live: ClusterAccess,
   hasEnded: (holder: string) => boolean,
-): Promise<{ readonly facts: StatusFacts; readonly config: MigrationConfig }> {
+): Promise<{
+  readonly facts: StatusFacts;
+  readonly config: MigrationConfig;
+  /** Searches for unsealers, which takes many more reads, also of Secrets. */
+  readonly findUnsealers: () => Promise<ClusterState["unsealers"]>;
+}> {
   const takenAt = (live.now ?? new Date()).toISOString();
   const groupTimeoutMs = Math.ceil(asked.readTimeoutSeconds * 1000 * SHARE_OF_READ_TIMEOUT);
   const limited = { groupTimeoutMs, ...live };
@@ -83,6 +91,9 @@ export async function readStatusFacts(
     journal,
   });
   const lease = find("the Lease", leasePath(namespace));
+  const services = reader.read("the Services", async (kube) =>
+    (await kube.list<KubeObject>(`/api/v1/namespaces/${namespace}/services`)).map(serviceView),
+  );
   const activeEndpoints = readActiveEndpoints(reader);
   const application = reader.read("the server's Argo CD Application", (kube) =>
     readApplication(kube, config),
@@ -104,8 +115,9 @@ export async function readStatusFacts(
     troubles: await troubles,
     elections: await elections,
     revisions: await revisions,
+    services: await services,
     activeEndpoints: await activeEndpoints,
     application: await application,
   };
-  return { facts, config };
+  return { facts, config, findUnsealers: () => readUnsealers(reader, set) };
 }

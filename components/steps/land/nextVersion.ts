@@ -10,7 +10,7 @@ const NEXT_VERSION = "2.7.3";
 
 /**
  * Returns the advice to test a copy of the store on OpenBao 2.7, with a command that uses the image registry
- * of the running servers.
+ * of the running servers, and then to upgrade with the command `restart`.
  */
 export async function tryNextVersion({ kube, input }: StepContext): Promise<Obstacle> {
   const set = await kube.get<V1StatefulSet & KubeObject>(
@@ -24,6 +24,8 @@ export async function tryNextVersion({ kube, input }: StepContext): Promise<Obst
     remedy: [
       "This saves a snapshot and starts that version on it, without changing the servers:",
       own("snapshot", "openbao-backup.upgrade.snap", "--image", `${repository}:${NEXT_VERSION}`),
+      "To upgrade, set the new image in your Helm values, and apply them. Then replace the pods in turn:",
+      own("restart"),
     ],
   };
 }

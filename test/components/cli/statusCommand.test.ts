@@ -120,7 +120,10 @@ describe("npm run status", () => {
     const fixture = sealed(sealed(landed(), "openbao-0"), "openbao-1");
     const { clients, waitsFor } = await statusIn(fixture, { stage: "land" });
     assert.match(clients.why ?? "", /^there is no Raft leader/);
-    assert.deepEqual([clients.served, clients.since, waitsFor?.commands.length], [false, undefined, 2]);
+    assert.deepEqual(
+      [clients.served, clients.since, waitsFor?.text],
+      [false, undefined, "To unseal openbao-0, openbao-1:"],
+    );
   });
 
   it("does not call it served when the old file storage answers after the landing", async () => {
@@ -204,7 +207,10 @@ describe("npm run status", () => {
       (await statusIn(sealed(withJournal(landed(), landedWith(nodes)), "openbao-1"), { stage: "land" }))
         .waitsFor;
     assert.equal(await waitsFor(1), undefined);
-    assert.match((await waitsFor(3)).commands[0], /openbao-1 -- bao operator unseal/);
+    assert.deepEqual(await waitsFor(3), {
+      text: "To unseal openbao-1:",
+      commands: ["npm run unseal -- prod"],
+    });
   });
 
   it("shows what the cluster says as text", async () => {

@@ -39,6 +39,8 @@ describe("the report of a move", () => {
       "| cutover | 2026-11-24 08:05:00 | 2026-11-24 08:09:00 | 240 to 300 s |",
       "6,184 storage entries are identical on Raft and in file storage; SHA-256 of their list: ab12",
       "| Secret | 2 |  |",
+      "Your old values alone would take OpenBao down.",
+      "| npm run unseal -- prod |",
     ])
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
   });

@@ -46,6 +46,7 @@ describe("step ending", () => {
       /Secret openbao-unseal-copy/,
       /kubectl --context eu patch pv audit /,
       /no snapshot/,
+      /npm run restart -- prod$/,
       /snapshot -- prod openbao-backup.upgrade.snap --image /,
     ])
       assert.match(said, words);
@@ -64,6 +65,6 @@ describe("step ending", () => {
       const containers = [{ name: "openbao", image }];
       fixture.kube.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
       await fixture.run(ending);
-      assert.ok(fixture.said.at(-1)!.endsWith(`--image ${next}`), fixture.said.at(-1));
+      assert.ok(fixture.said.at(-1)!.includes(`--image ${next}\n`), fixture.said.at(-1));
     });
 });

@@ -1,3 +1,4 @@
+import { withServices } from "../../../../support/fixtures/chartServices";
 import { NS, RELEASE, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import { server, template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
@@ -39,6 +40,12 @@ export const variables = (values: Record<string, string>) => ({
 });
 
 export const followerHazards: readonly PlantedHazard[] = [
+  {
+    check: "sealed-traffic",
+    title: "a readiness probe that a sealed server passes (I7)",
+    plant: (fixture) => withServices(fixture, true, { httpGet: { path: "/v1/sys/seal-status" } }),
+    found: /HTTP 503 from a sealed server, because the readiness probe \/v1\/sys\/seal-status accepts/,
+  },
   {
     check: "start-scripts",
     title: "a postStart hook that initialises where its volume has no key file (I27)",

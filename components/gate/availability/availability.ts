@@ -1,0 +1,90 @@
+// The part of the status that says what the next failure of a server would mean for clients.
+import { amount } from "../../cluster/text";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import type { Diagnosis } from "../diagnosis/diagnosis";
+import { replicasWereAdded } from "../progress";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { clientServices, isUnprotected } from "./clientServices";
+
+export interface Availability {
+  /** The number of servers that count for the quorum. */
+  readonly members: number;
+  /** The number of servers that answer, are unsealed, and have the leader's store. */
+  readonly working: number;
+  /** How many more servers may fail before the quorum is lost. */
+  readonly failuresTolerated: number;
+  /** Null if the Services could not be read. */
+  readonly services: readonly ServiceStatus[] | null;
+  /** How to protect the clients of a cluster that has landed. */
+  readonly fix?: readonly RemedyPart[];
+}
+
+interface ServiceStatus {
+  readonly name: string;
+  /** True if the Service leaves out every server that is sealed or hangs. */
+  readonly protectsClients: boolean;
+  readonly failingPods: readonly string[];
+}
+
+/**
+ * Returns undefined until stage replicas has passed, and while OpenBao is not available. The Raft configuration
+ * cannot be read without a token, so every server is taken for a voter.
+ */
+export function availabilityOf(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  { served }: Diagnosis,
+): Availability | undefined {
+  if (served !== true || !replicasWereAdded(facts, config.replicas)) return undefined;
+  const answers = Object.values(facts.servers).flatMap((one) => (one.known ? one.value : []));
+  const store = answers.find(({ health }) => health === 200)?.seal.clusterId;
+  const working = answers.filter(({ seal }) => !seal.sealed && seal.clusterId === store).length;
+  // Raft still counts the servers that a lower replica count has stopped.
+  const members = Math.max(config.replicas, valueOr(facts.statefulSet, undefined)?.replicas ?? 0);
+  const services = clientServices(facts, config.release)?.map((one) => ({
+    name: one.name,
+    protectsClients: !isUnprotected(one),
+    failingPods: one.failingPods,
+  }));
+  const quorum = Math.floor(members / 2) + 1;
+  return { members, working, failuresTolerated: Math.max(0, working - quorum), services: services ?? null };
+}
+
+export function availabilitySentences({
+  members,
+  working,
+  failuresTolerated,
+  services,
+}: Availability): string[] {
+  if (members === 1) return ["There is only one server, so none may fail."];
+  const spare =
+    failuresTolerated === 0
+      ? "NO more server"
+      : amount(failuresTolerated, working < members ? "more server" : "server");
+  return [
+    `${working} of ${members} servers are working, so ${spare} may fail.`,
+    ...serviceSentences(services),
+  ];
+}
+
+function serviceSentences(services: Availability["services"]): string[] {
+  if (services === null)
+    return ["The Services could not be read, so it is not known which servers clients reach."];
+  const unprotected = services.filter((one) => !one.protectsClients).map(({ name }) => name);
+  const problems = [
+    ...services
+      .filter(({ failingPods }) => failingPods.length > 0)
+      .map(
+        ({ name, failingPods }) =>
+          `Requests FAIL now: Service ${name} sends some to ${failingPods.join(", ")}.`,
+      ),
+    ...(unprotected.length === 0
+      ? []
+      : [`Clients of these Services can reach a server that is sealed or hangs: ${unprotected.join(", ")}.`]),
+  ];
+  return problems.length > 0 || services.length === 0
+    ? problems
+    : ["The Services send clients only to servers that can answer."];
+}

@@ -1,0 +1,55 @@
+// What the user must do once the migration is permanent. The `stage` command, the stack's outputs and the report
+// all take the text from here.
+import { own } from "../config/commands";
+import type { MigrationConfig } from "../config/configSchema";
+import { describeKeyFile } from "../openbao/keys/keyFile";
+import { deliveryOf } from "../release/deliveryOf";
+import type { Advice } from "./advice";
+import type { StatusFacts } from "./read/readStatusFacts";
+import { unsealMethodIn } from "./seal";
+
+export const DUTIES_TITLE = "What you must do from now on";
+
+export function dutiesAfterLand(facts: StatusFacts, config: MigrationConfig): Advice[] {
+  return [
+    {
+      text: `Keep the migration's Helm values. ${whereValuesAre(config)} Your old values alone would take OpenBao down.`,
+      commands: [],
+    },
+    afterRestart(facts, config),
+  ];
+}
+
+function whereValuesAre(config: MigrationConfig): string {
+  const { git, valuesFile } = config;
+  const { userAppliesValues, upgradedRelease } = deliveryOf(config);
+  if (userAppliesValues) return "They are in the tool that deploys the chart, where you have put them.";
+  if (git !== undefined)
+    return `They were committed to ${git.helmRelease ?? git.values ?? git.application} on branch ${git.branch}. Deploy only revisions that have this change.`;
+  const duty =
+    upgradedRelease === undefined
+      ? "They must stay in the source from which the chart is deployed."
+      : "Every Helm upgrade must pass them after your own values.";
+  return valuesFile === undefined
+    ? `Step land-git has printed them, and writes them to a file if you set the config key valuesFile. ${duty}`
+    : `They are in the file ${valuesFile}. ${duty}`;
+}
+
+function afterRestart(facts: StatusFacts, config: MigrationConfig): Advice {
+  const { keyFile, keySecret, replicas } = config;
+  const method = unsealMethodIn(facts, config);
+  if (method === "itself")
+    return {
+      text: "Keep the auto-unseal key available, because a server needs it after each restart. If a server stays sealed, this shows why:",
+      commands: [own("status")],
+    };
+  const source = keyFile === undefined ? `Secret ${keySecret.name}` : describeKeyFile(keyFile);
+  const sentences = [
+    "Unseal every server that restarts, unless an unsealer of your own does that.",
+    ...(replicas > 1 ? ["The Services and the UI are no longer a way to reach a sealed server."] : []),
+    method === "people"
+      ? "This command guides the key holders:"
+      : `This command takes the key from ${source}:`,
+  ];
+  return { text: sentences.join(" "), commands: [own("unseal")] };
+}

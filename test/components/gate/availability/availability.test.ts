@@ -1,0 +1,114 @@
+import assert from "node:assert/strict";
+import { readStatus } from "../../../../components/cli/statusCommand";
+import { statusJson } from "../../../../components/gate/status";
+import { statusLines } from "../../../../components/gate/statusText";
+import { withServices } from "../../../support/fixtures/chartServices";
+import {
+  BATCH,
+  configOf,
+  NS,
+  raftFixtureAfter,
+  SECRET,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import { sealed } from "../../../support/fixtures/movedStates";
+
+const NOT_READY = { status: { conditions: [] } };
+const WEAK_PROBE = { httpGet: { path: "/v1/sys/health?standbyok=true&sealedcode=204" } };
+const landed = (publishes: boolean, probe?: object) =>
+  withServices(raftFixtureAfter("land"), publishes, probe);
+const sealFollower = (fixture: GateFixture) =>
+  sealed(fixture, "openbao-2").patch(`${NS}/pods/openbao-2`, NOT_READY);
+
+async function statusIn(fixture: GateFixture, values: Record<string, unknown> = {}) {
+  fixture.kube.drop(SECRET);
+  const status = await readStatus(configOf({ stage: "land", ...values }), fixture.access, "prod");
+  return { ...JSON.parse(statusJson(status)), text: statusLines(status).join(" ") };
+}
+
+describe("the availability in the status, without a token", () => {
+  it("lets one of three servers fail, and reads no Secret", async () => {
+    const fixture = landed(false);
+    const { text, availability } = await statusIn(fixture);
+    assert.match(
+      text,
+      /3 of 3 servers are working, so 1 server may fail\. The Services send clients only to/,
+    );
+    assert.deepEqual([availability.failuresTolerated, availability.fix], [1, undefined]);
+    assert.ok(!fixture.kube.reads.some((path) => path.includes("/secrets")));
+  });
+
+  for (const [what, plant] of Object.entries<(fixture: GateFixture) => unknown>({
+    "is sealed": sealFollower,
+    "does not answer": ({ servers }) => (servers["openbao-2"]!.up = false),
+    "has another store": ({ servers }) => (servers["openbao-2"]!.seal["cluster_id"] = "other"),
+    "was scaled away": (fixture) =>
+      fixture.patch(STATEFUL_SET, { spec: { replicas: 2 } }).kube.drop(`${NS}/pods/openbao-2`),
+  }))
+    it(`lets none fail while a follower ${what}`, async () => {
+      const fixture = landed(false);
+      plant(fixture);
+      const { text, clients } = await statusIn(fixture);
+      assert.match(
+        text,
+        /2 of 3 servers are working, so NO more server may fail\. The Services send clients only/,
+      );
+      assert.equal(clients.served, true);
+    });
+
+  it("names the Services that lead to a sealed server, the values, and the command unseal", async () => {
+    const { text, availability } = await statusIn(sealFollower(landed(true)));
+    assert.deepEqual(availability.services, [
+      { name: "openbao", protectsClients: false, failingPods: ["openbao-2"] },
+      { name: "openbao-active", protectsClients: false, failingPods: [] },
+      { name: "openbao-ui", protectsClients: false, failingPods: ["openbao-2"] },
+    ]);
+    assert.match(
+      text,
+      /server: +service: +publishNotReadyAddresses: false +ui: +publishNotReadyAddresses: false Let Flux/,
+    );
+    assert.match(text, /To unseal openbao-2: +npm run unseal -- prod/);
+  });
+
+  it("sees a former leader that hangs behind the active Service", async () => {
+    const hung = { ...NOT_READY, metadata: { labels: { "openbao-active": "true" } } };
+    const fixture = landed(true).patch(`${NS}/pods/openbao-1`, hung);
+    fixture.servers["openbao-1"]!.up = false;
+    assert.match((await statusIn(fixture)).text, /Service openbao-active sends some to openbao-1/);
+  });
+
+  it("advises only the probe and a restart if a sealed server is ready", async () => {
+    const { text, availability } = await statusIn(sealed(landed(false, WEAK_PROBE), "openbao-2"));
+    assert.match(text, /Service openbao sends some to openbao-2/);
+    assert.match(
+      availability.fix,
+      /:\n +server:\n +readinessProbe:\n +path: \/v1\/sys\/health\?standbyok=true\nLet[^]*restart -- prod$/,
+    );
+  });
+
+  for (const [cause, make] of Object.entries({
+    value: () => landed(true),
+    probe: () => landed(false, WEAK_PROBE),
+  }))
+    it(`does not advise a ${cause} that would cut an unsealer off`, async () => {
+      const fixture = make();
+      const containers = [
+        { name: "u", command: ["sh", "-c", "bao operator unseal -address=http://openbao:8200 $KEY"] },
+      ];
+      fixture.kube.put(`${BATCH}/cronjobs/opener`, {
+        spec: { jobTemplate: { spec: { template: { spec: { containers } } } } },
+      });
+      const { fix } = (await statusIn(fixture)).availability;
+      assert.match(fix, /could cut off the unsealer CronJob openbao\/opener/);
+      assert.doesNotMatch(fix, /publishNotReady|path:/);
+    });
+
+  it("advises no change before stage land, and counts nothing before the followers vote", async () => {
+    assert.equal(
+      (await statusIn(withServices(raftFixtureAfter("verify"), true))).availability.fix,
+      undefined,
+    );
+    assert.equal((await statusIn(raftFixtureAfter("cutover"))).availability, undefined);
+  });
+});

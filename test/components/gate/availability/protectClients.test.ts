@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import { withServices } from "../../../support/fixtures/chartServices";
+import {
+  raftFixtureAfter,
+  RELEASE,
+  standaloneFixture,
+  STATEFUL_SET,
+} from "../../../support/fixtures/gateFixture";
+import { gateFindings, gateRow } from "../../../support/gateRow";
+
+const withProbe = (probe?: object | null) => withServices(standaloneFixture(), true, probe);
+
+describe("the first preview's advice against traffic to a sealed server", () => {
+  it("is absent with the chart's defaults, and for one server", async () => {
+    assert.equal((await gateRow(withProbe(), "sealed-traffic")).outcome, "PASS");
+    assert.equal((await gateRow(withProbe(null), "sealed-traffic", { replicas: 1 })).outcome, "NONE");
+  });
+
+  for (const [path, query] of [
+    ["/v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204", "standbyok=true"],
+    ["/v1/sys/health?uninitcode=200&standbycode=204&sealedcode=500", "standbycode=204&sealedcode=500"],
+    ["/v1/sys/seal-status", "standbyok=true"],
+  ])
+    it(`replaces ${path} with a path that no check objects to`, async () => {
+      const cure = `/v1/sys/health?${query}`;
+      const text = (await gateFindings(withProbe({ httpGet: { path } }))).replace(/\s+/g, " ");
+      assert.ok(text.includes(`others: server: readinessProbe: path: ${cure} Let Flux`), text);
+      const cured = withProbe({ httpGet: { path: cure } }).patch(STATEFUL_SET, {
+        spec: { podManagementPolicy: "OrderedReady" },
+      });
+      assert.equal(await gateFindings(cured), await gateFindings(withProbe()));
+    });
+
+  it("enables a missing probe, without a rolling update", async () => {
+    const fixture = withProbe(null).patch(STATEFUL_SET, {
+      spec: { updateStrategy: { type: "RollingUpdate" } },
+    });
+    assert.match(await gateFindings(fixture), /enabled: true\s+path: \S+\s+updateStrategyType: OnDelete/);
+  });
+
+  it("changes only the value that the user has set", async () => {
+    const fixture = withProbe().patch(RELEASE, {
+      spec: { values: { ui: { publishNotReadyAddresses: true } } },
+    });
+    assert.match(await gateFindings(fixture), /others:\s+ui:\s+publishNotReadyAddresses: false\s+Let Flux/);
+  });
+
+  it("waits for stage land while the release is paused", async () =>
+    assert.match(
+      await gateFindings(withServices(raftFixtureAfter("verify"), false, null)),
+      /Leave the Helm values as they are/,
+    ));
+});
