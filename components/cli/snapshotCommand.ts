@@ -1,19 +1,13 @@
-import { runIdentity } from "../cluster/lease";
-import { clean } from "../cluster/text";
-import { docsPath } from "../config/commands";
-import { localPath } from "../config/carryConfig";
-import { contextOf, located, withLiveAccess } from "../gate/read/liveAccess";
-import { stepInput } from "../run/inputFromConfig";
-import { readStepInput, STEP_INPUT } from "../run/stepInput";
-import { EXIT, exitCodeOf, withContexts } from "../steps/runStep";
-import { saveVerifiedSnapshot } from "../steps/verify/snapshotDrill";
-import { stackConfig, stackName } from "./stackFile";
-import { screenLines } from "./stage/progress";
-import { parseArguments, print, printError, type Command } from "./terminal";
-import { remedyOf, type Remedy } from "../config/remedy";
-import { messageText } from "../run/stepOutput";
-import { formatShareCount, isFurtherShare, type MessageKind } from "../run/stepEvents";
 import { ignoreOutput } from "../cluster/gitIgnore";
+import { clean } from "../cluster/text";
+import { localPath } from "../config/carryConfig";
+import { docsPath } from "../config/commands";
+import type { Facts, StepContext } from "../run/step";
+import { EXIT } from "../steps/runStep";
+import { saveVerifiedSnapshot } from "../steps/verify/snapshotDrill";
+import { runOnCluster, SNAPSHOT_STEP } from "./commandContext";
+import { stackConfig, stackName } from "./stackFile";
+import { parseArguments, printError, type Command } from "./terminal";
 
 const USAGE = `npm run snapshot -- STACK FILE [--image IMAGE]
   (with the installed package: npx openbao-raft-migration snapshot STACK FILE)
@@ -24,8 +18,6 @@ const USAGE = `npm run snapshot -- STACK FILE [--image IMAGE]
                  started twice, and must load every mount
 Exit code: 0 verified, 10 refused, 11 timed out, 1 failed`;
 
-/** The step id under which this command appears in the journal. */
-const STEP = "snapshot-command";
 const IMAGE = /^\w[-\w./:]{0,254}(?::\w[-\w.]{0,127}|@sha256:[0-9a-f]{64})$/;
 
 export const snapshotCommand: Command = {
@@ -40,44 +32,35 @@ export const snapshotCommand: Command = {
       throw new Error(
         `--image is "${clean(image)}"; expected an image with its tag or digest, such as openbao/openbao:2.7.3. Nothing was done.`,
       );
-    const configured = stackConfig(process.cwd(), stack);
-    ignoreOutput(file).forEach(printError);
-    return withLiveAccess(configured, async (access) => {
-      if (access.kube === undefined) throw new Error(`No snapshot was taken: ${access.why}`);
-      const config = await located(configured, access);
-      const context = contextOf(config, access);
-      const place = { stack, context, namespace: config.namespace };
-      const lines = (text: string, remedy: Remedy = []) =>
-        screenLines(messageText(text, remedy, place)).join("\n");
-      // After a further key share only the count is printed, because the request and its command are already
-      // on the screen.
-      const log = (text: string, remedy?: Remedy, kind?: MessageKind) =>
-        print(
-          kind?.type === "key-shares" && isFurtherShare(kind) ? formatShareCount(kind) : lines(text, remedy),
-        );
-      const input = readStepInput({
-        [STEP_INPUT]: JSON.stringify({ ...stepInput(STEP, config, "verify"), file }),
-      });
-      print(`Snapshot of ${clean(context)} / ${config.namespace} / ${config.release}`);
-      try {
-        await withContexts(access.kube, input, runIdentity(process.pid), place, async (stepContext) => {
-          const ctx = { ...stepContext(STEP), log };
-          const observed = await saveVerifiedSnapshot(ctx, image);
-          await ctx.journal.append({ step: STEP, beat: "done", observed });
-          if (image !== undefined)
-            log(
-              `Your data works with ${image}: a test server was unsealed twice, and loaded every mount. ${docsPath("day-after.md#upgrade-openbao")} lists the steps of the upgrade`,
-            );
-        });
+    const config = stackConfig(process.cwd(), stack);
+    const failure =
+      image === undefined
+        ? "No verified snapshot was saved"
+        : `Do not upgrade yet. The test with ${image} did not pass`;
+    return runOnCluster(
+      { stack, config, step: SNAPSHOT_STEP, title: "Snapshot of", failure },
+      async (command) => {
+        await command.withLease((ctx) => saveAndRecordSnapshot(ctx, { file, image }));
+        if (image !== undefined)
+          command.log(
+            `Your data works with ${image}: a test server was unsealed twice, and loaded every mount. ${docsPath("day-after.md#upgrade-openbao")} lists the steps of the upgrade`,
+          );
         return EXIT.done;
-      } catch (error) {
-        const result =
-          image === undefined
-            ? "No verified snapshot was saved"
-            : `Do not upgrade yet. The test with ${image} did not pass`;
-        printError(lines(`${result}: ${(error as Error).message}`, remedyOf(error)));
-        return exitCodeOf(error);
-      }
-    });
+      },
+    );
   },
 };
+
+/** The file to write, the image to test, and further fields for the journal. */
+export type SnapshotRequest = Facts<typeof SNAPSHOT_STEP> & { readonly file: string };
+
+/** Saves a snapshot to a file that Git ignores, verifies it, and records it in the journal. */
+export async function saveAndRecordSnapshot(ctx: StepContext, request: SnapshotRequest): Promise<void> {
+  const { file, image } = request;
+  ignoreOutput(file).forEach(printError);
+  const saved = await saveVerifiedSnapshot(
+    { ...ctx, input: { ...ctx.input, step: SNAPSHOT_STEP, file } },
+    image,
+  );
+  await ctx.journal.append({ step: SNAPSHOT_STEP, beat: "done", observed: { ...request, ...saved } });
+}
