@@ -2,6 +2,8 @@ import { programVersion } from "../config/programVersion";
 import { initCommand } from "./init/initCommand";
 import { reportCommand } from "./report/reportCommand";
 import { rollbackCommand } from "./rollback/rollbackCommand";
+import { restartCommand } from "./servers/restartCommand";
+import { unsealCommand } from "./servers/unsealCommand";
 import { snapshotCommand } from "./snapshotCommand";
 import { stageCommand } from "./stage/stageCommand";
 import { statusCommand } from "./statusCommand";
@@ -13,6 +15,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   status: statusCommand,
   stage: stageCommand,
   rollback: rollbackCommand,
+  unseal: unsealCommand,
+  restart: restartCommand,
   snapshot: snapshotCommand,
   report: reportCommand,
 };
@@ -22,6 +26,8 @@ const USAGE = `npx openbao-raft-migration COMMAND   (in a checkout: npm run COMM
   status STACK        shows the state of the migration, and the next command
   stage STACK STAGE   previews, asks, and runs the stages up to STAGE
   rollback STACK      undoes the migration; by default it keeps every write
+  unseal STACK        unseals the servers after their pods have restarted
+  restart STACK       replaces outdated pods one at a time, as for an upgrade
   snapshot STACK FILE saves a Raft snapshot, and verifies it by a test restore
   report STACK        writes a report of the migration, for a change ticket
   rehearse [options]  tries the whole migration on a throw-away cluster

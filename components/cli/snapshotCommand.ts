@@ -62,5 +62,6 @@ export async function saveAndRecordSnapshot(ctx: StepContext, request: SnapshotR
     { ...ctx, input: { ...ctx.input, step: SNAPSHOT_STEP, file } },
     image,
   );
-  await ctx.journal.append({ step: SNAPSHOT_STEP, beat: "done", observed: { ...request, ...saved } });
+  const observed: Facts<"snapshot-command"> = { ...request, ...saved };
+  await ctx.journal.append({ step: SNAPSHOT_STEP, beat: "done", observed });
 }

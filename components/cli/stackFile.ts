@@ -5,8 +5,8 @@ import { parse } from "yaml";
 import { at, isMap } from "../cluster/fields";
 import { clean } from "../cluster/text";
 import { readTextFile } from "../cluster/textFile";
-import type { MigrationConfig } from "../config/configSchema";
-import { parseConfig, plainConfig } from "../config/readConfig";
+import { configSchema, type MigrationConfig } from "../config/configSchema";
+import { configValues, parseConfig, plainConfig } from "../config/readConfig";
 import { PLACE_KEYS, readableConfig, topKey } from "../config/readableConfig";
 import { own, pulumi, stackCommandLine } from "../config/commands";
 
@@ -60,14 +60,25 @@ export function stackValues(folder: string, stack: string): Record<string, unkno
 /**
  * Returns the config that the CLI commands use to read the cluster. An invalid key falls back to its default,
  * because the preflight gate reports it later.
- * @throws Error if context, namespace or release is invalid or encrypted, because a default could select the
+ * @param needed further keys that must not fall back to their defaults
+ * @throws Error if context, namespace, release or a needed key is invalid or encrypted, because a default could select the
  * wrong server
  */
-export function stackConfig(folder: string, stack: string): MigrationConfig {
+export function stackConfig(
+  folder: string,
+  stack: string,
+  needed: readonly (keyof MigrationConfig)[] = [],
+): MigrationConfig {
   const values = stackValues(folder, stack);
   const result = parseConfig(values);
-  const encrypted = PLACE_KEYS.find((key) => String(values[key]).startsWith('{"secure":'));
-  const invalid = result.ok ? undefined : result.findings.find(({ key }) => PLACE_KEYS.includes(topKey(key)));
+  const encrypted = [...PLACE_KEYS, ...needed].find((key) => String(values[key]).includes('{"secure":'));
+  // A needed key only has to be valid by itself. The rules between keys are for the migration.
+  const malformed = needed.filter(
+    (key) => !configSchema.shape[key].safeParse(configValues(values)[key]).success,
+  );
+  const invalid = result.ok
+    ? undefined
+    : result.findings.find(({ key }) => [...PLACE_KEYS, ...malformed].includes(topKey(key)));
   const file = basename(stackFile(folder, stack));
   if (encrypted !== undefined)
     throw new Error(

@@ -13,7 +13,8 @@ export interface StepRegistry {
    * The command `snapshot` writes this journal entry. It has no step file, so the list of steps (run/plan.ts)
    * cannot name it.
    */
-  "snapshot-command": { file: never; facts: Drill };
+  /** `oldPods` has the uids of the pods that the command `restart` was about to upgrade. */
+  "snapshot-command": { file: never; facts: Drill & { oldPods: readonly string[] } };
 }
 
 /** The journal fields of each step, by the id that the journal has: `follower-N` becomes `follower-1` and so on. */

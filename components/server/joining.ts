@@ -62,7 +62,7 @@ async function joinAndUnseal(ctx: StepContext, pod: string, hookSeconds?: number
 }
 
 /** Reads the pod itself and not its template, because a webhook may have injected a sidecar. */
-async function mayUnsealItself({ kube, input }: StepContext, name: string): Promise<boolean> {
+export async function mayUnsealItself({ kube, input }: StepContext, name: string): Promise<boolean> {
   const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${name}`);
   return pod === undefined || runsOwnCode(pod.spec);
 }

@@ -8,7 +8,8 @@ import { untilCaughtUp } from "./catchUp";
 import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { requireLeader } from "./leader";
-import { withoutSealedServers } from "./leaderOnly";
+import { untilReady } from "./endpoints";
+import { withLeaderOnly, withoutSealedServers } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
 import { kubectl } from "../config/commands";
@@ -24,6 +25,15 @@ const MAX_STEP_DOWNS = 3;
 const HEALTHY_CODES = [200, 429];
 
 type PendingPods = (pods: ReadonlyMap<string, string>) => readonly string[] | Promise<readonly string[]>;
+/** Waits for the new pod, and unseals it. */
+type BringUp = () => Promise<void>;
+
+interface RestartOptions {
+  /** @default the new pod gets the key that the migration has tested */
+  readonly bringUp?: BringUp;
+  /** True if the new pods run another image than the old ones. @default false */
+  readonly changesImage?: boolean;
+}
 
 /**
  * Restarts each node that needs it once, and waits until the node is unsealed before restarting the next.
@@ -35,16 +45,22 @@ type PendingPods = (pods: ReadonlyMap<string, string>) => readonly string[] | Pr
 export async function rollingRestart(
   ctx: StepContext,
   pendingPods: PendingPods,
+  { bringUp, changesImage = false }: RestartOptions = {},
 ): Promise<Facts<"restart-nodes">> {
   // Do not narrow the Service for a single node. There is no other node to send clients to, and they would
   // only reach the restarted node later.
   const isAlone = (await podUids(ctx)).size === 1;
-  return isAlone
-    ? restartAll(ctx, pendingPods)
-    : withoutSealedServers(ctx, () => restartAll(ctx, pendingPods));
+  const work = (): Promise<Facts<"restart-nodes">> => restartAll(ctx, pendingPods, bringUp);
+  if (isAlone) return work();
+  // A standby with a newer version than the leader may redirect writes, which not every client can follow.
+  return changesImage ? withLeaderOnly(ctx, work) : withoutSealedServers(ctx, work);
 }
 
-async function restartAll(ctx: StepContext, pendingPods: PendingPods): Promise<Facts<"restart-nodes">> {
+async function restartAll(
+  ctx: StepContext,
+  pendingPods: PendingPods,
+  bringUp?: BringUp,
+): Promise<Facts<"restart-nodes">> {
   // First bring every node up. An interrupted run may have left a node sealed, and a node may be in a crash
   // loop because its auto-unseal key was temporarily unreachable.
   for (const pod of (await podUids(ctx)).keys()) {
@@ -59,17 +75,17 @@ async function restartAll(ctx: StepContext, pendingPods: PendingPods): Promise<F
     if (waiting.length === 0) return {};
     const again = waiting.find((pod) => restarted.has(pod));
     if (again !== undefined) throw unchangedPodRefusal(again);
-    await untilAllHealthy(ctx, now.size);
-    await untilCaughtUp(ctx, [...now.keys()]);
+    await untilSettled(ctx, [...now.keys()]);
     const leader = await requireLeader(ctx);
     const next = waiting.find((pod) => pod !== leader) ?? leader;
     await ctx.lease.assertHeld();
-    if (now.size === 1) return restartAlone(ctx, leader);
+    if (now.size === 1) return restartAlone(ctx, leader, bringUp);
     // The leader steps down first, and is restarted once another node has taken over. If it keeps being
     // re-elected, it is restarted anyway.
     const shouldStepDown = next === leader && stepDowns++ < MAX_STEP_DOWNS;
+    if (shouldStepDown) logProgress(ctx, `asking the leader ${leader} to step down`);
     if (shouldStepDown && (await stepDown(ctx, [...now.keys()], leader)).leader !== leader) continue;
-    await restart(ctx, next);
+    await restart(ctx, next, bringUp);
     restarted.add(next);
   }
 }
@@ -82,9 +98,10 @@ function unchangedPodRefusal(pod: string): Refused {
   );
 }
 
-async function restart(ctx: StepContext, pod: string): Promise<void> {
+async function restart(ctx: StepContext, pod: string, bringUp?: BringUp): Promise<void> {
   logProgress(ctx, `restarting ${pod}`);
   await replacePod(ctx, pod, await readPodUid(ctx, pod));
+  if (bringUp !== undefined) return bringUp();
   await waitForRunning(ctx, pod);
   await joinPod(ctx, pod);
 }
@@ -93,13 +110,20 @@ async function restart(ctx: StepContext, pod: string): Promise<void> {
  * Restarts the only node, and measures the outage. No other node can take over, so OpenBao is unavailable
  * until this node is active again.
  */
-async function restartAlone(ctx: StepContext, pod: string): Promise<Facts<"restart-nodes">> {
+async function restartAlone(
+  ctx: StepContext,
+  pod: string,
+  bringUp?: BringUp,
+): Promise<Facts<"restart-nodes">> {
   const uid = await readPodUid(ctx, pod);
   ctx.log(`restarting ${pod}. It is the only node, so OpenBao is NOT available until it is active again`);
   const started = performance.now();
   await replacePod(ctx, pod, uid);
-  await waitForPod(ctx, pod);
-  await joinPod(ctx, pod, hookSeconds(ctx));
+  if (bringUp !== undefined) await bringUp();
+  else {
+    await waitForPod(ctx, pod);
+    await joinPod(ctx, pod, hookSeconds(ctx));
+  }
   await untilActive(ctx, pod);
   const outageSeconds = Number(((performance.now() - started) / 1000).toFixed(1));
   ctx.log(`${pod} is active and OpenBao is available again, after an outage of ${outageSeconds} s`);
@@ -117,6 +141,16 @@ function hookSeconds({ input }: StepContext): number | undefined {
 async function readPodUid(ctx: StepContext, pod: string): Promise<string> {
   const found = (await serverPods(ctx)).find(({ metadata }) => metadata?.name === pod);
   return found?.metadata?.uid ?? "";
+}
+
+/**
+ * Waits until all pods are ready, healthy voters, and have caught up. The Services may list only ready pods, so a
+ * node that is unsealed does not get clients until its next readiness probe.
+ */
+export async function untilSettled(ctx: StepContext, pods: readonly string[]): Promise<void> {
+  await untilAllHealthy(ctx, pods.length);
+  await untilCaughtUp(ctx, pods);
+  if (pods.length > 1) await untilReady(ctx, pods, ctx.input.podTimeoutSeconds);
 }
 
 /** Waits until every node is a healthy Raft voter, so that the next restart cannot cause a loss of quorum. */

@@ -468,6 +468,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "A node that has not joined yet receives a wrong unseal key. It is not known whether that harms the node.",
     "Unseal a follower only after it has joined, when the run asks you to.",
   ],
+  F111: [
+    "The command `restart` cannot safely roll out the applied Helm values. They have an older image, another seal or storage, or the update strategy RollingUpdate, or they changed while it ran.",
+    "Do not restart a pod yourself. Correct the values as the message says, apply them, and run the command again.",
+  ],
   I1: [
     "Another tool also applies the Helm release, and switches it back and forth between file storage and Raft.",
     "Let only one tool apply the chart, and leave that tool paused until stage land.",

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { stripVTControlCharacters } from "node:util";
@@ -226,6 +226,29 @@ describe("the walk of docs/migrating.md", () => {
   it("asks the key holders six times, and shows no key share and no token", () => {
     assert.equal(rounds, 6);
     assert.ok([...keys.unseal_keys_b64, keys.root_token].every((secret) => !shown.includes(secret)));
+  });
+
+  it("unseals a restarted pod, and replaces outdated pods, from a key file and without the passphrase", () => {
+    const project = join(home, "openbao-move");
+    const inProject = (program: string, ...args: string[]) =>
+      execFileSync(program, args, { env, cwd: project, encoding: "utf8", stdio: "pipe", timeout: 600_000 });
+    writeFileSync(join(project, "keys.json"), JSON.stringify(keys), { mode: 0o600 });
+    const file = join(project, "Pulumi.prod.yaml");
+    const stack = parse(readFileSync(file, "utf8")) as { config: object };
+    Object.assign(stack.config, {
+      "openbao-migration:unseal": "secret",
+      "openbao-migration:keyFile": "keys.json",
+    });
+    writeFileSync(file, stringify(stack));
+    rmSync(join(project, ".pulumi-passphrases"), { recursive: true, force: true });
+
+    kubectl("delete", "pod", "bao-openbao-2");
+    assert.match(inProject("npx", "openbao-raft-migration", "unseal", "prod"), /bao-openbao-2 is unsealed/);
+
+    const template = { metadata: { labels: { rolled: "yes" } } };
+    kubectl("patch", "statefulset", "bao-openbao", "-p", JSON.stringify({ spec: { template } }));
+    inProject("npx", "openbao-raft-migration", "restart", "prod", "--yes");
+    assert.equal(kubectl("get", "pods", "-l", "rolled=yes", "-o", "name").match(/^pod/gm)?.length, 3);
   });
 
   it("ends with three voters and every secret", () => {

@@ -95,6 +95,8 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
     const left = (await looksAtLease()).filter((one) => !reached.has(one)).map(fileOf);
     const others = left.filter((file) => !file.startsWith("steps/harden/"));
     assert.deepEqual(others, [
+      // restartCommand.test.ts
+      "cli/servers/restartCommand.ts",
       // Each with what it needs: externalDelivery.test.ts; fluxApply.test.ts; strayObjects.test.ts; the cluster of the rehearsals; gitKeys.test.ts, landGit/push.test.ts and
       // talosFirewall.test.ts; restartStep.test.ts
       "release/external/externalDelivery.ts",

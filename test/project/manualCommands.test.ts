@@ -19,7 +19,17 @@ const { name, bin, scripts, files } = JSON.parse(read("package.json")) as {
   files: string[];
 };
 const INSTALLED = `node_modules/${name}/`;
-const SUBCOMMANDS = ["init", "status", "stage", "rollback", "snapshot", "report", "rehearse"];
+const SUBCOMMANDS = [
+  "init",
+  "status",
+  "stage",
+  "rollback",
+  "unseal",
+  "restart",
+  "snapshot",
+  "report",
+  "rehearse",
+];
 /** The note on each generated page, and the sentence that translates commands for a checkout. */
 const NOT_TO_RUN = ["npm run docs", "npm run COMMAND --"];
 

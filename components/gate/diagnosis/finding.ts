@@ -39,6 +39,8 @@ export interface Finding {
    * fixes it.
    */
   readonly remedy: readonly RemedyPart[];
+  /** Set if the server is sealed, and nothing speaks against sending it the unseal key. */
+  readonly acceptsKey?: true;
 }
 
 export interface Diagnosis extends Finding {

@@ -168,5 +168,8 @@ function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView,
   // by the steps that add them.
   const hasLeader = Object.values(facts.servers).some((one) => one.known && one.value.health === 200);
   const due = hasLeader ? servers.filter((one) => one.pod === pod.name) : servers;
-  return finding("is sealed", unsealByHand(due, config, method === "people"));
+  return {
+    ...finding("is sealed", unsealByHand(due, config, method === "people")),
+    ...(due.some((one) => one.pod === pod.name) && { acceptsKey: true }),
+  };
 }

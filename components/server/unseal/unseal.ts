@@ -95,7 +95,7 @@ export async function readUnsealMethod(ctx: StepContext): Promise<UnsealMethod> 
  * Returns `key` if it has enough key shares for the server's threshold.
  * @throws Refused if the key Secret or the key file has too few key shares
  */
-function requireEnoughShares(
+export function requireEnoughShares(
   ctx: StepContext,
   pod: string,
   { threshold }: SealStatus,

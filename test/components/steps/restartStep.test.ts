@@ -13,6 +13,7 @@ import {
 import { type FakePeer, fakeServer, intercepted } from "../../support/fakes/fakeOpenBao";
 
 const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
+const READY = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
 
 /** Three nodes under openbao-0; a pod that is removed comes back, and the leader hands over to openbao-1. */
 function cluster() {
@@ -22,11 +23,11 @@ function cluster() {
   const removed: string[] = [];
   for (const pod of NAMES) {
     servers[pod] = { ...fakeServer("raft", "test-token"), isLeader: pod === NAMES[0], peers };
-    fixture.pod(pod, `${pod}-1`);
+    fixture.pod(pod, `${pod}-1`, READY);
     kube.answer("remove", `${PODS}/${pod}`, () => {
       assert.equal(servers[pod]!.isLeader, false, "a leader is never removed");
       removed.push(pod);
-      fixture.pod(pod, `${pod}-${removed.length + 1}`);
+      fixture.pod(pod, `${pod}-${removed.length + 1}`, READY);
       return {};
     });
   }
@@ -129,7 +130,7 @@ describe("the restarts if key holders unseal", () => {
       fixture.kube.put(`${PODS}/${pod}`, {
         metadata,
         spec: { nodeName: "node-1" },
-        status: { phase: "Running" },
+        status: READY,
       });
     };
     for (const pod of NAMES) {

@@ -66,9 +66,6 @@ describe("the round of a request to the key holders", () => {
   it("names stage harden and the snapshot command", async () => {
     const ask = migration();
     assert.match(await ask("restart-sealed", "openbao-1"), /^Unseal round of stage harden: openbao-1 /);
-    assert.match(
-      await ask("snapshot-command", randomUUID()),
-      /^Unseal round of the snapshot command: .* restores/,
-    );
+    assert.match(await ask("snapshot-command", randomUUID()), /^Unseal round for the snapshot: .* restores/);
   });
 });

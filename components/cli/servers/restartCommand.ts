@@ -1,0 +1,187 @@
+import { amount, clean } from "../../cluster/text";
+import { docsPath, own } from "../../config/commands";
+import { askToSet } from "../../config/remedy";
+import type { StatusFacts } from "../../gate/read/readStatusFacts";
+import { unsealMethodIn } from "../../gate/seal";
+import { hasPermission } from "../../openbao/hardenNeeds";
+import { NoKey } from "../../openbao/keys/keySecret";
+import { keyPlace } from "../../openbao/keys/keySource";
+import type { UnsealMethod } from "../../openbao/keys/unsealMethod";
+import { Refused, type StepContext } from "../../run/step";
+import { endLeaderOnly } from "../../server/leaderOnly";
+import { outdatedPods } from "../../server/outdatedPods";
+import { rollingRestart, untilSettled } from "../../server/restartInTurn";
+import { podUids } from "../../server/serverPods";
+import { replacePod, waitForSealStatus } from "../../server/serverState";
+import { requireEnoughShares } from "../../server/unseal/unseal";
+import { EXIT } from "../../steps/runStep";
+import { runOnCluster, type CommandContext } from "../commandContext";
+import { saveAndRecordSnapshot } from "../snapshotCommand";
+import { stackConfig, stackName } from "../stackFile";
+import { askUser, parseArguments, type Command } from "../terminal";
+import { planRestart, refuseUnsafeChange, requireMigrated, type RestartPlan } from "./restartPlan";
+import { pendingServers } from "./unsealPlan";
+import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
+
+const USAGE = `npm run restart -- STACK [--yes]
+  (with the installed package: npx openbao-raft-migration restart STACK)
+  After you have applied new Helm values, replaces and unseals the outdated pods
+  one at a time: the standbys, and then the leader, which steps down first. If
+  the image has changed, it first saves a snapshot, and tests the new image on
+  it. If it was interrupted, run it again.
+  --yes  does not ask for confirmation
+Exit code: 0 done, 10 refused, 11 timed out, 1 failed or not confirmed`;
+
+const INTERRUPTED = 130;
+const READ_PEERS = { path: "sys/storage/raft/configuration", rule: "*", capabilities: ["read"] };
+const STEP_DOWN = { path: "sys/step-down", rule: "sys/step-down", capabilities: ["update", "sudo"] };
+
+export interface RestartIo {
+  /** Returns the user's answer, or undefined if nobody answers. */
+  ask(question: string): Promise<string | undefined>;
+  readonly saveSnapshot: typeof saveAndRecordSnapshot;
+}
+
+export const restartCommand: Command = {
+  usage: USAGE,
+  async run(args) {
+    const { values, positionals } = parseArguments(args, { yes: { type: "boolean" } }, USAGE);
+    const stack = stackName(positionals, USAGE);
+    const config = stackConfig(process.cwd(), stack, [...UNSEAL_KEYS, "tokenFile"]);
+    const words = { title: "Restart of", failure: "The restart has stopped" };
+    return runOnCluster({ stack, config, step: "restart-command", ...words }, (command) => {
+      process.once("SIGINT", () => {
+        command.log(
+          "\nThe restart was interrupted. A server may be sealed, and the Service may select only the leader, until you continue with:",
+          [own("restart")],
+        );
+        process.exit(INTERRUPTED);
+      });
+      return restart(command, {
+        ask: (question) => (values.yes ? Promise.resolve("yes") : askUser(question, { hidden: false })),
+        saveSnapshot: saveAndRecordSnapshot,
+      });
+    });
+  },
+};
+
+/** @returns the exit code */
+export async function restart(command: CommandContext, io: RestartIo): Promise<number> {
+  const { config, log } = command;
+  const facts = await command.readFacts();
+  requireMigrated(facts, config);
+  // The Lease is not held during the question, so that a forgotten terminal cannot block the command unseal.
+  const plan = await withServers(command, facts, (ctx) => prepare(ctx, command, facts));
+  const sealed = pendingServers(facts, config).map(({ pod }) => pod);
+  if (plan === undefined && sealed.length === 0) {
+    log("If you have changed the Helm values, apply them first.");
+    return EXIT.done;
+  }
+  const action =
+    plan === undefined ? `Unseal ${sealed.join(", ")}` : `Replace ${amount(plan.pods.length, "pod")}`;
+  const answer = await io.ask(`${action}? Type yes: `);
+  if (answer?.trim() !== "yes") {
+    log(
+      `No pod was replaced.${answer === undefined ? " Without a terminal, add --yes to run without confirmation." : ""}`,
+    );
+    return EXIT.unexpected;
+  }
+  await withServers(command, await command.readFacts(), (ctx) =>
+    // An interrupted run may have replaced its last pod without unsealing it.
+    plan === undefined ? unsealServers(ctx, command) : replacePods(ctx, command, plan, io),
+  ).catch((error: unknown) => failWithOutlook(command, error, "restart"));
+  log("Every server is unsealed, and runs with the applied Helm values.");
+  const file = plan?.savedFile ?? plan?.snapshot?.file;
+  if (plan?.changesImage === true) log(`Keep ${clean(file ?? "")}. Only a snapshot can undo the upgrade.`);
+  return EXIT.done;
+}
+
+/** Restores the Service after an interrupted run, and then makes, checks and shows the plan. */
+async function prepare(
+  ctx: StepContext,
+  { config }: CommandContext,
+  facts: StatusFacts,
+): Promise<RestartPlan | undefined> {
+  await endLeaderOnly(ctx);
+  const plan = planRestart(facts, config, ctx.place.stack, await outdatedPods(ctx));
+  if (plan === undefined) {
+    ctx.log("No pod is outdated.");
+    return undefined;
+  }
+  const method = unsealMethodIn(facts, config);
+  if (method === "secret")
+    requireEnoughShares(ctx, plan.leader, await waitForSealStatus(ctx, plan.leader), await ctx.keys());
+  await requireToken(ctx, plan);
+  ctx.log(describePlan(ctx, plan, method).join("\n"));
+  return plan;
+}
+
+async function requireToken(ctx: StepContext, { leader, replicas }: RestartPlan): Promise<void> {
+  const remedy = [
+    `Create a token as ${docsPath("security.md#the-token")} describes, and save it in a file.`,
+    ...askToSet("tokenFile", "the path of that file"),
+  ];
+  const token = await ctx.token().catch((error: unknown) => {
+    throw error instanceof NoKey ? new Refused(error.message, "F27", remedy) : error;
+  });
+  for (const need of replicas === 1 ? [READ_PEERS] : [READ_PEERS, STEP_DOWN])
+    if (!(await hasPermission(ctx.bao(leader), token, need)))
+      throw new Refused(`the token is revoked, has expired, or may not use ${need.path}`, "F27", remedy);
+}
+
+function describePlan({ input }: StepContext, plan: RestartPlan, method: UnsealMethod): string[] {
+  const { pods, down, leader, image, changesImage, snapshot, savedFile } = plan;
+  const rounds = pods.length + (snapshot === undefined ? 0 : 2);
+  return [
+    "",
+    changesImage
+      ? `These pods get the image ${clean(image)}, one at a time:`
+      : "These pods have outdated settings, and are replaced one at a time:",
+    ...[...new Set([...down, ...pods])].map((pod) => {
+      const role = down.includes(pod) ? "down" : pod.name === leader ? "leader" : "standby";
+      return `  ${pod.name}  ${role.padEnd(7)}  has ${clean(pod.image)}`;
+    }),
+    ...(snapshot === undefined
+      ? []
+      : [
+          `First a snapshot is saved as ${snapshot.file}, and restored on an isolated test server${changesImage ? " with the new image" : ", which tests the unseal key"}.`,
+        ]),
+    ...(savedFile === undefined
+      ? []
+      : [`An earlier run has saved ${clean(savedFile)}, and has tested the new image on it.`]),
+    {
+      secret: `Each new pod is unsealed with ${keyPlace(input)}.`,
+      people: `The key holders are needed for ${amount(rounds, "unseal round")}.`,
+      itself: "Each new pod unseals itself.",
+    }[method],
+    plan.replicas < 3
+      ? "No other node can take over, so OpenBao is NOT AVAILABLE until the new pod is unsealed."
+      : "A working pod is replaced only while all others are healthy. Clients wait for an election when the leader steps down.",
+    "",
+  ];
+}
+
+async function replacePods(
+  ctx: StepContext,
+  command: CommandContext,
+  plan: RestartPlan,
+  io: RestartIo,
+): Promise<void> {
+  const bringUp = (): Promise<void> => unsealServers(ctx, command);
+  const pendingPods = async (): Promise<string[]> => {
+    refuseUnsafeChange(await command.readFacts(), command.config, plan.image);
+    return outdatedPods(ctx);
+  };
+  if (plan.snapshot !== undefined) await io.saveSnapshot(ctx, plan.snapshot);
+  // A pod that was down may have become a voter that the quorum needs, so the plan is made again.
+  const outdated = await pendingPods();
+  const now = planRestart(await command.readFacts(), command.config, ctx.place.stack, outdated);
+  for (const { name, uid } of now?.down ?? []) {
+    ctx.log(`replacing ${name}, which is down`);
+    await ctx.lease.assertHeld();
+    await replacePod(ctx, name, uid);
+  }
+  await bringUp();
+  await rollingRestart(ctx, pendingPods, { bringUp, changesImage: plan.changesImage });
+  await untilSettled(ctx, [...(await podUids(ctx)).keys()]);
+}

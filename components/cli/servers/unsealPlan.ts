@@ -1,0 +1,148 @@
+// Decides from the diagnosis which servers may get the unseal key now, and which are worth waiting for.
+import { isForward } from "../../cluster/journal";
+import { own } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
+import type { Finding } from "../../gate/diagnosis/finding";
+import { diagnosePod } from "../../gate/diagnosis/podDiagnosis";
+import { sealIsChanging } from "../../gate/progress";
+import { valueOr } from "../../gate/read/observed";
+import type { StatusFacts } from "../../gate/read/readStatusFacts";
+import { unsealMethodIn } from "../../gate/seal";
+import { stagesOf } from "../../gate/status";
+import type { SealStatus } from "../../openbao/openBaoStatus";
+import { isTransientSilence } from "../../openbao/silence";
+import { rollbackState } from "../../run/rollbackState";
+import { Refused } from "../../run/step";
+
+/** The reasons of a waiting container which show that its start has already failed. */
+const FAILED_START = /BackOff|^InvalidImageName$|^ErrImageNeverPull$/;
+
+export const CONTINUE_RUN: readonly RemedyPart[] = [
+  "Finish that first. The status shows the command that continues it:",
+  own("status"),
+];
+
+/** A server that is not unsealed. */
+export interface PendingServer {
+  readonly pod: string;
+  readonly finding: Finding;
+  /** "leave" means that neither a key nor time helps this server. */
+  readonly action: "unseal" | "wait" | "leave";
+}
+
+/**
+ * Returns the diagnosis, if it allows a command to work on the servers.
+ * @throws Refused if they run on the wrong store, or belong to an unfinished step
+ * @throws Error if the cluster could not be read
+ */
+export function requireOperable(facts: StatusFacts, config: MigrationConfig): Diagnosis {
+  const unread = whyUnread(facts);
+  if (unread !== undefined) throw new Error(unread);
+  const diagnosis = diagnose(facts, config);
+  if (valueOr(facts.statefulSet, undefined) === undefined)
+    throw new Error(`namespace ${config.namespace} has no StatefulSet ${config.release}`);
+  if (["old-values", "second-store"].includes(diagnosis.state)) throw refusalFor([diagnosis], "I4");
+  if (sealIsChanging(facts))
+    throw new Refused(
+      "stage harden has begun a seal migration, which needs its own order",
+      "I45",
+      CONTINUE_RUN,
+    );
+  if (diagnosis.state === "stopped")
+    throw new Refused(
+      "a cutover or a rollback has stopped the server, and unseals it when the data is in place",
+      "F72",
+      CONTINUE_RUN,
+    );
+  return diagnosis;
+}
+
+/** Says why something could not be read without which the diagnosis would overlook a danger. */
+export function whyUnread({ statefulSet, pods, journal, renderedStorage }: StatusFacts): string | undefined {
+  return [statefulSet, pods, journal, renderedStorage].flatMap((part) => (part.known ? [] : part.why))[0];
+}
+
+/** Returns a refusal with the causes of these findings, and all that they advise. */
+export function refusalFor(findings: readonly Finding[], hazard: string): Refused {
+  return new Refused(findings.map(({ cause }) => cause).join("; "), hazard, adviceOf(findings));
+}
+
+export function adviceOf(findings: readonly Finding[]): RemedyPart[] {
+  const parts = findings.flatMap(({ warning, evidence, remedy }) => [warning ?? [], evidence, remedy].flat());
+  return [...new Map(parts.map((part) => [JSON.stringify(part), part])).values()];
+}
+
+export function sealStatusIn({ servers }: StatusFacts, pod: string): SealStatus | undefined {
+  const answer = servers[pod];
+  return answer?.known === true ? answer.value.seal : undefined;
+}
+
+export function leaderIn({ servers }: StatusFacts): string | undefined {
+  return Object.entries(servers).find(([, one]) => one.known && one.value.health === 200)?.[0];
+}
+
+/**
+ * Lists the servers that are not unsealed, by ordinal, because with OrderedReady a pod is created only when
+ * those before it are ready.
+ * @param failed the servers that this run could not unseal, each with the reason
+ */
+export function pendingServers(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  failed: ReadonlyMap<string, Finding> = new Map(),
+): PendingServer[] {
+  const set = valueOr(facts.statefulSet, undefined);
+  const pending: PendingServer[] = [];
+  for (let ordinal = 0; ordinal < (set?.replicas || 1); ordinal++) {
+    const pod = `${config.release}-${ordinal}`;
+    const finding = diagnosePod(facts, config, pod);
+    const isQueued =
+      set?.podManagementPolicy === "OrderedReady" && pending.length > 0 && facts.servers[pod] === undefined;
+    if (finding === undefined || isQueued) continue;
+    const obstacle = failed.get(pod) ?? (ordinal > 0 ? heldFollower(facts, config, finding) : undefined);
+    const action =
+      obstacle !== undefined || set?.replicas === 0 ? "leave" : actionFor(facts, config, pod, finding);
+    pending.push({ pod, finding: obstacle ?? finding, action });
+  }
+  return pending;
+}
+
+function actionFor(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  pod: string,
+  finding: Finding,
+): PendingServer["action"] {
+  if (finding.acceptsKey === true) return "unseal";
+  const answer = facts.servers[pod];
+  if (answer?.known === true) {
+    const { initialized, migrating } = answer.value.seal;
+    // An empty Raft node reports that it is initialised as soon as a leader has answered its request to join.
+    const mayRecover = initialized
+      ? migrating !== true && unsealMethodIn(facts, config) === "itself"
+      : valueOr(facts.statefulSet, undefined)?.replicas !== 1;
+    return mayRecover ? "wait" : "leave";
+  }
+  const waitingFor = valueOr(facts.pods, []).find((one) => one.name === pod && !one.terminating)?.waitingFor;
+  const { silence } = answer ?? {};
+  // OpenBao 2.6 answers with an error for a moment while it joins.
+  const mayAnswer =
+    silence === undefined || isTransientSilence(silence) || silence.kind === "unexpected-reply";
+  return mayAnswer && !FAILED_START.test(waitingFor ?? "") ? "wait" : "leave";
+}
+
+/** While steps add or remove voters, a follower that is unsealed out of turn could cost the cluster its quorum. */
+function heldFollower(facts: StatusFacts, config: MigrationConfig, finding: Finding): Finding | undefined {
+  const journal = valueOr(facts.journal, []);
+  const isGrowing =
+    journal.some(isForward) &&
+    stagesOf(facts, config).some(({ stage, state }) => stage === "replicas" && state !== "passed");
+  const run = rollbackState(journal).underWay ? "the rollback" : isGrowing ? "stage replicas" : undefined;
+  if (run === undefined || leaderIn(facts) === undefined) return undefined;
+  return {
+    ...finding,
+    remedy: [`Until it has finished, ${run} decides which followers are unsealed.`, ...CONTINUE_RUN],
+  };
+}

@@ -1,0 +1,131 @@
+import assert from "node:assert/strict";
+import { restart, type RestartIo } from "../../../../components/cli/servers/restartCommand";
+import { NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
+import { OperatedCluster, podPath } from "./operatedCluster";
+import { refuses } from "../../../support/refuses";
+
+const SNAPSHOT = "save openbao-backup.prod.2.4.0.snap";
+const IN_TURN = ["delete 1", "key 1", "delete 2", "key 2", "step-down 0", "delete 0", "key 0"];
+
+function run(cluster: OperatedCluster, io: Partial<RestartIo> = {}): Promise<number> {
+  return restart(cluster.command(), {
+    ask: () => Promise.resolve("yes"),
+    async saveSnapshot({ journal }, observed) {
+      await journal.append({ step: "snapshot-command", beat: "done", observed });
+      cluster.record(`save ${observed.file}`);
+    },
+    ...io,
+  });
+}
+
+const upgraded = (): OperatedCluster => new OperatedCluster().apply("2.10.0");
+
+describe("the command restart", () => {
+  it("saves a snapshot, and then replaces the standbys and the former leader", async () => {
+    const cluster = upgraded();
+    assert.equal(await run(cluster), 0);
+    assert.deepEqual(cluster.events, [SNAPSHOT, ...IN_TURN]);
+  });
+
+  it("saves no snapshot if the image stays", async () => {
+    const cluster = new OperatedCluster().apply("2.4.0");
+    await run(cluster);
+    assert.deepEqual(cluster.events, IN_TURN);
+  });
+
+  it("announces a single node's outage before it asks, and tests the key first", async () => {
+    const cluster = new OperatedCluster(1).apply("2.4.0");
+    await run(cluster, {
+      ask: () => Promise.resolve(/NOT AVAILABLE/.test(cluster.said.join()) ? "yes" : "no"),
+    });
+    assert.deepEqual(cluster.events, [SNAPSHOT, "delete 0", "key 0"]);
+  });
+
+  it("only restores a narrowed Service if no pod is outdated", async () => {
+    const cluster = new OperatedCluster();
+    const { kube } = cluster.fixture;
+    kube.put(`${NS}/services/openbao`, {
+      metadata: { annotations: { "openbao-raft-migration/leader-only": "true" } },
+      spec: { selector: { "openbao-active": "true" } },
+    });
+    assert.equal(await run(cluster, { ask: () => assert.fail() }), 0);
+    assert.doesNotMatch(JSON.stringify(kube.peek(`${NS}/services/openbao`)), /openbao-active/);
+    assert.deepEqual(cluster.events, []);
+  });
+
+  for (const answer of [undefined, "", "y"])
+    it(`does nothing after the answer ${JSON.stringify(answer)}`, async () => {
+      const cluster = upgraded();
+      assert.equal(await run(cluster, { ask: () => Promise.resolve(answer) }), 1);
+      assert.deepEqual(cluster.events, []);
+    });
+
+  it("replaces no pod if the drill fails", async () => {
+    const cluster = upgraded();
+    await assert.rejects(run(cluster, { saveSnapshot: () => assert.fail("dead mount") }), /dead mount/);
+    assert.deepEqual(cluster.events, []);
+  });
+
+  for (const last of IN_TURN.slice(0, -1))
+    it(`continues with the same snapshot after a run that ended at "${last}"`, async () => {
+      const cluster = upgraded();
+      const assertHeld = () =>
+        cluster.events.includes(last) ? Promise.reject(new Error("ended")) : Promise.resolve();
+      cluster.overrides = { lease: { holder: "me", value: 1, assertHeld } };
+      await assert.rejects(run(cluster), /ended/);
+      cluster.overrides = {};
+      assert.equal(await run(cluster), 0);
+      assert.deepEqual(cluster.events, [SNAPSHOT, ...IN_TURN]);
+    });
+
+  it("stops at a pod that does not come back, and replaces it first once the values are reverted", async () => {
+    const cluster = upgraded();
+    cluster.onEvent = (event) => event === "delete 1" && cluster.failToPull(1);
+    await refuses(run(cluster), "F43", /ImagePullBackOff/, /OpenBao is available/);
+    await refuses(run(cluster), "F43");
+    assert.deepEqual(cluster.events.splice(0), [SNAPSHOT, "delete 1"]);
+    cluster.onEvent = () => undefined;
+    await run(cluster.apply("2.4.0"));
+    assert.deepEqual(cluster.events, IN_TURN);
+  });
+
+  it("replaces no pod that is down without the Lease", async () => {
+    const cluster = new OperatedCluster().failToPull(2).apply("2.4.0");
+    cluster.overrides = { lease: { holder: "me", value: 1, assertHeld: () => assert.fail("lost") } };
+    await assert.rejects(run(cluster), /lost/);
+    assert.deepEqual(cluster.events, []);
+  });
+
+  it("takes no second pod while the first is not ready", async () => {
+    const cluster = upgraded();
+    const status = { conditions: [{ type: "Ready", status: "False" }] };
+    cluster.onEvent = (event) => event === "key 1" && cluster.fixture.patch(podPath(1), { status });
+    await assert.rejects(run(cluster), /openbao-1 is not ready/);
+    assert.equal(cluster.events.at(-1), "key 1");
+  });
+
+  it("stops if an image arrives that was not tested", async () => {
+    const cluster = upgraded();
+    cluster.onEvent = (event) => event === SNAPSHOT && cluster.apply("2.11.0");
+    await refuses(run(cluster), "F111", /during this run/);
+    assert.deepEqual(cluster.events, [SNAPSHOT]);
+  });
+
+  const rolling = { spec: { updateStrategy: { type: "RollingUpdate" } } };
+  for (const [name, spoil, hazard] of [
+    ["a downgrade", (one) => one.apply("2.3.9"), "F111"],
+    ["a new seal", (one) => one.apply("2.4.0", { more: 'seal "transit" {}' }), "F111"],
+    ["RollingUpdate", (one) => one.fixture.patch(STATEFUL_SET, rolling), "F111"],
+    ["the old Helm values", (one) => one.apply("2.4.0", { storage: "file" }), "I4"],
+    ["a migration that has not landed", (one) => one.journal(["passed-verify", "done"]), "F72"],
+    ["a cluster without a leader", (one) => one.setSealed(1, true).setSealed(2, true), "F70"],
+    ["a revoked token", (one) => (one.server(0).token = "another"), "F27"],
+    ["too few key shares", (one) => (one.server(0).seal["t"] = 3), "F24"],
+  ] satisfies [string, (one: OperatedCluster) => unknown, string][])
+    it(`refuses ${name} before it asks`, async () => {
+      const cluster = upgraded();
+      spoil(cluster);
+      await refuses(run(cluster, { ask: () => assert.fail() }), hazard);
+      assert.deepEqual(cluster.events, []);
+    });
+});

@@ -1,0 +1,124 @@
+import assert from "node:assert/strict";
+import { unseal } from "../../../../components/cli/servers/unsealCommand";
+import { NoKey } from "../../../../components/openbao/keys/keySecret";
+import { JOURNAL } from "../../../support/fixtures/gateFixture";
+import { LANDED, OperatedCluster, podPath } from "./operatedCluster";
+import { prints } from "../../../support/printed";
+import { refuses } from "../../../support/refuses";
+
+function restarted(ordinals = [0, 1, 2], replicas = 3): OperatedCluster {
+  const cluster = new OperatedCluster(replicas);
+  cluster.overrides = { token: () => assert.fail("the command must not read a token") };
+  for (const n of ordinals) cluster.start(n);
+  return cluster;
+}
+
+async function sendsKeysTo(cluster: OperatedCluster, ordinals: number[]): Promise<void> {
+  assert.equal(await unseal(cluster.command()), 0);
+  assert.deepEqual(
+    cluster.events,
+    ordinals.map((n) => `key ${n}`),
+  );
+}
+
+describe("the command unseal", () => {
+  it("takes no Lease if nothing is sealed", async () => {
+    assert.equal(await unseal({ ...restarted([]).command(), withLease: () => assert.fail() }), 0);
+  });
+
+  it("follows pods that appear one after another", async () => {
+    const cluster = restarted();
+    cluster.fixture.kube.drop(podPath(1)).drop(podPath(2));
+    cluster.onEvent = (event) =>
+      event !== "key 2" && setTimeout(() => cluster.start(cluster.events.length), 50);
+    await sendsKeysTo(cluster, [0, 1, 2]);
+  });
+
+  it("unseals a single node", () => sendsKeysTo(restarted([0], 1), [0]));
+
+  it("needs no journal", () => sendsKeysTo(restarted().journal(), [0, 1, 2]));
+
+  it("uses a key that was changed after the migration", () =>
+    sendsKeysTo(
+      restarted([1]).journal(["key-proof", "done", { store: "s", fingerprint: "old" }], ...LANDED),
+      [1],
+    ));
+
+  it("unseals a node with an empty volume only after it has found the leader", async () => {
+    const cluster = restarted();
+    cluster.server(0).seal["initialized"] = false;
+    cluster.onEvent = (event) => event === "key 2" && (cluster.server(0).seal["initialized"] = true);
+    await sendsKeysTo(cluster, [1, 2, 0]);
+  });
+
+  for (const [name, spoil, cause] of [
+    ["is down", (one) => one.failToPull(0), /openbao-0 is Pending \(ImagePullBackOff\)/],
+    ["rejects the key", (one) => one.rejecting.push(0), /does not unseal openbao-0/],
+  ] satisfies [string, (one: OperatedCluster) => unknown, RegExp][])
+    it(`reaches a quorum although the first pod ${name}`, async () => {
+      const cluster = restarted();
+      spoil(cluster);
+      await refuses(unseal(cluster.command()), "F43", cause, /OpenBao is available/);
+      assert.deepEqual(cluster.events, ["key 1", "key 2"]);
+    });
+
+  for (const [name, spoil, hazard] of [
+    ["on the old file storage", (one) => (one.server(0).seal["storage_type"] = "file"), "I4"],
+    ["with an empty store", (one) => (one.server(0).seal["initialized"] = false), "F43"],
+    ["that waits for a seal migration", (one) => (one.server(0).seal["migration"] = true), "F43"],
+    ["in stage harden's seal migration", (one) => one.journal(...LANDED, ["seal-migration", "act"]), "I45"],
+    ["that the cutover has stopped", (one) => one.journal(["stop", "act"]), "F72"],
+    ["whose writes a rollback discards", (one) => one.journal(["rollback-begin", "act"]), "F43"],
+  ] satisfies [string, (one: OperatedCluster) => unknown, string][])
+    it(`sends no key to a server ${name}`, async () => {
+      const cluster = restarted([0], 1);
+      spoil(cluster);
+      await refuses(unseal(cluster.command()), hazard);
+      assert.deepEqual(cluster.events, []);
+    });
+
+  it("sends no key if the journal cannot be read", async () => {
+    const cluster = restarted();
+    cluster.fixture.kube.answer("get", JOURNAL, () => assert.fail("forbidden"));
+    await assert.rejects(unseal(cluster.command()), /the journal: .* could not be read/);
+    assert.deepEqual(cluster.events, []);
+  });
+
+  it("leaves a follower to stage replicas", async () => {
+    const cluster = restarted([2]).journal(["follower-2", "act"]);
+    await refuses(unseal(cluster.command()), "F43", /stage replicas decides/);
+    assert.deepEqual(cluster.events, []);
+  });
+
+  it("only waits for auto-unseal, and then points to the log", async () => {
+    const cluster = restarted([0], 1);
+    Object.assign(cluster.server(0).seal, { type: "transit", recovery_seal: true });
+    await assert.rejects(
+      unseal(cluster.command()),
+      prints(/has auto-unseal/, /logs openbao-0/, /NOT available/),
+    );
+    assert.deepEqual(cluster.events, []);
+  });
+
+  it("lets a hook go first", async () => {
+    const cluster = restarted([1]);
+    cluster.fixture.patch(podPath(1), {
+      spec: { containers: [{ name: "openbao", lifecycle: { postStart: {} } }] },
+    });
+    setTimeout(() => cluster.setSealed(1, false), 500);
+    await sendsKeysTo(cluster, []);
+  });
+
+  it("asks the key holders once stage harden has given them shares", async () => {
+    const cluster = restarted([1]).journal(...LANDED, ["harden-shares", "done"]);
+    await assert.rejects(unseal(cluster.command()), /for the key holders to unseal openbao-1/);
+    assert.match(cluster.said.join(), /exec -it openbao-1 -c openbao -- bao operator unseal/);
+    assert.deepEqual(cluster.events, []);
+  });
+
+  it("shows how to unseal by hand if the key is missing", async () => {
+    const cluster = restarted([1]);
+    cluster.overrides = { keys: () => Promise.reject(new NoKey("no key file")) };
+    await refuses(unseal(cluster.command()), "F25", /openbao-1 -- bao operator unseal/);
+  });
+});
