@@ -1,5 +1,5 @@
 import type { RunStage } from "../../rehearsal/pulumi/runStages";
-import { CUTS, type Cut } from "./inject/packetFilter";
+import { CUTS, type Cut } from "../../rehearsal/cluster/packetFilter";
 import { RUN_STAGES } from "./movePath";
 
 /** What is broken beside the run while it goes on: packets, volumes, nodes. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { NodeLayout } from "../../../rehearsal/cluster/layout";
 import { toolPath } from "../../../rehearsal/tools/tools";
 import { nftInNode } from "../../../rehearsal/cluster/healMachine";
-import { replacedTable } from "./packetFilter";
+import { replacedTable } from "../../../rehearsal/cluster/packetFilter";
 
 /** Delay in each direction, so that an answer takes 200 ms more. */
 const DELAY_MS = 100;

@@ -1,7 +1,7 @@
 import type { V1Pod } from "@kubernetes/client-node";
-import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { MARK } from "../../../rehearsal/cluster/healMachine";
+import { KubeError, type KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { MARK } from "./healMachine";
 
 const CORDON = { metadata: { annotations: { [MARK]: "true" } }, spec: { unschedulable: true } };
 
