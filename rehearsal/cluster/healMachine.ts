@@ -59,7 +59,8 @@ export async function uncordonFaultNodes(kube: KubeClient): Promise<void> {
  */
 export async function removeFullDisks(): Promise<void> {
   const mounts = mountsBelow(cacheDir("runs"), readFileSync("/proc/self/mountinfo", "utf8"));
-  for (const point of mounts) await run(["umount", point]);
+  // The folder itself is a mount if two clusters share it (test/e2e/secondCluster.sh).
+  for (const point of mounts.filter((one) => one !== cacheDir("runs"))) await run(["umount", point]);
 }
 
 /** Runs one nft script in a node's network namespace. */
