@@ -64,6 +64,7 @@ const ON_THE_CLUSTER: readonly TestPart[] = [
     from: "--long",
     usual: 2.5,
   },
+  { name: "five failures of a server", command: mocha("test/e2e/failures.test.ts"), from: "--all" },
   { name: "servers from their backups", command: mocha("test/e2e/backups.test.ts"), from: "--all" },
   { name: "migrations with Argo CD", command: mocha("test/e2e/argoCd.test.ts"), from: "--all" },
   // These tests stop after a failure anywhere in their process, so they have a process of their own.

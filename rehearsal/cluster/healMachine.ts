@@ -1,5 +1,5 @@
-// Undoes the faults that test/faults/inject applies to this machine. The cluster commands `up` and `down`
-// call this code in case a fault test was killed before it cleaned up.
+// Undoes the faults that a rehearsal or test/faults/inject applies to this machine. The cluster commands `up`
+// and `down` call this code in case such a run was killed before it cleaned up.
 import { readFileSync, existsSync, lstatSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Node } from "@kubernetes/client-node";

@@ -7,6 +7,7 @@ import { PLATFORM_NAMES, type SourceNames } from "../objects/names";
 import { serviceAddress, SOURCE_NAMESPACE } from "../objects/namespaces";
 import {
   clientPod,
+  END_SECONDS,
   LOAD_NAMESPACE,
   LOAD_POD,
   LOAD_SCRIPT,
@@ -21,7 +22,6 @@ const PODS = `/api/v1/namespaces/${LOAD_NAMESPACE}/pods`;
 const INGRESSES = `/apis/networking.k8s.io/v1/namespaces/${SOURCE_NAMESPACE}/ingresses`;
 const POD_SECONDS = 120;
 const FIRST_WRITE_SECONDS = 60;
-const END_SECONDS = 30;
 
 /**
  * An environment variable for this project's tests. With "1", the client sends fewer requests, so that two cores can
@@ -45,6 +45,10 @@ export interface LoadOptions {
   readonly byIngress?: boolean;
   /** Whether the client also deletes and recreates items, which needs `prepareServerInUse`. @default false */
   readonly deletes?: boolean;
+  /** The names of Services that the client uses in turn, for both writes and reads. @default none */
+  readonly services?: readonly string[];
+  /** A node on which the client must not run. @default none */
+  readonly awayFrom?: string;
 }
 
 /** A client load that runs on the cluster. */
@@ -69,12 +73,14 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   const kube = options.kube ?? kubeClient(loadKubeConfig());
   // Each load gets its own KV path and log file, because its sequence numbers start at 1 again.
   const id = Date.now().toString(36);
-  const { names = PLATFORM_NAMES, byIngress = true } = options;
+  const { names = PLATFORM_NAMES, byIngress = true, services = [], awayFrom } = options;
   // The user's own Helm values may disable the Ingress.
   const follows = byIngress && (await kube.find(`${INGRESSES}/${names.statefulSet}`)) !== undefined;
   const settings: LoadSettings = {
     address: await serviceAddress(kube, names),
     ...(follows && { ingress: names.statefulSet }),
+    inTurn: await Promise.all(services.map((service) => serviceAddress(kube, names, service))),
+    awayFrom,
     prefix: `secret/load/${id}`,
     ...(options.deletes === true && { changes: id }),
     intervalMs: options.intervalMs ?? (process.env[LIGHT_LOAD] === "1" ? 250 : 100),

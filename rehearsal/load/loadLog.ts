@@ -141,7 +141,7 @@ function gapsOf(attempts: readonly Attempt[]): Outage[] {
  * Returns true if the server answered the attempt. A read that finds no secret counts as answered, because
  * since OpenBao 2.5 a standby serves reads and may briefly lack the newest secret.
  */
-function isAnswered({ ok, why }: Attempt): boolean {
+export function isAnswered({ ok, why }: Attempt): boolean {
   return ok || why === "lost";
 }
 

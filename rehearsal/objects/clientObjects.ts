@@ -6,6 +6,8 @@ import { SOURCE_NAMESPACE } from "./namespaces";
 export const LOAD_NAMESPACE = "openbao-client";
 export const LOAD_POD = "openbao-client";
 export const LOAD_SCRIPT = "client";
+/** How long the client may take to end. One request can last for six timeouts and four waits between retries. */
+export const END_SECONDS = 50;
 /**
  * The Secret with the client load's restricted OpenBao token, under the key `token`. It is created when the
  * source server is installed.
@@ -42,6 +44,10 @@ export interface LoadSettings {
    * Service
    */
   readonly ingress?: string;
+  /** HOST:PORT of Services that receive the writes and reads in turn, instead of those above. @default none */
+  readonly inTurn?: readonly string[];
+  /** A node on which the client must not run. @default none */
+  readonly awayFrom?: string | undefined;
   /** KV v2 path to write below, without `data/`: `secret/load/<run>`. */
   readonly prefix: string;
   /** The id in the names of the items that the client deletes and recreates. @default none: it only adds secrets */
@@ -102,6 +108,7 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
   const args = [
     `--address=${settings.address}`,
     ...(settings.ingress === undefined ? [] : [`--ingress=${SOURCE_NAMESPACE}/${settings.ingress}`]),
+    ...(settings.inTurn ?? []).map((address) => `--in-turn=${address}`),
     `--prefix=${[mount, "data", ...rest].join("/")}`,
     ...(settings.changes === undefined ? [] : [`--changes=${settings.changes}`]),
     `--interval-ms=${settings.intervalMs}`,
@@ -109,6 +116,9 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
     ...(settings.tls === true ? ["--ca-file=/token/ca.crt"] : []),
   ];
   const volumes = [{ name: "token", secret: { secretName: LOAD_TOKEN_SECRET, defaultMode: 0o440 } }];
+  const otherNodes = {
+    matchFields: [{ key: "metadata.name", operator: "NotIn", values: [settings.awayFrom] }],
+  };
   return {
     apiVersion: "v1",
     kind: "Pod",
@@ -117,8 +127,15 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
       ...scriptSpec({ name: LOAD_SCRIPT, args, volumes }),
       restartPolicy: "Never",
       serviceAccountName: LOAD_POD,
-      terminationGracePeriodSeconds: 10,
-      affinity: { podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [BESIDE_SERVER] } },
+      terminationGracePeriodSeconds: END_SECONDS,
+      affinity: {
+        podAntiAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [BESIDE_SERVER] },
+        ...(settings.awayFrom !== undefined && {
+          nodeAffinity: {
+            requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [otherNodes] },
+          },
+        }),
+      },
     },
   };
 }

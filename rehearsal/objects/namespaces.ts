@@ -16,10 +16,14 @@ const VOLUMES = "/api/v1/persistentvolumes";
  * Returns the HOST:PORT at which clients reach OpenBao. The port is read from the Service, because it may
  * differ from the pods' port.
  */
-export async function serviceAddress(kube: KubeClient, { statefulSet }: SourceNames): Promise<string> {
+export async function serviceAddress(
+  kube: KubeClient,
+  { statefulSet }: SourceNames,
+  name: string = statefulSet,
+): Promise<string> {
   type Service = KubeObject & { spec?: { ports?: { port: number }[] } };
-  const service = await kube.get<Service>(`/api/v1/namespaces/${SOURCE_NAMESPACE}/services/${statefulSet}`);
-  return `${statefulSet}.${SOURCE_NAMESPACE}.svc:${service.spec?.ports?.[0]?.port ?? 8200}`;
+  const service = await kube.get<Service>(`/api/v1/namespaces/${SOURCE_NAMESPACE}/services/${name}`);
+  return `${name}.${SOURCE_NAMESPACE}.svc:${service.spec?.ports?.[0]?.port ?? 8200}`;
 }
 /** The label on what the rehearsal created. The rehearsal removes only namespaces that have this label. */
 export const OWNED_LABEL = REHEARSAL_LABEL;

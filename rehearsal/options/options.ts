@@ -5,6 +5,7 @@ import { DELIVERIES, type Delivery, usesDelivery } from "../../components/config
 import { STAGES, type Stage } from "../../components/config/configSchema";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
 import { backendProblem } from "./backend";
+import { DEFAULT_FAILURES, FAILURES, parseFailures, type FailureName } from "./failures";
 import { REHEARSED_PATHS, type SourceStorageKind } from "./rehearsedPath";
 import { NAMESPACES, namesOf, PLATFORM_NAMES, PROBES, type SourceNames, TOKENS } from "../objects/names";
 import {
@@ -88,6 +89,8 @@ export interface RehearsalOptions {
   readonly names: SourceNames;
   /** The servers' readiness probe. */
   readonly probe: (typeof PROBES)[number];
+  /** The failures of single servers that the rehearsal causes after stage land. */
+  readonly failures: readonly FailureName[];
   /** Kill the run once in each stage, and start it again. */
   readonly kill: boolean;
   /** Migrate up to this stage, roll back, and migrate again. @default no rollback */
@@ -150,7 +153,8 @@ const FLAGS = {
   token: { type: "string" },
   delivery: { type: "string", default: "flux" },
   release: { type: "string", default: PLATFORM_NAMES.helm },
-  probe: { type: "string", default: "http" },
+  probe: { type: "string", default: "exec" },
+  failures: { type: "string", default: DEFAULT_FAILURES.join() },
   kill: { type: "boolean", default: false },
   rollback: { type: "string" },
   "failed-cutover": { type: "boolean", default: false },
@@ -178,7 +182,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     return found;
   };
   const { keys, namespaces, replicas, delivery, rollback, storage, history, harden, ...others } = values;
-  const { seal, hook, token, release, probe, way, ...more } = others;
+  const { seal, hook, token, release, probe, way, failures, ...more } = others;
   const { "random-ids": randomIds, "made-by": madeBy, "failed-cutover": failedCutover, ...same } = more;
   // An invalid value is replaced by its default only so that parsing can continue. The function throws at the
   // end.
@@ -212,7 +216,8 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
       REHEARSED_PATHS[carry].storages[0],
     delivery: oneOf("delivery", delivery, DELIVERIES) ?? "flux",
     names: namesOf(release),
-    probe: oneOf("probe", probe, PROBES) ?? "http",
+    probe: oneOf("probe", probe, PROBES) ?? "exec",
+    failures: failuresOf(failures, problems),
     ...(harden !== undefined && { harden: parseHardening(harden) }),
     ...(rollbackStage === "harden"
       ? { hardenRollback: true }
@@ -245,6 +250,13 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     );
   if (problems.length > 0) throw new Error([...problems, USAGE].join("\n"));
   return read;
+}
+
+function failuresOf(text: string, problems: string[]): readonly FailureName[] {
+  const failures = parseFailures(text);
+  if (failures === undefined)
+    problems.push(`--failures ${JSON.stringify(text)}: expected all, none, or some of ${FAILURES.join()}`);
+  return failures ?? [];
 }
 
 /** Returns true for the deliveries whose source server the rehearsal installs with Argo CD. */

@@ -35,7 +35,10 @@ export const USAGE = `npm run rehearse -- [options]
                   the real one if micromamba is on PATH; or external, for another tool that applies the Helm values
                   when the program asks for it
   --release NAME  with --delivery helm: the name of the Helm release (default openbao); "bao" has the StatefulSet bao-openbao
-  --probe P       the readiness probe: http (default), which reports a sealed server as ready; or exec, the chart's default
+  --probe P       the readiness probe: exec (default), as in the chart; or http, which reports a sealed server as ready
+  --failures F    what happens to one server after stage land, while a client uses each Service: all, none, or a list of
+                  sealed-follower, drained-node, killed-leader, frozen-leader and lost-node, separated by commas (default
+                  sealed-follower,killed-leader); a node is drained or lost only on the cluster that the rehearsal builds
   --tls           the source's listener has TLS; its clients and the stack trust its CA
   --kill          kill the run once in each stage and start it again
   --rollback S    migrate up to stage S (before land), roll back, and migrate again to the end; or, with --harden,

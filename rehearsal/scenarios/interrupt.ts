@@ -1,3 +1,5 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { failureGuard } from "../failures/failureGuard";
 import { endRuns } from "../pulumi/pulumiRuns";
 import { onFirstSignal } from "../tools/signals";
 import { toolsReleased } from "../tools/releaseOnSignal";
@@ -17,8 +19,9 @@ export interface Interrupted {
 }
 
 /**
- * Installs a handler for SIGINT and SIGTERM that stops Pulumi and the stand-ins, logs what is left, and exits
- * with 130. Otherwise those processes would keep running, and the next rehearsal would remove the namespaces
+ * Installs a handler for SIGINT and SIGTERM that undoes a failure that the rehearsal has caused, stops Pulumi
+ * and the stand-ins, logs what is left, and exits with 130.
+ * Otherwise those processes would keep running, and the next rehearsal would remove the namespaces
  * of a migration that is still in progress. A second signal kills them at once.
  */
 export function endOnSignal({ stopStandIns, left, log, graceMs = GRACE_MS }: Interrupted): void {
@@ -28,6 +31,7 @@ export function endOnSignal({ stopStandIns, left, log, graceMs = GRACE_MS }: Int
   });
 
   async function end(hurry: () => boolean): Promise<void> {
+    await undoFailure(log, hurry);
     await endRuns(graceMs, hurry);
     await stopStandIns().catch((error: unknown) => log(`a stand-in could not be stopped: ${String(error)}`));
     // Wait for dpkg, if it is still running. Interrupting it would leave half-configured packages.
@@ -35,6 +39,15 @@ export function endOnSignal({ stopStandIns, left, log, graceMs = GRACE_MS }: Int
     log(`interrupted. ${left}`);
     process.exit(130);
   }
+}
+
+/** Undoes the failure that the rehearsal has caused, if there is one. A second signal ends the wait for that. */
+async function undoFailure(log: (line: string) => void, hurry: () => boolean): Promise<void> {
+  const undone = failureGuard
+    .interrupt(log)
+    .catch((error: unknown) => log(`the failure could not be undone: ${String(error)}`))
+    .then(() => true);
+  while (!hurry()) if (await Promise.race([undone, delay(200, false)])) return;
 }
 
 /**

@@ -19,6 +19,7 @@ import { eventsOf, failedReport } from "../report/failedReport";
 import { movedReport } from "../report/movedReport";
 import { leakClaim } from "../claims/leaks/leakClaim";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { rehearseFailures } from "./serverFailures";
 import type { Rehearsal } from "./setUp";
 import { KeepingRollback } from "./wayBack";
 import type { RunReport } from "../report/runReport";
@@ -28,7 +29,8 @@ import type { PulumiRun } from "../pulumi/pulumiStack";
 
 /**
  * Rehearses a migration that keeps the content (every migration method except reseed, which starts with an
- * empty store) under client load, followed by the replacement of the unseal key (stage harden) if requested.
+ * empty store) under client load, followed by failures of single servers, and by the
+ * replacement of the unseal key (stage harden) if requested.
  */
 export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const { options, kube, runDir, stack, facts, outside } = run;
@@ -40,6 +42,8 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const outcome = await observeOutcome(kube, loadLogs(runDir), run.content, options, sourceId);
   await wayBack?.end();
   const landed = await claimsAfterMove(run, load, outcome.journal);
+  // The failures come before stage harden, after which the old key shares unseal no server.
+  const failures = await rehearseFailures(run);
 
   const hardened = await rehearseHarden(run);
   run.pgpHolders?.stopAgents();
@@ -56,13 +60,15 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
     ...undoClaims,
     ...(expectsNoFailedRequests(options) ? [unnoticedClaim(load, stages)] : []),
     ...landed,
+    ...failures.claims,
     ...hardened.claims,
     errorsClaim(stack.errors),
     await leakClaim(kube, runDir, options.context === undefined, { ...outside, recovery }),
   ];
   const { evidence } = await stack.outputs();
   const all = [...stages, ...hardened.stages];
-  return movedReport({ options, facts, stages: all, outcome, load, noChange, evidence, moreClaims });
+  const report = movedReport({ options, facts, stages: all, outcome, load, noChange, evidence, moreClaims });
+  return { ...report, notChecked: [...(report.notChecked ?? []), ...failures.notChecked] };
 }
 
 /** Runs every stage and then a second `pulumi up`, while a client writes. */

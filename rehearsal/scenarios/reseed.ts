@@ -68,5 +68,14 @@ export async function reseedReport(
   if (failed !== undefined) return failedReport({ facts, failed, journal: eventsOf(journal) });
   const all = [stagesClaim(passed), ...claims];
   const report = bareReport({ facts, passed, claims: all, journal: eventsOf(journal) });
-  return { ...report, comparison: closingLines(journal).slice(0, -1), lastLine: lastComparisonLine(journal) };
+  const notChecked = [
+    ...(report.notChecked ?? []),
+    "that clients survive the failure of a server (a reseed has no client)",
+  ];
+  return {
+    ...report,
+    notChecked,
+    comparison: closingLines(journal).slice(0, -1),
+    lastLine: lastComparisonLine(journal),
+  };
 }

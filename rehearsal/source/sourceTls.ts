@@ -15,9 +15,18 @@ const MOST_REPLICAS = 7;
  */
 function serverNames(release: string, namespace: string, replicas: number): string[] {
   const nodes = Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}.${release}-internal`);
-  const services = [release, `${release}-active`, `${release}-standby`, `${release}-internal`].flatMap(
-    (one) => [one, `${one}.${namespace}`, `${one}.${namespace}.svc`, `${one}.${namespace}.svc.cluster.local`],
-  );
+  const services = [
+    release,
+    `${release}-active`,
+    `${release}-standby`,
+    `${release}-internal`,
+    `${release}-ui`,
+  ].flatMap((one) => [
+    one,
+    `${one}.${namespace}`,
+    `${one}.${namespace}.svc`,
+    `${one}.${namespace}.svc.cluster.local`,
+  ]);
   return [...[...nodes, ...services, "localhost"].map((name) => `DNS:${name}`), "IP:127.0.0.1"];
 }
 

@@ -43,19 +43,9 @@ export type Shell = readonly [program: string, ...args: string[]];
  * Returns a command that starts a shell in the source server's pod. The pod's `bao` is used because this
  * machine may have none when the rehearsal runs on the user's own cluster.
  */
-export function shellInPod(kube: KubeClient, names: SourceNames): Shell {
+export function shellInPod(kube: KubeClient, names: SourceNames, pod: string = firstPod(names)): Shell {
   const where = ["--context", kube.config.getCurrentContext(), "--namespace", SOURCE_NAMESPACE];
-  return [
-    toolPath("kubectl"),
-    ...where,
-    "exec",
-    "--stdin",
-    firstPod(names),
-    "--container",
-    "openbao",
-    "--",
-    "sh",
-  ];
+  return [toolPath("kubectl"), ...where, "exec", "--stdin", pod, "--container", "openbao", "--", "sh"];
 }
 
 /**

@@ -31,7 +31,7 @@ const reason = hasMicromamba ? "" : " (SKIPPED: micromamba is not on PATH)";
   ]);
   provesWay(
     "of delivery argocd whose first cutover fails, and that is then killed in each stage",
-    "--keys 20 --delivery argocd --failed-cutover --kill",
+    "--keys 20 --delivery argocd --failed-cutover --kill --probe http --failures none",
     [
       ...REAL,
       ...ROLLED_BACK,
@@ -43,7 +43,7 @@ const reason = hasMicromamba ? "" : " (SKIPPED: micromamba is not on PATH)";
 describe("with the stand-in for Argo CD", () => {
   before(() => void (process.env[USE_STAND_IN] = "1"));
   after(() => void delete process.env[USE_STAND_IN]);
-  provesWay("of delivery argocd", "--keys 20 --delivery argocd", LANDED);
+  provesWay("of delivery argocd", "--keys 20 --delivery argocd --probe http --failures none", LANDED);
   provesWay("of delivery external", "--keys 20 --delivery external", [
     "at the end, the Application is Synced and has its original sync policy",
   ]);

@@ -41,7 +41,16 @@ describe("the rehearsal, killed once in each stage and started again (hazards F1
   before(async () => {
     // With the hook that tries for two minutes each follower would take as long.
     const content = Object.entries(CONTENT).flatMap(([name, value]) => [`--${name}`, String(value)]);
-    rehearsed = await rehearse(...content, "--hook", "once", "--kill");
+    rehearsed = await rehearse(
+      ...content,
+      "--hook",
+      "once",
+      "--probe",
+      "http",
+      "--failures",
+      "none",
+      "--kill",
+    );
     report = reportOf(rehearsed);
   });
 

@@ -22,7 +22,7 @@ const LAYERS = {
     ["scenarios"],
     ["report"],
     ["claims"],
-    ["pulumi", "argoCd"],
+    ["pulumi", "argoCd", "failures"],
     ["like", "keyHolders", "flux", "load"],
     ["source"],
     ["standins"],

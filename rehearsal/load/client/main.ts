@@ -2,7 +2,7 @@
 // for each attempt (../loadLog.ts parses them). It writes through the Service that the Ingress currently
 // names, as clients behind an ingress controller do. It reads through OpenBao's main Service, as clients in
 // the cluster do. With --changes, it also deletes and recreates items. It runs in a pod that has only Node.
-import { setMaxListeners } from "node:events";
+// With --in-turn, it uses the given Services in turn instead: request N goes to number N modulo their count.
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
@@ -28,6 +28,7 @@ const { values: flags } = parseArgs({
   options: {
     address: { type: "string", default: "" },
     ingress: { type: "string" },
+    "in-turn": { type: "string", multiple: true, default: [] },
     prefix: { type: "string", default: "" },
     changes: { type: "string" },
     "interval-ms": { type: "string" },
@@ -47,10 +48,10 @@ const options = {
 const server = new Caller(flags.address, options);
 /** Calls the Service to which writes go. Undefined until the Ingress has been read. */
 let writeTarget = flags.ingress === undefined ? server : undefined;
+const inTurn = flags["in-turn"].map((address) => new Caller(address, options));
 const inFlight = new Set<Promise<void>>();
 const ended = new AbortController();
 const ending = { signal: ended.signal };
-setMaxListeners(MAX_IN_FLIGHT, ended.signal);
 let openReads = 0;
 let acknowledged = 0;
 /** Sequence number of the newest acknowledged write, which a faulty migration would lose first. */
@@ -79,7 +80,8 @@ async function request(
     print({ o, n, t: ++t, s, e: Date.now(), ok: why === undefined, c: answer.code, why });
     return answer;
   };
-  return (await withRetries(attempt, pause)).code === 200;
+  // A request keeps its retries while the client ends, because it would otherwise count as failed.
+  return (await withRetries(attempt, (ms) => delay(ms, true))).code === 200;
 }
 
 /** Waits, and returns false if the client is ending. */
@@ -108,7 +110,8 @@ async function makeChanges(id: string): Promise<void> {
 
 async function write(seq: number): Promise<void> {
   const body = JSON.stringify({ data: { seq, value: `${MARK}-${seq.toString(16).padStart(16, "0")}` } });
-  const call = (to = writeTarget ?? server) => to.call("POST", `/v1/${flags.prefix}/${seq}`, body);
+  const call = (to = inTurn[seq % inTurn.length] ?? writeTarget ?? server) =>
+    to.call("POST", `/v1/${flags.prefix}/${seq}`, body);
   if (!(await request("W", seq, call))) return;
   acknowledged++;
   newest = Math.max(newest, seq);
@@ -117,7 +120,7 @@ async function write(seq: number): Promise<void> {
 async function read(n: number, seq: number): Promise<void> {
   const judge = ({ code, body, why }: Answer) =>
     code === 404 ? "lost" : code === 200 && !body.includes(`"seq":${seq},`) ? "other-data" : why;
-  const call = (to = server) => {
+  const call = (to = inTurn[n % inTurn.length] ?? server) => {
     openReads++;
     return to.call("GET", `/v1/${flags.prefix}/${seq}`).finally(() => openReads--);
   };

@@ -1,0 +1,181 @@
+// How each failure is caused, recognised and undone.
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { nameOf } from "../../components/cluster/fields";
+import { reveal } from "../../components/openbao/keys/concealed";
+import { PLACEHOLDER } from "../../components/openbao/keys/keySecret";
+import { health } from "../../components/openbao/openBaoStatus";
+import { cordonAndEvict } from "../cluster/cordon";
+import { healPackets, uncordonFaultNodes } from "../cluster/healMachine";
+import { nodeLayouts } from "../cluster/layout";
+import { cutNode } from "../cluster/packetFilter";
+import { withServer } from "../cluster/servers";
+import { waitFor } from "../cluster/waitFor";
+import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import type { FailureName } from "../options/failures";
+import { shareKeys } from "../options/seal";
+import { baoSession } from "../source/baoSession";
+import { KEYS_PATH } from "../source/initialise";
+import { isReady, PODS } from "../source/sourceServer";
+import { readSourceRootToken, shellInPod } from "../source/tokens";
+import {
+  HEALTH,
+  POD_SECONDS,
+  POLL_MS,
+  recover,
+  type LandedCluster,
+  type Members,
+  type ServerPod,
+} from "./landedCluster";
+
+const EXEC_MS = 60_000;
+/** The script reports that it runs, and then waits for a line, so that the start of kubectl is not measured. */
+const SEND_SIGNAL = 'echo; read -r line; for pid in $(pidof bao); do kill "-$1" "$pid" || true; done';
+
+/** One way in which a server fails. All times are in milliseconds since the epoch. */
+export interface Failure {
+  /** What happens, as a clause for the report. */
+  readonly event: string;
+  /** The moment after which requests may fail for a limited time. If it is absent, no request may fail. */
+  readonly limitAfter?: "the kill" | "Kubernetes marked the pod as not ready";
+  /** Set if the failure affects a node, which the rehearsal does only on the cluster that it has built. */
+  readonly ofNode?: true;
+  victim(members: Members, cluster: LandedCluster): ServerPod | Promise<ServerPod>;
+  /** Causes the failure. It returns the time of the failure if that is not the time of the call. */
+  inject(cluster: LandedCluster, victim: ServerPod): Promise<number | void>;
+  /** Returns true if `now`, the current pod of the victim's name, shows the failure. */
+  shows(now: ServerPod, victim: ServerPod, cluster: LandedCluster): boolean | Promise<boolean>;
+  /** Removes the cause. The server may be sealed afterwards. */
+  undo?(cluster: LandedCluster, victim: ServerPod): Promise<unknown>;
+}
+
+export const FAILURE_KINDS: Readonly<Record<FailureName, Failure>> = {
+  "sealed-follower": {
+    event: "a follower restarted and stayed sealed",
+    victim: ({ followers }) => followers.at(-1)!,
+    inject: async (cluster, victim) => {
+      await setKeyOfHook(cluster, "withheld");
+      await cluster.kube.remove(`${PODS}/${nameOf(victim)}`);
+    },
+    shows: async (now, victim, { kube, options }) =>
+      isReplaced(now, victim) &&
+      // No Service can route to a pod before its address is published, which a postStart hook delays.
+      now.status?.podIP !== undefined &&
+      (await withServer(kube, options, health, nameOf(now))) === HEALTH.sealed,
+    undo: (cluster) => setKeyOfHook(cluster, "stored"),
+  },
+  "drained-node": {
+    event: "a follower's node was drained",
+    ofNode: true,
+    victim: ({ followers }) => followers[0]!,
+    inject: ({ kube }, victim) => cordonAndEvict(kube, nodeOf(victim), SOURCE_NAMESPACE),
+    shows: (now, victim) => isReplaced(now, victim) && !isReady(now),
+    undo: ({ kube }) => uncordonFaultNodes(kube),
+  },
+  "killed-leader": {
+    event: "the leader was killed",
+    limitAfter: "the kill",
+    victim: ({ leader }) => leader,
+    inject: (cluster, victim) => sendSignal(cluster, victim, "KILL"),
+    shows: (now, victim) => exitsOf(now) > exitsOf(victim),
+  },
+  "frozen-leader": {
+    event: "the leader's process froze",
+    limitAfter: "Kubernetes marked the pod as not ready",
+    victim: ({ leader }) => leader,
+    inject: (cluster, victim) => sendSignal(cluster, victim, "STOP"),
+    // A liveness probe ends the freeze with a restart.
+    shows: (now, victim) => !isReady(now) || exitsOf(now) > exitsOf(victim),
+    undo: (cluster, victim) =>
+      waitFor(`${nameOf(victim)} to accept SIGCONT`, EXEC_MS / 1000, () =>
+        sendSignal(cluster, victim, "CONT"),
+      ),
+  },
+  "lost-node": {
+    event: "the leader's node was cut off",
+    limitAfter: "Kubernetes marked the pod as not ready",
+    ofNode: true,
+    victim: (_, cluster) => leaderAwayFromDns(cluster),
+    inject: (_, victim) =>
+      cutNode(
+        nodeLayouts().find(({ name }) => name === nodeOf(victim))!,
+        "node",
+      ),
+    shows: (now) => !isReady(now),
+    undo: () => healPackets(),
+  },
+};
+
+export function nodeOf(pod: ServerPod): string {
+  const node = pod.spec?.nodeName;
+  if (node === undefined) throw new Error(`pod ${nameOf(pod)} has no node`);
+  return node;
+}
+
+function isReplaced(now: ServerPod, victim: ServerPod): boolean {
+  return now.metadata?.uid !== victim.metadata?.uid;
+}
+
+/** Counts how often the server's container has ended, including an exit that no restart has followed yet. */
+function exitsOf({ status }: ServerPod): number {
+  const server = status?.containerStatuses?.find(({ name }) => name === "openbao");
+  return (server?.restartCount ?? 0) + (server?.state?.running === undefined ? 1 : 0);
+}
+
+/** The postStart hook leaves a server sealed while the first key share in the Secret is the placeholder. */
+async function setKeyOfHook(
+  { kube, options, shares }: LandedCluster,
+  state: "withheld" | "stored",
+): Promise<void> {
+  const [field] = shareKeys(options.seal);
+  if (options.hook === "none" || field === undefined) return;
+  await kube.mergePatch(KEYS_PATH, {
+    stringData: { [field]: state === "stored" ? reveal(shares[0]!) : PLACEHOLDER },
+  });
+}
+
+/** Sends a signal to OpenBao from inside its container, which needs no access to the node. Returns the time. */
+async function sendSignal(
+  { kube, options }: LandedCluster,
+  pod: ServerPod,
+  signal: "KILL" | "STOP" | "CONT",
+): Promise<number> {
+  const [program, ...args] = shellInPod(kube, options.names, nameOf(pod));
+  const run = promisify(execFile)(program, [...args, "-ec", SEND_SIGNAL, "signal", signal], {
+    timeout: EXEC_MS,
+  });
+  let sentMs = NaN;
+  run.child.stdout?.once("data", () => {
+    sentMs = Date.now();
+    run.child.stdin?.on("error", () => undefined).end("\n");
+  });
+  await run.catch((error: unknown) => {
+    // The shell may end with the container whose server it has killed.
+    if (signal !== "KILL" || Number.isNaN(sentMs)) throw error;
+  });
+  return sentMs;
+}
+
+/**
+ * Lets the leader step down until it is not on the node of the throw-away cluster's only DNS server. The
+ * servers find each other by name, so the loss of that node would be a second failure.
+ */
+function leaderAwayFromDns(cluster: LandedCluster): Promise<ServerPod> {
+  const { kube, options } = cluster;
+  const look = async (): Promise<ServerPod | undefined> => {
+    const { leader } = await recover(cluster);
+    const dns = await kube.list<ServerPod>("/api/v1/namespaces/kube-system/pods", {
+      labelSelector: "k8s-app=kube-dns",
+    });
+    if (!dns.map(nodeOf).includes(nodeOf(leader))) return leader;
+    const token = await readSourceRootToken(kube);
+    await withServer(
+      kube,
+      options,
+      (bao) => baoSession(bao, token).call("PUT", "sys/step-down"),
+      nameOf(leader),
+    );
+    return undefined;
+  };
+  return waitFor("a leader on a node without the DNS server", POD_SECONDS, look, 10 * POLL_MS);
+}

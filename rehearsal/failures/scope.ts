@@ -1,0 +1,57 @@
+// Decides which failures a rehearsal can cause, and for which of them it promises clients a limit.
+import type { V1PodSpec } from "@kubernetes/client-node";
+import { at } from "../../components/cluster/fields";
+import { readinessRejectsSealed } from "../../components/cluster/readinessProbe";
+import { serverContainer } from "../../components/cluster/serverContainer";
+import { nodeLayouts } from "../cluster/layout";
+import type { FailureName } from "../options/failures";
+import type { RehearsalOptions } from "../options/options";
+import { isAutoUnseal } from "../options/seal";
+import { FAILURE_KINDS } from "./failures";
+
+const SERVICE_VALUES = ["server.service.publishNotReadyAddresses", "ui.publishNotReadyAddresses"];
+
+/** Returns the reason why this rehearsal does not cause the failure, or undefined if it does. */
+export function whyNotCaused(
+  name: FailureName,
+  options: RehearsalOptions,
+  pod: V1PodSpec | undefined,
+): string | undefined {
+  const ofNode = FAILURE_KINDS[name].ofNode === true;
+  const reasons: readonly (readonly [applies: boolean, reason: string])[] = [
+    [options.replicas === 1, "a single server cannot survive a failure"],
+    [
+      ofNode && options.context !== undefined,
+      "the rehearsal disturbs only the nodes of the cluster that it builds itself, not those of kind or of your own cluster",
+    ],
+    [ofNode && options.replicas > nodeLayouts().length, "several servers share a node"],
+    [
+      name === "sealed-follower" && isAutoUnseal(options.seal),
+      "with auto-unseal, a restarted server does not stay sealed",
+    ],
+    [
+      name === "frozen-leader" && serverContainer(pod?.containers)?.readinessProbe === undefined,
+      "without a readiness probe, Kubernetes never notices a frozen server",
+    ],
+    [!options.failures.includes(name), "add --failures all"],
+  ];
+  return reasons.find(([applies]) => applies)?.[1];
+}
+
+/**
+ * Returns the reason why failed requests are only counted, or undefined if the limit applies. It judges by
+ * the user's Helm values and not by the Services, so that a value which the program failed to apply is no excuse.
+ */
+export function whyNoLimit(
+  name: FailureName,
+  pod: V1PodSpec | undefined,
+  ownValues: object,
+): string | undefined {
+  const own = SERVICE_VALUES.filter((path) => at(ownValues, ...path.split(".")) === true);
+  if (own.length > 0) return `your Helm values set ${own.join(" and ")} to true`;
+  // After the other failures, the server starts again and is sealed at first.
+  const staysUnsealed = name === "frozen-leader" || name === "lost-node";
+  return staysUnsealed || readinessRejectsSealed(pod)
+    ? undefined
+    : "the readiness probe lets a sealed server count as ready";
+}
