@@ -18,6 +18,7 @@ import {
   type ValueDifference,
 } from "../../components/release/values/valueDifferences";
 import { OWNED_VALUES } from "../../components/openbao/config/targetValues";
+import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
 import { LANDED_BRANCH } from "./landedClaims";
 import type { RehearsalOptions } from "../options/options";
 import type { Claim } from "./claim";
@@ -137,7 +138,7 @@ export async function unreviewedClaims(
 export function driftClaims(view: DriftView): Claim[] {
   const { stored, desired, history, landed, pods } = view;
   const applied = stored.config ?? {};
-  const only = view.applied ? undefined : OWNED_VALUES;
+  const only = view.applied ? undefined : [...OWNED_VALUES, ...SERVICE_VALUES.map((name) => name.split("."))];
   const differences = [
     ...valueDifferences(landed, desired ?? applied, only),
     ...(desired === undefined ? [] : valueDifferences(desired, applied)),

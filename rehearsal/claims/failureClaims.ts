@@ -1,3 +1,4 @@
+import { lastDone, type JournalEntry } from "../../components/cluster/journal";
 import type { Failure } from "../failures/failures";
 import { LIMIT_MS, type ObservedFailure } from "../failures/observeFailure";
 import { failedRequests, isAnswered, type Attempt } from "../load/loadLog";
@@ -12,6 +13,23 @@ export function keptWritesClaim({ event }: Failure, { acknowledged }: ObservedFa
     holds: checked > 0 && lost.length === 0 && wrong.length === 0,
     seen: `${checked} read back, ${lost.length} lost, ${wrong.length} with another value`,
   };
+}
+
+/**
+ * Compares the result of the migration's own check of a sealed follower with what the rehearsal has seen. That
+ * check has no result if the follower was unsealed too early, and nothing is claimed then.
+ */
+export function ownCheckClaims(journal: readonly JournalEntry[], { routing }: ObservedFailure): Claim[] {
+  const found = lastDone(journal, "follower-1")?.observed.sealedFollower;
+  if (found === undefined || found === "not-seen") return [];
+  const expected = routing.length === 0 ? "no-traffic" : "gets-traffic";
+  return [
+    {
+      claim: "the migration's own check of a sealed follower was right",
+      holds: found === expected,
+      seen: `it found ${found}, and the rehearsal ${expected}`,
+    },
+  ];
 }
 
 /** Checks the Services themselves. Retries cannot hide this result, and a busy machine does not change it. */

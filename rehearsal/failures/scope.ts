@@ -3,13 +3,12 @@ import type { V1PodSpec } from "@kubernetes/client-node";
 import { at } from "../../components/cluster/fields";
 import { readinessRejectsSealed } from "../../components/cluster/readinessProbe";
 import { serverContainer } from "../../components/cluster/serverContainer";
+import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
 import { nodeLayouts } from "../cluster/layout";
 import type { FailureName } from "../options/failures";
 import type { RehearsalOptions } from "../options/options";
 import { isAutoUnseal } from "../options/seal";
 import { FAILURE_KINDS } from "./failures";
-
-const SERVICE_VALUES = ["server.service.publishNotReadyAddresses", "ui.publishNotReadyAddresses"];
 
 /** Returns the reason why this rehearsal does not cause the failure, or undefined if it does. */
 export function whyNotCaused(

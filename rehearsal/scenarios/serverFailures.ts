@@ -1,7 +1,8 @@
+import { readJournal } from "../../components/cluster/journal";
 import { readUnsealKey } from "../../components/openbao/keys/keySecret";
 import { merged } from "../../components/release/values/mergeValues";
 import type { Claim } from "../claims/claim";
-import { keptWritesClaim, requestsClaim, routingClaim } from "../claims/failureClaims";
+import { keptWritesClaim, ownCheckClaims, requestsClaim, routingClaim } from "../claims/failureClaims";
 import { FAILURE_KINDS } from "../failures/failures";
 import type { LandedCluster, ServerPod } from "../failures/landedCluster";
 import { observeFailure } from "../failures/observeFailure";
@@ -44,6 +45,8 @@ export async function rehearseFailures(run: Rehearsal): Promise<SurvivedFailures
       if (excuse !== undefined)
         notChecked.push(`that ${requests.claim}, because ${excuse}: ${requests.seen}`);
       else claims.push(requests, ...(name === "sealed-follower" ? [routingClaim(failure, observed)] : []));
+      if (name === "sealed-follower")
+        claims.push(...ownCheckClaims(await readJournal(kube, SOURCE_NAMESPACE), observed));
       log(`failure ${name}: all servers are ready again`);
     } catch (error) {
       const seen = error instanceof Error ? error.message : String(error);

@@ -18,6 +18,7 @@ provesWay(
     `at the end, ${LEDGER}`,
     "the comparison counted the client's deletes, and exempted no item",
     "the migration's own check found no drift (step zero-drift)",
+    "the migration's own check of a sealed follower was right",
     "when a follower restarted and stayed sealed, no request failed",
     "when the leader was killed, no request failed later than 10 s after the kill",
     "cleanup removed the file storage that it was asked to, and left Raft's own files",
