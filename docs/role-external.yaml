@@ -214,7 +214,7 @@ rules:
     resources: [ciliumclusterwidenetworkpolicies]
     verbs: [list]
   - apiGroups: [external-secrets.io]
-    resources: [clustersecretstores, pushsecrets, secretstores]
+    resources: [pushsecrets]
     verbs: [list]
   - apiGroups: [argoproj.io]
     resources: [applications]

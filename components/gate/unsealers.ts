@@ -1,7 +1,8 @@
 // Says which Services have to keep sealed servers, because an unsealer reaches the servers through them.
 import type { ClusterState } from "./read/clusterState";
 import { valueOr } from "./read/observed";
-import { chartServices, type UnsealerView } from "./read/workloads/readUnsealers";
+import type { UnsealerView } from "./read/workloads/readUnsealers";
+import { chartServices } from "./read/workloads/serverNames";
 
 /**
  * Returns the names of the chart's non-headless Services through which an unsealer reaches the server. If the

@@ -20,6 +20,9 @@ export function waiverOf(check: Check, waivers: readonly Waiver[], now: string):
  */
 const MAX_WAIVER_DAYS = 90;
 
+/** The checks of earlier releases that no longer exist. A waiver that names one is accepted, and has no effect. */
+const RETIRED_CHECKS: readonly string[] = ["plain-service-clients"];
+
 /** The lifetime, in days, of a waiver that a remedy suggests. */
 const OFFERED_DAYS = 30;
 
@@ -87,7 +90,7 @@ export function waiverFindings(
   now: string,
 ): readonly ConfigFinding[] {
   const findings = waivers.flatMap((waiver, index) => {
-    if (waiver === UNREADABLE_WAIVER) return [];
+    if (waiver === UNREADABLE_WAIVER || RETIRED_CHECKS.includes(waiver.check)) return [];
     const fault = waiverProblem(waiver, index, waivers, checks, rows, now);
     return fault === undefined ? [] : [{ key: configKey(`waivers[${index}]`), ...fault }];
   });

@@ -482,7 +482,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I3: [
     "Requests to initialise or unseal go through the Service that selects all servers, and reach the wrong pod.",
-    "Make your scripts address one specific pod.",
+    "Let an unsealer [address each pod](unsealers.md), and an initialiser only the first one.",
   ],
   I4: [
     "The pod does not run on the storage that the Helm values should select. With the update strategy OnDelete, a pod keeps its old config after the values have changed.",
@@ -498,7 +498,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I7: [
     "Pods that are ready but sealed receive requests, and answer with HTTP 503.",
-    "Unseal those pods. Point clients at the Service `RELEASE-active`.",
+    "Unseal those pods. `status` says which Helm values keep clients away from sealed servers.",
   ],
   I8: [
     "Sealed pods fail a probe. Flux waits for them in vain, and then uninstalls and reinstalls the release.",

@@ -62,7 +62,7 @@ export const CLUSTER_READS: readonly KubePermission[] = [
   ...permissions("list", "storageclasses", "storage.k8s.io"),
   ...permissions("list", "mutatingwebhookconfigurations", "admissionregistration.k8s.io"),
   ...permissions("list", "ciliumclusterwidenetworkpolicies", "cilium.io"),
-  ...permissions("list", "secretstores clustersecretstores pushsecrets", "external-secrets.io"),
+  ...permissions("list", "pushsecrets", "external-secrets.io"),
   ...permissions("list", "applications", "argoproj.io"),
   ...permissions("list", "backups backupstoragelocations podvolumebackups datauploads", "velero.io"),
   ...permissions("list", "volumesnapshotcontents", "snapshot.storage.k8s.io"),

@@ -6,6 +6,9 @@ import { join } from "node:path";
 import { keyBackupName, putBack } from "../../components/openbao/keys/keySecretWriter";
 import { formatReport, STOPPED } from "../../components/gate/report";
 import { jobView } from "../../components/gate/read/readJobs";
+import { readScripts } from "../../components/gate/read/workloads/readScripts";
+import { initialises } from "../../components/gate/read/workloads/scriptActions";
+import { at } from "../../components/cluster/fields";
 import { INIT_JOB, removeInitJob, startInitJob } from "./inject/initJob";
 import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import { doAsTold, toldCommand, InitJobBeside } from "./initJobBeside";
@@ -179,8 +182,9 @@ describe("a vault-config style Job beside a run (F57)", () => {
     const kube = new FakeKube();
     await startInitJob(kube);
     const job = kube.peek(`/apis/batch/v1/namespaces/openbao/jobs/${INIT_JOB}`);
-    const { initialises, active, ours } = jobView(job, "openbao-raft-migration");
-    assert.deepEqual([initialises, active, ours], [true, true, false]);
+    const { active, ours } = jobView(job, "openbao-raft-migration");
+    const scripts = await readScripts(at(job, "spec", "template", "spec"), () => Promise.resolve({}));
+    assert.deepEqual([scripts.some(initialises), active, ours], [true, true, false]);
   });
 
   it("is taken away with all that was made for it, also by the next campaign", async () => {

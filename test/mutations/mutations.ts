@@ -42,12 +42,12 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     bug: "#1964",
-    says: "clients of the plain Service reach sealed pods",
-    guard: "components/gate/checks/networkChecks.ts",
-    find: 'return hosts.includes(host.replace(/\\.cluster\\.local$/, ""));',
-    by: "return false;",
+    says: "an unsealer that uses the Service leaves pods sealed",
+    guard: "components/gate/checks/workloads/unsealerChecks.ts",
+    find: "!reachesAll(one, all, config.replicas)",
+    by: "false",
     test: GATE,
-    red: /^gate checks plain-service-clients finds a store/,
+    red: /^gate checks unsealers finds a CronJob/,
   },
   {
     bug: "#1964",
@@ -88,8 +88,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1982",
     says: "a Job initialises each empty server that it sees",
-    guard: "components/gate/checks/fluxChecks.ts",
-    find: ".filter((job) => job.active && job.initialises && !job.ours)",
+    guard: "components/gate/checks/workloads/unsealerChecks.ts",
+    find: '.filter((job) => job.state === "active" && job.initialises)',
     by: ".filter(() => false)",
     test: GATE,
     red: /^gate checks init-jobs finds a Job that initialises/,

@@ -33,6 +33,7 @@ import { targetChecks } from "./targetChecks";
 import { tokenChecks } from "./tokenChecks";
 import { versionChecks } from "./versionChecks";
 import { applicationChecks } from "./applicationChecks";
+import { unsealerChecks } from "./workloads/unsealerChecks";
 
 /** All checks. docs/checks.md is generated from this list. */
 export const checks: readonly Check[] = [
@@ -54,6 +55,7 @@ export const checks: readonly Check[] = [
   ...networkChecks,
   ...raftStartChecks,
   ...followerChecks,
+  ...unsealerChecks,
   ...deliveryChecks,
   ...fluxChecks,
   ...fluxUpgradeChecks,

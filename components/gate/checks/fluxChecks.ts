@@ -1,7 +1,5 @@
 import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "./check";
 import { cutoverIsUnderWay, isDataMigrated } from "../progress";
-import { amount } from "../../cluster/text";
-import type { JobView } from "../read/readJobs";
 import { kubectl, removeConfig, docsPath } from "../../config/commands";
 import { showQuotas } from "./remedyParts";
 import { helmReleaseOf } from "../../release/release";
@@ -166,43 +164,6 @@ export const fluxChecks: readonly Check[] = [
     source: "fluxcd.io helmreleases, upgrade configuration",
   },
   {
-    id: "init-jobs",
-    stage: "cutover",
-    hazard: {
-      ids: ["I2", "F57"],
-      loss: "a Job that initialises an empty server overwrites the keys of the old store",
-    },
-    severity: "block",
-    waivable: false,
-    observe: "Jobs and CronJobs in the namespace whose containers run `operator init`",
-    judge: (state) => {
-      const expected = "no running Job and no CronJob that can initialise a server";
-      return judgeObserved(state.jobs, expected, (jobs) =>
-        judgeObserved(state.cronJobs, expected, (cronJobs) =>
-          failIfAny(
-            [
-              ...initJobs(jobs).map((job) => `Job ${job.name}`),
-              ...initCronJobs(cronJobs).map((job) => `CronJob ${job.name}`),
-            ],
-            `${amount(jobs.length, "Job")}, ${amount(cronJobs.length, "CronJob")}, none that initialises`,
-            expected,
-          ),
-        ),
-      );
-    },
-    remedy: (_config, _now, state) => [
-      "Delete each such Job, and suspend each such CronJob. First make sure that your deploy tool does not create or resume them again.",
-      ...(state === undefined
-        ? []
-        : [
-            ...initJobs(valueOr(state.jobs, [])).map(({ name }) => kubectl(["delete", "job", name])),
-            ...initCronJobs(valueOr(state.cronJobs, [])).map(({ name }) =>
-              kubectl(["patch", "cronjob", name, "-p", JSON.stringify({ spec: { suspend: true } })]),
-            ),
-          ]),
-    ],
-  },
-  {
     id: "active-jobs",
     stage: "cutover",
     hazard: {
@@ -319,11 +280,3 @@ export const fluxChecks: readonly Check[] = [
     source: "docs/codes.md F59",
   },
 ];
-
-function initJobs(jobs: readonly JobView[]): JobView[] {
-  return jobs.filter((job) => job.active && job.initialises && !job.ours);
-}
-
-function initCronJobs(cronJobs: readonly (JobView & { readonly suspended: boolean })[]): JobView[] {
-  return cronJobs.filter((job) => !job.suspended && job.initialises);
-}

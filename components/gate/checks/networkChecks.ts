@@ -312,37 +312,6 @@ export const networkChecks: readonly Check[] = [
     source: "platform#1999, #2002",
   },
   {
-    id: "plain-service-clients",
-    stage: "replicas",
-    hazard: {
-      ids: ["I7", "I3"],
-      loss: "clients of the Service that selects all servers also reach sealed servers, and get HTTP 503",
-    },
-    severity: "warn",
-    waivable: true,
-    followersOnly: true,
-    observe:
-      "the server addresses in SecretStores and ClusterSecretStores, and in the namespace's CronJobs, Ingresses and HTTPRoutes that do not come from the chart",
-    judge: ({ clients }, { release, namespace }) => {
-      const expected = `clients that use the Service ${release}-active`;
-      return judgeObserved(clients, expected, (all) => {
-        const hosts = [release, `${release}.${namespace}`, `${release}.${namespace}.svc`];
-        const plain = all.filter(({ server }) => {
-          const host = /^https?:\/\/([^/:]+)/.exec(server)?.[1] ?? "";
-          return hosts.includes(host.replace(/\.cluster\.local$/, ""));
-        });
-        return failIfAny(
-          [...new Set(plain.map((client) => client.name))],
-          all.length === 0 ? "no clients" : "no client uses the Service that selects all servers",
-          expected,
-        );
-      });
-    },
-    remedy: ({ release }) =>
-      `Point these clients at the Service ${release}-active once stage replicas is done. That Service exists from the cutover on.`,
-    source: "platform#1964, #2055",
-  },
-  {
     id: "host-network",
     stage: "network",
     hazard: {

@@ -31,7 +31,6 @@ import { readServers, type ServerAnswers } from "./readServers";
 import type { ServerRevision } from "./readRevisions";
 import { readSymptoms, type Elections, type NextPodView } from "./readSymptoms";
 import type { PodTrouble } from "../../server/podTrouble";
-import type { ClientView } from "./readRoutes";
 import type { TokenView } from "./readOpenBao";
 import type { PolicyView } from "./readPolicies";
 import type { JobView } from "./readJobs";
@@ -182,11 +181,6 @@ export interface ClusterState {
   /** The workloads that unseal or initialise a server. */
   readonly unsealers: Observed<UnsealersView>;
   readonly externalWriters: Observed<readonly WriterView[]>;
-  /**
-   * Possible clients of OpenBao (External Secrets stores, Ingresses, HTTPRoutes and CronJobs), with the
-   * addresses that they use.
-   */
-  readonly clients: Observed<readonly ClientView[]>;
   /** The autoscalers that target the StatefulSet. */
   readonly autoscalers: Observed<readonly AutoscalerView[]>;
   /** Argo CD Applications with objects in the namespace; undefined without Argo CD. */

@@ -1,15 +1,15 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { at, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
+import { at, listAt, nameOf, textAt } from "../../cluster/fields";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { readPodProxy, type ProxyVariables } from "../../cluster/podProxy";
 import { statefulSetView } from "../../cluster/readWorkload";
-import { serverContainer } from "../../cluster/serverContainer";
 import { clean } from "../../cluster/text";
-import { readMounted } from "../../openbao/config/configFiles";
 import type { Reader } from "./reader";
 import { known, valueOr, type Observed } from "./observed";
 import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "./readStorage";
+import { dataIn, readScripts } from "./workloads/readScripts";
+import { initialises, UNSEAL_CALL } from "./workloads/scriptActions";
 
 /**
  * Facts about a command, hook, sidecar or init container in a server's pod. The script's text is not kept,
@@ -36,17 +36,10 @@ export interface FollowerStart {
 }
 
 /**
- * Matches a script that initialises OpenBao: `bao operator init`, a request to sys/init, or a tool that does
- * either.
- */
-const INITIALISES =
-  /\boperator\s+init\b(?![^\n;|&]*-status)|\b(?:secret|recovery)_shares\b|\bunseal\b.*\s--init\b(?!=false)|\/vault-init\b/;
-/**
  * Matches a script that tests whether the pod's name has ordinal 0, which suggests that it acts only on the
  * first server.
  */
 const FIRST_ONLY = /(?:hostname|pod_name)\b.*(?:-0\b|(?:=|-eq|-ne)\s*["']?0\b)|\*-0\)/i;
-const SCRIPT_FILE = /\/[\w./-]+\.(?:sh|bash|py)\b/g;
 
 /**
  * Reads the facts that matter only for additional servers: their start scripts, and the free
@@ -65,7 +58,7 @@ export function readFollowers(
       async (kube): Promise<FollowerStart> => {
         const object = (seen.value ?? {}) as V1StatefulSet;
         const [scripts, proxy] = await Promise.all([
-          readScripts(kube, namespace, object),
+          readStartScripts(kube, namespace, object),
           readPodProxy(kube, namespace, object),
         ]);
         return { scripts, proxy };
@@ -88,51 +81,26 @@ export function readFollowers(
   return { followerStart, freeVolumes };
 }
 
-function readScripts(kube: KubeClient, namespace: string, set: V1StatefulSet): Promise<StartScript[]> {
+async function readStartScripts(
+  kube: KubeClient,
+  namespace: string,
+  set: V1StatefulSet,
+): Promise<StartScript[]> {
   const pod = set.spec?.template.spec;
-  const server = serverContainer(listAt(pod, "containers"));
   const ownVolumes = [
     ...listAt(set, "spec", "volumeClaimTemplates").map(nameOf),
     ...listAt(pod, "volumes").flatMap((one) =>
       at(one, "hostPath") === undefined ? [] : (textAt(one, "name") ?? []),
     ),
   ];
-  const hookOf = (container: unknown) => textsAt(container, "lifecycle", "postStart", "exec", "command");
-  const commandOf = (container: unknown) => [
-    textAt(container, "image") ?? "",
-    ...textsAt(container, "command"),
-    ...textsAt(container, "args"),
-  ];
-  const beside = (kind: string, container: unknown) =>
-    [
-      `${kind} "${clean(textAt(container, "name") ?? "")}"`,
-      container,
-      [...commandOf(container), ...hookOf(container)],
-    ] as const;
-  const all = [
-    ["the postStart hook", server, hookOf(server)] as const,
-    ["the server's command", server, commandOf(server)] as const,
-    ...listAt(pod, "containers")
-      .filter((one) => one !== server)
-      .map((one) => beside("sidecar", one)),
-    ...listAt(pod, "initContainers").map((one) => beside("init container", one)),
-  ];
-  return Promise.all(
-    all.map(async ([what, container, words]) => {
-      const paths = [...new Set(words.join(" ").match(SCRIPT_FILE) ?? [])].slice(0, 10);
-      const files = await Promise.all(
-        paths.map((path) => readMounted(kube, namespace, pod, container, path)),
-      );
-      const text = [...words, ...files.flat().map((file) => file.text ?? "")]
-        .map((one) => one.replace(/^\s*#.*$/gm, ""))
-        .join(" ");
-      return {
-        what,
-        initialises: INITIALISES.test(text) && !FIRST_ONLY.test(text),
-        ...keyFileOf(text, container, ownVolumes),
-      };
-    }),
+  const scripts = await readScripts(pod, async (kind, name) =>
+    dataIn(kind, await kube.find(`/api/v1/namespaces/${namespace}/${kind}/${name}`)),
   );
+  return scripts.map((script) => ({
+    what: script.what,
+    initialises: initialises(script) && !FIRST_ONLY.test(script.text),
+    ...keyFileOf(script.text, script.container, ownVolumes),
+  }));
 }
 
 function keyFileOf(
@@ -140,7 +108,7 @@ function keyFileOf(
   container: unknown,
   volumes: readonly string[],
 ): Pick<StartScript, "ownKeyFile"> {
-  if (!/\b(?:operator\s+|sys\/)unseal\b/.test(text)) return {};
+  if (!UNSEAL_CALL.test(text)) return {};
   const folders = listAt(container, "volumeMounts")
     .filter((mount) => volumes.includes(textAt(mount, "name") ?? ""))
     .map((mount) => (textAt(mount, "mountPath") ?? "").replace(/\/*$/, "/"));

@@ -5,8 +5,6 @@ export interface JobView {
   readonly name: string;
   readonly active: boolean;
   readonly images: readonly string[];
-  /** True when a container's command or arguments run `operator init`. */
-  readonly initialises: boolean;
   /** True when a container's command or arguments take a Raft snapshot. */
   readonly takesSnapshots: boolean;
   /** For a CronJob, the time of its last successful run according to its status (RFC 3339). */
@@ -28,7 +26,6 @@ export function jobView(object: unknown, ourManager: string): JobView {
     name: nameOf(object),
     active: !finished && booleanAt(object, "spec", "suspend") !== true,
     images: containers.map((one) => textAt(one, "image") ?? ""),
-    initialises: lines.some(runsInit),
     takesSnapshots: lines.some(takesSnapshot),
     lastSuccess: textAt(object, "status", "lastSuccessfulTime"),
     ours: labelsAt(object, "metadata", "labels")["app.kubernetes.io/managed-by"] === ourManager,
@@ -49,17 +46,4 @@ export function commandLine(container: unknown): string {
     .map((word) => word.slice(0, 65_536))
     .join(" ")
     .replace(/\\\r?\n/g, " ");
-}
-
-/**
- * Returns true if the line initialises OpenBao. Each command is tested separately, so that a harmless
- * `operator init -status` does not hide a real init on the same line.
- */
-function runsInit(line: string): boolean {
-  const commands = line.split(/[\n;&|(){}`]|(?=\boperator\s)/);
-  return commands.some(
-    (one) =>
-      /\/sys\/init\b/.test(one) ||
-      (/^operator\s+init\b/.test(one) && !/\s--?status(?:=true)?(?=["'\s]|$)/.test(one)),
-  );
 }

@@ -18,6 +18,23 @@ export interface PolicyView {
    * count, because it only isolates the pods, like an empty allow rule.
    */
   readonly denies: boolean;
+  /** The selectors of the pods whose egress the policy restricts, whether or not they are servers. */
+  readonly egressSelectors: readonly unknown[];
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** Returns true if the policy restricts the egress of a pod with these labels in the server's namespace. */
+export function restrictsEgressOf(policy: PolicyView, namespace: string, labels: Labels): boolean {
+  return policy.egressSelectors.some((one) => endpointMatches(one, withNamespace(labels, namespace)));
+}
+
+function withNamespace(labels: Labels, namespace: string): Labels {
+  return {
+    ...labels,
+    "k8s:io.kubernetes.pod.namespace": namespace,
+    "io.kubernetes.pod.namespace": namespace,
+  };
 }
 
 export function networkPolicyView(
@@ -30,9 +47,9 @@ export function networkPolicyView(
   const types = textsAt(spec, "policyTypes");
   const isolates: Direction[] = [];
   if (selected && (types.length === 0 || types.includes("Ingress"))) isolates.push("ingress");
-  if (selected && (types.includes("Egress") || (types.length === 0 && listAt(spec, "egress").length > 0))) {
-    isolates.push("egress");
-  }
+  const hasEgress = types.includes("Egress") || (types.length === 0 && listAt(spec, "egress").length > 0);
+  if (selected && hasEgress) isolates.push("egress");
+  const egressSelectors = hasEgress ? [at(spec, "podSelector") ?? {}] : [];
   const allows = isolates.flatMap((direction) =>
     RAFT_PORTS.filter((port) =>
       listAt(spec, direction).some(
@@ -42,7 +59,7 @@ export function networkPolicyView(
       ),
     ).map((port) => `${direction} ${port}`),
   );
-  return { kind: "NetworkPolicy", name: nameOf(object), isolates, allows, denies: false };
+  return { kind: "NetworkPolicy", name: nameOf(object), isolates, allows, denies: false, egressSelectors };
 }
 
 function allowsPort(rule: unknown, port: number): boolean {
@@ -96,11 +113,7 @@ export function ciliumPolicyView(
   labels: Readonly<Record<string, string>>,
 ): PolicyView {
   const specs = [at(object, "spec"), ...listAt(object, "specs")].filter((spec) => spec !== undefined);
-  const own = {
-    ...labels,
-    "k8s:io.kubernetes.pod.namespace": namespace,
-    "io.kubernetes.pod.namespace": namespace,
-  };
+  const own = withNamespace(labels, namespace);
   const mine = specs.filter((spec) => endpointMatches(at(spec, "endpointSelector"), own));
   const isolates = (["ingress", "egress"] as const).filter((direction) =>
     mine.some((spec) => ciliumIsolates(spec, direction)),
@@ -115,7 +128,10 @@ export function ciliumPolicyView(
   const denies = mine
     .flatMap((spec) => [...listAt(spec, "ingressDeny"), ...listAt(spec, "egressDeny")])
     .some((rule) => !isDeepStrictEqual(rule, {}));
-  return { kind, name: nameOf(object), isolates, allows, denies };
+  const egressSelectors = specs
+    .filter((spec) => ciliumIsolates(spec, "egress"))
+    .map((spec) => at(spec, "endpointSelector"));
+  return { kind, name: nameOf(object), isolates, allows, denies, egressSelectors };
 }
 
 /**

@@ -21,7 +21,6 @@ import { readFluxAccount } from "./readFluxAccount";
 import { readGitKey } from "./readGitKey";
 import { readKeyCopies } from "./readKeyCopies";
 import { ownerOf, writerView, type OwnerView, type WriterView, type OwnerInChain } from "./readRelease";
-import { readRoutes, type ClientView } from "./readRoutes";
 import { readVelero } from "./readVelero";
 import { HELM_TIMEOUT_FACTOR, type Reader } from "./reader";
 import { clean } from "../../cluster/text";
@@ -106,9 +105,6 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
       readApplication(kube, reader.config),
     ),
     prometheusRules: reader.read("the PrometheusRules", (kube) => servesRules(kube, reader.config.namespace)),
-    clients: reader.read("the SecretStores, routes and CronJobs", async (kube) =>
-      (await Promise.all([readStores(kube), readRoutes(kube, reader.config)])).flat(),
-    ),
     checkout: Promise.all([releaseObject, configMap]).then(([seen, map]) =>
       readGit(reader, {
         values: effectiveValues(valueOr(seen, undefined) ?? { values: {} }),
@@ -273,26 +269,6 @@ async function readExternal(kube: KubeClient, namespace: string): Promise<Writer
     ...pulled.map((one) => writerView("ExternalSecret", one)),
     ...pushed.map((one) => writerView("PushSecret", one)),
   ];
-}
-
-async function readStores(kube: KubeClient): Promise<ClientView[]> {
-  const lists = await Promise.all(
-    ["clustersecretstores", "secretstores"].map((kind) =>
-      anyVersion(kube, (version) => `${EXTERNAL_SECRETS}/${version}/${kind}`),
-    ),
-  );
-  return lists.flat().flatMap((store) => {
-    const server = textAt(store, "spec", "provider", "vault", "server");
-    const space = textAt(store, "metadata", "namespace");
-    return server === undefined
-      ? []
-      : [
-          {
-            name: `${textAt(store, "kind") ?? "SecretStore"} ${space ? `${space}/` : ""}${nameOf(store)}`,
-            server,
-          },
-        ];
-  });
 }
 
 /**

@@ -108,7 +108,7 @@ function locateInVolume(pod: unknown, server: unknown, path: string): VolumeLoca
  * Reads a file that a container mounts from a Secret or ConfigMap. If `path` is a directory, returns the
  * config files in it.
  */
-export async function readMounted(
+async function readMounted(
   kube: KubeClient,
   namespace: string,
   pod: unknown,

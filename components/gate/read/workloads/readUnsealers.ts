@@ -1,5 +1,5 @@
 // Finds the workloads that unseal or initialise the server, in every namespace that the user may read.
-import { at, labelsAt, listAt, matches, nameOf, textAt, textsAt } from "../../../cluster/fields";
+import { at, labelsAt, nameOf, textAt } from "../../../cluster/fields";
 import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { clean } from "../../../cluster/text";
@@ -8,11 +8,11 @@ import { objectsOf } from "../../../release/helm/manifestDrift";
 import { findRelease } from "../../../release/releaseReader";
 import { mapObserved, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
-import { backendsOf, ROUTE_KINDS } from "../readRoutes";
 import { listWorkloads, WORKLOAD_APIS, type Listed, type Workload } from "./listWorkloads";
 import { dataIn, readScripts, readVariables, type ReadData } from "./readScripts";
 import { initialises, unseals } from "./scriptActions";
-import { targetOf, type ServerNames, type Target } from "./scriptTargets";
+import { targetOf, type Target } from "./scriptTargets";
+import { serverNames, type ServerNames } from "./serverNames";
 
 /** A container that unseals or initialises a server. Its script is not kept, because it may contain a key. */
 export interface UnsealerView extends Omit<Workload, "template"> {
@@ -30,7 +30,11 @@ export interface UnsealersView {
   readonly unread: readonly string[];
   /** True if a read failed for another reason than a missing permission, so that the next run may find more. */
   readonly isIncomplete: boolean;
+  /** Why the namespace's Jobs or CronJobs could not be listed. */
+  readonly jobsUnread?: Failure | undefined;
 }
+
+type Failure = Extract<Observed<never>, { known: false }>;
 
 /** Runs a read. If it fails, the search notes that, and continues without the result. */
 type TryRead = <T>(what: string, read: (kube: KubeClient) => Promise<T>) => Promise<T | undefined>;
@@ -39,35 +43,33 @@ type TryRead = <T>(what: string, read: (kube: KubeClient) => Promise<T>) => Prom
 const BARE_PODS = "!pod-template-hash,!controller-revision-hash,!job-name";
 const ELSEWHERE = "other namespaces, and Deployments and DaemonSets without a pod";
 
-/** Returns the names of the chart's Services that have a cluster IP. */
-export function chartServices(release: string): string[] {
-  return ["", "-active", "-standby", "-ui"].map((suffix) => release + suffix);
-}
-
 export function readUnsealers(
   reader: Reader,
   set: Promise<Observed<KubeObject | undefined>>,
 ): Promise<Observed<UnsealersView>> {
   return mapObserved(set, "the workloads that unseal or initialise", async (server) => {
     const { namespace } = reader.config;
-    const unread = new Set<string>();
-    let isIncomplete = false;
+    const failed = new Map<string, Failure>();
     const tryRead: TryRead = async (what, read) => {
-      const seen = await reader.read(what, read);
-      if (!seen.known) unread.add(what);
-      // A large cluster may never list all of its workloads in time.
-      isIncomplete ||= !seen.known && seen.failure !== "forbidden" && what !== ELSEWHERE;
+      const seen = await reader.read(`the ${what}`, read);
+      if (!seen.known) failed.set(what, seen);
       return valueOr(seen, undefined);
     };
     const [objects, hooks = [], names] = await Promise.all([
       readObjects(namespace, tryRead),
-      tryRead("the hooks in Helm's record", (kube) => readHooks(kube, reader)),
+      tryRead("hooks in Helm's record", (kube) => readHooks(kube, reader)),
       readNames(reader, server, tryRead),
     ]);
     const dataFor = dataReader(names, hooks, tryRead);
     const all = listWorkloads([{ kind: "StatefulSet", namespace, object: server }, ...objects, ...hooks]);
     const found = await Promise.all(all.map((one) => examine(one, names, dataFor(one))));
-    return { found: found.flat(), unread: [...unread].sort(), isIncomplete };
+    return {
+      found: found.flat(),
+      unread: [...failed.keys()].sort(),
+      // A large cluster may never list all of its workloads in time.
+      isIncomplete: [...failed].some(([what, { failure }]) => failure !== "forbidden" && what !== ELSEWHERE),
+      jobsUnread: failed.get("Jobs") ?? failed.get("CronJobs"),
+    };
   });
 }
 
@@ -135,36 +137,16 @@ async function readHooks(kube: KubeClient, { config }: Reader): Promise<Listed[]
 }
 
 async function readNames({ config }: Reader, server: unknown, tryRead: TryRead): Promise<ServerNames> {
-  const { namespace, release } = config;
-  const [all = [], ...routes] = await Promise.all([
-    tryRead("Services", (kube) => listIfServed(kube, `/api/v1/namespaces/${namespace}/services`)),
-    ...ROUTE_KINDS.map(({ path }) => tryRead("routes", (kube) => listIfServed(kube, path(namespace)))),
-  ]);
-  const labels = labelsAt(server, "spec", "template", "metadata", "labels");
-  const selecting = all.filter(
-    (one) => at(one, "spec", "selector") !== undefined && matches(labelsAt(one, "spec", "selector"), labels),
-  );
-  const services = [...chartServices(release), `${release}-internal`, ...selecting.map(nameOf)];
-  const hostsOf = (one: unknown) =>
-    [
-      textAt(one, "spec", "clusterIP"),
-      ...textsAt(one, "spec", "hostnames"),
-      ...listAt(one, "spec", "rules").map((rule) => textAt(rule, "host")),
-      ...listAt(one, "status", "loadBalancer", "ingress").map(
-        (at) => textAt(at, "ip") ?? textAt(at, "hostname"),
-      ),
-    ].filter((host) => host !== undefined);
-  const aliasesOf = (one: unknown, service: string) => hostsOf(one).map((host) => [host, service] as const);
-  return {
-    namespace,
-    release,
-    services,
-    otherServices: all.map(nameOf).filter((name) => !services.includes(name)),
-    aliases: [
-      ...all.flatMap((one) => aliasesOf(one, nameOf(one))),
-      ...routes.flat().flatMap((one) => backendsOf(one).flatMap((service) => aliasesOf(one, service))),
-    ],
+  const list = async (what: string, api: string) => {
+    const path = `${api}/namespaces/${config.namespace}/${what.toLowerCase()}`;
+    return (await tryRead(what, (kube) => listIfServed(kube, path))) ?? [];
   };
+  const [services, ...routes] = await Promise.all([
+    list("Services", "/api/v1"),
+    list("Ingresses", "/apis/networking.k8s.io/v1"),
+    list("HTTPRoutes", "/apis/gateway.networking.k8s.io/v1"),
+  ]);
+  return serverNames(config, server, services, routes.flat());
 }
 
 /**

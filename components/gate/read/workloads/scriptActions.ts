@@ -27,7 +27,7 @@ export function initialises(script: Script): boolean {
   return (
     /^(?:vault|openbao)-init\b/.test(imageName(script.image)) ||
     /\b(?:secret|recovery)_shares\b|\bsys\.initialize\(|\bunseal\b.*\s--init\b(?!=false)/.test(text) ||
-    /\/vault-init(?=\s|$)/.test(text) ||
+    /^\S*\/vault-init(?=\s|$)/.test(text) ||
     commands.some((one) => /^operator\s+init\b|\bsys\/init\b/.test(one) && !onlyAsks(one))
   );
 }

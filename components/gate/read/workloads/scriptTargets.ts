@@ -1,23 +1,12 @@
 // Works out from a script and its variables which of the servers it addresses.
 import { isUnsealTool, UNSEAL_CALL, type Script } from "./scriptActions";
+import type { Alias, ServerNames } from "./serverNames";
 
 /** How a script reaches the servers. It has only names of the cluster's objects, and no text of the script. */
 export type Target =
-  | { readonly kind: "services"; readonly services: readonly string[] }
+  | { readonly kind: "services"; readonly services: readonly string[]; readonly isRouted: boolean }
   | { readonly kind: "pods"; readonly ordinals: readonly number[] }
   | { readonly kind: "each-pod" | "own-pod" | "other-server" | "unknown" };
-
-/** The names under which the servers can be reached. */
-export interface ServerNames {
-  readonly namespace: string;
-  readonly release: string;
-  /** The Services that select the servers. */
-  readonly services: readonly string[];
-  /** The other Services of the namespace. */
-  readonly otherServices: readonly string[];
-  /** The IP addresses of Services and the host names of routes, each with its Service. */
-  readonly aliases: readonly (readonly [host: string, service: string])[];
-}
 
 /** Stands for a part of a name that is known only when the script runs. */
 const ANY = "*";
@@ -37,20 +26,20 @@ export function targetOf(
 ): Target {
   const text = expand(script, variables);
   const isNear = namespace === names.namespace;
-  const servicesIn = (part: string) => [
-    ...new Set(hostsIn(part).flatMap((host) => servicesOf(host, isNear, names))),
-  ];
+  const servicesIn = (part: string) => hostsIn(part).flatMap((host) => resolve(host, isNear, names));
   const pods = podsIn(text, isNear, names);
   const findsPods = FINDS_PODS.test(text) && (isNear || text.split(/[^\w-]+/).includes(names.namespace));
-  const reachesSeveral = findsPods || pods.includes(ANY) || pods.length > 1;
+  const reachesSeveral = pods.includes(ANY) || pods.length > 1;
   // A script that goes through the pods may use a Service afterwards, and may name the leader to join. It
   // depends on a Service only if it uses that Service before it has unsealed.
   const lines = text.split("\n");
   const untilUnsealed = lines.slice(0, lines.findLastIndex((line) => UNSEAL_CALL.test(line)) + 1);
-  const services = reachesSeveral
-    ? servicesIn(untilUnsealed.join("\n")).filter((name) => !/-(?:active|internal)$/.test(name))
-    : servicesIn(text);
-  if (services.length > 0) return { kind: "services", services };
+  const used =
+    reachesSeveral || (findsPods && /\bexec\b|:\/\/\*/.test(text))
+      ? servicesIn(untilUnsealed.join("\n")).filter(({ service }) => !/-(?:active|internal)$/.test(service))
+      : servicesIn(text);
+  const services = [...new Set(used.map(({ service }) => service))];
+  if (used.length > 0) return { kind: "services", services, isRouted: used.some((one) => one.isRouted) };
   if (pods.includes(ANY) || (findsPods && pods.length === 0)) return { kind: "each-pod" };
   if (pods.length > 0) return { kind: "pods", ordinals: pods.map(Number).sort((a, b) => a - b) };
   const hosts = hostsIn(text).filter((host) => !host.startsWith("kubernetes.default"));
@@ -92,15 +81,11 @@ function hostsIn(text: string): string[] {
   return [...text.matchAll(HOST)].map(([, inUrl, withPort]) => (inUrl ?? withPort ?? "").toLowerCase());
 }
 
-function servicesOf(host: string, isNear: boolean, names: ServerNames): string[] {
-  const [name = "", ...domain] = host.split(".");
-  if (names.services.includes(name) && isOurDomain(domain, isNear, names)) return [name];
-  return names.aliases
-    .filter(
-      ([alias, service]) =>
-        names.services.includes(service) && [host, [ANY, ...domain].join(".")].includes(alias),
-    )
-    .map(([, service]) => service);
+function resolve(host: string, isNear: boolean, names: ServerNames): Alias[] {
+  const [service = "", ...domain] = host.split(".");
+  if (names.services.includes(service) && isOurDomain(domain, isNear, names))
+    return [{ host, service, isRouted: false }];
+  return names.aliases.filter((alias) => [host, [ANY, ...domain].join(".")].includes(alias.host));
 }
 
 function isOurDomain([space, next = "svc"]: readonly string[], isNear: boolean, names: ServerNames): boolean {

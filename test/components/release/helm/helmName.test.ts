@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { networkPolicyObject } from "../../../../components/cluster/raftPolicyObjects";
 import { selectorMatchesLabels } from "../../../../components/cluster/selector";
-import { readRoutes } from "../../../../components/gate/read/readRoutes";
 import { appliedByHelm } from "../../../../components/release/helm/appliedByHelm";
 import { locateRelease, renderedName } from "../../../../components/release/locateRelease";
 import { readRelease } from "../../../../components/release/releaseReader";
@@ -75,22 +74,6 @@ describe("a release and a StatefulSet of different names", () => {
       const seen = await readDelivery(kube, { namespace: NS, release, delivery });
       assert.deepEqual(seen, { helm: "revision 1, deployed" });
     });
-
-  it("do not make the chart's own Ingress a stranger's, nor another release's the chart's", async () => {
-    const of = (instance: string) => ({
-      metadata: {
-        labels: { "app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": instance },
-      },
-      spec: { defaultBackend: { service: { name: "vault-openbao" } } },
-    });
-    const ingresses = `/apis/networking.k8s.io/v1/namespaces/${NS}/ingresses`;
-    const kube = new FakeKube()
-      .put(`${SETS}/vault-openbao`, { metadata: of("vault").metadata })
-      .put(`${ingresses}/own`, of("vault"))
-      .put(`${ingresses}/other`, of("vault-openbao"));
-    const routes = await readRoutes(kube, { namespace: NS, release: "vault-openbao" });
-    assert.deepEqual(routes, [{ name: "Ingress other", server: "http://vault-openbao" }]);
-  });
 
   it("leave a name alone that leads nowhere: the gate says what is missing", async () => {
     const name = { namespace: NS, release: "vault" };

@@ -1,18 +1,6 @@
 import { BATCH, NS, OWNER, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import { job } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 import { RESOURCE_SET, SET_LABELS, SET_RECONCILE } from "../../../../support/fakes/fakeOperator";
-
-const initJob = job({ command: ["sh", "-c", "bao operator init -key-shares=1"] });
-const initialises = (title: string, container: object): PlantedHazard => ({
-  check: "init-jobs",
-  title: `${title} (I2)`,
-  plant: ({ kube }) =>
-    kube.put(`${BATCH}/cronjobs/boot`, {
-      spec: { schedule: "0 * * * *", jobTemplate: { spec: job(container) } },
-    }),
-  found: /CronJob boot/,
-});
 
 /** Puts the HelmRelease into the template of a ResourceSet with these annotations. */
 function inTemplate({ kube }: GateFixture, annotations: Record<string, string>): void {
@@ -80,35 +68,6 @@ export const fluxHazards: readonly PlantedHazard[] = [
     found: /preserveValues: true/,
   },
   {
-    check: "init-jobs",
-    title: "a Job that initialises (I2)",
-    plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-config`, { spec: initJob }),
-    found: /Job vault-config/,
-    beside: ["active-jobs"],
-  },
-  {
-    check: "init-jobs",
-    title: "a CronJob that initialises (F57)",
-    plant: ({ kube }) =>
-      kube.put(`${BATCH}/cronjobs/vault-init`, {
-        spec: { schedule: "0 * * * *", jobTemplate: { spec: initJob } },
-      }),
-    found: /CronJob vault-init/,
-  },
-  initialises("an init as a list of words", { command: ["bao", "operator", "init"] }),
-  initialises("an init split between command and args", { command: ["bao"], args: ["operator", "init"] }),
-  initialises("an init beside a question for its status", {
-    command: ["sh", "-c", "bao operator init -key-shares=1; bao operator init -status"],
-  }),
-  {
-    check: "init-jobs",
-    title: "an answer that is no list of Jobs (I2)",
-    plant: ({ kube }) => kube.answer("get", `${BATCH}/jobs`, () => ({ kind: "Status" })),
-    found: /the response is not a list/,
-    // Every check that looks at Jobs stops for the same cause.
-    beside: ["active-jobs", "snapshot-jobs"],
-  },
-  {
     check: "active-jobs",
     title: "a Job that still runs (F22)",
     plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-seed`, { spec: {} }),
@@ -119,7 +78,7 @@ export const fluxHazards: readonly PlantedHazard[] = [
     title: "CronJobs that cannot be listed",
     plant: ({ kube }) => kube.fail("get", `${BATCH}/cronjobs`, 403, "Forbidden"),
     found: /Forbidden/,
-    beside: ["init-jobs", "plain-service-clients", "snapshot-jobs"],
+    beside: ["init-jobs", "snapshot-jobs", "unsealers"],
   },
   {
     check: "push-secrets",

@@ -1,5 +1,4 @@
 import {
-  BATCH,
   NS,
   openPolicy,
   POLICIES,
@@ -24,28 +23,6 @@ const zoned = (fixture: GateFixture, ...zones: readonly (string | undefined)[]) 
 const SLICE = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/openbao-active-x";
 const headless = (fixture: GateFixture, spec: object) =>
   fixture.patch(`${NS}/services/openbao-internal`, { spec });
-const route = (title: string, path: string, found: RegExp, spec: object): PlantedHazard => ({
-  check: "plain-service-clients",
-  title: `${title} to the plain Service (I7)`,
-  plant: ({ kube }) =>
-    kube
-      .put(`/apis/${path}`, { spec })
-      // The chart's own changes with its values.
-      .put(`/apis/${path}-of-chart`, {
-        metadata: {
-          labels: { "app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": "openbao" },
-        },
-        spec,
-      }),
-  found,
-});
-const seeding = {
-  jobTemplate: {
-    spec: {
-      template: { spec: { containers: [{ env: [{ name: "BAO_ADDR", value: "http://openbao:8200" }] }] } },
-    },
-  },
-};
 
 export const networkHazards: readonly PlantedHazard[] = [
   {
@@ -182,28 +159,6 @@ export const networkHazards: readonly PlantedHazard[] = [
         endpoints: [{ targetRef: { name: "openbao-0" } }, { targetRef: { name: "openbao-1" } }],
       }),
     found: /^2 behind openbao-active$/,
-  },
-  {
-    check: "plain-service-clients",
-    title: "a store that names the plain Service (I7)",
-    plant: ({ kube }) =>
-      kube.put("/apis/external-secrets.io/v1/clustersecretstores/openbao", {
-        kind: "ClusterSecretStore",
-        spec: { provider: { vault: { server: "http://openbao.openbao.svc.cluster.local:8200" } } },
-      }),
-    found: /ClusterSecretStore openbao/,
-  },
-  route("an Ingress", "networking.k8s.io/v1/namespaces/openbao/ingresses/ui", /^Ingress ui$/, {
-    rules: [{ http: { paths: [{ backend: { service: { name: "openbao" } } }] } }],
-  }),
-  route("an HTTPRoute", "gateway.networking.k8s.io/v1/namespaces/openbao/httproutes/ui", /^HTTPRoute ui$/, {
-    rules: [{ backendRefs: [{ name: "openbao", port: 8200 }] }],
-  }),
-  {
-    check: "plain-service-clients",
-    title: "a CronJob that names the plain Service (I7)",
-    plant: ({ kube }) => kube.put(`${BATCH}/cronjobs/seed`, { spec: { suspend: true, ...seeding } }),
-    found: /^CronJob seed$/,
   },
   {
     check: "host-network",

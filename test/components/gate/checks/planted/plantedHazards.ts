@@ -30,6 +30,7 @@ import { storageHazards } from "./storageHazards";
 import { storeHazards } from "./storeHazards";
 import { targetHazards } from "./targetHazards";
 import { tokenHazards } from "./tokenHazards";
+import { unsealerHazards } from "./unsealerHazards";
 import { versionHazards } from "./versionHazards";
 import type { PlantedHazard } from "./plantedHazard";
 
@@ -51,6 +52,7 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...networkHazards,
   ...raftStartHazards,
   ...followerHazards,
+  ...unsealerHazards,
   ...deliveryHazards,
   ...fluxHazards,
   ...fluxUpgradeHazards,

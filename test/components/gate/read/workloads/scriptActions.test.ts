@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
-import { jobView } from "../../../../components/gate/read/readJobs";
+import { readScripts } from "../../../../../components/gate/read/workloads/readScripts";
+import { initialises } from "../../../../../components/gate/read/workloads/scriptActions";
 
-const initialises = (...command: string[]) =>
-  jobView({ spec: { template: { spec: { containers: [{ command }] } } } }, "us").initialises;
+const runsInit = async (...command: string[]) =>
+  (await readScripts({ containers: [{ command }] }, () => Promise.resolve({}))).some(initialises);
 
 describe("gate: Jobs that initialise (I2)", () => {
   for (const command of [
@@ -13,7 +14,8 @@ describe("gate: Jobs that initialise (I2)", () => {
     ["sh", "-c", "bao operator init -status=false"],
     ["sh", "-c", "curl -X PUT $BAO_ADDR/v1/sys/init"],
   ]) {
-    it(`sees that ${JSON.stringify(command)} does`, () => assert.equal(initialises(...command), true));
+    it(`sees that ${JSON.stringify(command)} does`, async () =>
+      assert.equal(await runsInit(...command), true));
   }
 
   for (const command of [
@@ -21,7 +23,10 @@ describe("gate: Jobs that initialise (I2)", () => {
     ["sh", "-c", "if bao operator init -status; then exit 0; fi"],
     ["sh", "-c", "bao operator init \\\n  -address=http://x \\\n  -status"],
     ["sh", "-c", "bao operator unseal"],
+    ["sh", "-c", "curl -s $BAO_ADDR/v1/sys/init | jq .initialized"],
+    ["cat", "/keys/vault-init"],
   ]) {
-    it(`sees that ${JSON.stringify(command)} does not`, () => assert.equal(initialises(...command), false));
+    it(`sees that ${JSON.stringify(command)} does not`, async () =>
+      assert.equal(await runsInit(...command), false));
   }
 });

@@ -1,0 +1,224 @@
+import { POLICY_NAME, raftPolicySpec } from "../../../cluster/raftPolicyObjects";
+import { selectorMatchesLabels } from "../../../cluster/selector";
+import { docsPath, kubectl } from "../../../config/commands";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { isDone, migrationHasBegun, observedStage, server0 } from "../../progress";
+import type { ClusterState } from "../../read/clusterState";
+import { valueOr } from "../../read/observed";
+import { restrictsEgressOf, type PolicyView } from "../../read/readPolicies";
+import type { UnsealerView } from "../../read/workloads/readUnsealers";
+import {
+  fail,
+  failIfAny,
+  judgeObserved,
+  notApplicable,
+  pass,
+  shortList,
+  unclear,
+  unread,
+  type Check,
+  type Judgement,
+} from "../check";
+import { podAddress, unsealerRemedy } from "./unsealerRemedy";
+
+const ALLOW_EGRESS = `Add a network policy of your own that selects the unsealer's pods, and allows their egress to DNS, to port 8200 of the servers, and to the source of the keys. The policy ${POLICY_NAME} selects these pods because they have the servers' labels app.kubernetes.io/name and app.kubernetes.io/instance.`;
+
+/** Checks that whatever unsealed or initialised the one server is right for several. */
+export const unsealerChecks: readonly Check[] = [
+  {
+    id: "unsealers",
+    stage: "every",
+    hazard: { ids: ["I3"], loss: "a server that restarts may stay sealed" },
+    severity: "warn",
+    waivable: true,
+    observe:
+      "the addresses in workloads, hooks and sidecars that unseal the server, in every namespace that you may read",
+    judge: judgeUnsealers,
+    remedy: (config, _now, state) => unsealerRemedy(config, state),
+  },
+  {
+    id: "unsealer-egress",
+    stage: "every",
+    hazard: {
+      ids: ["F46"],
+      loss: `the policy ${POLICY_NAME} cuts the unsealer off from DNS, so a server that restarts stays sealed`,
+    },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "the labels of the unsealers' pods, if your network policies restrict the server's egress",
+    judge: (state, config) =>
+      isPastPolicy(state)
+        ? notApplicable("the migration has begun, so check unsealers reports this")
+        : failIfAny(
+            isolatedUnsealers(state, config),
+            "none",
+            `no unsealer whose egress only the policy ${POLICY_NAME} restricts`,
+          ),
+    remedy: ALLOW_EGRESS,
+    source: "kubernetes.io, Network Policies: a pod that any policy selects is isolated",
+  },
+  {
+    id: "initialisers",
+    stage: "every",
+    hazard: {
+      ids: ["I3", "I2"],
+      loss: "when it runs again, it can initialise an empty follower, and overwrite the keys of your store with the new ones",
+    },
+    severity: "warn",
+    waivable: true,
+    followersOnly: true,
+    observe:
+      "the addresses in workloads and hooks that initialise the server, also in finished and suspended ones",
+    judge: (state, config) => {
+      const expected = `nothing that can initialise another pod than ${config.release}-0`;
+      // Checks init-jobs and start-scripts stop the run for running Jobs and for the server's own pod.
+      const reported = isDone(observedStage(state), "cutover") ? [] : initJobs(state, config);
+      const found = ofThisServer(state).filter(
+        (one) =>
+          one.initialises &&
+          (one.part === undefined || one.target.kind === "services") &&
+          !reported.includes(one) &&
+          !(one.target.kind === "pods" && one.target.ordinals.every((ordinal) => ordinal === 0)),
+      );
+      return judgeObserved(state.unsealers, expected, () =>
+        failIfAny(describe(found, "initialises", config), "none", expected),
+      );
+    },
+    remedy: (config, _now, state) => [
+      "Remove the initialisation, also from the chart or repository that creates it, because the store is initialised already. Do so before the cutover: a hook runs again when the migration changes the Helm values. If you need it for new installations, let it address only the first pod:",
+      { snippet: [`BAO_ADDR=${podAddress("0", config, state)}`] },
+    ],
+  },
+  {
+    id: "init-jobs",
+    stage: "cutover",
+    hazard: {
+      ids: ["I2", "F57"],
+      loss: "a Job that initialises an empty server overwrites the keys of the old store",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "running Jobs and CronJobs in the namespace that initialise a server",
+    judge: (state, config) => {
+      const expected = "no running Job and no CronJob that can initialise a server";
+      return judgeObserved(state.unsealers, expected, ({ jobsUnread }) =>
+        jobsUnread === undefined
+          ? failIfAny(
+              initJobs(state, config).map(({ kind, name }) => `${kind} ${name}`),
+              "none",
+              expected,
+            )
+          : unread(jobsUnread.why, expected, jobsUnread.failure),
+      );
+    },
+    remedy: (config, _now, state) => [
+      "Delete each such Job, and suspend each such CronJob. First make sure that your deploy tool does not create or resume them again.",
+      ...(state === undefined ? [] : initJobs(state, config)).map(({ kind, name }) =>
+        kind === "Job"
+          ? kubectl(["delete", "job", name])
+          : kubectl(["patch", "cronjob", name, "-p", JSON.stringify({ spec: { suspend: true } })]),
+      ),
+    ],
+  },
+];
+
+function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement {
+  const expected = "unsealers that address each pod";
+  return judgeObserved(state.unsealers, expected, ({ unread: skipped, isIncomplete }) => {
+    const all = ofThisServer(state).filter((one) => one.unseals);
+    const wrong = all.filter((one) => !reachesAll(one, all, config.replicas));
+    const isolated = isPastPolicy(state) ? isolatedUnsealers(state, config) : [];
+    const gaps = `the search left out ${shortList(skipped)}`;
+    const note = skipped.length === 0 ? "" : `; ${gaps}`;
+    if (wrong.length + isolated.length > 0)
+      return fail(shortList([...describe(wrong, "unseals", config), ...isolated]) + note, expected, [
+        ...(wrong.length > 0 ? unsealerRemedy(config, state, wrong) : []),
+        ...(isolated.length > 0 ? [ALLOW_EGRESS] : []),
+      ]);
+    const mayHaveOne =
+      all.length === 0 && server0(state)?.seal.type === "shamir" && !migrationHasBegun(state);
+    if (config.replicas === 1 || !(isIncomplete || (skipped.length > 0 && mayHaveOne)))
+      return pass((shortList(describe(all, "unseals", config)) || "none") + note, expected);
+    const remedy = isIncomplete
+      ? "Run the preview again. While a read fails, the migration leaves the Services as they are, so clients can reach a sealed server."
+      : `If nothing there unseals OpenBao, there is nothing to do. Otherwise let it address each pod as ${docsPath("unsealers.md")} shows, because the Services will leave out sealed servers.`;
+    return { ...unclear(gaps, expected), remedy };
+  });
+}
+
+/** Returns the workloads that address this server. Another server's pod may unseal itself, too. */
+function ofThisServer({ unsealers }: ClusterState): UnsealerView[] {
+  return (valueOr(unsealers, undefined)?.found ?? []).filter(
+    ({ target, part, isRunOfCronJob }) =>
+      !isRunOfCronJob && target.kind !== "other-server" && (target.kind !== "own-pod" || part !== undefined),
+  );
+}
+
+function reachesAll({ target }: UnsealerView, all: readonly UnsealerView[], replicas: number): boolean {
+  if (target.kind === "unknown") return replicas === 1;
+  if (target.kind === "services")
+    return (
+      replicas === 1 && !target.isRouted && !target.services.some((name) => /-(?:active|standby)$/.test(name))
+    );
+  if (target.kind !== "pods") return true;
+  // Several unsealers may share the pods between them.
+  const isReached = (ordinal: number) =>
+    all.some(({ target: other }) =>
+      other.kind === "pods" ? other.ordinals.includes(ordinal) : ["each-pod", "own-pod"].includes(other.kind),
+    );
+  return Array.from({ length: replicas }, (_, ordinal) => ordinal).every(isReached);
+}
+
+function initJobs({ unsealers }: ClusterState, { namespace }: MigrationConfig): UnsealerView[] {
+  return (valueOr(unsealers, undefined)?.found ?? [])
+    .filter((one) => one.namespace === namespace && ["Job", "CronJob"].includes(one.kind))
+    .filter((job) => job.state === "active" && job.initialises);
+}
+
+function policiesOf({ policies, ciliumPolicies }: ClusterState): PolicyView[] {
+  return [...valueOr(policies, []), ...(valueOr(ciliumPolicies, undefined) ?? [])];
+}
+
+function isPastPolicy(state: ClusterState): boolean {
+  return migrationHasBegun(state) || policiesOf(state).some(({ name }) => name === POLICY_NAME);
+}
+
+/**
+ * Describes the unsealers whose egress only this program's policy restricts. That policy takes no ingress away
+ * from the servers, because it covers only the directions that the user's policies restrict already.
+ */
+function isolatedUnsealers(state: ClusterState, config: MigrationConfig): string[] {
+  const policies = policiesOf(state);
+  if (config.replicas === 1 || !policies.some(({ isolates }) => isolates.includes("egress"))) return [];
+  const { podSelector } = raftPolicySpec(
+    config.release,
+    [],
+    valueOr(state.statefulSet, undefined)?.podLabels,
+  );
+  const ofUser = policies.filter(({ name }) => name !== POLICY_NAME);
+  return ofThisServer(state)
+    .filter((one) => one.unseals && one.part === undefined && one.namespace === config.namespace)
+    .filter(({ podLabels }) => selectorMatchesLabels(podSelector, podLabels))
+    .filter(({ podLabels }) => !ofUser.some((one) => restrictsEgressOf(one, config.namespace, podLabels)))
+    .map((one) => `the policy ${POLICY_NAME} also selects the unsealer ${titleOf(one, config)}`);
+}
+
+function describe(found: readonly UnsealerView[], verb: string, config: MigrationConfig): string[] {
+  return [...new Set(found.map((one) => `${titleOf(one, config)} ${verb} ${targetText(one, config)}`))];
+}
+
+function titleOf(
+  { kind, namespace, name, state, hookOf, part }: UnsealerView,
+  config: MigrationConfig,
+): string {
+  const note = hookOf ? ` (a hook of ${hookOf})` : state === "finished" ? " (finished)" : "";
+  return part ?? `${kind} ${namespace === config.namespace ? "" : `${namespace}/`}${name}${note}`;
+}
+
+function targetText({ target }: UnsealerView, { release }: MigrationConfig): string {
+  if (target.kind === "services")
+    return `through ${target.isRouted ? "a route to " : ""}the Service ${target.services.join(" and ")}`;
+  if (target.kind === "pods") return `only ${target.ordinals.map((n) => `${release}-${n}`).join(" and ")}`;
+  return target.kind === "unknown" ? "at an address that could not be determined" : "each pod";
+}

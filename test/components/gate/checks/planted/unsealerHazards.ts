@@ -1,0 +1,92 @@
+import { BATCH, POLICIES, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { job } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+const initJob = job({ command: ["sh", "-c", "bao operator init -key-shares=1"] });
+const initialises = (title: string, container: object): PlantedHazard => ({
+  check: "init-jobs",
+  title: `${title} (I2)`,
+  plant: ({ kube }) =>
+    kube.put(`${BATCH}/cronjobs/boot`, {
+      spec: { schedule: "0 * * * *", jobTemplate: { spec: job(container) } },
+    }),
+  found: /CronJob boot/,
+});
+
+const operator = (verb: string, host: string) =>
+  job({ command: ["bao", "operator", verb, `-address=http://${host}:8200`] });
+
+/** Adds an unsealer with the chart's labels, and a policy that restricts only the server's egress. */
+export function plantLabelledUnsealer({ kube }: GateFixture): void {
+  const labels = {
+    "app.kubernetes.io/name": "openbao",
+    "app.kubernetes.io/instance": "openbao",
+    component: "opener",
+  };
+  const template = { ...operator("unseal", "openbao-$n.openbao-internal").template, metadata: { labels } };
+  kube
+    .put("/apis/apps/v1/namespaces/openbao/deployments/opener", { spec: { template } })
+    .put(`${POLICIES}/default-deny`, {
+      spec: {
+        podSelector: { matchLabels: { component: "server" } },
+        policyTypes: ["Egress"],
+      },
+    });
+}
+
+export const unsealerHazards: readonly PlantedHazard[] = [
+  {
+    check: "unsealers",
+    title: "a CronJob that unseals through the Service (I3)",
+    plant: ({ kube }) =>
+      kube.put(`${BATCH}/cronjobs/opener`, {
+        spec: { jobTemplate: { spec: operator("unseal", "openbao") } },
+      }),
+    found: /^CronJob opener unseals through the Service openbao$/,
+  },
+  {
+    check: "unsealer-egress",
+    title: "an unsealer that the policy for Raft would isolate (F46)",
+    plant: plantLabelledUnsealer,
+    found: /Deployment opener$/,
+  },
+  {
+    check: "initialisers",
+    title: "a finished Job that initialises through the Service (I3)",
+    plant: ({ kube }) =>
+      kube.put(`${BATCH}/jobs/boot`, {
+        spec: operator("init", "openbao"),
+        status: { conditions: [{ type: "Complete", status: "True" }] },
+      }),
+    found: /^Job boot \(finished\) initialises through the Service openbao$/,
+  },
+  {
+    check: "init-jobs",
+    title: "a Job that initialises (I2)",
+    plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-config`, { spec: initJob }),
+    found: /Job vault-config/,
+    beside: ["active-jobs"],
+  },
+  {
+    check: "init-jobs",
+    title: "a CronJob that initialises (F57)",
+    plant: ({ kube }) =>
+      kube.put(`${BATCH}/cronjobs/vault-init`, {
+        spec: { schedule: "0 * * * *", jobTemplate: { spec: initJob } },
+      }),
+    found: /CronJob vault-init/,
+  },
+  initialises("an init as a list of words", { command: ["bao", "operator", "init"] }),
+  initialises("an init split between command and args", { command: ["bao"], args: ["operator", "init"] }),
+  initialises("an init beside a question for its status", {
+    command: ["sh", "-c", "bao operator init -key-shares=1; bao operator init -status"],
+  }),
+  {
+    check: "init-jobs",
+    title: "an answer that is no list of Jobs (I2)",
+    plant: ({ kube }) => kube.answer("get", `${BATCH}/jobs`, () => ({ kind: "Status" })),
+    found: /the response is not a list/,
+    // Every check that looks at Jobs stops for the same cause.
+    beside: ["active-jobs", "snapshot-jobs", "unsealers"],
+  },
+];

@@ -1,0 +1,273 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { parse } from "yaml";
+import { partsOf, remedyText } from "../../../../../components/config/remedy";
+import { evaluate } from "../../../../../components/gate/evaluate";
+import { blocks } from "../../../../../components/gate/report";
+import {
+  BATCH,
+  configOf,
+  helmFixture,
+  NS,
+  POLICIES,
+  raftFixture,
+  standaloneFixture,
+  STATEFUL_SET,
+  UNSEAL_KEY,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { PLACE } from "../../../../support/printed";
+import { job, template } from "../planted/hazardParts";
+import { plantLabelledUnsealer } from "../planted/unsealerHazards";
+
+const APPS = "/apis/apps/v1/namespaces/openbao";
+const SERVICE = "http://openbao.openbao.svc:8200";
+const UNSEAL = `bao operator unseal ${UNSEAL_KEY}`;
+const FINISHED = { conditions: [{ type: "Complete", status: "True" }] };
+
+const running = (script: string, value = SERVICE) => ({
+  name: "open",
+  command: ["sh", "-c", script],
+  env: [{ name: "BAO_ADDR", value }],
+});
+const cron = (container: object) => ({ spec: { suspend: true, jobTemplate: { spec: job(container) } } });
+
+function withObjects(objects: Record<string, object>, fixture = standaloneFixture()): GateFixture {
+  for (const [path, object] of Object.entries(objects)) fixture.kube.put(path, { ...object });
+  return fixture;
+}
+const withCron = (container: object, fixture?: GateFixture) =>
+  withObjects({ [`${BATCH}/cronjobs/x`]: cron(container) }, fixture);
+
+async function judge(fixture: GateFixture, id = "unsealers", values: object = {}) {
+  const config = configOf({ stage: "network", ...values });
+  const state = await fixture.snapshot(config);
+  const { report } = evaluate({ ok: true, config }, config, state);
+  assert.ok(!JSON.stringify([state.unsealers, report]).includes(UNSEAL_KEY));
+  const { outcome, judgement, remedy } = report.rows.find(({ check }) => check.id === id)!;
+  return { line: `${outcome} ${judgement.found}`, remedy, report };
+}
+
+describe("check unsealers", () => {
+  const spec = job(running(UNSEAL));
+  for (const [title, path, object] of [
+    ["CronJob x", `${BATCH}/cronjobs/x`, cron(running(UNSEAL))],
+    ["Job x (finished)", `${BATCH}/jobs/x`, { spec, status: FINISHED }],
+    [
+      "Job x (a hook of Argo CD)",
+      `${BATCH}/jobs/x`,
+      { spec, metadata: { annotations: { "argocd.argoproj.io/hook": "PostSync" } } },
+    ],
+    ["Deployment x", `${APPS}/deployments/x`, { spec }],
+    ["StatefulSet x", `${APPS}/statefulsets/x`, { spec }],
+    ["DaemonSet x", `${APPS}/daemonsets/x`, { spec }],
+    ["Pod x", `${NS}/pods/x`, spec.template],
+    [
+      "Deployment ops/x",
+      "/apis/apps/v1/namespaces/ops/deployments/x",
+      { spec, metadata: { namespace: "ops" } },
+    ],
+  ] as const)
+    it(`finds ${title} in the first preview`, async () => {
+      const { line } = await judge(withObjects({ [path]: object }));
+      assert.equal(line, `WARN ${title} unseals through the Service openbao`);
+    });
+
+  const tool = (image: string, value: string) => ({
+    image,
+    args: ["unseal"],
+    env: [{ name: "NODES", value }],
+  });
+  const loop = (list: string) =>
+    `for i in ${list}; do bao operator unseal -address=http://openbao-$i.openbao-internal:8200; done`;
+  for (const [title, container, expected] of [
+    ["the active Service", running(UNSEAL, "https://openbao-active:8200"), /^WARN.*Service openbao-active$/],
+    [
+      "the headless Service",
+      running(UNSEAL, "http://openbao-internal:8200"),
+      /^WARN.*Service openbao-internal$/,
+    ],
+    ["the first pod", running(UNSEAL, "http://openbao-0.openbao-internal:8200"), /^WARN.*only openbao-0$/],
+    ["kubectl exec", { command: ["kubectl", "exec", "openbao-0", "--", UNSEAL] }, /^WARN.*only openbao-0$/],
+    ["the HTTP API", running('curl -d @/k "${BAO_ADDR}/v1/sys/unseal"'), /^WARN.*Service openbao$/],
+    [
+      "a password in the address",
+      running(UNSEAL, `http://u:${UNSEAL_KEY}@openbao`),
+      /^WARN.*Service openbao$/,
+    ],
+    [
+      "Kubernetes' variable",
+      running("curl http://$OPENBAO_UI_SERVICE_HOST/v1/sys/unseal"),
+      /^WARN.*openbao-ui$/,
+    ],
+    [
+      "Python",
+      running('hvac.Client(os.environ["BAO_ADDR"]).sys.submit_unseal_key(k)'),
+      /^WARN.*Service openbao$/,
+    ],
+    ["bank-vaults", tool("ghcr.io/bank-vaults/bank-vaults:v1", SERVICE), /^WARN.*Service openbao$/],
+    [
+      "a tool with each address",
+      tool("x/vault-unseal", [0, 1, 2].map((n) => `http://openbao-${n}.openbao-internal:8200`).join()),
+      /^PASS CronJob/,
+    ],
+    [
+      "a tool with a Service and a selector",
+      tool("x/vault-autounseal", `${SERVICE} label_selector=a`),
+      /^WARN.*Service openbao$/,
+    ],
+    ["an address in a Secret", { command: [UNSEAL] }, /^WARN.*could not be determined$/],
+    ["a loop over too few pods", running(loop("0 1")), /^WARN.*only openbao-0 and openbao-1$/],
+    ["a loop over all pods", running(loop("$(seq 0 2)")), /^PASS CronJob/],
+    [
+      "a wait for the Service before the loop",
+      running(`until curl $BAO_ADDR; do :; done\n${loop("0 1 2")}`),
+      /^WARN.*Service openbao$/,
+    ],
+    ["a use of the Service after the loop", running(`${loop("0 1 2")}\ncurl $BAO_ADDR`), /^PASS CronJob/],
+    [
+      "a search for the pods",
+      { command: [`for p in $(kubectl get pods -l a=b -o name); do kubectl exec $p -- ${UNSEAL}; done`] },
+      /^PASS CronJob/,
+    ],
+    [
+      "a look at the pods before the Service is used",
+      running(`kubectl get pods -l a=b\n${UNSEAL}`, "http://openbao-active"),
+      /^WARN.*openbao-active$/,
+    ],
+    ["another server", running(UNSEAL, "http://openbao.transit.svc:8200"), /^PASS none$/],
+    ["a comment and a message", running(`# ${UNSEAL}\necho "Run ${UNSEAL}"`), /^PASS none$/],
+  ] as const)
+    it(`judges ${title}`, async () => assert.match((await judge(withCron(container))).line, expected));
+
+  it("follows an Ingress, which also fails a single node", async () => {
+    const rules = [
+      { host: "bao.example.org", http: { paths: [{ backend: { service: { name: "openbao" } } }] } },
+    ];
+    const fixture = withObjects({
+      "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/ui": { spec: { rules } },
+    });
+    const alone = async (address: string) =>
+      (await judge(withCron(running(UNSEAL, address), fixture), "unsealers", { replicas: 1 })).line;
+    assert.match(await alone("https://bao.example.org"), /^WARN.*a route to the Service openbao$/);
+    assert.match(await alone(SERVICE), /^PASS/);
+  });
+
+  it("reads the script that a workload runs, and its address, from ConfigMaps", async () => {
+    const runs = (file: string) =>
+      template({
+        volumes: [{ name: "s", configMap: { name: "scripts" } }],
+        containers: [
+          {
+            command: [`/s/${file}`],
+            envFrom: [{ configMapRef: { name: "env" } }],
+            volumeMounts: [{ name: "s", mountPath: "/s" }],
+          },
+        ],
+      });
+    const fixture = withObjects({
+      [`${NS}/configmaps/scripts`]: {
+        data: { run: ". /s/open.sh", "open.sh": UNSEAL, "backup.sh": "tar c /" },
+      },
+      [`${NS}/configmaps/env`]: { data: { VAULT_ADDR: SERVICE } },
+      [`${APPS}/deployments/x`]: runs("run"),
+      [`${APPS}/deployments/backup`]: runs("backup.sh"),
+    });
+    assert.equal((await judge(fixture)).line, "WARN Deployment x unseals through the Service openbao");
+  });
+
+  it("tells a sidecar that uses a Service to use its own pod", async () => {
+    const fixture = standaloneFixture();
+    const server = { name: "openbao", lifecycle: { postStart: { exec: { command: [UNSEAL] } } } };
+    fixture.patch(STATEFUL_SET, template({ containers: [server, running(UNSEAL)] }));
+    const { line, remedy } = await judge(fixture);
+    assert.equal(line, 'WARN sidecar "open" unseals through the Service openbao');
+    assert.match(remedyText(remedy, PLACE), /127\.0\.0\.1/);
+  });
+
+  it("says what it may not read, and finds a Deployment by its pod", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("get", "/apis/apps/v1/deployments", 403, "Forbidden");
+    const { line, report } = await judge(fixture);
+    assert.match(line, /^WARN the search left out other namespaces/);
+    assert.equal(blocks(report), false);
+    const metadata = {
+      labels: { "pod-template-hash": "5f" },
+      ownerReferences: [{ kind: "ReplicaSet", name: "x-5f" }],
+    };
+    withObjects({ [`${NS}/pods/x-5f-a`]: { ...spec.template, metadata } }, fixture);
+    assert.match((await judge(fixture)).line, /^WARN Deployment x unseals .*; the search left out/);
+  });
+
+  it("only warns during a migration, and accepts its own remedy despite the old Jobs and pods", async () => {
+    const ownedBy = (kind: string, name: string) => ({ ownerReferences: [{ kind, name }] });
+    const fixture = withObjects(
+      {
+        [`${BATCH}/jobs/x-1`]: { spec, status: FINISHED, metadata: ownedBy("CronJob", "x") },
+        [`${NS}/pods/x-1-a`]: { ...spec.template, metadata: ownedBy("Job", "x-1") },
+      },
+      withCron(running(UNSEAL), raftFixture()),
+    );
+    const { remedy, report } = await judge(fixture, "unsealers", { stage: "verify" });
+    assert.equal(blocks(report), false);
+    assert.match(remedyText(remedy, PLACE), /leaves the Service as it is.*before stage land/);
+    assert.doesNotMatch(remedyText(remedy, PLACE), /-active/);
+    const script = partsOf(remedy).flatMap((part) =>
+      typeof part !== "string" && "snippet" in part ? part.snippet : [],
+    );
+    assert.match((await judge(withCron(running(script.join("\n")), fixture))).line, /^PASS CronJob x/);
+  });
+
+  it("accepts the manual's example", async () => {
+    const text = /```yaml\n([^`]*)/.exec(readFileSync("docs/unsealers.md", "utf8"))![1]!;
+    const example = parse(text.replace(/bao-openbao|secrets/g, "openbao")) as object;
+    assert.match(
+      (await judge(withObjects({ [`${BATCH}/cronjobs/unsealer`]: example }))).line,
+      /^PASS CronJob/,
+    );
+  });
+
+  it("accepts a waiver of the check that advised the active Service", async () => {
+    const waivers = [
+      { check: "plain-service-clients", reason: "Our clients repeat their requests", expires: "2026-12-01" },
+    ];
+    assert.deepEqual((await judge(standaloneFixture(), "unsealers", { waivers })).report.config, []);
+  });
+});
+
+describe("check initialisers", () => {
+  it("finds a hook that exists only in Helm's record", async () => {
+    const metadata = { name: "boot", annotations: { "helm.sh/hook": "post-upgrade" } };
+    const hooks = [JSON.stringify({ kind: "Job", metadata, spec: job(running("bao operator init")) })];
+    const { line } = await judge(helmFixture({ hooks }), "initialisers", { delivery: "helm" });
+    assert.equal(line, "WARN Job boot (a hook of Helm) initialises through the Service openbao");
+  });
+
+  it("accepts only the first pod", async () => {
+    const at = async (pod: string) =>
+      (
+        await judge(
+          withCron(running("bao operator init", `http://${pod}.openbao-internal:8200`)),
+          "initialisers",
+        )
+      ).line;
+    assert.equal(await at("openbao-0"), "PASS none");
+    assert.equal(await at("openbao-$n"), "WARN CronJob x initialises each pod");
+  });
+});
+
+describe("check unsealer-egress", () => {
+  it("passes once a policy of the user selects the unsealer", async () => {
+    const spec = { podSelector: { matchLabels: { component: "opener" } }, egress: [{}] };
+    const fixture = withObjects({ [`${POLICIES}/opener`]: { spec } });
+    plantLabelledUnsealer(fixture);
+    assert.equal((await judge(fixture, "unsealer-egress")).line, "PASS none");
+  });
+
+  it("becomes a warning once the policy exists", async () => {
+    const fixture = withObjects({ [`${POLICIES}/openbao-raft`]: { spec: {} } });
+    plantLabelledUnsealer(fixture);
+    assert.match((await judge(fixture, "unsealer-egress")).line, /^NONE/);
+    assert.match((await judge(fixture)).line, /^WARN the policy openbao-raft also selects/);
+  });
+});
