@@ -24,7 +24,7 @@ import { adviceOf, pendingServers, refusalFor, requireOperable, sealStatusIn, wh
 
 const POLL_MS = 500;
 /** How long a server may take to start before the user is told what is known about it. */
-const EXPLAIN_AFTER_MS = 30_000;
+const EXPLAIN_AFTER_MS = 60_000;
 
 /** The config keys that say how to reach and unseal a server. Their defaults could select the wrong key. */
 export const UNSEAL_KEYS = ["keyFile", "keySecret", "unseal", "tls"] as const;

@@ -54,7 +54,7 @@ export function restartServer(config: MigrationConfig, state: ClusterState | und
     "Then restart the server. OpenBao is unavailable until it is unsealed again:",
     kubectl(["delete", "pod", `${config.release}-0`]),
     "If it does not unseal itself, unseal it:",
-    unsealServer(config),
+    own("unseal"),
   ];
 }
 

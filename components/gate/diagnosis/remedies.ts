@@ -1,7 +1,7 @@
 // The remedies that several states of the diagnosis share.
 import { isEntryOf } from "../../cluster/journal";
 import { amount } from "../../cluster/text";
-import { kubectl, type Command } from "../../config/commands";
+import { kubectl, own, type Command } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { requestedRollbackMode } from "../../config/wayBack";
@@ -67,8 +67,10 @@ export function unsealByHand(
   if (first === undefined) return [];
   const place =
     config.keyFile === undefined ? `Secret ${config.keySecret.name}` : describeKeyFile(config.keyFile);
-  const who = hasKeyHolders
-    ? "Each key holder types:"
-    : `The stack's config says that ${place} has the key. This command asks for one share:`;
-  return [`${sharesNeeded(first)}. ${who}`, ...servers.map(({ pod }) => unsealCommand(pod, config))];
+  return hasKeyHolders
+    ? [
+        `${sharesNeeded(first)}. Each key holder types:`,
+        ...servers.map(({ pod }) => unsealCommand(pod, config)),
+      ]
+    : [`${sharesNeeded(first)}. To unseal with the key in ${place}:`, own("unseal")];
 }

@@ -38,7 +38,7 @@ const STATUS = "npm run status -- prod";
 const REVERT = ["helm -n openbao history openbao", "helm -n openbao rollback openbao", STATUS];
 const DELETE = "kubectl -n openbao delete pod openbao-0";
 const LOG = "kubectl -n openbao logs openbao-0 --tail=50";
-const unseal = (n: number) => `kubectl -n openbao exec -it openbao-${n} -- bao operator unseal`;
+const UNSEAL = "npm run unseal -- prod";
 const source = (chart = {}) => rendered(helmFixture(), chart);
 const STATIC_SEAL = 'seal "static" {\n  current_key_id = "a"\n}\n';
 const wrongName = (subjectaltname: string) =>
@@ -117,7 +117,7 @@ const CASES: readonly Case[] = [
     state: "sealed",
     served: false,
     says: /openbao-0 is sealed\n.*3 key shares are needed/,
-    commands: [unseal(0)],
+    commands: [UNSEAL],
   },
   {
     title: "a sealed server whose next pod would start empty",
@@ -125,7 +125,7 @@ const CASES: readonly Case[] = [
     state: "sealed",
     served: false,
     says: /the server config now selects storage "raft".*Do not start or restart the server/,
-    commands: [unseal(0)],
+    commands: [UNSEAL],
   },
   {
     title: "a sealed server with auto-unseal",
@@ -248,7 +248,7 @@ const CASES: readonly Case[] = [
     state: "no-leader",
     served: false,
     says: /only 1 of 3 nodes is unsealed/,
-    commands: [unseal(1), unseal(2)],
+    commands: [UNSEAL],
   },
   ...[
     { storage: "file", state: "old-values", says: /Revert the change of HelmRelease/, commands: [STATUS] },
@@ -397,7 +397,7 @@ describe("the diagnosis", () => {
     fixture.kube.put(LEASE, { spec });
     const text = findingLines(await reportOf(fixture, {})).join("\n");
     assert.match(text, /^- no-other-run: /m);
-    assert.doesNotMatch(text, /operator unseal/);
+    assert.doesNotMatch(text, /(?:operator|run) unseal/);
   });
 
   it("takes the unseal method of a silent server from its config", async () => {
