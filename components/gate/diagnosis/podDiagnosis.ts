@@ -14,7 +14,7 @@ import { emptyServer } from "./emptyServer";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
-import { serversToUnseal, showLog, unsealByHand } from "./remedies";
+import { serversToUnseal, showLog, unsealRemedy } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
@@ -169,7 +169,7 @@ function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView,
   const hasLeader = Object.values(facts.servers).some((one) => one.known && one.value.health === 200);
   const due = hasLeader ? servers.filter((one) => one.pod === pod.name) : servers;
   return {
-    ...finding("is sealed", unsealByHand(due, config, method === "people")),
+    ...finding("is sealed", unsealRemedy(due, config, method === "people")),
     ...(due.some((one) => one.pod === pod.name) && { acceptsKey: true }),
   };
 }

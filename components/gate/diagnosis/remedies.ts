@@ -58,7 +58,7 @@ export function sharesNeeded({ given, needed }: SealedServer): string {
 }
 
 /** @param hasKeyHolders false if the key Secret or the key file has the unseal key */
-export function unsealByHand(
+export function unsealRemedy(
   servers: readonly SealedServer[],
   config: MigrationConfig,
   hasKeyHolders: boolean,
