@@ -38,7 +38,7 @@ export async function withoutSealedServers<T>(ctx: StepContext, work: () => Prom
   const routesToSealed =
     service?.spec?.publishNotReadyAddresses === true ||
     !pods.every(({ spec }) => readinessRejectsSealed(spec));
-  if (routesToSealed) return withLeaderOnly(ctx, work);
+  if (routesToSealed || narrowing.has(ctx)) return withLeaderOnly(ctx, work);
   await endLeaderOnly(ctx);
   return work();
 }
