@@ -45,6 +45,9 @@ config:
   replicas:
     description: "integer: number of Raft nodes after the migration: 1, 3, 5 or 7"
     default: 3
+  keepServices:
+    description: "boolean: true leaves publishNotReadyAddresses of the chart's Services as it is, so that clients and unsealers can still reach a sealed server"
+    default: false
   performanceMultiplier:
     description: "integer: performance_multiplier in the server config, which scales Raft's timeouts, from 1 (fastest) to 10"
     default: 1

@@ -22,6 +22,12 @@ export const raftClusterKeys = {
     )
     .default(3)
     .describe("number of Raft nodes after the migration: 1, 3, 5 or 7"),
+  keepServices: z
+    .boolean()
+    .default(false)
+    .describe(
+      "true leaves publishNotReadyAddresses of the chart's Services as it is, so that clients and unsealers can still reach a sealed server",
+    ),
   performanceMultiplier: z
     .number()
     .int()

@@ -346,9 +346,15 @@ export async function readChanges(
 function serviceChanges(state: ClusterState, config: MigrationConfig): string[] {
   if (config.rollback || !reaches(config.stage, "replicas")) return [];
   const added = addedServiceValues(valueOr(state.journal, []));
-  return plannedServiceValues(state, config)
+  const lines = plannedServiceValues(state, config)
     .filter((value) => !added.includes(value))
     .map((value) => `  ${value}: true -> false in stage replicas`);
+  if (lines.length === 0) return [];
+  return [
+    ...lines,
+    "    Nobody can then unseal a server through a Service. If you depend on that,",
+    "    set the config key keepServices to true.",
+  ];
 }
 
 /**

@@ -18,7 +18,7 @@ import { servicesOfUnsealers } from "./unsealers";
  */
 export function plannedServiceValues(state: ClusterState, config: MigrationConfig): ServiceValue[] {
   const added = addedServiceValues(valueOr(state.journal, []));
-  if (config.replicas === 1 || hasHandedOverValues(state)) return added;
+  if (config.replicas === 1 || config.keepServices || hasHandedOverValues(state)) return added;
   const own = userServiceValues(state);
   const needed = servicesOfUnsealers(state);
   const publishing = valueOr(state.services, []).filter(({ publishesNotReady }) => publishesNotReady);

@@ -74,6 +74,7 @@ async function untilLeaderIsReady(ctx: StepContext, values: readonly ServiceValu
     adviseOnTimeout([
       `With ${values.join(" and ")} set to false, no client would reach this server. Find out why the pod is not ready:`,
       kubectl(["describe", "pod", leader]),
+      "To continue without these values, set the config key keepServices to true.",
     ]),
   );
 }

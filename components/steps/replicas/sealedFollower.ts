@@ -4,7 +4,7 @@ import type { CoreV1Event, V1Pod, V1Service } from "@kubernetes/client-node";
 import { nameOf } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
-import { own } from "../../config/commands";
+import { docsPath } from "../../config/commands";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { SERVICE_VALUES, servicesOf } from "../../release/values/serviceValues";
 import type { StepContext } from "../../run/step";
@@ -47,8 +47,7 @@ export async function checkSealedFollower(ctx: StepContext, pod: string): Promis
     return "no-traffic";
   }
   ctx.log(
-    `after the migration, a sealed server will get requests from Service ${routing.join(" and Service ")}, and those will fail. This command shows the cause:`,
-    [own("status")],
+    `after the migration, a sealed server will get requests from Service ${routing.join(" and Service ")}, and those will fail. Either publishNotReadyAddresses is still true, or the readiness probe accepts a sealed server. ${docsPath("troubleshooting.md#some-requests-fail")} has the cure`,
   );
   return "gets-traffic";
 }

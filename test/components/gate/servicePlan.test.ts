@@ -38,6 +38,9 @@ describe("the Helm values that the migration sets for the Services", () => {
     assert.deepEqual(await planned(withServices(), { replicas: 1 }), []);
   });
 
+  it("are none with keepServices", async () =>
+    assert.deepEqual(await planned(withServices(), { keepServices: true }), []));
+
   it("leave out a value that the user has set", async () => {
     const fixture = withServices().patch(RELEASE, { spec: { values: { server: { service: ON } } } });
     assert.deepEqual(await planned(fixture), [UI]);
@@ -93,6 +96,8 @@ describe("the Helm values that the migration sets for the Services", () => {
       "Changes to the Helm values:",
       `  ${MAIN}: true -> false in stage replicas`,
       `  ${UI}: true -> false in stage replicas`,
+      "    Nobody can then unseal a server through a Service. If you depend on that,",
+      "    set the config key keepServices to true.",
     ]);
   });
 });
