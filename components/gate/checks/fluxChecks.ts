@@ -173,12 +173,18 @@ export const fluxChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: "running Jobs in the namespace that this program did not create",
-    judge: (state) => {
+    judge: (state, { namespace }) => {
       const expected = "no running Job other than this program's";
       if (isDataMigrated(state) || cutoverIsUnderWay(state)) return notApplicable("the cutover has begun");
+      // An unsealer's CronJob often runs every minute. Step pause suspends it, and waits for its last Job.
+      const unsealing = (valueOr(state.unsealers, undefined)?.found ?? [])
+        .filter((one) => one.unseals && one.isRunOfCronJob && one.namespace === namespace)
+        .map(({ name }) => name);
       return judgeObserved(state.jobs, expected, (jobs) =>
         failIfAny(
-          jobs.filter((job) => job.active && !job.ours).map((job) => job.name),
+          jobs
+            .filter((job) => job.active && !job.ours && !unsealing.includes(job.name))
+            .map((job) => job.name),
           "none",
           expected,
         ),

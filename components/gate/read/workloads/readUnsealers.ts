@@ -51,7 +51,9 @@ export function readUnsealers(
     const { namespace } = reader.config;
     const failed = new Map<string, Failure>();
     const tryRead: TryRead = async (what, read) => {
-      const seen = await reader.read(`the ${what}`, read);
+      // Slow answers about other namespaces must not use up the time limit of the whole search.
+      const limitMs = what === ELSEWHERE ? reader.timeoutMs / 2 : reader.timeoutMs;
+      const seen = await reader.read(`the ${what}`, read, limitMs);
       if (!seen.known) failed.set(what, seen);
       return valueOr(seen, undefined);
     };

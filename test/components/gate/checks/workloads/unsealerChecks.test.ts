@@ -218,6 +218,13 @@ describe("check unsealers", () => {
     assert.match((await judge(withCron(running(script.join("\n")), fixture))).line, /^PASS CronJob x/);
   });
 
+  it("does not let a run of the unsealer's CronJob stop the cutover", async () => {
+    const metadata = { ownerReferences: [{ kind: "CronJob", name: "x" }] };
+    const jobs = { [`${BATCH}/jobs/x-1`]: { spec, metadata }, [`${BATCH}/jobs/seed`]: { spec } };
+    const { line } = await judge(withObjects(jobs, withCron(running(UNSEAL))), "active-jobs");
+    assert.equal(line, "LATER seed");
+  });
+
   it("accepts the manual's example", async () => {
     const text = /```yaml\n([^`]*)/.exec(readFileSync("docs/unsealers.md", "utf8"))![1]!;
     const example = parse(text.replace(/bao-openbao|secrets/g, "openbao")) as object;
