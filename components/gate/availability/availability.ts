@@ -25,6 +25,7 @@ interface ServiceStatus {
   readonly name: string;
   /** True if the Service leaves out every server that is sealed or hangs. */
   readonly protectsClients: boolean;
+  readonly pods: readonly string[];
   readonly failingPods: readonly string[];
 }
 
@@ -46,6 +47,7 @@ export function availabilityOf(
   const services = clientServices(facts, config.release)?.map((one) => ({
     name: one.name,
     protectsClients: !isUnprotected(one),
+    pods: one.pods,
     failingPods: one.failingPods,
   }));
   const quorum = Math.floor(members / 2) + 1;
@@ -74,6 +76,9 @@ function serviceSentences(services: Availability["services"]): string[] {
     return ["The Services could not be read, so it is not known which servers clients reach."];
   const unprotected = services.filter((one) => !one.protectsClients).map(({ name }) => name);
   const problems = [
+    ...services
+      .filter(({ pods }) => pods.length === 0)
+      .map(({ name }) => `Requests FAIL now: Service ${name} has no ready pod.`),
     ...services
       .filter(({ failingPods }) => failingPods.length > 0)
       .map(

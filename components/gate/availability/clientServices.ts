@@ -11,6 +11,8 @@ export interface ClientService {
   readonly publishedBy?: ServiceValue;
   /** True if the Service selects sealed servers, and the readiness probe may report them as ready. */
   readonly trustsWeakProbe: boolean;
+  /** The pods to which the Service sends clients at this moment. */
+  readonly pods: readonly string[];
   /** The pods behind the Service whose servers cannot answer at this moment. */
   readonly failingPods: readonly string[];
 }
@@ -32,6 +34,7 @@ export function clientServices(facts: StatusFacts, release: string): ClientServi
       name,
       ...(publishesNotReady && { publishedBy: value }),
       trustsWeakProbe: !isProbeEnough,
+      pods: pods.value.filter(isBehind).map((pod) => pod.name),
       failingPods: pods.value
         .filter((pod) => isBehind(pod) && cannotAnswer(facts, pod))
         .map((pod) => pod.name),

@@ -59,16 +59,22 @@ describe("the availability in the status, without a token", () => {
 
   it("names the Services that lead to a sealed server, the values, and the command unseal", async () => {
     const { text, availability } = await statusIn(sealFollower(landed(true)));
+    const pods = ["openbao-0", "openbao-1", "openbao-2"];
     assert.deepEqual(availability.services, [
-      { name: "openbao", protectsClients: false, failingPods: ["openbao-2"] },
-      { name: "openbao-active", protectsClients: false, failingPods: [] },
-      { name: "openbao-ui", protectsClients: false, failingPods: ["openbao-2"] },
+      { name: "openbao", pods, protectsClients: false, failingPods: ["openbao-2"] },
+      { name: "openbao-active", pods: ["openbao-0"], protectsClients: false, failingPods: [] },
+      { name: "openbao-ui", pods, protectsClients: false, failingPods: ["openbao-2"] },
     ]);
     assert.match(
       text,
       /server: +service: +publishNotReadyAddresses: false +ui: +publishNotReadyAddresses: false Let Flux/,
     );
     assert.match(text, /To unseal openbao-2: +npm run unseal -- prod/);
+  });
+
+  it("says that the active Service is empty while the leader's pod is not ready", async () => {
+    const { text } = await statusIn(landed(false).patch(`${NS}/pods/openbao-0`, NOT_READY));
+    assert.match(text, /Requests FAIL now: Service openbao-active has no ready pod/);
   });
 
   it("sees a former leader that hangs behind the active Service", async () => {
