@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { statusJson } from "../../../../components/gate/status";
 import { statusLines } from "../../../../components/gate/statusText";
-import { withServices } from "../../../support/fixtures/chartServices";
 import {
   BATCH,
   configOf,
@@ -10,6 +9,7 @@ import {
   raftFixtureAfter,
   SECRET,
   STATEFUL_SET,
+  withServices,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
 import { sealed } from "../../../support/fixtures/movedStates";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
-import { withServices } from "../../../support/fixtures/chartServices";
 import {
   raftFixtureAfter,
   RELEASE,
   standaloneFixture,
   STATEFUL_SET,
+  withServices,
 } from "../../../support/fixtures/gateFixture";
 import { gateFindings, gateRow } from "../../../support/gateRow";
 

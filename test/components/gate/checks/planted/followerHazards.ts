@@ -1,5 +1,10 @@
-import { withServices } from "../../../../support/fixtures/chartServices";
-import { NS, RELEASE, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import {
+  NS,
+  RELEASE,
+  STATEFUL_SET,
+  withServices,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
 import { server, template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
