@@ -46,7 +46,7 @@ function afterRestart(facts: StatusFacts, config: MigrationConfig): Advice {
   const source = keyFile === undefined ? `Secret ${keySecret.name}` : describeKeyFile(keyFile);
   const sentences = [
     "Unseal every server that restarts, unless an unsealer of your own does that.",
-    ...(replicas > 1 ? ["The Services and the UI are no longer a way to reach a sealed server."] : []),
+    ...(replicas > 1 ? ["Do not use a Service or the UI, which may not lead to the sealed server."] : []),
     method === "people"
       ? "This command guides the key holders:"
       : `This command takes the key from ${source}:`,
