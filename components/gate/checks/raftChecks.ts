@@ -1,7 +1,6 @@
 import { peerOf } from "../../openbao/openBaoStatus";
 import { rollbackState } from "../../run/rollbackState";
 import { restoreVoters, voterProblems } from "../../openbao/raftVotes";
-import { remedyWithWarning } from "../diagnosis/diagnosis";
 import { diagnosePod } from "../diagnosis/podDiagnosis";
 import {
   fail,
@@ -194,7 +193,7 @@ export const raftChecks: readonly Check[] = [
       const pods = Array.from({ length: config.replicas }, (_, at) => `${config.release}-${at}`);
       return judgeObserved(state.pods, expected, () => {
         const findings = pods.flatMap((pod) => diagnosePod(state, config, pod) ?? []);
-        const remedy = findings.flatMap((one) => [...one.evidence, ...remedyWithWarning(one)]);
+        const remedy = findings.flatMap((one) => [...one.evidence, ...one.remedy]);
         if (findings.length > 0)
           return fail(
             shortList(findings.map(({ cause }) => cause)),

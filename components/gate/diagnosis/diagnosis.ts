@@ -41,7 +41,7 @@ export function diagnose(facts: StatusFacts, config: MigrationConfig): Diagnosis
  * Returns the remedy with the diagnosis's warning in front. Checks use this, because a check's result has no
  * field for a warning.
  */
-export function remedyWithWarning({ warning, remedy }: Finding): readonly RemedyPart[] {
+export function remedyWithWarning({ warning, remedy }: Diagnosis): readonly RemedyPart[] {
   return warning === undefined ? remedy : [warning, ...remedy];
 }
 

@@ -42,6 +42,16 @@ const KNOWN: readonly Scenario[] = [
   { ...UNTOUCHED, delivery: "helm", hazard: hazardOf("update-on-delete") },
   { ...UNTOUCHED, stage: "replicas", forward: 70, mode: "keep-writes", back: 40 },
   { ...UNTOUCHED, stage: "replicas", forward: 70, mode: "discard-writes", back: 25 },
+  {
+    ...UNTOUCHED,
+    delivery: "helm",
+    replicas: 1,
+    stage: "verify",
+    forward: 87,
+    diedInStep: true,
+    pending: "postgresql",
+    server: "sealed",
+  },
 ];
 
 /** What a preview and the status command show in one generated world. */
