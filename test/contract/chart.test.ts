@@ -334,6 +334,10 @@ const ROADS: Readonly<Record<string, { server?: Values; ui?: Values; [key: strin
     server: { service: { type: "NodePort", nodePort: 30200, activeNodePort: 30201, standbyNodePort: 30202 } },
     ui: { enabled: true, serviceType: "NodePort", serviceNodePort: 30203, activeOpenbaoPodOnly: true },
   },
+  "Services that route only to ready pods": {
+    server: { service: { publishNotReadyAddresses: false } },
+    ui: { enabled: true, publishNotReadyAddresses: false },
+  },
   "load balancers": {
     server: {
       service: {
