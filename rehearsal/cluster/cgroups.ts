@@ -8,6 +8,11 @@ const ROOT = "/sys/fs/cgroup";
 const CPUSET_FILES = ["cpuset.cpus", "cpuset.mems"];
 /** The controllers that the kubelet requires to be enabled in its root cgroup (cgroup v2 only). */
 const UNIFIED_CONTROLLERS = ["cpuset", "cpu", "io", "memory", "pids", "hugetlb"];
+/**
+ * Four times the default CPU weight, for cgroup v1 and v2. By default, all pods together may get no more of a
+ * busy machine than one other process, and their readiness probes can then time out.
+ */
+const CPU_WEIGHTS = { "cpu.shares": "4096", "cpu.weight": "400" };
 
 /** Returns true if the machine uses only the unified hierarchy (cgroup v2). */
 function isUnified(): boolean {
@@ -36,6 +41,10 @@ export function makeCgroups(): void {
       mkdirSync(join(hierarchy, group), { recursive: true });
       fillCpuset(hierarchy, group);
       if (isUnified() && group !== SYSTEM_CGROUP) enableControllers(join(hierarchy, group));
+    }
+    for (const [file, weight] of Object.entries(CPU_WEIGHTS)) {
+      const target = join(hierarchy, CGROUP, file);
+      if (existsSync(target)) writeFileSync(target, weight);
     }
   }
 }

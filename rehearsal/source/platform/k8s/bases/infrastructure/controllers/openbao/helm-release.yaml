@@ -38,7 +38,7 @@ spec:
           - host: openbao.rehearsal.example
       resources:
         requests:
-          cpu: 25m
+          cpu: 250m
           memory: 128Mi
         limits:
           memory: 512Mi
