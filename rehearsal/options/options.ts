@@ -153,7 +153,7 @@ const FLAGS = {
   token: { type: "string" },
   delivery: { type: "string", default: "flux" },
   release: { type: "string", default: PLATFORM_NAMES.helm },
-  probe: { type: "string", default: "exec" },
+  probe: { type: "string" },
   failures: { type: "string", default: DEFAULT_FAILURES.join() },
   kill: { type: "boolean", default: false },
   rollback: { type: "string" },
@@ -216,7 +216,8 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
       REHEARSED_PATHS[carry].storages[0],
     delivery: oneOf("delivery", delivery, DELIVERIES) ?? "flux",
     names: namesOf(release),
-    probe: oneOf("probe", probe, PROBES) ?? "exec",
+    probe:
+      oneOf("probe", probe ?? (REHEARSED_PATHS[carry].fromFileStorage ? "exec" : "http"), PROBES) ?? "exec",
     failures: failuresOf(failures, problems),
     ...(harden !== undefined && { harden: parseHardening(harden) }),
     ...(rollbackStage === "harden"

@@ -35,7 +35,8 @@ export const USAGE = `npm run rehearse -- [options]
                   the real one if micromamba is on PATH; or external, for another tool that applies the Helm values
                   when the program asks for it
   --release NAME  with --delivery helm: the name of the Helm release (default openbao); "bao" has the StatefulSet bao-openbao
-  --probe P       the readiness probe: exec (default), as in the chart; or http, which reports a sealed server as ready
+  --probe P       the readiness probe: exec, as in the chart (default with --carry migrate); or http, which reports
+                  a sealed server as ready (default otherwise)
   --failures F    what happens to one server after stage land, while a client uses each Service: all, none, or a list of
                   sealed-follower, drained-node, killed-leader, frozen-leader and lost-node, separated by commas (default
                   sealed-follower,killed-leader); a node is drained or lost only on the cluster that the rehearsal builds

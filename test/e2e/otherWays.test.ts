@@ -41,7 +41,7 @@ provesWay(
 
 provesWay(
   "of a source on Raft that goes back to one node (hazard F67)",
-  "--keys 20 --carry none --rollback replicas --way one-node --probe http --failures none",
+  "--keys 20 --carry none --rollback replicas --way one-node --failures none",
   ["the rollback (one-node) kept every acknowledged write"],
 );
 

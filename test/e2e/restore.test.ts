@@ -2,6 +2,6 @@ import { provesWay } from "../support/rehearsedRun";
 
 provesWay(
   "of one node on Raft, restored from its snapshot and then hardened to a transit seal (hazards F23, F29)",
-  "--keys 20 --seed restored --hook once --probe http --carry restore --replicas 1 --harden transit",
+  "--keys 20 --seed restored --hook once --carry restore --replicas 1 --harden transit",
   ["the snapshot of the stopped store was restored, and the stored key unseals it"],
 );
