@@ -20,7 +20,7 @@ export function plannedServiceValues(state: ClusterState, config: MigrationConfi
   const added = addedServiceValues(valueOr(state.journal, []));
   if (config.replicas === 1 || config.keepServices || hasHandedOverValues(state)) return added;
   const own = userServiceValues(state);
-  const needed = servicesOfUnsealers(state);
+  const needed = servicesOfUnsealers(state, config);
   const publishing = valueOr(state.services, []).filter(({ publishesNotReady }) => publishesNotReady);
   const mayAdd = (value: ServiceValue): boolean => {
     const services = servicesOf(value, config.release);

@@ -9,7 +9,11 @@ import type { Check, Row, Waiver } from "./checks/check";
  * Returns the waiver that applies to a check on the day of `now` (RFC 3339). The check must be waivable, and
  * the waiver must name it and must not have expired.
  */
-export function waiverOf(check: Check, waivers: readonly Waiver[], now: string): Waiver | undefined {
+export function waiverOf(
+  check: Pick<Check, "id" | "waivable">,
+  waivers: readonly Waiver[],
+  now: string,
+): Waiver | undefined {
   if (!check.waivable) return undefined;
   return waivers.find((waiver) => waiver.check === check.id && !hasExpired(waiver, now));
 }

@@ -11,7 +11,7 @@ import { mergedChanges } from "../../release/values/mergeValues";
 import { serviceLayer, servicesOf } from "../../release/values/serviceValues";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
-import { neededServices, servicesOfUnsealers } from "../unsealers";
+import { neededServices, servicesOfUnsealers, type UnsealerFacts } from "../unsealers";
 import type { ClientService } from "./clientServices";
 
 /**
@@ -20,7 +20,7 @@ import type { ClientService } from "./clientServices";
  */
 export function protectClients(
   services: readonly ClientService[],
-  state: Pick<ClusterState, "unsealers" | "statefulSet">,
+  state: UnsealerFacts & Pick<ClusterState, "statefulSet">,
   config: MigrationConfig,
   hasLanded: boolean,
 ): RemedyPart[] {
@@ -29,7 +29,7 @@ export function protectClients(
     ...services.map(({ name }) => name),
     ...names.flatMap((one) => servicesOf(one, config.release)),
   ];
-  if (servicesOfUnsealers(state).some((name) => affected.includes(name)))
+  if (servicesOfUnsealers(state, config).some((name) => affected.includes(name)))
     return [unsealerFirst(state, config)];
   const set = valueOr(state.statefulSet, undefined);
   const probe =

@@ -9,7 +9,8 @@ import {
 } from "../../support/fixtures/gateFixture";
 import { job } from "./checks/planted/hazardParts";
 
-const servicesIn = async (fixture: GateFixture) => servicesOfUnsealers(await fixture.snapshot(configOf({})));
+const servicesIn = async (fixture: GateFixture, config = configOf({})) =>
+  servicesOfUnsealers(await fixture.snapshot(config), config);
 const ALL = ["openbao", "openbao-active", "openbao-standby", "openbao-ui"];
 
 describe("the Services that unsealers need", () => {
@@ -33,6 +34,31 @@ describe("the Services that unsealers need", () => {
     fixture.kube.fail("get", "/apis/batch/v1/cronjobs", 403, "Forbidden");
     assert.deepEqual(await servicesIn(fixture), []);
   });
+
+  it("are all if other namespaces fail to answer, unless the check is waived or the seal is automatic", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("get", "/apis/batch/v1/cronjobs", 500, "etcd is down");
+    const config = configOf({});
+    const state = await fixture.snapshot(config);
+    assert.deepEqual(servicesOfUnsealers(state, config), ALL);
+    const waivers = [{ check: "unsealers", reason: "Key holders unseal by hand", expires: "2026-12-01" }];
+    assert.deepEqual(servicesOfUnsealers(state, configOf({ waivers })), []);
+    const servers = JSON.parse(
+      JSON.stringify(state.servers).replaceAll("shamir", "transit"),
+    ) as typeof state.servers;
+    assert.deepEqual(servicesOfUnsealers({ ...state, servers }, config), []);
+  });
+
+  for (const source of [
+    { env: [{ name: "BAO_ADDR", valueFrom: { secretKeyRef: { name: "s", key: "k" } } }] },
+    { envFrom: [{ secretRef: { name: "s" } }] },
+  ])
+    it(`are all if an unsealer of another namespace has a Secret in ${Object.keys(source).join()}`, async () => {
+      const fixture = standaloneFixture();
+      const spec = job({ command: ["curl ${BAO_ADDR:-http://127.0.0.1}/v1/sys/unseal"], ...source });
+      fixture.kube.put("/apis/batch/v1/namespaces/ops/jobs/x", { metadata: { namespace: "ops" }, spec });
+      assert.deepEqual(await servicesIn(fixture), ALL);
+    });
 
   it("are all if the search failed", async () => {
     const fixture = standaloneFixture();

@@ -2,11 +2,12 @@ import { POLICY_NAME, raftPolicySpec } from "../../../cluster/raftPolicyObjects"
 import { selectorMatchesLabels } from "../../../cluster/selector";
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
-import { isDone, migrationHasBegun, observedStage, server0 } from "../../progress";
+import { isDone, migrationHasBegun, observedStage } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { restrictsEgressOf, type PolicyView } from "../../read/readPolicies";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
+import { unsealsItself } from "../../unsealers";
 import {
   fail,
   failIfAny,
@@ -124,6 +125,7 @@ export const unsealerChecks: readonly Check[] = [
 ];
 
 function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement {
+  if (unsealsItself(state)) return notApplicable("the servers use auto-unseal");
   const expected = "unsealers that address each pod";
   return judgeObserved(state.unsealers, expected, ({ unread: skipped, isIncomplete }) => {
     const all = ofThisServer(state).filter((one) => one.unseals);
@@ -136,12 +138,11 @@ function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement
         ...(wrong.length > 0 ? unsealerRemedy(config, state, wrong) : []),
         ...(isolated.length > 0 ? [ALLOW_EGRESS] : []),
       ]);
-    const mayHaveOne =
-      all.length === 0 && server0(state)?.seal.type === "shamir" && !migrationHasBegun(state);
+    const mayHaveOne = all.length === 0 && !migrationHasBegun(state);
     if (config.replicas === 1 || !(isIncomplete || (skipped.length > 0 && mayHaveOne)))
       return pass((shortList(describe(all, "unseals", config)) || "none") + note, expected);
     const remedy = isIncomplete
-      ? "Run the preview again. While a read fails, the migration leaves the Services as they are, so clients can reach a sealed server."
+      ? "Run the preview again, in a large cluster with a higher value of the config key readTimeoutSeconds. While a read fails, the migration leaves the Services as they are, so clients can reach a sealed server."
       : `If nothing there unseals OpenBao, there is nothing to do. Otherwise let it address each pod as ${docsPath("unsealers.md")} shows, because the Services will leave out sealed servers.`;
     return { ...unclear(gaps, expected), remedy };
   });

@@ -46,11 +46,19 @@ export function unsealerRemedy(
     parts.push(
       "If the migration has paused the tool that deploys the unsealer, change both its source and the object in the cluster.",
     );
-  if (config.replicas > 1 && found.some((one) => neededServices(one, config.release).length > 0))
+  const needed = found.flatMap((one) => neededServices(one, config.release));
+  const closed = (state === undefined ? [] : valueOr(state.services, [])).find(
+    ({ name, publishesNotReady }) => needed.includes(name) && !publishesNotReady,
+  );
+  if (closed !== undefined)
+    parts.push(
+      `The Service ${closed.name} already leaves out pods that are not ready, so an unsealer that uses it is cut off from them now.`,
+    );
+  else if (config.replicas > 1 && needed.length > 0)
     parts.push(
       hasLanded
         ? "Once the unsealer is changed, the status command says whether the Helm values still let clients reach a sealed server."
-        : "Until the unsealer is changed, the migration leaves the Service as it is, so clients can reach a sealed server. A run before stage land then adds the value publishNotReadyAddresses: false.",
+        : "Until the unsealer is changed, the migration leaves the Service as it is, so clients can reach a sealed server. A run before stage land then adds the value publishNotReadyAddresses: false. A waiver of this check adds it, too, so waive it only if no unsealer needs the Service.",
     );
   return [...parts, `${docsPath("unsealers.md")} has a complete example.`];
 }

@@ -4,6 +4,7 @@ import { at, listAt, textAt, textsAt } from "../../../cluster/fields";
 import { serverContainer } from "../../../cluster/serverContainer";
 import { clean } from "../../../cluster/text";
 import { isUnsealTool, type Script } from "./scriptActions";
+import { ANY, CLI_ADDRESSES } from "./scriptTargets";
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -45,7 +46,7 @@ export function readScripts(pod: unknown, read: ReadData): Promise<ContainerScri
   ]);
 }
 
-/** Returns a container's variables. Those from Secrets are left out, because they usually are the keys. */
+/** Returns a container's variables. Secrets are not read, because they have the keys: such a value is `ANY`. */
 export async function readVariables(container: unknown, read: ReadData): Promise<Map<string, string>> {
   const variables = new Map<string, string>();
   const dataOf = async (reference: unknown): Promise<Texts> => {
@@ -58,8 +59,11 @@ export async function readVariables(container: unknown, read: ReadData): Promise
   for (const one of listAt(container, "env")) {
     const reference = at(one, "valueFrom", "configMapKeyRef");
     const value = textAt(one, "value") ?? textAt(await dataOf(reference), textAt(reference, "key") ?? "");
-    if (value !== undefined) variables.set(textAt(one, "name") ?? "", value);
+    variables.set(textAt(one, "name") ?? "", value ?? ANY);
   }
+  const hasSecret = listAt(container, "envFrom").some((source) => at(source, "secretRef") !== undefined);
+  if (hasSecret && !CLI_ADDRESSES.some((name) => variables.has(name)))
+    for (const name of CLI_ADDRESSES) variables.set(name, ANY);
   return variables;
 }
 

@@ -54,7 +54,7 @@ export function readUnsealers(
       // Slow answers about other namespaces must not use up the time limit of the whole search.
       const limitMs = what === ELSEWHERE ? reader.timeoutMs / 2 : reader.timeoutMs;
       const seen = await reader.read(`the ${what}`, read, limitMs);
-      if (!seen.known) failed.set(what, seen);
+      if (!seen.known && !(seen.failure === "forbidden" && failed.has(what))) failed.set(what, seen);
       return valueOr(seen, undefined);
     };
     const [objects, hooks = [], names] = await Promise.all([
@@ -68,8 +68,7 @@ export function readUnsealers(
     return {
       found: found.flat(),
       unread: [...failed.keys()].sort(),
-      // A large cluster may never list all of its workloads in time.
-      isIncomplete: [...failed].some(([what, { failure }]) => failure !== "forbidden" && what !== ELSEWHERE),
+      isIncomplete: [...failed.values()].some(({ failure }) => failure !== "forbidden"),
       jobsUnread: failed.get("Jobs") ?? failed.get("CronJobs"),
     };
   });
@@ -82,9 +81,10 @@ async function examine(
 ): Promise<UnsealerView[]> {
   const { kind, namespace, name } = workload;
   const isServer = kind === "StatefulSet" && namespace === names.namespace && name === names.release;
+  const wasOneOff = kind === "Pod" && workload.state === "finished" && workload.hookOf === undefined;
   const found: UnsealerView[] = [];
   for (const script of await readScripts(at(template, "spec"), read)) {
-    const actions = { unseals: unseals(script), initialises: initialises(script) };
+    const actions = { unseals: !wasOneOff && unseals(script), initialises: initialises(script) };
     if (!actions.unseals && !actions.initialises) continue;
     const target = targetOf(script, await readVariables(script.container, read), namespace, names);
     found.push({

@@ -38,9 +38,14 @@ function onlyAsks(command: string): boolean {
   return /\b(?:curl|wget|get|read)\b/.test(command) && !writes;
 }
 
-/** Removes messages such as `echo "Run bao operator unseal"`, which run nothing. */
+/** Removes what runs nothing: messages such as `echo "Run bao operator unseal"`, and the paths of a policy. */
 function withoutMessages(text: string): string {
-  return text.replace(/\becho +(?:"[^"`(\n]*"|'[^'\n]*')(?= *(?:$|;|&&|>&2))/gm, "");
+  return text
+    .replace(
+      /\b(?:echo|printf) (?:"(?:[^"`$\n]|\$(?!\())*"|'[^'\n]*'|[^"'`(;&|>\n])*(?=$|;|&&|\|\||>&2)/gm,
+      "",
+    )
+    .replace(/\bpath +\\?"[^"\n]*"/g, "");
 }
 
 function imageName(image: string): string {

@@ -9,13 +9,14 @@ export type Target =
   | { readonly kind: "each-pod" | "own-pod" | "other-server" | "unknown" };
 
 /** Stands for a part of a name that is known only when the script runs. */
-const ANY = "*";
+export const ANY = "*";
 const VARIABLE = /\$\{(\w+)(?::?[-=]([^}\n]{0,300}))?\}|\$\((\w+)\)|\$(\w+)/g;
-const CLI_ADDRESSES = ["BAO_ADDR", "VAULT_ADDR"];
+export const CLI_ADDRESSES = ["BAO_ADDR", "VAULT_ADDR"];
 const HOST = /(?::\/\/(?:[^\s/@]{1,200}@)?|\b(?:svc|service)\/)([\w*.-]+)|(?<![\w*.-])([\w*.-]+):8200\b/g;
 /** Matches a script or a setting that asks Kubernetes or DNS for all pods. */
 const FINDS_PODS =
   /\bget\s+(?:po|pods?|endpoints)\s[^\n]*(?:-l|--selector)\b|label_?selector|\b(?:nslookup|getent|dig)\s.*-internal/i;
+const TAKES_FIRST_POD = /items\[0\]|\bget\s+po[^\n;)]*\|\s*head\s+-(?:n\s*)?1\b/;
 
 /** @param namespace the namespace in which the script runs */
 export function targetOf(
@@ -40,9 +41,14 @@ export function targetOf(
       : servicesIn(text);
   const services = [...new Set(used.map(({ service }) => service))];
   if (used.length > 0) return { kind: "services", services, isRouted: used.some((one) => one.isRouted) };
+  if (findsPods && pods.length === 0 && TAKES_FIRST_POD.test(text)) return { kind: "pods", ordinals: [0] };
   if (pods.includes(ANY) || (findsPods && pods.length === 0)) return { kind: "each-pod" };
   if (pods.length > 0) return { kind: "pods", ordinals: pods.map(Number).sort((a, b) => a - b) };
   const hosts = hostsIn(text).filter((host) => !host.startsWith("kubernetes.default"));
+  const hasHiddenAddress = [...variables].some(
+    ([name, value]) => value === ANY && /ADDR|URL|_HOST$|NODES/.test(name),
+  );
+  if (hasHiddenAddress && hosts.every((host) => host.startsWith(ANY))) return { kind: "unknown" };
   if (hosts.some((host) => /^(?:127\.|localhost$)/.test(host)) && !/\bkubectl\b/.test(text))
     return { kind: "own-pod" };
   const isOther = (host: string) =>

@@ -135,6 +135,17 @@ describe("check unsealers", () => {
       running(`kubectl get pods -l a=b\n${UNSEAL}`, "http://openbao-active"),
       /^WARN.*openbao-active$/,
     ],
+    [
+      "a policy and hints",
+      running(`echo Run ${UNSEAL}; printf '%s' "${UNSEAL} (twice)"\npath "sys/unseal" {}`),
+      /^PASS none$/,
+    ],
+    ["a key from printf", running('printf %s "$K" | bao write sys/unseal key=-'), /^WARN.*Service openbao$/],
+    [
+      "the first pod of a search",
+      { command: [`kubectl exec $(kubectl get pods -l a=b -o name | head -1) -- ${UNSEAL}`] },
+      /^WARN.*only openbao-0$/,
+    ],
     ["another server", running(UNSEAL, "http://openbao.transit.svc:8200"), /^PASS none$/],
     ["a comment and a message", running(`# ${UNSEAL}\necho "Run ${UNSEAL}"`), /^PASS none$/],
   ] as const)
@@ -208,7 +219,10 @@ describe("check unsealers", () => {
       },
       withCron(running(UNSEAL), raftFixture()),
     );
-    const { remedy, report } = await judge(fixture, "unsealers", { stage: "verify" });
+    const publish = (publishNotReadyAddresses: boolean) =>
+      withObjects({ [`${NS}/services/openbao`]: { spec: { publishNotReadyAddresses } } }, fixture);
+    assert.match(remedyText((await judge(publish(false))).remedy, PLACE), /is cut off/);
+    const { remedy, report } = await judge(publish(true), "unsealers", { stage: "verify" });
     assert.equal(blocks(report), false);
     assert.match(remedyText(remedy, PLACE), /leaves the Service as it is.*before stage land/);
     assert.doesNotMatch(remedyText(remedy, PLACE), /-active/);
@@ -223,6 +237,11 @@ describe("check unsealers", () => {
     const jobs = { [`${BATCH}/jobs/x-1`]: { spec, metadata }, [`${BATCH}/jobs/seed`]: { spec } };
     const { line } = await judge(withObjects(jobs, withCron(running(UNSEAL))), "active-jobs");
     assert.equal(line, "LATER seed");
+  });
+
+  it("ignores a pod that unsealed once", async () => {
+    const pod = { ...spec.template, status: { phase: "Succeeded" } };
+    assert.equal((await judge(withObjects({ [`${NS}/pods/x`]: pod }))).line, "PASS none");
   });
 
   it("accepts the manual's example", async () => {
