@@ -1,8 +1,9 @@
 // Lets a command use the code of the steps without Pulumi. The command holds the Lease, and prints its messages itself.
 import { isDeadLocalProcess, runIdentity } from "../cluster/lease";
 import { clean } from "../cluster/text";
+import type { Place } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
-import { remedyOf, type Remedy } from "../config/remedy";
+import { remedyOf } from "../config/remedy";
 import { contextOf, located, withLiveAccess } from "../gate/read/liveAccess";
 import { readStatusFacts, type StatusFacts } from "../gate/read/readStatusFacts";
 import { stepInput } from "../run/inputFromConfig";
@@ -48,13 +49,7 @@ export function runOnCluster(
     if (kube === undefined) throw new Error(`Nothing was done: ${access.why}`);
     const config = await located(configured, access);
     const place = { stack, context: contextOf(config, access), namespace: config.namespace };
-    const format = (text: string, remedy: Remedy = []): string =>
-      screenLines(messageText(text, remedy, place)).join("\n");
-    // After a further key share only the count is printed, because the request is already on the screen.
-    const log: StepContext["log"] = (text, remedy, kind) =>
-      print(
-        kind?.type === "key-shares" && isFurtherShare(kind) ? formatShareCount(kind) : format(text, remedy),
-      );
+    const log = screenLog(place, print);
     // The input of the snapshot has all that the other commands need.
     const input = readStepInput({ [STEP_INPUT]: JSON.stringify(stepInput(SNAPSHOT_STEP, config, "verify")) });
     print(`${title} ${clean(place.context)} / ${config.namespace} / ${config.release}`);
@@ -69,8 +64,19 @@ export function runOnCluster(
           ),
       });
     } catch (error) {
-      printError(format(`${failure}: ${(error as Error).message}`, remedyOf(error)));
+      screenLog(place, printError)(`${failure}: ${(error as Error).message}`, remedyOf(error));
       return exitCodeOf(error);
     }
   });
+}
+
+/** Returns a log that wraps its lines. If a request for key shares is on the screen, a further share only adds its count. */
+export function screenLog(place: Place, write: (text: string) => void): StepContext["log"] {
+  let requested: string | undefined;
+  return (text, remedy = [], kind) => {
+    const request = kind?.type === "key-shares" ? kind : undefined;
+    const isShown = request !== undefined && request.target === requested && isFurtherShare(request);
+    requested = request?.target;
+    write(isShown ? formatShareCount(request) : screenLines(messageText(text, remedy, place)).join("\n"));
+  };
 }

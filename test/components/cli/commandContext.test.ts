@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { screenLog } from "../../../components/cli/commandContext";
+import { PLACE } from "../../support/printed";
+
+describe("a command's request for key shares", () => {
+  it("is shown once, also if the server already has a share", () => {
+    const shown: string[] = [];
+    const log = screenLog(PLACE, (text) => shown.push(text));
+    for (const received of [1, 2])
+      log("Type this.", [], {
+        type: "key-shares",
+        target: "openbao-0",
+        received,
+        needed: 3,
+        wasReset: false,
+      });
+    assert.deepEqual(shown, ["Type this.", "2 of 3 key shares received"]);
+  });
+});
