@@ -1,3 +1,4 @@
+import { LeaseHeld } from "../../cluster/lease";
 import { amount, clean } from "../../cluster/text";
 import { docsPath, own } from "../../config/commands";
 import { askToSet } from "../../config/remedy";
@@ -67,9 +68,23 @@ export const restartCommand: Command = {
 
 /** @returns the exit code */
 export async function restart(command: CommandContext, io: RestartIo): Promise<number> {
-  const { config, log } = command;
   const facts = await command.readFacts();
-  requireMigrated(facts, config);
+  requireMigrated(facts, command.config);
+  // A Service that a killed run has left narrowed is restored last, because the servers may have mixed versions.
+  const code = await confirmAndRestart(command, facts, io).catch(async (error: unknown) => {
+    if (!(error instanceof LeaseHeld)) await command.withLease(endLeaderOnly).catch(() => undefined);
+    throw error;
+  });
+  await command.withLease(endLeaderOnly);
+  return code;
+}
+
+async function confirmAndRestart(
+  command: CommandContext,
+  facts: StatusFacts,
+  io: RestartIo,
+): Promise<number> {
+  const { config, log } = command;
   // The Lease is not held during the question, so that a forgotten terminal cannot block the command unseal.
   const plan = await withServers(command, facts, (ctx) => prepare(ctx, command, facts));
   const sealed = pendingServers(facts, config).map(({ pod }) => pod);
@@ -82,7 +97,9 @@ export async function restart(command: CommandContext, io: RestartIo): Promise<n
   const answer = await io.ask(`${action}? Type yes: `);
   if (answer?.trim() !== "yes") {
     log(
-      `No pod was replaced.${answer === undefined ? " Without a terminal, add --yes to run without confirmation." : ""}`,
+      answer === undefined
+        ? "\nNo pod was replaced, because nobody answered. Without a terminal, add --yes to run without confirmation."
+        : "No pod was replaced.",
     );
     return EXIT.unexpected;
   }
@@ -96,13 +113,12 @@ export async function restart(command: CommandContext, io: RestartIo): Promise<n
   return EXIT.done;
 }
 
-/** Restores the Service after an interrupted run, and then makes, checks and shows the plan. */
+/** Makes, checks and shows the plan. */
 async function prepare(
   ctx: StepContext,
   { config }: CommandContext,
   facts: StatusFacts,
 ): Promise<RestartPlan | undefined> {
-  await endLeaderOnly(ctx);
   const plan = planRestart(facts, config, ctx.place.stack, await outdatedPods(ctx));
   if (plan === undefined) {
     ctx.log("No pod is outdated.");

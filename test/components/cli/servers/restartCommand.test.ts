@@ -41,15 +41,31 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, [SNAPSHOT, "delete 0", "key 0"]);
   });
 
-  it("only restores a narrowed Service if no pod is outdated", async () => {
-    const cluster = new OperatedCluster();
+  /** Leaves the Service as a killed run does. The result tells whether it is still narrowed. */
+  function narrow(cluster: OperatedCluster): () => boolean {
     const { kube } = cluster.fixture;
     kube.put(`${NS}/services/openbao`, {
       metadata: { annotations: { "openbao-raft-migration/leader-only": "true" } },
       spec: { selector: { "openbao-active": "true" } },
     });
+    return () => JSON.stringify(kube.peek(`${NS}/services/openbao`)).includes("openbao-active");
+  }
+
+  it("keeps a killed run's Service narrowed while it continues, and restores it after a failure", async () => {
+    const cluster = upgraded();
+    const isNarrowed = narrow(cluster);
+    await assert.rejects(
+      run(cluster, { ask: () => assert.fail(`narrowed: ${isNarrowed()}`) }),
+      /narrowed: true/,
+    );
+    assert.equal(isNarrowed(), false);
+  });
+
+  it("only restores a narrowed Service if no pod is outdated", async () => {
+    const cluster = new OperatedCluster();
+    const isNarrowed = narrow(cluster);
     assert.equal(await run(cluster, { ask: () => assert.fail() }), 0);
-    assert.doesNotMatch(JSON.stringify(kube.peek(`${NS}/services/openbao`)), /openbao-active/);
+    assert.equal(isNarrowed(), false);
     assert.deepEqual(cluster.events, []);
   });
 
