@@ -54,6 +54,8 @@ export interface OpenBaoCall {
    * @default the root namespace
    */
   readonly namespace?: string;
+  /** Has OpenBao wrap the response, and keep it for this long. @default the response is not wrapped */
+  readonly wrapSeconds?: number;
   /**
    * The request timeout. One is always needed, because a node that was given a wrong key never responds.
    * @default 15000
@@ -162,6 +164,7 @@ class HttpOpenBao implements StreamingOpenBao {
     const payload = call.body === undefined ? undefined : Buffer.from(JSON.stringify(call.body));
     const headers: http.OutgoingHttpHeaders = { "x-vault-request": "true" };
     if (call.token !== undefined) headers["x-vault-token"] = reveal(call.token);
+    if (call.wrapSeconds !== undefined) headers["x-vault-wrap-ttl"] = `${call.wrapSeconds}s`;
     if (payload !== undefined) {
       headers["content-type"] = "application/json";
       headers["content-length"] = payload.length;

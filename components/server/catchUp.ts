@@ -3,8 +3,9 @@
 // arrived, it never starts again (see stuckFollowerLog.ts). A follower that lags behind also cannot win an
 // election. So the followers must have caught up before any node is restarted, and before the leader steps
 // down.
-import { appliedIndex } from "../openbao/openBaoStatus";
+import { appliedIndex, unexpected } from "../openbao/openBaoStatus";
 import type { StepContext } from "../run/step";
+import { until } from "../run/until";
 import { untilServer } from "./crashLog";
 import { currentLeader } from "./serverState";
 
@@ -33,6 +34,22 @@ export async function untilCaughtUp(
         : { seen: `${pod} has applied index ${applied} of ${target}` };
     });
   }
+}
+
+/**
+ * Adds entries to the leader's Raft log. While no client writes, a follower that is cut off has the leader's index,
+ * too, and autopilot cannot judge it during an upgrade. A wrapped response is a write that needs no further
+ * permission, and that OpenBao removes by itself.
+ */
+export async function advanceRaftLog(ctx: StepContext): Promise<void> {
+  const call = { token: await ctx.token(), wrapSeconds: 10 };
+  await until("the leader to accept a write", ctx.input.podTimeoutSeconds, async () => {
+    const leader = await currentLeader(ctx);
+    if (leader === undefined) return { seen: "there is no leader" };
+    const reply = await ctx.bao(leader).request("GET", "/v1/sys/storage/raft/configuration", call);
+    if (reply.status !== 200) throw unexpected(ctx.bao(leader), "a wrapped response", reply);
+    return { value: true };
+  });
 }
 
 async function leaderIndex(ctx: StepContext): Promise<number | undefined> {

@@ -9,6 +9,7 @@ import { NoKey } from "../../openbao/keys/keySecret";
 import { keyPlace } from "../../openbao/keys/keySource";
 import type { UnsealMethod } from "../../openbao/keys/unsealMethod";
 import { Refused, type StepContext } from "../../run/step";
+import { advanceRaftLog } from "../../server/catchUp";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { outdatedPods } from "../../server/outdatedPods";
 import { rollingRestart, untilSettled } from "../../server/restartInTurn";
@@ -183,7 +184,10 @@ async function replacePods(
   plan: RestartPlan,
   io: RestartIo,
 ): Promise<void> {
-  const bringUp = (): Promise<void> => unsealServers(ctx, command);
+  const bringUp = async (): Promise<void> => {
+    await unsealServers(ctx, command);
+    if (plan.replicas > 1) await advanceRaftLog(ctx);
+  };
   const pendingPods = async (): Promise<string[]> => {
     refuseUnsafeChange(await command.readFacts(), command.config, plan.image);
     return outdatedPods(ctx);

@@ -53,6 +53,8 @@ export interface FakeServer {
   leases?: number;
   /** The data of further replies, by method and path, in the root namespace. @default none */
   data?: Record<string, object>;
+  /** Is called when the server stores a wrapped response. */
+  onWrappedResponse?: () => void;
   /** The token that it knows; others get 403. */
   token: string;
 }
@@ -95,6 +97,7 @@ export class FakeOpenBao implements OpenBao {
     const needsToken = !/\/sys\/(seal-status|health|leader)$/.test(path);
     if (needsToken && reveal(call.token) !== server.token)
       return { status: 403, body: { errors: ["permission denied"] } };
+    if (call.wrapSeconds !== undefined) server.onWrappedResponse?.();
     const { server_id: id = "" } = (call.body ?? {}) as { server_id?: string };
     const data = call.namespace ? undefined : server.data?.[`${method} ${path}`];
     if (data !== undefined) return { status: 200, body: { data } };

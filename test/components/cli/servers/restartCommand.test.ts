@@ -76,6 +76,16 @@ describe("the command restart", () => {
       assert.deepEqual(cluster.events, []);
     });
 
+  it("stops at a new pod that cannot reach the leader, although no client writes", async () => {
+    const cluster = new OperatedCluster().apply("2.4.0");
+    const { servers } = cluster.fixture;
+    servers["openbao-0"]!.onWrappedResponse = () => {
+      if (cluster.events.includes("key 1")) servers["openbao-0"]!.applied = servers["openbao-2"]!.applied = 2;
+    };
+    await assert.rejects(run(cluster), /openbao-1 has applied index 1 of 2/);
+    assert.deepEqual(cluster.events, ["delete 1", "key 1"]);
+  });
+
   it("replaces no pod if the drill fails", async () => {
     const cluster = upgraded();
     await assert.rejects(run(cluster, { saveSnapshot: () => assert.fail("dead mount") }), /dead mount/);
