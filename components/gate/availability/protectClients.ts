@@ -24,6 +24,10 @@ export function protectClients(
   config: MigrationConfig,
   hasLanded: boolean,
 ): RemedyPart[] {
+  if (config.keepServices)
+    return [
+      `The config key keepServices says that sealed servers must stay in the Services. Remove it once every unsealer addresses each pod (${docsPath("unsealers.md")}). This command then prints the Helm values to set.`,
+    ];
   const names = services.flatMap(({ publishedBy }) => publishedBy ?? []);
   const affected = [
     ...services.map(({ name }) => name),

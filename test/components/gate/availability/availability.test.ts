@@ -110,6 +110,12 @@ describe("the availability in the status, without a token", () => {
       assert.doesNotMatch(fix, /publishNotReady|path:/);
     });
 
+  it("advises no value while the config keeps the Services for an unsealer that cannot be found", async () =>
+    assert.match(
+      (await statusIn(landed(true), { keepServices: true })).availability.fix,
+      /^[^:]*keepServices[^:]*$/,
+    ));
+
   it("advises no change before stage land, and counts nothing before the followers vote", async () => {
     assert.equal(
       (await statusIn(withServices(raftFixtureAfter("verify"), true))).availability.fix,
