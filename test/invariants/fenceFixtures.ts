@@ -127,6 +127,7 @@ const further: Readonly<Record<string, Make>> = {
   landedOwned: async (fixture) => {
     await LandedFixture.make(true, fixture);
     if (fixture.context.input.step !== "resume") return fixture;
+    fixture.threeVoters();
     const marks = { [PAUSED_ANNOTATION]: "tester" };
     const path = LANDED_OWNER;
     for (const at of [RELEASE, path]) {
@@ -302,7 +303,7 @@ function byHelm(step: string, state: (typeof HELM)[number]): FenceFixture {
         fixture.kube.drop(revisionPath(4));
         await fixture.done("rollback-swap");
       }
-      if (step === "resume") await fixture.done("land-git");
+      if (step === "resume") await fixture.statefulSet(3).threeVoters().done("land-git");
       if (step === "apply-replicas") {
         fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
         fixture.statefulSet(3);
@@ -328,7 +329,7 @@ const BY_ARGO_CD: Readonly<Record<string, (fixture: ArgocdFixture) => Promise<Ar
   pause: (fixture) => Promise.resolve(fixture),
   flip: async (fixture) => (await fixture.paused()).layer("raft", RAFT_LAYER).carriedOver(),
   "service-values": async (fixture) => withServiceValues(await fixture.withAllNodes()),
-  resume: async (fixture) => (await fixture.withAllNodes()).merged().done("land-git"),
+  resume: async (fixture) => (await fixture.withAllNodes()).threeVoters().merged().done("land-git"),
   "rollback-values": async (fixture) => (await fixture.withAllNodes()).swappedBack(),
   "rollback-resume": async (fixture) => (await fixture.paused()).wrote("rollback-begin", "act"),
 };
