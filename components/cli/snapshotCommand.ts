@@ -37,6 +37,7 @@ export const snapshotCommand: Command = {
       image === undefined
         ? "No verified snapshot was saved"
         : `Do not upgrade yet. The test with ${image} did not pass`;
+    ignoreOutput(file).forEach(printError);
     return runOnCluster(
       { stack, config, step: SNAPSHOT_STEP, title: "Snapshot of", failure },
       async (command) => {
@@ -54,10 +55,9 @@ export const snapshotCommand: Command = {
 /** The file to write, the image to test, and further fields for the journal. */
 export type SnapshotRequest = Facts<typeof SNAPSHOT_STEP> & { readonly file: string };
 
-/** Saves a snapshot to a file that Git ignores, verifies it, and records it in the journal. */
+/** Saves a snapshot, verifies it, and records it in the journal. */
 export async function saveAndRecordSnapshot(ctx: StepContext, request: SnapshotRequest): Promise<void> {
   const { file, image } = request;
-  ignoreOutput(file).forEach(printError);
   const saved = await saveVerifiedSnapshot(
     { ...ctx, input: { ...ctx.input, step: SNAPSHOT_STEP, file } },
     image,

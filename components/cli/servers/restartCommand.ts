@@ -1,4 +1,5 @@
 import { LeaseHeld } from "../../cluster/lease";
+import { ignoreOutput } from "../../cluster/gitIgnore";
 import { amount, clean } from "../../cluster/text";
 import { docsPath, own } from "../../config/commands";
 import { askToSet } from "../../config/remedy";
@@ -61,7 +62,10 @@ export const restartCommand: Command = {
       });
       return restart(command, {
         ask: (question) => (values.yes ? Promise.resolve("yes") : askUser(question, { hidden: false })),
-        saveSnapshot: saveAndRecordSnapshot,
+        saveSnapshot(ctx, request) {
+          for (const warning of ignoreOutput(request.file)) ctx.log(warning);
+          return saveAndRecordSnapshot(ctx, request);
+        },
       });
     });
   },
