@@ -38,3 +38,15 @@ function healthParameters(path: string = ""): string[] | undefined {
   const match = HEALTH_PATH.exec(path);
   return match === null ? undefined : (match[1] ?? "").split("&").filter((one) => one !== "");
 }
+
+/**
+ * Returns true if a standby fails this probe: the path is OpenBao's health endpoint, and no query parameter
+ * makes a standby return success.
+ */
+export function failsStandby(path: string | undefined): boolean {
+  return (
+    path !== undefined &&
+    /^\/?v1\/sys\/health\b/.test(path) &&
+    !/[?&](?:standbyok(?!=(?:f|0))|standbycode=[23])/i.test(path)
+  );
+}

@@ -3,6 +3,8 @@ import type { V1EndpointSlice, V1Pod, V1Service } from "@kubernetes/client-node"
 import type { KubeObject } from "../cluster/kubeObject";
 import type { StepContext } from "../run/step";
 import { KubeError } from "../cluster/kubeClient";
+import { failsStandby } from "../cluster/readinessProbe";
+import { serverContainer } from "../cluster/serverContainer";
 import { until } from "../run/until";
 import { serverPods } from "./serverPods";
 
@@ -35,6 +37,16 @@ export function podsBehind(slices: readonly V1EndpointSlice[]): string[] {
 
 export function isPodReady(pod: V1Pod | undefined): boolean {
   return pod?.status?.conditions?.some(({ type, status }) => type === "Ready" && status === "True") === true;
+}
+
+/** Returns true if a standby gets clients of the main Service once its pod is ready, so that waiting for that helps. */
+export async function routesToReadyStandbys(ctx: StepContext): Promise<boolean> {
+  const [services, pods] = await Promise.all([listServices(ctx), serverPods(ctx)]);
+  const service = services.find(({ metadata }) => metadata?.name === ctx.input.release);
+  const paths = pods.map(({ spec }) => serverContainer(spec?.containers)?.readinessProbe?.httpGet?.path);
+  return (
+    service !== undefined && service.spec?.publishNotReadyAddresses !== true && !paths.some(failsStandby)
+  );
 }
 
 /** @throws KubeError with reason Timeout if one of the server pods does not become ready */

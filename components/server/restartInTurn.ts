@@ -8,7 +8,7 @@ import { untilCaughtUp } from "./catchUp";
 import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { requireLeader } from "./leader";
-import { untilReady } from "./endpoints";
+import { routesToReadyStandbys, untilReady } from "./endpoints";
 import { withLeaderOnly, withoutSealedServers } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
@@ -150,7 +150,8 @@ async function readPodUid(ctx: StepContext, pod: string): Promise<string> {
 export async function untilSettled(ctx: StepContext, pods: readonly string[]): Promise<void> {
   await untilAllHealthy(ctx, pods.length);
   await untilCaughtUp(ctx, pods);
-  if (pods.length > 1) await untilReady(ctx, pods, ctx.input.podTimeoutSeconds);
+  if (pods.length > 1 && (await routesToReadyStandbys(ctx)))
+    await untilReady(ctx, pods, ctx.input.podTimeoutSeconds);
 }
 
 /** Waits until every node is a healthy Raft voter, so that the next restart cannot cause a loss of quorum. */

@@ -10,7 +10,7 @@ import { mutatingOpenBao } from "../openbao/openBaoClient";
 import { sealStatusIfUp, unexpected } from "../openbao/openBaoStatus";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
-import { isUnconfirmed, listServices, untilReady } from "./endpoints";
+import { isUnconfirmed, routesToReadyStandbys, untilReady } from "./endpoints";
 import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly";
 import { leaderPod } from "./serverState";
 
@@ -45,15 +45,15 @@ export async function stepDown(
 
 /** A server that was just unsealed can win the election before its readiness probe lets clients reach it. */
 async function untilSuccessorsAreReady(ctx: StepContext, pods: readonly string[]): Promise<void> {
-  const { release, podTimeoutSeconds } = ctx.input;
-  const service = (await listServices(ctx)).find(({ metadata }) => metadata?.name === release);
-  if (service === undefined || service.spec?.publishNotReadyAddresses === true) return;
+  if (!(await routesToReadyStandbys(ctx))) return;
   const statuses = await Promise.all(pods.map((pod) => sealStatusIfUp(ctx.bao(pod))));
   const unsealed = pods.filter((_, at) => statuses[at]?.sealed === false);
-  await untilReady(ctx, unsealed, Math.min(READY_SECONDS, podTimeoutSeconds)).catch((error: unknown) => {
-    if (!isUnconfirmed(error)) throw error;
-    ctx.log(`requests may fail until the next leader's pod is ready (${error.message})`);
-  });
+  await untilReady(ctx, unsealed, Math.min(READY_SECONDS, ctx.input.podTimeoutSeconds)).catch(
+    (error: unknown) => {
+      if (!isUnconfirmed(error)) throw error;
+      ctx.log(`requests may fail until the next leader's pod is ready (${error.message})`);
+    },
+  );
 }
 
 /**

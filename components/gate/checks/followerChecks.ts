@@ -1,3 +1,4 @@
+import { failsStandby } from "../../cluster/readinessProbe";
 import type { StatefulSetView } from "../../cluster/readWorkload";
 import { own } from "../../config/commands";
 import { usesProxy, routeBypassingProxy } from "../../openbao/config/joinRoute";
@@ -278,18 +279,6 @@ function describeWeakProbe({ readiness, readinessPath }: StatefulSetView): strin
   return readiness === "http"
     ? `the readiness probe ${readinessPath ?? "/"} accepts a server that is sealed or not initialised`
     : `the ${readiness} readiness probe is not known to reject it`;
-}
-
-/**
- * Returns true if a standby fails this probe: the path is OpenBao's health endpoint, and no query parameter
- * makes a standby return success.
- */
-function failsStandby(path: string | undefined): boolean {
-  return (
-    path !== undefined &&
-    /^\/?v1\/sys\/health\b/.test(path) &&
-    !/[?&](?:standbyok(?!=(?:f|0))|standbycode=[23])/i.test(path)
-  );
 }
 
 /**

@@ -122,10 +122,21 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, []);
   });
 
+  it("does not wait for a readiness probe that no standby passes", async () => {
+    const cluster = new OperatedCluster().apply("2.4.0");
+    cluster.fixture.kube.put(`${NS}/services/openbao`, { spec: {} });
+    const containers = [{ name: "openbao", readinessProbe: { httpGet: { path: "/v1/sys/health" } } }];
+    const standby = { spec: { containers }, status: { conditions: [{ type: "Ready", status: "False" }] } };
+    cluster.onEvent = (event) => event === "key 1" && cluster.fixture.patch(podPath(1), standby);
+    await run(cluster);
+    assert.deepEqual(cluster.events, IN_TURN);
+  });
+
   it("takes no second pod while the first is not ready", async () => {
     const cluster = upgraded();
     const status = { conditions: [{ type: "Ready", status: "False" }] };
     cluster.onEvent = (event) => event === "key 1" && cluster.fixture.patch(podPath(1), { status });
+    cluster.fixture.kube.put(`${NS}/services/openbao`, { spec: {} });
     await assert.rejects(run(cluster), /openbao-1 is not ready/);
     assert.equal(cluster.events.at(-1), "key 1");
   });
