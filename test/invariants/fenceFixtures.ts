@@ -182,6 +182,7 @@ const further: Readonly<Record<string, Make>> = {
     const input = { ...fixture.context.input, step: "pause" };
     await runPhases(pause, { ...fixture.context, input });
     fixture.onRaft().statefulSet(3);
+    if (fixture.context.input.step === "resume") fixture.threeVoters();
     return fixture.done("land-git");
   },
   /** Its Kustomization says the old values. */

@@ -40,10 +40,11 @@ function afterCutover(): GateFixture {
   return fixture;
 }
 
+const WARNINGS = ["vote-rights", "sealed-traffic"];
 const waiver = (check: string) => ({ waivers: [{ check, reason: "known", expires: "2026-12-24" }] });
 
 describe("what keeps a follower from joining", () => {
-  for (const { check, title, plant } of followerHazards.filter((one) => one.check !== "vote-rights"))
+  for (const { check, title, plant } of followerHazards.filter((one) => !WARNINGS.includes(one.check)))
     it(`stops the first preview, but not a move to one node: ${title}`, async () => {
       const stops = async (replicas: number) =>
         (await reportOn(planted(plant), { replicas })).rows.filter(({ outcome }) => outcome === "FAIL");

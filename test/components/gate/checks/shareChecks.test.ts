@@ -98,7 +98,7 @@ describe("the gate with a key file", () => {
 
   it("points to the file when the server is sealed", async () => {
     const { text } = await preview(source({ t: 2, n: 3, sealed: true }), keyFileWith(WHOLE));
-    assert.match(text, /the key file "[^"]*init.txt" has the key/);
+    assert.match(text, /To unseal with the key in the key file "[^"]*init.txt"/);
   });
 
   it("accepts a rehearsal whose key file is elsewhere, and gives the steps only the path", async () => {

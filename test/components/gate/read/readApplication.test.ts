@@ -33,7 +33,13 @@ describe("a server config that selects another storage, with delivery argocd", (
     it(`is undone by this program's last sync if ${title}`, async () => {
       const fixture = withRaftValues(argocdSource());
       fixture.kube.put(pauseSecretPath("openbao"), {
-        data: secretData(PIN_KEY, { path: APPLICATION, values: {} }),
+        data: secretData(PIN_KEY, {
+          path: APPLICATION,
+          values: {},
+          sources: [{}],
+          chartSource: 0,
+          valuePaths: [[]],
+        }),
       });
       fixture.kube.patch(APPLICATION, { spec: { syncPolicy: { automated: null } }, ...change });
       const shown = await findings(fixture);

@@ -79,7 +79,12 @@ describe("the sync that applies this program's values", () => {
     const [services, ingress, rest] = objectsByWave({ status: { resources } }, SERVER).map((wave) =>
       wave.map(({ kind, name }) => `${kind} ${name}`),
     );
-    assert.deepEqual(services, ["Service openbao-active", "Service openbao-standby", "Service openbao-ui"]);
+    assert.deepEqual(services, [
+      "Service openbao-active",
+      "Service openbao-standby",
+      "Service openbao",
+      "Service openbao-ui",
+    ]);
     assert.deepEqual(ingress, ["Ingress openbao"]);
     assert.ok(rest?.includes("StatefulSet openbao") && rest.includes("ConfigMap openbao-config"));
   });

@@ -59,7 +59,15 @@ export const applicationHazards: readonly PlantedHazard[] = [
     check: "application-paused",
     title: "automatic sync that is on again during the pause (F53)",
     plant: ({ kube }) =>
-      kube.put(pauseSecretPath("openbao"), { data: secretData(PIN_KEY, { path: APPLICATION, values: {} }) }),
+      kube.put(pauseSecretPath("openbao"), {
+        data: secretData(PIN_KEY, {
+          path: APPLICATION,
+          values: {},
+          sources: [{}],
+          chartSource: 0,
+          valuePaths: [[]],
+        }),
+      }),
     found: /^somebody switched the automatic sync of .* on again/,
   },
 ];

@@ -79,6 +79,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   {
     check: "raft-objects-admitted",
     title: "a policy that refuses the Ingress once it leads to the active Service (F54)",
+    beside: ["sealed-traffic"],
     plant: (fixture) =>
       rule(withIngress(fixture), INGRESS, (body) => body.includes('"name":"openbao-active"')),
     found: /^Ingress openbao: HTTP 422/,
@@ -98,6 +99,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   {
     check: "clients-served",
     title: "an Ingress, and a Role that may not label the server's pod (I7)",
+    beside: ["sealed-traffic"],
     plant: (fixture) => mayNot(withIngress(fixture), "patch", "pods"),
     found:
       /^Ingress openbao will lead to the pod with the label openbao-active, and this user may not patch pods/,
@@ -105,6 +107,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   {
     check: "clients-served",
     title: "a host name of external-dns that the standby Service would get, too (I7)",
+    beside: ["sealed-traffic"],
     plant: (fixture) =>
       withIngress(
         fixture,
@@ -116,6 +119,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   {
     check: "added-load-balancers",
     title: "a Service of type LoadBalancer, which the chart triples",
+    beside: ["sealed-traffic"],
     plant: (fixture) => withIngress(fixture, { type: "LoadBalancer" }),
     found: /^the chart adds openbao-active and openbao-standby with type LoadBalancer/,
   },
