@@ -42,7 +42,8 @@ export const applyServiceValues: Step<"service-values"> = {
     const added = plannedValues(ctx);
     await untilLeaderIsReady(ctx, added);
     // A rollback has to know the values before the first of them is written.
-    await ctx.journal.append({ step: ctx.input.step, beat: "act", observed: { added } });
+    const observed: Facts<"service-values"> = { added };
+    await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
     const delivery = deliveryOf(ctx.input);
     const { release, statefulSet } = await readServerState(ctx);
     const replicas = statefulSet.spec?.replicas;
