@@ -32,7 +32,7 @@ const VERSION = /^\d{1,3}\.\d{1,3}\.\d{1,3}(?:-(?:alpha|beta|rc|dev)[.\d]{0,10})
 const NEVER_REHEARSED = [
   "the content: the rehearsal uses generated secrets, policies and auth methods",
   "Ingress hosts, load balancers, network policies, and everything else outside the Helm release",
-  "your own value of publishNotReadyAddresses, and workloads that unseal through a Service",
+  "your own value of publishNotReadyAddresses or keepServices, and workloads that unseal through a Service",
   "nodes, storage classes, volume sizes, resources, security contexts, annotations and the image's registry",
 ];
 
