@@ -30,9 +30,12 @@ export const applyServiceValues: Step<"service-values"> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"service-values">> {
-    const added = (await ctx.journal.done("service-values"))?.observed.added ?? [];
+    const done = await ctx.journal.done("service-values");
+    const added = done?.observed.added ?? [];
+    // The step acts once even if it has no value to add, or the stage would not count as rehearsed.
+    const isFirstRun = (done ?? (await ctx.journal.done("apply-replicas"))) === undefined;
     if (plannedValues(ctx).every((value) => added.includes(value)))
-      return { state: "done", observed: { added } };
+      return { state: isFirstRun ? "todo" : "done", observed: { added } };
     if ((await readServerState(ctx)).moved) return { state: "todo", observed: {} };
     const why = `${ctx.input.release}-0 does not run on Raft, so its Services are left as they are`;
     return { state: "refuse", hazard: "H2", why };
@@ -40,6 +43,7 @@ export const applyServiceValues: Step<"service-values"> = {
 
   async act(ctx): Promise<void> {
     const added = plannedValues(ctx);
+    if (added.length === 0) return;
     await untilLeaderIsReady(ctx, added);
     // A rollback has to know the values before the first of them is written.
     const observed: Facts<"service-values"> = { added };

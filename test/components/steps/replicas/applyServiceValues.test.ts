@@ -37,6 +37,14 @@ describe("step service-values", () => {
     assert.equal(fixture.said.join().match(/publishNotReadyAddresses: false/g)?.length, 2);
   });
 
+  it("acts without any value, so that the stage counts as rehearsed, but not after that stage", async () => {
+    const fixture = new StepFixture(STEP).release(raftValues(1), true);
+    assert.equal((await fixture.run(applyServiceValues)).result, "done");
+    assert.deepEqual(fixture.kube.writesTo(RELEASE), []);
+    const landed = await new StepFixture(STEP).done("apply-replicas");
+    assert.equal((await landed.run(applyServiceValues)).result, "already-done");
+  });
+
   it("adds a value that an earlier run had to leave out", async () => {
     const fixture = await underFlux().done(STEP, { added: [MAIN] });
     assert.equal((await fixture.run(applyServiceValues)).result, "done");
