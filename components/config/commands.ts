@@ -5,7 +5,7 @@ import { basename, dirname } from "node:path";
 import { configKey } from "./configSchema";
 import { PROJECT_ROOT } from "./projectRoot";
 import { PASSPHRASE_FILE_VARIABLE, passphrasePath, usesSavedPassphrase } from "./savedPassphrase";
-import type { RollbackMode } from "./wayBack";
+import type { RollbackMode } from "./rollbackMode";
 
 const PACKAGE = "openbao-raft-migration";
 

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { docsPath, removeConfig, setConfig } from "./commands";
 import { rule, type ConfigFinding } from "./configRule";
 import { reaches } from "./configSchema";
-import { DATA_PATHS } from "./dataPath";
+import { DATA_PATHS } from "./migrationMethod";
 import { GIT_VALUES } from "./deliveryConfig";
 import { askToSet, type Remedy } from "./remedy";
 

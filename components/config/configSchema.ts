@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { rollbackSchema } from "./wayBack";
+import { rollbackSchema } from "./rollbackMode";
 import {
   localPath,
   backupSchema,

@@ -4,7 +4,7 @@ import type { EveryStep, MergeRequest } from "../cluster/stepFacts";
 import { clean } from "../cluster/text";
 import { docsPath, own, rollback, type Command } from "../config/commands";
 import { LAST_SITTING_STAGE, reaches, type MigrationConfig, type Stage } from "../config/configSchema";
-import { requestedRollbackMode, type RollbackMode } from "../config/wayBack";
+import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode";
 import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from "../run/rollbackState";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "./diagnosis/remedies";

@@ -1,7 +1,7 @@
 // Finds the config keys that contradict what the cutover has done.
 import { lastDone } from "../cluster/journal";
 import type { MigrationConfig } from "../config/configSchema";
-import { DATA_PATHS } from "../config/dataPath";
+import { DATA_PATHS } from "../config/migrationMethod";
 import { deliveryOf } from "../release/deliveryOf";
 import { methodOfSteps, settingsOfPlan } from "./journalSettings";
 import type { ClusterState } from "./read/clusterState";

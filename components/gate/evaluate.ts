@@ -1,6 +1,6 @@
 import type { ConfigResult } from "../config/readConfig";
 import { type MigrationConfig, type Stage, reaches, STAGES } from "../config/configSchema";
-import { requestedRollbackMode, type RollbackMode } from "../config/wayBack";
+import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode";
 import type { KubeClient } from "../cluster/kubeClient";
 import { type Check, notApplicable, resolveRemedy, type Judgement, type Row } from "./checks/check";
 import { checks as allChecks } from "./checks/checks";

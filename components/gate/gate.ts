@@ -9,7 +9,7 @@ import { evaluate, type Gate } from "./evaluate";
 import { valueOr } from "./read/observed";
 import { bindPlan, boundPlanFile, noteRefusal } from "./approval/boundPlan";
 import { screenOf } from "./approval/screen";
-import { sittingGoal } from "./approval/sittingGoal";
+import { sittingGoal } from "./approval/finalStage";
 import { readableConfig } from "../config/readableConfig";
 import { contextOf, located, withLiveAccess } from "./read/liveAccess";
 import { readRehearsal, readStackTarget } from "./read/readRehearsal";

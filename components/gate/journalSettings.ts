@@ -2,7 +2,7 @@
 // earlier one began it.
 import { textAt } from "../cluster/fields";
 import { isEntryOf, type JournalEntry } from "../cluster/journal";
-import { PATH_NAMES, type PathName } from "../config/dataPath";
+import { PATH_NAMES, type PathName } from "../config/migrationMethod";
 import { DELIVERIES, type Delivery } from "../config/deliveryConfig";
 import { deliveryOf } from "../release/deliveryOf";
 

@@ -3,7 +3,7 @@ import { deliveryOf } from "../release/deliveryOf";
 import type { MigrationConfig } from "../config/configSchema";
 import type { PlanParts } from "../run/evidence/planDigest";
 import { programDigest } from "../run/evidence/programDigest";
-import { dataPath } from "../config/dataPath";
+import { dataPath } from "../config/migrationMethod";
 import { planSteps } from "../run/plan";
 import { valueOr } from "./read/observed";
 import { clean } from "../cluster/text";

@@ -3,7 +3,7 @@ import type { Outcome, Row } from "./checks/check";
 import { amount, clean } from "../cluster/text";
 import { docsPath, own, rollback, type Command } from "../config/commands";
 import { remedyText } from "../config/remedy";
-import type { RollbackMode } from "../config/wayBack";
+import type { RollbackMode } from "../config/rollbackMode";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines";
 import { diagnosisJson, type Status } from "./status";

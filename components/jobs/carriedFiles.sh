@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Compares the file storage with what carry.sh copied to Raft, and repairs what a power failure has damaged.
-# carry.sh and rollbackAside.sh source this file after migrate.sh and guards.sh, and both define the function
+# carry.sh and rollbackAside.sh source this file after migrate.sh and guardFiles.sh, and both define the function
 # `write_manifest` for it.
 #
 # File storage never calls fsync, so a power failure can damage its newest entries. carry.sh syncs the entries

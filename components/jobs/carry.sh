@@ -51,8 +51,8 @@
 #   carried.raft      The SHA-256 of the manifest of the entries on Raft. A rollback uses it to detect new writes.
 #   carried           The JSON result of this script. It means that both stores were equal, and are on the disk.
 #                     It is written as carried.partial, and renamed after a sync.
-#   lock              A copy of the fence, which shows that this program wrote the fence (guards.sh).
-# At the end, the script removes promoting, incoming/ and guard (the copy of the guard, see guards.sh). It
+#   lock              A copy of the fence, which shows that this program wrote the fence (guardFiles.sh).
+# At the end, the script removes promoting, incoming/ and guard (the copy of the guard, see guardFiles.sh). It
 # also reads backup/, backup.begun and backup.manifest (fileCopy.sh), and tables/, tables.replaced, raft-tls
 # and raft-tls.sum (trial.sh).
 #
@@ -112,8 +112,8 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find g
 . /job/migrate.sh
 # shellcheck source=liveStorage.sh
 . /job/liveStorage.sh
-# shellcheck source=guards.sh
-. /job/guards.sh
+# shellcheck source=guardFiles.sh
+. /job/guardFiles.sh
 # shellcheck source=carriedFiles.sh
 . /job/carriedFiles.sh
 

@@ -12,7 +12,7 @@
 #   outgoing/         The new file storage.
 #   outgoing.folders  The names of its top-level folders.
 #   returning         The new file storage is verified and on the disk. It lists the number of entries, and the folders to exchange.
-# It reads carried, carried.sum and carried.raft (carry.sh), guard (guards.sh), and file-tables/
+# It reads carried, carried.sum and carried.raft (carry.sh), guard (guardFiles.sh), and file-tables/
 # (trialBack.sh).
 
 EXIT_SERVER_RUNNING=20

@@ -6,12 +6,12 @@
 # log explains a failure in plain words. /job/causes has a sentence for each exit code of carry.sh, and /job/advice
 # says what to do.
 #
-# Marker files in $KEEP: it reads carried and carried.sum (carry.sh), and guard and lock (guards.sh).
+# Marker files in $KEEP: it reads carried and carried.sum (carry.sh), and guard and lock (guardFiles.sh).
 set -eu
 # shellcheck source=prelude.sh
 . /job/prelude.sh
-# shellcheck source=guards.sh
-. /job/guards.sh
+# shellcheck source=guardFiles.sh
+. /job/guardFiles.sh
 
 # The codes with which carry.sh reports a file storage that was already damaged, missing or out of date.
 CODES_OF_UNSOUND_SOURCE=' 21 22 25 26 37 38 '

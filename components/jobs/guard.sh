@@ -1,10 +1,10 @@
 #!/bin/sh
 # Sets or removes the files that keep a server from starting on the wrong store on the volume of openbao-0
-# (see guards.sh). A server that is already running ignores both files.
+# (see guardFiles.sh). A server that is already running ignores both files.
 #   GUARD=raft  Sets the guard, so that no server starts on Raft until carry.sh has put the real store there.
 #   GUARD=file  Sets the fence file, so that no server starts on the file storage.
 #   GUARD=none  Removes both.
-# Marker files in $KEEP: it writes and removes guard and lock (guards.sh), and reads carried (carry.sh). It also
+# Marker files in $KEEP: it writes and removes guard and lock (guardFiles.sh), and reads carried (carry.sh). It also
 # removes the copies that a killed fileCopy.sh or trial.sh has left.
 set -eu
 # shellcheck source=prelude.sh
@@ -15,8 +15,8 @@ EXIT_NO_KEYRING=22
 EXIT_MISSING_TOOL=29
 
 require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp date df mkdir mv rm stat sync tr
-# shellcheck source=guards.sh
-. /job/guards.sh
+# shellcheck source=guardFiles.sh
+. /job/guardFiles.sh
 
 # The fence file, which keeps a server from starting on file storage, is set even if the file storage is gone,
 # as it is after stage cleanup. It then keeps a server with the old configuration from being initialised as an

@@ -110,8 +110,8 @@ stray=
 if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning" ]; then
   # shellcheck source=migrate.sh
   . /job/migrate.sh
-  # shellcheck source=guards.sh
-  . /job/guards.sh
+  # shellcheck source=guardFiles.sh
+  . /job/guardFiles.sh
   # shellcheck source=carriedFiles.sh
   . /job/carriedFiles.sh
   [ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
@@ -130,7 +130,7 @@ if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning
   if [ -f "$KEEP/carried.manifest" ]; then
     check_files
     # Refuse only if both stores have new writes. Raft has none if vault.db is still the guard (a placeholder,
-    # see guards.sh), or is exactly as carry.sh left it. If vault.db is gone or already moved aside, an
+    # see guardFiles.sh), or is exactly as carry.sh left it. If vault.db is gone or already moved aside, an
     # earlier run has passed this check.
     [ "$comparison" = damaged ] || cmp -s "$WORK/source.manifest" "$KEEP/carried.manifest" ||
       [ ! -e "$DATA/vault.db" ] || [ -e "$ASIDE/vault.db" ] || has_guard || sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 ||

@@ -10,7 +10,7 @@
 #
 # Marker files in $KEEP that it reads, and writes in this order
 #   setting-aside  The renames have begun, so old-raft/ belongs to this migration. After a crash, the next run continues them.
-#   lock           A copy of the fence file (guards.sh).
+#   lock           A copy of the fence file (guardFiles.sh).
 #   fresh          The renames are complete, and setting-aside is removed. It contains the migration's id and the number of files in old-raft/.
 set -eu
 # shellcheck source=prelude.sh
@@ -28,8 +28,8 @@ OLD=$KEEP/old-raft
 # Also require the tools of finalSnapshot.sh and wipeFresh.sh.
 require_tools "$EXIT_MISSING_TOOL" awk cmp cp find mkdir mv rm sleep stat sync wc
 [ -z "${LOOK_ONLY:-}" ] || finish "$EXIT_OK" '{"tools":"all"}'
-# shellcheck source=guards.sh
-. /job/guards.sh
+# shellcheck source=guardFiles.sh
+. /job/guardFiles.sh
 
 # Treat an empty marker file `fresh` as an unfinished run. Earlier releases did not sync that file, so a power
 # failure at the end of their run can have left it empty.

@@ -176,7 +176,7 @@ export function guardJob({ podTimeoutSeconds }: Timeouts, guard: Guard, node?: s
   return {
     name: "openbao-raft-guard",
     script: "guard.sh",
-    sourcedScripts: ["guards.sh"],
+    sourcedScripts: ["guardFiles.sh"],
     files: { guard: GUARD_TEXT, lock: FENCE },
     env: { GUARD: guard },
     timeoutSeconds: podTimeoutSeconds,
@@ -207,7 +207,7 @@ export function carryJob(
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    sourcedScripts: ["migrate.sh", "liveStorage.sh", "guards.sh", "carriedFiles.sh"],
+    sourcedScripts: ["migrate.sh", "liveStorage.sh", "guardFiles.sh", "carriedFiles.sh"],
     files: { ...files, guard: GUARD_TEXT, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },
@@ -267,7 +267,7 @@ export function oldRaftAsideJob(
   return {
     name: "openbao-raft-set-aside",
     script: "setOldRaftAside.sh",
-    sourcedScripts: ["guards.sh"],
+    sourcedScripts: ["guardFiles.sh"],
     files: { lock: FENCE },
     timeoutSeconds: copyTimeoutSeconds,
     ...rest,

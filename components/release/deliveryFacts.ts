@@ -1,5 +1,5 @@
 import type { KubeClient } from "../cluster/kubeClient";
-import type { KubePermission } from "../cluster/right";
+import type { KubePermission } from "../cluster/permission";
 import { setConfig } from "../config/commands";
 import type { Remedy } from "../config/remedy";
 import type { ReleaseName, Release } from "./release";

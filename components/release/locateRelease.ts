@@ -3,7 +3,7 @@ import { itemsOf, KubeError, type KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { statefulSetsPath } from "../cluster/paths";
 import { releasePlace, fluxFacts } from "./flux/fluxFacts";
-import { readPlainHelmRelease } from "./helm/heldRelease";
+import { readPlainHelmRelease } from "./helm/plainHelmRelease";
 import { helmOwnerOf, plainRelease, recordedRelease } from "./helm/helmName";
 import { deployedOf, helmRecord, helmRevisions } from "./helm/helmRecord";
 import { installedName, installedBy } from "./flux/installedName";

@@ -1,6 +1,6 @@
 // Builds a step's input from the config. Stacks store the input as JSON text, so even the order of its keys must stay as it is.
 import type { MigrationConfig } from "../config/configSchema";
-import { dataPath } from "../config/dataPath";
+import { dataPath } from "../config/migrationMethod";
 import { DEFAULT_UNSEAL_TIMEOUT_SECONDS } from "../config/keyConfig";
 import { raftTiming } from "../config/raftClusterConfig";
 import { inputFromPlan } from "./plan";

@@ -1,4 +1,4 @@
-import type { DataPath } from "../config/dataPath";
+import type { DataPath } from "../config/migrationMethod";
 
 /**
  * Returns true if pod `<release>-0` runs on an initialised Raft store that contains the migrated data.

@@ -4,7 +4,7 @@ import { textAt } from "../cluster/fields";
 import { isEntryOf, isForward, type JournalEntry } from "../cluster/journal";
 import type { PodView } from "../cluster/readWorkload";
 import { STAGES, type Stage } from "../config/configSchema";
-import { DATA_PATHS, type DataPath } from "../config/dataPath";
+import { DATA_PATHS, type DataPath } from "../config/migrationMethod";
 import { repeatsForMoreNodes } from "./growth";
 import { isMigrated } from "./isMigrated";
 import { planSteps } from "./plan";

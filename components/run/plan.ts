@@ -1,8 +1,8 @@
 import type { StepRegistry } from "../cluster/stepFacts";
 import type { MigrationConfig, Stage } from "../config/configSchema";
-import { DATA_PATHS, dataPath, type DataPath } from "../config/dataPath";
+import { DATA_PATHS, dataPath, type DataPath } from "../config/migrationMethod";
 import { raftTiming } from "../config/raftClusterConfig";
-import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/wayBack";
+import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode";
 import { comparingInput, NEXT_POD_CHECK, type WrittenInput } from "./stepInput";
 import { type StepRecord, type PlanStage, RESOURCES } from "./stepRecord";
 import { usesDelivery } from "../config/deliveryConfig";

@@ -7,8 +7,8 @@ import {
   type JournalEntry,
 } from "../cluster/journal";
 import type { MigrationConfig } from "../config/configSchema";
-import type { DataPath } from "../config/dataPath";
-import type { RollbackMode } from "../config/wayBack";
+import type { DataPath } from "../config/migrationMethod";
+import type { RollbackMode } from "../config/rollbackMode";
 import { docsPath, rollback } from "../config/commands";
 import type { Obstacle } from "./step";
 import { phaseOf } from "./phase";

@@ -1,6 +1,6 @@
 import type { Place } from "../config/commands";
 import type { Journal } from "../cluster/journal";
-import type { DataPath } from "../config/dataPath";
+import type { DataPath } from "../config/migrationMethod";
 import type { Facts } from "../cluster/stepFacts";
 import type { UnsealKey } from "../openbao/keys/keySecret";
 import type { KubeClient } from "../cluster/kubeClient";

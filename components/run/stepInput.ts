@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { MigrationConfig } from "../config/configSchema";
-import { DATA_PATHS, PATH_NAMES } from "../config/dataPath";
+import { DATA_PATHS, PATH_NAMES } from "../config/migrationMethod";
 import { reseedSchema, snapshotSchema } from "../config/carryConfig";
 import { DELIVERIES } from "../config/deliveryConfig";
 import { DEFAULT_UNSEAL_TIMEOUT_SECONDS, UNSEALS } from "../config/keyConfig";
@@ -8,7 +8,7 @@ import { hardenSchema } from "../config/hardenConfig";
 import { jobResourcesSchema, trialSchema } from "../config/jobConfig";
 import { planParts } from "./evidence/planDigest";
 import { helmReleaseSchema, tlsSchema } from "../config/platformConfig";
-import { WRITE_KEEPING_MODES } from "../config/wayBack";
+import { WRITE_KEEPING_MODES } from "../config/rollbackMode";
 import { docsPath } from "../config/commands";
 
 /** The environment variable that contains a step's input, as JSON. The input contains no secret. */

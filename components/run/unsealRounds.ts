@@ -3,7 +3,7 @@
 import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
 import type { Facts } from "../cluster/stepFacts";
 import type { Stage } from "../config/configSchema";
-import type { DataPath } from "../config/dataPath";
+import type { DataPath } from "../config/migrationMethod";
 
 /** The settings that determine the rounds. */
 export interface RoundSettings {

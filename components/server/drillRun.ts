@@ -8,7 +8,7 @@ import { drillConfigs } from "../openbao/config/loopbackConfig";
 import { unsealMethodOf } from "../openbao/keys/unsealMethod";
 import type { OpenBao } from "../openbao/openBaoClient";
 import { UnexpectedReply } from "../openbao/openBaoStatus";
-import { isolatedSnapshot } from "../openbao/snapshot/shutInSnapshot";
+import { isolatedSnapshot } from "../openbao/snapshot/isolatedSnapshot";
 import { forceSnapshot } from "../openbao/snapshot/snapshotTransfer";
 import { Refused, type StepContext } from "../run/step";
 import { unsealTestServer } from "./copyServer";
@@ -21,7 +21,7 @@ import {
   runTestServer,
   type Copy,
   type RunningCopy,
-} from "./shutInCopy";
+} from "./testServer";
 import { keyPlace, keyPlaceNoun } from "../openbao/keys/keySource";
 
 /**

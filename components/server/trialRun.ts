@@ -9,7 +9,7 @@ import type { OpenBao } from "../openbao/openBaoClient";
 import { largestFile, maxEntryBytes } from "../run/entrySize";
 import type { Facts, StepContext } from "../run/step";
 import { unsealTestServer } from "./copyServer";
-import { sealTestServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./shutInCopy";
+import { sealTestServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./testServer";
 import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
 import type { Credential } from "../openbao/keys/concealed";

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { OpenBaoRelease } from "./resources/openBaoRelease";
 import { deliveryOf } from "../release/deliveryOf";
-import { dataPath } from "../config/dataPath";
+import { dataPath } from "../config/migrationMethod";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface CutoverStageArgs extends StageArgs {

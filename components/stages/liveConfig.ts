@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { MigrationConfig } from "../config/configSchema";
-import { dataPath } from "../config/dataPath";
+import { dataPath } from "../config/migrationMethod";
 import type { JournalEntry } from "../cluster/journal";
 import type { KubeClient } from "../cluster/kubeClient";
 import { containsCredential } from "../openbao/config/targetValues";

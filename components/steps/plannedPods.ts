@@ -3,7 +3,7 @@
 import type { V1Job, V1Node, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import type { MigrationConfig } from "../config/configSchema";
 import { sharedVolumes } from "./auditVolumes";
-import { dataPath, type DataPath } from "../config/dataPath";
+import { dataPath, type DataPath } from "../config/migrationMethod";
 import { namedServer } from "./network/probeRun";
 import { buildJob, type NodeJob } from "../jobs/nodeJob";
 import { probeClient, probePods, type Resources } from "../jobs/probePods";

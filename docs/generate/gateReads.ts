@@ -1,5 +1,5 @@
-import type { KubePermission } from "../../components/cluster/right";
-import { QUOTA_RIGHTS } from "../../components/gate/rights/rights";
+import type { KubePermission } from "../../components/cluster/permission";
+import { QUOTA_RIGHTS } from "../../components/gate/permissions/permissions";
 
 /**
  * The read permissions that the gate needs in OpenBao's namespace, in addition to `RIGHTS`. If one is

@@ -1,5 +1,5 @@
 import type { MigrationConfig } from "../../components/config/configSchema";
-import type { DataPath } from "../../components/config/dataPath";
+import type { DataPath } from "../../components/config/migrationMethod";
 import {
   CLUSTER_READS,
   CONTROLLER_READS,
@@ -9,16 +9,20 @@ import {
   NAMESPACE_READS,
 } from "./gateReads";
 import { deliveryOf } from "../../components/release/deliveryOf";
-import { ALERT_RIGHTS, CILIUM_RIGHTS, sampleRights } from "../../components/gate/rights/optionalRights";
+import {
+  ALERT_RIGHTS,
+  CILIUM_RIGHTS,
+  sampleRights,
+} from "../../components/gate/permissions/optionalPermissions";
 import {
   HOME_RIGHTS,
   OWNER_RIGHTS,
   sourceRights,
   RESOURCE_SET_RIGHTS,
-} from "../../components/gate/rights/ownerRights";
-import { CLUSTER, type KubePermission } from "../../components/cluster/right";
-import { DIAGNOSIS_RIGHTS, RESEED_RIGHTS, RIGHTS } from "../../components/gate/rights/rights";
-import { ARGO_RIGHTS, ARGOCD_RIGHTS } from "../../components/release/argocd/argoRights";
+} from "../../components/gate/permissions/ownerPermissions";
+import { CLUSTER, type KubePermission } from "../../components/cluster/permission";
+import { DIAGNOSIS_RIGHTS, RESEED_RIGHTS, RIGHTS } from "../../components/gate/permissions/permissions";
+import { ARGO_RIGHTS, ARGOCD_RIGHTS } from "../../components/release/argocd/argoPermissions";
 
 const ROLE_NAME = "openbao-raft-migration";
 const API = "rbac.authorization.k8s.io";

@@ -2,7 +2,7 @@
 // comment of the step's file.
 import { readFileSync } from "node:fs";
 import { MIGRATION_STAGES } from "../../components/config/configSchema";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { StepSources } from "../../components/stages/stepDigest";
 import { passedStep, planSteps } from "../../components/run/plan";

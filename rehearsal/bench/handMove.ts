@@ -64,7 +64,7 @@ export async function migrateByHand(kube: KubeClient, settle: () => Promise<void
 /** Deletes the Raft store, and starts the server on the file storage with the server config `config`. */
 export async function returnToFileStorage(kube: KubeClient, config: string): Promise<void> {
   await stopServer(kube);
-  await runBenchJob(kube, "wayBack.sh");
+  await runBenchJob(kube, "rollback.sh");
   await startServer(kube, config);
 }
 

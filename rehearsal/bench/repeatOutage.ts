@@ -8,7 +8,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { leasePath } from "../../components/cluster/lease";
 import { removeJob } from "../../components/jobs/nodeJob";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { outageSteps } from "../../components/run/plan";
 import type { PulumiStack } from "../pulumi/pulumiStack";
 import { SOURCE_NAMESPACE as NS } from "../objects/namespaces";

@@ -4,7 +4,7 @@
 import { isMap } from "../../components/cluster/fields";
 import { statefulSetView } from "../../components/cluster/readWorkload";
 import type { MigrationConfig } from "../../components/config/configSchema";
-import { dataPath } from "../../components/config/dataPath";
+import { dataPath } from "../../components/config/migrationMethod";
 import { tagOf } from "../../components/gate/imageTag";
 import { field } from "../../components/openbao/config/configBlocks";
 import { configMap } from "../../components/openbao/config/mergedConfig";

@@ -1,6 +1,6 @@
-import { WRITE_KEEPING_MODES, type WriteKeepingMode } from "../../components/config/wayBack";
+import { WRITE_KEEPING_MODES, type WriteKeepingMode } from "../../components/config/rollbackMode";
 import { parseArgs } from "node:util";
-import { PATH_NAMES, type PathName } from "../../components/config/dataPath";
+import { PATH_NAMES, type PathName } from "../../components/config/migrationMethod";
 import { DELIVERIES, type Delivery, usesDelivery } from "../../components/config/deliveryConfig";
 import { STAGES, type Stage } from "../../components/config/configSchema";
 import { deliveryInfo } from "../../components/release/deliveryInfo";

@@ -1,4 +1,4 @@
-import { DATA_PATHS, type DataPath, type PathName } from "../../components/config/dataPath";
+import { DATA_PATHS, type DataPath, type PathName } from "../../components/config/migrationMethod";
 
 /** The source server's storage backend before the migration. "raft" means a single Raft node. */
 export type SourceStorageKind = "file" | "raft";

@@ -3,7 +3,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import { readJournal, isEntryOf } from "../../components/cluster/journal";
 import { CHANGED } from "../../components/gate/approval/boundPlan";
 import { READ_DURATION } from "../../components/gate/report";
-import type { WriteKeepingMode } from "../../components/config/wayBack";
+import type { WriteKeepingMode } from "../../components/config/rollbackMode";
 import { planSteps } from "../../components/run/plan";
 import { parseEvidence } from "../../components/run/evidence/evidence";
 import { failureReason } from "./errorLines";

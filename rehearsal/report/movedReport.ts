@@ -1,5 +1,5 @@
 import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import type { LoadLog } from "../load/loadLog";
 import type { StageRun } from "../pulumi/runStages";
 import type { RehearsalOptions } from "../options/options";

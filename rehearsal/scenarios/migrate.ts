@@ -21,7 +21,7 @@ import { leakClaim } from "../claims/leaks/leakClaim";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { rehearseFailures } from "./serverFailures";
 import type { Rehearsal } from "./setUp";
-import { KeepingRollback } from "./wayBack";
+import { KeepingRollback } from "./rollback";
 import type { RunReport } from "../report/runReport";
 import { claimsAfterMove } from "../claims/claimsAfterMove";
 import { expectsNoFailedRequests, unnoticedClaim } from "../claims/unnoticedClaim";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { textAt } from "../../components/cluster/fields";
 import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
 import { mountsOfCopy } from "../../components/openbao/passiveEngines";
-import { isolatedSnapshot } from "../../components/openbao/snapshot/shutInSnapshot";
+import { isolatedSnapshot } from "../../components/openbao/snapshot/isolatedSnapshot";
 import { forceSnapshot, saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
 import { until } from "../../components/run/until";
 import { ensureTools } from "../../rehearsal/tools/tools";

@@ -1,4 +1,4 @@
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { parseFailpoint, type Failpoint } from "../../components/cluster/failpoint";
 import { planSteps } from "../../components/run/plan";
 import { isOutage, PROXY_FAULTS, type ArmedFault } from "./inject/faultProxy";

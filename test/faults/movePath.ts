@@ -1,4 +1,4 @@
-import { PATH_NAMES, type PathName } from "../../components/config/dataPath";
+import { PATH_NAMES, type PathName } from "../../components/config/migrationMethod";
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
 import { stageOrder, type RunStage } from "../../rehearsal/pulumi/runStages";
 import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";

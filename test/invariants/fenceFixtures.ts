@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { OUR_LABELS } from "../../components/cluster/fieldOwners";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { raftLayer } from "../../components/release/values/raftLayer";

@@ -1,7 +1,7 @@
 // In a new Pulumi stack every step runs again. None may keep a colleague from ending an outage.
 import assert from "node:assert/strict";
-import { DATA_PATHS, type DataPath } from "../../components/config/dataPath";
-import { TO_FILE_STORAGE } from "../../components/config/wayBack";
+import { DATA_PATHS, type DataPath } from "../../components/config/migrationMethod";
+import { TO_FILE_STORAGE } from "../../components/config/rollbackMode";
 import { keyFingerprint } from "../../components/openbao/keys/proveKey";
 import { planSteps } from "../../components/run/plan";
 import type { StepRecord } from "../../components/run/stepRecord";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { checks } from "../../components/gate/checks/checks";
 import { CODES } from "../../docs/generate/codes";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { passedStep, planSteps } from "../../components/run/plan";
 import { StepSources } from "../../components/stages/stepDigest";

@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { CLUSTER_READS, DRY_RUN_RIGHTS, NAMESPACE_READS, SPARED_READS } from "../../docs/generate/gateReads";
-import { permissionName, type KubePermission } from "../../components/cluster/right";
+import { permissionName, type KubePermission } from "../../components/cluster/permission";
 import { ROLE_DOCS, roleDoc } from "../../docs/generate/roleDoc";
 import { fluxFacts } from "../../components/release/flux/fluxFacts";
 import { rolesFor, rulesOf } from "../../docs/generate/roles";
 import { readClusterState } from "../../components/gate/read/clusterState";
 import { findServers } from "../../components/gate/read/findServers";
 import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
-import { recordingRights, type Place } from "../support/usedRights";
+import { recordingRights, type Place } from "../support/usedPermissions";
 
 const CONFIG = {
   namespace: "openbao",

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DATA_PATHS } from "../../components/config/dataPath";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 import type { StepRecord } from "../../components/run/stepRecord";

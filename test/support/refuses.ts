@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Refused, type Step } from "../../components/run/step";
 import { runPhases } from "../../components/steps/runStep";
-import type { PathName } from "../../components/config/dataPath";
+import type { PathName } from "../../components/config/migrationMethod";
 import type { StepFixture, Input } from "./fixtures/stepContext";
 import { printed, prints } from "./printed";
 import { AwaitedMerge } from "../../components/run/awaitedMerge";

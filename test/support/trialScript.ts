@@ -10,7 +10,7 @@ import { blankConfig, trialConfig } from "../../components/openbao/config/loopba
 import { openBaoAt, type OpenBao } from "../../components/openbao/openBaoClient";
 import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
-import type { RunningCopy } from "../../components/server/shutInCopy";
+import type { RunningCopy } from "../../components/server/testServer";
 
 const SOURCE =
   'listener "tcp" {\n  address = "[::]:8200"\n}\nstorage "file" {\n  path = "/openbao/data"\n}\n';

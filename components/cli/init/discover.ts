@@ -29,9 +29,9 @@ import { renderedConfig } from "../../release/external/liveRelease";
 import { serverApplication, type ServerApplication } from "../../release/argocd/serverApplication";
 import { deliveryOf } from "../../release/deliveryOf";
 import { helmOwnerOf } from "../../release/helm/helmName";
-import { readDelivery } from "../../release/seenDelivery";
+import { readDelivery } from "../../release/detectDelivery";
 import type { DetectedDelivery } from "../../release/deliveryFacts";
-import { DATA_PATHS } from "../../config/dataPath";
+import { DATA_PATHS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
 import { findMigration, type FoundMigration } from "./findMigration";
 

@@ -2,12 +2,12 @@
 import { currentEntries, isEntryOf, isForward, readJournal, type JournalEntry } from "../../cluster/journal";
 import type { KubeClient } from "../../cluster/kubeClient";
 import { STAGES } from "../../config/configSchema";
-import { DATA_PATHS } from "../../config/dataPath";
+import { DATA_PATHS } from "../../config/migrationMethod";
 import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig";
 import { recordedNodeCount } from "../../run/growth";
 import { methodOfSteps, settingsOfPlan } from "../../gate/journalSettings";
 import { findServers, type FoundServer } from "../../gate/read/findServers";
-import { pausedDelivery } from "../../release/seenDelivery";
+import { pausedDelivery } from "../../release/detectDelivery";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings";
 import { phaseOf } from "../../run/phase";
 

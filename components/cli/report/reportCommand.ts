@@ -12,7 +12,7 @@ import { stackConfig, stackName } from "../stackFile";
 import { readStatus } from "../statusCommand";
 import { parseArguments, print, type Command } from "../terminal";
 import { renderHtml, renderMarkdown } from "./document";
-import { buildMigrationReport, type Leftover } from "./moveReport";
+import { buildMigrationReport, type Leftover } from "./migrationReport";
 
 const USAGE = `npm run report -- STACK [--out FOLDER]
   (with the installed package: npx openbao-raft-migration report STACK)

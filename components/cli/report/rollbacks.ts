@@ -8,7 +8,7 @@ import {
   type JournalEntry,
 } from "../../cluster/journal";
 import type { Facts } from "../../cluster/stepFacts";
-import type { RollbackMode } from "../../config/wayBack";
+import type { RollbackMode } from "../../config/rollbackMode";
 import { currentRollbackMode } from "../../run/rollbackState";
 import { phaseOf } from "../../run/phase";
 

@@ -1,6 +1,6 @@
 import type { MigrationConfig } from "../../config/configSchema";
-import { dataPath } from "../../config/dataPath";
-import { rollbackValue, type RollbackMode } from "../../config/wayBack";
+import { dataPath } from "../../config/migrationMethod";
+import { rollbackValue, type RollbackMode } from "../../config/rollbackMode";
 import { passphraseFor } from "../passphrase";
 import { stackConfig, stackName } from "../stackFile";
 import { createStageIo, isVerbose } from "../stage/stageCommand";

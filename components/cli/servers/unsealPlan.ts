@@ -11,7 +11,7 @@ import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/seal";
 import type { SealStatus } from "../../openbao/openBaoStatus";
-import { isTransientSilence } from "../../openbao/silence";
+import { isTransientSilence } from "../../openbao/requestFailure";
 import { Refused } from "../../run/step";
 import { isDone, phaseOf } from "../../run/phase";
 

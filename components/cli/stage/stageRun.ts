@@ -1,7 +1,7 @@
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { BOUND_PLAN, readBoundPlan, type BoundPlan, type Screen } from "../../gate/approval/boundPlan";
-import { SITTING_GOAL } from "../../gate/approval/sittingGoal";
+import { SITTING_GOAL } from "../../gate/approval/finalStage";
 import { VERBOSE } from "../../gate/report";
 import { configKey, reaches, type Stage } from "../../config/configSchema";
 import { passphraseFor } from "../passphrase";

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { z } from "zod";
 import { own, rollback, type Command } from "../../config/commands";
-import { requestedRollbackMode } from "../../config/wayBack";
+import { requestedRollbackMode } from "../../config/rollbackMode";
 import type { ConfigFinding } from "../../config/configRule";
 import type { Gate } from "../evaluate";
 import { reportJson } from "../report";

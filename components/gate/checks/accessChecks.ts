@@ -3,7 +3,7 @@ import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check, type J
 import { timeOf } from "../../cluster/fields";
 import { isHeld } from "../read/readLease";
 import { valueOr } from "../read/observed";
-import { ROLLBACK_PERMISSIONS_STAGE } from "../rights/rights";
+import { ROLLBACK_PERMISSIONS_STAGE } from "../permissions/permissions";
 import type { ClusterState } from "../read/clusterState";
 import { amount } from "../../cluster/text";
 import { docsPath, git, kubectl } from "../../config/commands";

@@ -1,6 +1,6 @@
 import type { MigrationConfig, Stage } from "../../config/configSchema";
 import type { Remedy } from "../../config/remedy";
-import type { RollbackMode } from "../../config/wayBack";
+import type { RollbackMode } from "../../config/rollbackMode";
 import type { ClusterState } from "../read/clusterState";
 import type { Observed, ReadFailure } from "../read/observed";
 

@@ -18,7 +18,7 @@ import type { ClusterState } from "../read/clusterState";
 import { shareNames } from "../../openbao/keys/keySecret";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { unsealMethodIn } from "../seal";
-import { DATA_PATHS } from "../../config/dataPath";
+import { DATA_PATHS } from "../../config/migrationMethod";
 import type { Remedy } from "../../config/remedy";
 import { keyWriters } from "./keyWriters";
 import { docsPath, setConfig } from "../../config/commands";

@@ -1,4 +1,4 @@
-import { TO_FILE_STORAGE } from "../../config/wayBack";
+import { TO_FILE_STORAGE } from "../../config/rollbackMode";
 import { ACTIVE_LABEL } from "../../release/values/raftObjects";
 import { NEXT_POD_CHECK } from "../../run/stepInput";
 import { NEXT_POD_REMEDY } from "../../server/nextPod";

@@ -1,5 +1,5 @@
 import { isEntryOf, type Beat } from "../../cluster/journal";
-import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../config/wayBack";
+import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../config/rollbackMode";
 import { missingVotePaths } from "../../openbao/raftVotes";
 import {
   formatAge,

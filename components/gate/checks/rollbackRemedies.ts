@@ -5,7 +5,7 @@ import { isEntryOf, ONE_NODE_END, type JournalEntry } from "../../cluster/journa
 import { kubectl, rollback } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
-import type { RollbackMode } from "../../config/wayBack";
+import type { RollbackMode } from "../../config/rollbackMode";
 import { phaseOf } from "../../run/phase";
 import { rollbackState, currentRollbackMode } from "../../run/rollbackState";
 import { isDataMigrated } from "../progress";

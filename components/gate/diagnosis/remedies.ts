@@ -5,7 +5,7 @@ import { amount } from "../../cluster/text";
 import { kubectl, own, type Command } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
-import { requestedRollbackMode } from "../../config/wayBack";
+import { requestedRollbackMode } from "../../config/rollbackMode";
 import { tlsOptions } from "../../openbao/tlsOptions";
 import { rollbackState, currentRollbackMode } from "../../run/rollbackState";
 import { valueOr } from "../read/observed";

@@ -5,7 +5,7 @@ import { docsPath, kubectl, removeConfig, setConfig } from "../../config/command
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { RATE_LIMIT_REMEDY } from "../../openbao/quota/rateLimited";
-import type { Silence } from "../../openbao/silence";
+import type { Silence } from "../../openbao/requestFailure";
 import { shortList } from "../checks/check";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";

@@ -4,7 +4,7 @@ import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/stor
 import type { JournalEntry } from "../../cluster/journal";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { OpenBao } from "../../openbao/openBaoClient";
-import { dataPath, type DataPath } from "../../config/dataPath";
+import { dataPath, type DataPath } from "../../config/migrationMethod";
 import type { QuotaView } from "./quota";
 import type { AccessView } from "./readAccess";
 import type { LeaseView } from "./readLease";
@@ -46,7 +46,7 @@ import type { Reader } from "./reader";
 import type { ApplicationView } from "./readApplication";
 import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
 import { readBackupTools } from "./workloads/readBackupTools";
-import type { BackupKey } from "../../steps/keptFile";
+import type { BackupKey } from "../../steps/localBackupFile";
 
 /**
  * The state of the cluster, read once without changing anything. The object is immutable and contains no

@@ -3,12 +3,12 @@ import { helmReleaseOf } from "../../release/release";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MigrationConfig, Stage } from "../../config/configSchema";
-import { dataPath } from "../../config/dataPath";
+import { dataPath } from "../../config/migrationMethod";
 import { booleanAt } from "../../cluster/fields";
-import { optionalRights } from "../rights/optionalRights";
-import { ownerRights } from "../rights/ownerRights";
-import { CLUSTER, permissionName, type KubePermission } from "../../cluster/right";
-import { RESEED_RIGHTS, RIGHTS } from "../rights/rights";
+import { optionalRights } from "../permissions/optionalPermissions";
+import { ownerRights } from "../permissions/ownerPermissions";
+import { CLUSTER, permissionName, type KubePermission } from "../../cluster/permission";
+import { RESEED_RIGHTS, RIGHTS } from "../permissions/permissions";
 
 export interface AccessView {
   /** Every permission that was checked, in a form such as "create pods/portforward". */

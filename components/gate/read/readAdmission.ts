@@ -5,7 +5,7 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MigrationConfig } from "../../config/configSchema";
 import { COPY_CONTAINER } from "../../cluster/copyContainer";
-import { dataPath } from "../../config/dataPath";
+import { dataPath } from "../../config/migrationMethod";
 import { carryJob } from "../../jobs/stepJobs";
 import { copyInPodObstacle } from "../../server/copyInPod";
 import { probeResources, withJobResources } from "../../jobs/start/podResources";

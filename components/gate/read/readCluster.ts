@@ -28,7 +28,7 @@ import { withoutCopyContainer } from "../../cluster/copyContainer";
 import { nodeView, podView, statefulSetView, type PodView } from "../../cluster/readWorkload";
 import type { Reader } from "./reader";
 import { pendingContainers } from "./pendingContainers";
-import { foreignBackups } from "../../steps/keptFile";
+import { foreignBackups } from "../../steps/localBackupFile";
 
 const OUR_MANAGER = "openbao-raft-migration";
 

@@ -2,10 +2,10 @@ import { booleanAt, listAt, textAt } from "../../cluster/fields";
 import { KubeError, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
-import { permissionName, type KubePermission, kubePermissions } from "../../cluster/right";
+import { permissionName, type KubePermission, kubePermissions } from "../../cluster/permission";
 import { helmReleaseOf, type ReleaseName } from "../../release/release";
 import type { OwnerView } from "./readRelease";
-import { HELM_RIGHTS } from "../../release/helm/helmRights";
+import { HELM_RIGHTS } from "../../release/helm/helmPermissions";
 
 /** The resource types of which the chart creates additional objects when the server runs on Raft. */
 const RAFT_KINDS = ["services", "poddisruptionbudgets", "roles", "rolebindings"];

@@ -8,7 +8,7 @@ import {
 } from "../../checkout/sopsKeyFile";
 import type { KeySecretObject } from "../../openbao/keys/keySecret";
 import { LandRefusal } from "../../run/landRefusal";
-import { dataPath } from "../../config/dataPath";
+import { dataPath } from "../../config/migrationMethod";
 
 /** The state of the encrypted copy of the key Secret in Git. It never includes the copy's content. */
 export interface GitKeyView {

@@ -5,7 +5,7 @@ import { deployedOf, helmRecord, helmRevisions } from "../../release/helm/helmRe
 import { deliveryOf } from "../../release/deliveryOf";
 import { renderManifest } from "../../release/helm/helmUpgrade";
 import { HelmError, helmVersion } from "../../release/helm/runHelm";
-import { foreignRevisions } from "../../release/helm/heldRelease";
+import { foreignRevisions } from "../../release/helm/plainHelmRelease";
 import { readRelease } from "../../release/releaseReader";
 
 /**

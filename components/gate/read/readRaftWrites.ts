@@ -4,7 +4,7 @@ import { labelsAt, nameOf, textAt } from "../../cluster/fields";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath, resourceOf } from "../../cluster/paths";
-import { permissionName, kubePermissions, type KubePermission } from "../../cluster/right";
+import { permissionName, kubePermissions, type KubePermission } from "../../cluster/permission";
 import type { PodView } from "../../cluster/readWorkload";
 import type { MigrationConfig } from "../../config/configSchema";
 import { record } from "../../openbao/openBaoStatus";

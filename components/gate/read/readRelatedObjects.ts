@@ -16,7 +16,7 @@ import { readArgo } from "./readArgo";
 import { readAutoscalers } from "./readAutoscalers";
 import { readCheckout, type CheckoutView, type LiveServer } from "./readCheckout";
 import { readHelm } from "./readHelm";
-import { readDelivery } from "../../release/seenDelivery";
+import { readDelivery } from "../../release/detectDelivery";
 import { readFluxAccount } from "./readFluxAccount";
 import { readGitKey } from "./readGitKey";
 import { readKeyCopies } from "./readKeyCopies";

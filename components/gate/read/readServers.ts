@@ -1,11 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { leasingMounts } from "../../openbao/hardenNeeds";
 import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../openbao/keys/keySecret";
-import { dataPath } from "../../config/dataPath";
+import { dataPath } from "../../config/migrationMethod";
 import { readTokenFile } from "../../openbao/keys/tokenFile";
 import type { OpenBao } from "../../openbao/openBaoClient";
-import { classifySilence, type Silence } from "../../openbao/silence";
-import { patientOpenBao, RETRY_PAUSE_MS } from "./patientOpenBao";
+import { classifySilence, type Silence } from "../../openbao/requestFailure";
+import { patientOpenBao, RETRY_PAUSE_MS } from "./retryingClient";
 import { known, notKnown, observe, valueOr, type Observed } from "./observed";
 import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
 import type { PodView } from "../../cluster/readWorkload";

@@ -6,7 +6,7 @@ import { leasePath } from "../../cluster/lease";
 import { podsPath, statefulSetsPath } from "../../cluster/paths";
 import { podView, statefulSetView } from "../../cluster/readWorkload";
 import type { MigrationConfig } from "../../config/configSchema";
-import { dataPath } from "../../config/dataPath";
+import { dataPath } from "../../config/migrationMethod";
 import { renderedStorage } from "../../release/external/liveRelease";
 import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState";
 import { located } from "./liveAccess";

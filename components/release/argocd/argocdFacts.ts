@@ -1,7 +1,7 @@
 import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { externalFacts } from "../external/externalFacts";
-import { ARGOCD_RIGHTS, argoRights } from "./argoRights";
+import { ARGOCD_RIGHTS, argoRights } from "./argoPermissions";
 import { whyPauseIsBroken } from "./brokenPause";
 import { pinnedRelease } from "./pinnedRelease";
 import { noServer } from "../external/liveRelease";

@@ -1,10 +1,10 @@
-import { kubePermissions } from "../../cluster/right";
+import { kubePermissions } from "../../cluster/permission";
 import { appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
-import { TOOL_READS } from "../helm/helmRights";
+import { TOOL_READS } from "../helm/helmPermissions";
 import { liveRelease, noServer } from "./liveRelease";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
-import { argoRights } from "../argocd/argoRights";
+import { argoRights } from "../argocd/argoPermissions";
 
 /**
  * The properties of delivery external, for a chart that is deployed by Argo CD, a k3s HelmChart, Terraform,

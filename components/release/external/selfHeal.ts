@@ -9,7 +9,7 @@ import {
   describeApplication,
   hasAutoSync,
 } from "../argocd/argoApplications";
-import { emptyIfForbidden } from "./seenTool";
+import { emptyIfForbidden } from "./detectTool";
 
 /**
  * An annotation on the Service, with the API paths of the Applications whose self-heal this program has

@@ -7,7 +7,7 @@ import { haRaftConfig, containsCredential } from "../../openbao/config/targetVal
 import type { StepContext } from "../../run/step";
 import { releaseStatefulSetFields } from "../pause/pauseSecret";
 import { applicationsOf, hasAutoSync } from "../argocd/argoApplications";
-import { detectDeploymentTool, emptyIfForbidden } from "./seenTool";
+import { detectDeploymentTool, emptyIfForbidden } from "./detectTool";
 import { detectWrapper, type Wrapper } from "./wrapperChart";
 import { appliedByHelm } from "../helm/appliedByHelm";
 import { dependencyWith } from "../helm/manifestParts";

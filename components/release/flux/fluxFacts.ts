@@ -1,4 +1,4 @@
-import { kubePermissions } from "../../cluster/right";
+import { kubePermissions } from "../../cluster/permission";
 import { removeConfig, setConfig, kubectl } from "../../config/commands";
 import { appliedBy, type DeliveryFacts } from "../deliveryFacts";
 import type { KubeClient } from "../../cluster/kubeClient";

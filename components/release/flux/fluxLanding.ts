@@ -2,7 +2,7 @@ import { describeOwner, ownersOf } from "../../cluster/fieldOwners";
 import type { StepContext } from "../../run/step";
 import { followedCommit, readFluxVariables, whySourceIsOutdated } from "./followedSource";
 import { reconcileKustomization, waitForIdleOwner, type RunningOwner } from "./gitRun";
-import { checkGitWithoutCheckout } from "./unseenGit";
+import { checkGitWithoutCheckout } from "./gitWithoutCheckout";
 import type { AppliedRelease, Comparison, Drift, Landing } from "../landing";
 import type { Release } from "../release";
 import { readRelease } from "../releaseReader";

@@ -4,7 +4,7 @@ import { logProgress, type StepContext } from "../../run/step";
 import { until, adviseOnTimeout } from "../../run/until";
 import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release";
 import type { Delivery } from "../delivery";
-import { REVISION_ANNOTATION } from "./heldRelease";
+import { REVISION_ANNOTATION } from "./plainHelmRelease";
 import { plainRelease } from "./helmName";
 import { deployedOf, helmRecord, helmRevisions, isPending } from "./helmRecord";
 import { releaseStatefulSetFields, writePauseSecret, pauseSecretPath } from "../pause/pauseSecret";

@@ -1,12 +1,12 @@
 import { KubeError } from "../../cluster/kubeClient";
 import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
-import { readPlainHelmRelease, foreignRevisions, reviewRevision } from "./heldRelease";
+import { readPlainHelmRelease, foreignRevisions, reviewRevision } from "./plainHelmRelease";
 import { plainRelease } from "./helmName";
-import { HELM_RIGHTS, TOOL_READS, HELM_INGRESS_RIGHTS } from "./helmRights";
+import { HELM_RIGHTS, TOOL_READS, HELM_INGRESS_RIGHTS } from "./helmPermissions";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { helm } from "../../config/commands";
-import { releaseRights } from "./releaseRights";
+import { releaseRights } from "./releasePermissions";
 
 export const helmFacts: DeliveryFacts = {
   who: "Helm itself",

@@ -23,9 +23,9 @@ import {
 import { until } from "../../run/until";
 import { podOfJob } from "../../server/copyServer";
 import { readServerState } from "../../server/serverState";
-import { writeBackupFile, observeBackupFile } from "../keptFile";
+import { writeBackupFile, observeBackupFile } from "../localBackupFile";
 import { docsPath } from "../../config/commands";
-import { factsWhileDown } from "../../server/pastStop";
+import { factsWhileDown } from "../../server/stoppedServer";
 import { NOTE } from "../../run/stepEvents";
 
 declare module "../../cluster/stepFacts" {

@@ -21,7 +21,7 @@ import {
 import { readServerState } from "../../server/serverState";
 import type { OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts";
 import { keyPlace, keyPlaceNoun } from "../../openbao/keys/keySource";
-import { factsWhileDown } from "../../server/pastStop";
+import { factsWhileDown } from "../../server/stoppedServer";
 
 interface KeyProofFacts extends OnNode, ProvenKey, TestedStore {
   largest: number;

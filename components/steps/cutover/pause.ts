@@ -6,7 +6,7 @@
 import { hasResumed, isMarked, pauseBroken, recordBefore, writersOf } from "../../release/pause/pauseRecord";
 import { deliveryOf } from "../../release/deliveryOf";
 import { refuseObstacle } from "../../release/applyRelease";
-import { isPastStop } from "../../server/pastStop";
+import { isPastStop } from "../../server/stoppedServer";
 import { allPaused, pauseAll, waitUntilIdle } from "../../release/pause/pausing";
 import { ALREADY_MIGRATED } from "../../run/rollbackState";
 import type { Step, Observation } from "../../run/step";

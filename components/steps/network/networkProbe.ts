@@ -6,7 +6,7 @@
 import type { V1Node, V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { factsWhileDown } from "../../server/pastStop";
+import { factsWhileDown } from "../../server/stoppedServer";
 import { readProbe, removeProbes, startProbes, type ProbeResult } from "./probeRun";
 import { probeResources } from "../../jobs/start/podResources";
 import { withImageUser } from "../../jobs/podSecurity";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import { record } from "../../openbao/openBaoStatus";
 import { networkRule } from "../../checkout/talosRule";
-import { factsWhileDown } from "../../server/pastStop";
+import { factsWhileDown } from "../../server/stoppedServer";
 import type { Facts, Step, StepContext, Observation } from "../../run/step";
 import { readFirewall, patchNode, TalosctlError, type Firewall } from "./talosctl";
 import { readServerState } from "../../server/serverState";

@@ -20,7 +20,7 @@ import {
 } from "../../server/serverState";
 import { makeLogFolders } from "../auditVolumes";
 import { assertSameCluster, catchUp } from "./probation";
-import { clearVolume } from "./takeOut";
+import { clearVolume } from "./removeFollowers";
 import { hasVote, withholdVote, readMembership } from "./votes";
 import { kubectl } from "../../config/commands";
 

@@ -24,7 +24,7 @@ import { podUids } from "../../server/serverPods";
 import { bringUpInPairs, endsPair, type BroughtUp } from "./pair";
 import type { SealedFollower } from "./sealedFollower";
 import { assertSameCluster, untilHealthy, untilSteady } from "./probation";
-import { isScaledByUser, removeNonVoters } from "./takeOut";
+import { isScaledByUser, removeNonVoters } from "./removeFollowers";
 import {
   controlsVotes,
   hasVote,

@@ -19,7 +19,7 @@ import { removeCopyContainer } from "../../server/copyInPod";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { readServerState } from "../../server/serverState";
 import { docsPath } from "../../config/commands";
-import type { RollbackMode } from "../../config/wayBack";
+import type { RollbackMode } from "../../config/rollbackMode";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

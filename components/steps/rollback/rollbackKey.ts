@@ -16,7 +16,7 @@ import {
   type Observation,
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
-import { isBack } from "./isBack";
+import { isBack } from "./runsOnFileStorage";
 import { setConfig } from "../../config/commands";
 
 declare module "../../cluster/stepFacts" {

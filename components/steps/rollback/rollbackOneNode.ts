@@ -14,7 +14,7 @@ import { Refused, type Facts, type Observation, type Step, type StepContext } fr
 import { until, keepWaiting } from "../../run/until";
 import { isOnLostNode, serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
 import { readServerState, scale } from "../../server/serverState";
-import { removeRaftPeers } from "../replicas/takeOut";
+import { removeRaftPeers } from "../replicas/removeFollowers";
 import { readMembership, type Membership } from "../replicas/votes";
 import { layerPath } from "../../release/values/layers";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";

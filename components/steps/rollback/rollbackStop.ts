@@ -15,7 +15,7 @@ import {
   waitUntilStopped,
 } from "../../server/serverPods";
 import { readServerState, scale, type ServerState } from "../../server/serverState";
-import { isBack } from "./isBack";
+import { isBack } from "./runsOnFileStorage";
 import { assertReadyToKeepWrites } from "./rollbackTrial";
 import { loadStep } from "../loadStep";
 import { rollbackOutageSteps } from "../../run/plan";

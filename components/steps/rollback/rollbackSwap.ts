@@ -19,7 +19,7 @@ import { lostNodeRemedy, remainingServerPods } from "../../server/serverPods";
 import { asideName, VOLUME_FULL } from "../../run/setAside";
 import { readServerState } from "../../server/serverState";
 import { carryBack, NothingMoved, restartOnRaft } from "./carryBack";
-import { isBack } from "./isBack";
+import { isBack } from "./runsOnFileStorage";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -74,7 +74,7 @@ export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
     const job = {
       name: "openbao-raft-rollback",
       script: "rollbackAside.sh",
-      sourcedScripts: ["migrate.sh", "guards.sh", "carriedFiles.sh"],
+      sourcedScripts: ["migrate.sh", "guardFiles.sh", "carriedFiles.sh"],
       // The work folder is on disk, because repairing damaged entries reads the whole Raft store into it.
       memory: false,
       files: {

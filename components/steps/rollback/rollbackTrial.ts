@@ -17,13 +17,13 @@ import {
   type StepContext,
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
-import { runRollbackTrial, type RollbackTrialOptions } from "../../server/trialBackRun";
+import { runRollbackTrial, type RollbackTrialOptions } from "../../server/rollbackTrialRun";
 import { comparisonFacts, HOW_TO_ACCEPT } from "../comparisonVerdict";
 import { writeNames } from "../namesFile";
 import type { Membership } from "../replicas/votes";
 import { actAndRecord } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
-import { refuseUnfitNames } from "./unfitNames";
+import { refuseUnfitNames } from "./unstorableNames";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { amount } from "../../cluster/text";
 import { pulumi as pulumiCommand } from "../../config/commands";

@@ -28,7 +28,7 @@ import { runDrill } from "../../server/drillRun";
 import { activePod, waitForSealStatus, podNames } from "../../server/serverState";
 import { HOW_TO_ACCEPT, toleratesClients } from "../comparisonVerdict";
 import { takeInventoryFromLeader } from "../inventorySteps";
-import { writeBackupFile, observeBackupFile } from "../keptFile";
+import { writeBackupFile, observeBackupFile } from "../localBackupFile";
 import { writeNames } from "../namesFile";
 import { amount, clean } from "../../cluster/text";
 import { docsPath, setConfig } from "../../config/commands";

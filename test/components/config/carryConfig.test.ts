@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { printed } from "../../support/printed";
 import { parseConfig } from "../../../config";
-import { DATA_PATHS, PATH_NAMES, type PathName } from "../../../components/config/dataPath";
+import { DATA_PATHS, PATH_NAMES, type PathName } from "../../../components/config/migrationMethod";
 import { coverage, covers } from "../../../components/openbao/inventory/coverage";
 import { loopbackConfig } from "../../../components/openbao/config/loopbackConfig";
 import { planSteps, stepsForConfig } from "../../../components/run/plan";

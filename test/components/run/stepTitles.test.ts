@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../components/config/migrationMethod";
 import { planSteps } from "../../../components/run/plan";
 import { stepTitle } from "../../../components/run/stepTitles";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { JournalEntry } from "../../../components/cluster/journal";
-import { DATA_PATHS } from "../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../components/config/migrationMethod";
 import { planSteps } from "../../../components/run/plan";
 import { plannedRounds, remainingRounds, type RoundSettings } from "../../../components/run/unsealRounds";
 

@@ -8,7 +8,7 @@ import { passed } from "../../../components/steps/passed";
 import { StagePassed } from "../../../components/stages/stagePassed";
 import { STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
 import type { Stage } from "../../../components/config/configSchema";
-import { type PathName, DATA_PATHS } from "../../../components/config/dataPath";
+import { type PathName, DATA_PATHS } from "../../../components/config/migrationMethod";
 import { PLAN } from "../../support/fixtures/evidenceBuilder";
 import { recordResources } from "../../support/recordResources";
 import { configOf } from "../../support/fixtures/gateFixture";

@@ -29,7 +29,7 @@ import { toolPath } from "../../../rehearsal/tools/tools";
 import { configOf } from "../../support/fixtures/gateFixture";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { LAYER_KEY, LAYERS } from "../../../components/release/values/layers";
-import { foreignRevisions } from "../../../components/release/helm/heldRelease";
+import { foreignRevisions } from "../../../components/release/helm/plainHelmRelease";
 
 /*
  * What delivery by Helm relies on in the real Helm, on a live API server: CONTRACT_KUBECONFIG, by default that of the

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { DATA_PATHS } from "../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../components/config/migrationMethod";
 import { Journal } from "../../../components/cluster/journal";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { DATA_PATHS } from "../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../components/config/migrationMethod";
 import { parseConfig } from "../../../components/config/readConfig";
 import { parseOptions } from "../../../rehearsal/options/options";
 import { helmValuesText, type SourceVariant } from "../../../rehearsal/source/platformFiles";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Screen } from "../../../../components/gate/approval/boundPlan";
 import { screenOf } from "../../../../components/gate/approval/screen";
-import { SITTING_GOAL } from "../../../../components/gate/approval/sittingGoal";
+import { SITTING_GOAL } from "../../../../components/gate/approval/finalStage";
 import { runGate } from "../../../../components/gate/gate";
 import { placeOf, statusOf } from "../../../../components/gate/status";
 import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";

@@ -3,7 +3,7 @@ import { checks } from "../../../../components/gate/checks/checks";
 import { evaluate } from "../../../../components/gate/evaluate";
 import { blocks } from "../../../../components/gate/report";
 import { readAccess } from "../../../../components/gate/read/readAccess";
-import { RIGHTS } from "../../../../components/gate/rights/rights";
+import { RIGHTS } from "../../../../components/gate/permissions/permissions";
 import { configOf, standaloneFixture, RELEASE } from "../../../support/fixtures/gateFixture";
 
 interface Review {

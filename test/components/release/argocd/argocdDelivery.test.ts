@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import { at, listAt, textAt } from "../../../../components/cluster/fields";
 import { Journal } from "../../../../components/cluster/journal";
-import { permissionName } from "../../../../components/cluster/right";
-import { DIAGNOSIS_RIGHTS, RIGHTS } from "../../../../components/gate/rights/rights";
+import { permissionName } from "../../../../components/cluster/permission";
+import { DIAGNOSIS_RIGHTS, RIGHTS } from "../../../../components/gate/permissions/permissions";
 import { argocdDelivery } from "../../../../components/release/argocd/argocdDelivery";
-import { ARGOCD_RIGHTS } from "../../../../components/release/argocd/argoRights";
+import { ARGOCD_RIGHTS } from "../../../../components/release/argocd/argoPermissions";
 import { hasAutoSync } from "../../../../components/release/argocd/argoApplications";
 import { isBlocked, NOTICE_TYPE } from "../../../../components/release/argocd/syncBlock";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
@@ -29,7 +29,7 @@ import { ArgocdFixture, RAFT_LAYER } from "../../../support/fixtures/argocdFixtu
 import { gitIn, gitTemplate } from "../../../support/fixtures/gitTemplate";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses, rejection } from "../../../support/refuses";
-import { recordingRights } from "../../../support/usedRights";
+import { recordingRights } from "../../../support/usedPermissions";
 
 const PAUSE_SECRET = pauseSecretPath("openbao");
 const SPEC = helmApplication().spec;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { externalFacts } from "../../../../components/release/external/externalFacts";
-import { QUOTA_RIGHTS, RIGHTS } from "../../../../components/gate/rights/rights";
+import { QUOTA_RIGHTS, RIGHTS } from "../../../../components/gate/permissions/permissions";
 import { CLUSTER_READS, LABEL_RIGHTS } from "../../../../docs/generate/gateReads";
-import { permissionName } from "../../../../components/cluster/right";
+import { permissionName } from "../../../../components/cluster/permission";
 import type { Step } from "../../../../components/run/step";
 import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
 import { carry } from "../../../../components/steps/cutover/carry";
@@ -14,9 +14,9 @@ import { rollbackAskValues } from "../../../../components/steps/rollback/rollbac
 import { APPLICATION, application, ExternalFixture } from "../../../support/fixtures/externalFixture";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { copyingPods } from "../../../support/fakes/copyingPods";
-import { recordingRights } from "../../../support/usedRights";
+import { recordingRights } from "../../../support/usedPermissions";
 import { jobsMade } from "../../../support/jobsEnd";
-import { ARGO_RIGHTS } from "../../../../components/release/argocd/argoRights";
+import { ARGO_RIGHTS } from "../../../../components/release/argocd/argoPermissions";
 
 describe("delivery by another tool", () => {
   it("stops the server after its values say Raft, and moves the data; no later step moves it twice", async () => {

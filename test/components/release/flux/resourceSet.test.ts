@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { permissionName } from "../../../../components/cluster/right";
-import { ownerRights } from "../../../../components/gate/rights/ownerRights";
+import { permissionName } from "../../../../components/cluster/permission";
+import { ownerRights } from "../../../../components/gate/permissions/ownerPermissions";
 import { fluxLanding } from "../../../../components/release/flux/fluxLanding";
 import { hasApplied } from "../../../../components/release/flux/resourceSet";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
@@ -24,7 +24,7 @@ import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
 import { forAnswer, LONG, stepOf } from "../../../support/fixtures/pausedFixture";
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses } from "../../../support/refuses";
-import { recordingRights } from "../../../support/usedRights";
+import { recordingRights } from "../../../support/usedPermissions";
 
 const KUSTOMIZE_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 const REQUEST = "reconcile.fluxcd.io/requestedAt";

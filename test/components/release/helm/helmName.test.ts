@@ -5,7 +5,7 @@ import { appliedByHelm } from "../../../../components/release/helm/appliedByHelm
 import { locateRelease, renderedName } from "../../../../components/release/locateRelease";
 import { readRelease } from "../../../../components/release/releaseReader";
 import { upgradeArgs } from "../../../../components/release/helm/runHelm";
-import { readDelivery } from "../../../../components/release/seenDelivery";
+import { readDelivery } from "../../../../components/release/detectDelivery";
 import { unusualLabels } from "../../../../components/stages/restrictedDirections";
 import { FakeKube } from "../../../support/fakes/fakeKube";
 import { releaseSecret } from "../../../support/fixtures/helmRelease";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { readJournal } from "../../../../components/cluster/journal";
-import { OWNER_RIGHTS } from "../../../../components/gate/rights/ownerRights";
-import { permissionName } from "../../../../components/cluster/right";
+import { OWNER_RIGHTS } from "../../../../components/gate/permissions/ownerPermissions";
+import { permissionName } from "../../../../components/cluster/permission";
 import { applyRelease } from "../../../../components/release/applyRelease";
 import { whilePaused } from "../../../../components/release/pause/pauseWatch";
 import { runPhases } from "../../../../components/steps/runStep";
@@ -20,7 +20,7 @@ import {
   resumeAs,
   stepOf,
 } from "../../../support/fixtures/pausedFixture";
-import { recordingRights } from "../../../support/usedRights";
+import { recordingRights } from "../../../support/usedPermissions";
 import { refuses } from "../../../support/refuses";
 import { managedBy } from "../../../support/fakes/fakeFields";
 import { HelmFixture } from "../../../support/fixtures/helmFixture";

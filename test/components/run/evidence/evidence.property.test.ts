@@ -10,7 +10,7 @@ import { previewedState } from "../../../../components/gate/approval/previewedSt
 import { runGate } from "../../../../components/gate/gate";
 import { formatReport } from "../../../../components/gate/report";
 import { parseStageArguments } from "../../../../components/cli/stage/stageArguments";
-import { DATA_PATHS } from "../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../components/config/migrationMethod";
 import { stepInput } from "../../../../components/run/inputFromConfig";
 import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput";
 import { propertyRuns } from "../../../support/propertyRuns";

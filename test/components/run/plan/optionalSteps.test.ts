@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseConfig } from "../../../../config";
-import { optionalRights } from "../../../../components/gate/rights/optionalRights";
-import { permissionName } from "../../../../components/cluster/right";
+import { optionalRights } from "../../../../components/gate/permissions/optionalPermissions";
+import { permissionName } from "../../../../components/cluster/permission";
 import { planSteps, stepsForConfig } from "../../../../components/run/plan";
 import { stepInput } from "../../../../components/run/inputFromConfig";
 import { FakeKube } from "../../../support/fakes/fakeKube";

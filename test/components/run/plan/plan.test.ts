@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { DATA_PATHS } from "../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../components/config/migrationMethod";
 import { outageSteps, preStopSteps, rollbackOutageSteps } from "../../../../components/run/plan";
 import { PLAN_TEXT, planText } from "../../../support/planText";
 

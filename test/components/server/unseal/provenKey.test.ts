@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../components/config/migrationMethod";
 import { keyFingerprint } from "../../../../components/openbao/keys/proveKey";
 import { provenKey } from "../../../../components/server/unseal/provenKey";
 import { runPhases } from "../../../../components/steps/runStep";

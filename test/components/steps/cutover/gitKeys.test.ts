@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { PathName } from "../../../../components/config/dataPath";
+import type { PathName } from "../../../../components/config/migrationMethod";
 import { runPhases } from "../../../../components/steps/runStep";
 import { Refused, type StepContext } from "../../../../components/run/step";
 import { gitKeys } from "../../../../components/steps/cutover/gitKeys";

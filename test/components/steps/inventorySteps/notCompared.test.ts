@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../components/config/migrationMethod";
 import { TOKENS } from "../../../../components/openbao/inventory/compareInventory";
 import { loadInventory, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
 import { compareStep, inventoryStep } from "../../../../components/steps/inventorySteps";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { isPaused } from "../../../../components/release/pause/pauseRecord";
 import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin";
 import { APPLYING_ANNOTATION } from "../../../../components/release/release";
-import type { PathName } from "../../../../components/config/dataPath";
+import type { PathName } from "../../../../components/config/migrationMethod";
 import { RAFT_VALUES, StepFixture, RELEASE, JOBS, pausedOnRaft } from "../../../support/fixtures/stepContext";
 import { annotated, moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { findsDone, refusesToAct } from "../../../support/refuses";

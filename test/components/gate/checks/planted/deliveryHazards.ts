@@ -1,4 +1,4 @@
-import { REVISION_ANNOTATION } from "../../../../../components/release/helm/heldRelease";
+import { REVISION_ANNOTATION } from "../../../../../components/release/helm/plainHelmRelease";
 import { helmFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
 import { OF_THE_RELEASE } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
 import { runPhases } from "../../../../../components/steps/runStep";
 import type { Step, StepContext } from "../../../../../components/run/step";
 import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";

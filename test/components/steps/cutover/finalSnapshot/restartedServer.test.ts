@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Job } from "@kubernetes/client-node";
-import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
 import type { OpenBaoStream } from "../../../../../components/openbao/openBaoClient";
 import { provenKey } from "../../../../../components/server/unseal/provenKey";
 import { runPhases } from "../../../../../components/steps/runStep";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
 import { stop } from "../../../../../components/steps/cutover/stop";
 import { runPhases, runWithNext } from "../../../../../components/steps/runStep";
 import { JOBS, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";

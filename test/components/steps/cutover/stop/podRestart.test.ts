@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { V1Job, V1Secret, V1StatefulSet } from "@kubernetes/client-node";
 import { hasCopyContainer } from "../../../../../components/cluster/copyContainer";
 import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
 import { SCRIPTS_SECRET } from "../../../../../components/jobs/copyTemplate";
 import { outdatedPods } from "../../../../../components/server/outdatedPods";
 import { carry } from "../../../../../components/steps/cutover/carry";

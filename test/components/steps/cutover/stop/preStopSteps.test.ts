@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../../../components/config/dataPath";
+import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
 import { Journal } from "../../../../../components/cluster/journal";
 import { contentOf } from "../../../../../components/openbao/inventory/coverage";
 import { loadInventory } from "../../../../../components/openbao/inventory/inventoryStore";

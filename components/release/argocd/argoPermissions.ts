@@ -1,5 +1,5 @@
 import type { KubeClient } from "../../cluster/kubeClient";
-import { kubePermissions, type KubePermission } from "../../cluster/right";
+import { kubePermissions, type KubePermission } from "../../cluster/permission";
 import type { ReleaseName } from "../release";
 import { applicationsOf } from "./argoApplications";
 

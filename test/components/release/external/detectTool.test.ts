@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { parseConfig } from "../../../../components/config/readConfig";
 import { configSchema } from "../../../../components/config/configSchema";
 import { dependencyWith, manifestParts } from "../../../../components/release/helm/manifestParts";
-import { detectDeploymentTool } from "../../../../components/release/external/seenTool";
+import { detectDeploymentTool } from "../../../../components/release/external/detectTool";
 import { stepsForConfig } from "../../../../components/run/plan";
 import { CutoverStage } from "../../../../components/stages/cutoverStage";
 import { ReplicasStage } from "../../../../components/stages/replicasStage";

@@ -7,7 +7,7 @@ import { helmOwnerOf, plainRelease } from "./helm/helmName";
 import { helmRevisions } from "./helm/helmRecord";
 import { FLUX_OWNER } from "./locateRelease";
 import { helmReleaseOf, type ReleaseName } from "./release";
-import { detectDeploymentTool } from "./external/seenTool";
+import { detectDeploymentTool } from "./external/detectTool";
 import { usesDelivery, type Delivery } from "../config/deliveryConfig";
 import { describeApplication } from "./argocd/argoApplications";
 import { findServerApplication } from "./argocd/serverApplication";

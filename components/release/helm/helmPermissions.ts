@@ -1,4 +1,4 @@
-import { CLUSTER, kubePermissions, type KubePermission } from "../../cluster/right";
+import { CLUSTER, kubePermissions, type KubePermission } from "../../cluster/permission";
 
 const RBAC = "rbac.authorization.k8s.io";
 

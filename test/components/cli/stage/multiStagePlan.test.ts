@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { planSitting } from "../../../../components/cli/stage/sittingPlan";
+import { planSitting } from "../../../../components/cli/stage/multiStagePlan";
 import type { Position } from "../../../../components/cli/stage/stageRun";
 import type { Stage } from "../../../../components/config/configSchema";
 import { positionAt } from "../../../support/fakes/fakePulumi";

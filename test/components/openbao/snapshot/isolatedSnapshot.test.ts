@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { tarEntries } from "../../../../components/cluster/tarFile";
-import { isolatedSnapshot } from "../../../../components/openbao/snapshot/shutInSnapshot";
+import { isolatedSnapshot } from "../../../../components/openbao/snapshot/isolatedSnapshot";
 import { packed, snapshotParts } from "../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../support/tempFolder";
 

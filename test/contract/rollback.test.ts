@@ -10,7 +10,7 @@ import { unseal } from "../../components/openbao/openBaoStatus";
 import { mountsOfCopy } from "../../components/openbao/passiveEngines";
 import { storedEntries } from "../../components/openbao/snapshot/snapshotEntries";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
-import { streamSnapshotToCopy } from "../../components/server/trialBackRun";
+import { streamSnapshotToCopy } from "../../components/server/rollbackTrialRun";
 import { baoSession, urlPath, type BaoSession } from "../../rehearsal/source/baoSession";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { StepFixture } from "../support/fixtures/stepContext";

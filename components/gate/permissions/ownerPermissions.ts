@@ -2,7 +2,7 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import { fluxFacts } from "../../release/flux/fluxFacts";
 import type { Kustomization } from "../../release/flux/fluxObjects";
 import { pluralOf, sourceOf } from "../../release/flux/fluxSources";
-import { kubePermissions, type KubePermission } from "../../cluster/right";
+import { kubePermissions, type KubePermission } from "../../cluster/permission";
 import { applierOf, isAppliedByResourceSet, pausedOwners, type Applier } from "../../release/flux/fluxOwner";
 import { OPERATOR_GROUP } from "../../release/flux/resourceSet";
 import type { KubeObject } from "../../cluster/kubeObject";

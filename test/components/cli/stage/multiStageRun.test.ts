@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { runSitting } from "../../../../components/cli/stage/sitting";
+import { runSitting } from "../../../../components/cli/stage/multiStageRun";
 import type { StageArguments } from "../../../../components/cli/stage/stageArguments";
 import type { Stage } from "../../../../components/config/configSchema";
 import type { Screen } from "../../../../components/gate/approval/boundPlan";
-import { SITTING_GOAL } from "../../../../components/gate/approval/sittingGoal";
+import { SITTING_GOAL } from "../../../../components/gate/approval/finalStage";
 import { FakePulumi, positionAt } from "../../../support/fakes/fakePulumi";
 import type { Decision } from "../../../../components/gate/approval/decisions";
 

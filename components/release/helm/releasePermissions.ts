@@ -3,7 +3,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { plainRelease } from "./helmName";
 import { deployedOf, helmRecord, helmRevisions } from "./helmRecord";
 import { objectsOf } from "./manifestDrift";
-import { CLUSTER, type KubePermission } from "../../cluster/right";
+import { CLUSTER, type KubePermission } from "../../cluster/permission";
 import type { ReleaseName } from "../release";
 
 /** One resource type, as the API server's discovery endpoint lists it. */

@@ -6,7 +6,7 @@ import { PassThrough } from "node:stream";
 import { startTls, streamAgent, type PodTls } from "../../../components/cluster/podSocket";
 import { openBaoOver } from "../../../components/openbao/openBaoClient";
 import { sealStatus } from "../../../components/openbao/openBaoStatus";
-import { classifySilence } from "../../../components/openbao/silence";
+import { classifySilence } from "../../../components/openbao/requestFailure";
 import { listen } from "../../support/cleanUp";
 import { TestCertificates } from "../../support/fixtures/testCertificates";
 

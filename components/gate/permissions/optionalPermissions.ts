@@ -2,8 +2,8 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MigrationConfig } from "../../config/configSchema";
 import { deliveryOf } from "../../release/deliveryOf";
-import { kubePermissions, type KubePermission } from "../../cluster/right";
-import { RIGHTS } from "./rights";
+import { kubePermissions, type KubePermission } from "../../cluster/permission";
+import { RIGHTS } from "./permissions";
 
 /** The permissions that are needed if Cilium is installed. */
 export const CILIUM_RIGHTS = kubePermissions(

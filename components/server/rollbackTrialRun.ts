@@ -10,7 +10,7 @@ import { sealStatusIfUp } from "../openbao/openBaoStatus";
 import { pipeSnapshot } from "../openbao/snapshot/snapshotTransfer";
 import type { Facts, StepContext } from "../run/step";
 import { until } from "../run/until";
-import { initEmptyServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./shutInCopy";
+import { initEmptyServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./testServer";
 import { createStartHandler } from "./trialRun";
 import { readUnsealMethod } from "./unseal/unseal";
 import { windowFor } from "../openbao/inventory/readWindow";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import * as http from "node:http";
-import { patientOpenBao } from "../../../../components/gate/read/patientOpenBao";
+import { patientOpenBao } from "../../../../components/gate/read/retryingClient";
 import { isBusy, openBaoAt, type OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient";
 import { listen } from "../../../support/cleanUp";
 

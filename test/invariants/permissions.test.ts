@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { Journal } from "../../components/cluster/journal";
 import { reaches, STAGES, type Stage } from "../../components/config/configSchema";
-import { permissionName } from "../../components/cluster/right";
+import { permissionName } from "../../components/cluster/permission";
 import {
   DIAGNOSIS_RIGHTS,
   QUOTA_RIGHTS,
   RESEED_RIGHTS,
   RIGHTS,
   ROLLBACK_PERMISSIONS_STAGE,
-} from "../../components/gate/rights/rights";
-import { DATA_PATHS } from "../../components/config/dataPath";
+} from "../../components/gate/permissions/permissions";
+import { DATA_PATHS } from "../../components/config/migrationMethod";
 import { runPhases } from "../../components/steps/runStep";
 import type { Step, StepContext } from "../../components/run/step";
 import { fluxFacts } from "../../components/release/flux/fluxFacts";
@@ -19,7 +19,7 @@ import type { PlanStage } from "../../components/run/stepRecord";
 import { StepFixture } from "../support/fixtures/stepContext";
 import { carryFixtures, RESEED, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
 import { LABEL_RIGHTS } from "../../docs/generate/gateReads";
-import { recordingRights } from "../support/usedRights";
+import { recordingRights } from "../support/usedPermissions";
 
 const COMMON = [...RIGHTS, ...DIAGNOSIS_RIGHTS, ...LABEL_RIGHTS, ...QUOTA_RIGHTS, ...fluxFacts.rights];
 

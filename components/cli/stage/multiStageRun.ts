@@ -5,7 +5,7 @@ import type { Stage } from "../../config/configSchema";
 import type { BoundPlan, Screen } from "../../gate/approval/boundPlan";
 import { prose } from "../../gate/statusText";
 import { passphraseFor } from "../passphrase";
-import { planSitting } from "./sittingPlan";
+import { planSitting } from "./multiStagePlan";
 import type { StageArguments } from "./stageArguments";
 import {
   askForApproval,

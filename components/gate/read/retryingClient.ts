@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { OpenBaoUnreachable, type OpenBao } from "../../openbao/openBaoClient";
-import { isTransientSilence, classifySilence } from "../../openbao/silence";
+import { isTransientSilence, classifySilence } from "../../openbao/requestFailure";
 
 /** The pause between two attempts. */
 export const RETRY_PAUSE_MS = 250;

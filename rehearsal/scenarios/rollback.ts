@@ -2,7 +2,7 @@
 // makes changes on Raft that a naive copy would miss: new mounts, a new policy, a new namespace and a deleted
 // secret.
 import { isEntryOf, readJournal } from "../../components/cluster/journal";
-import type { WriteKeepingMode } from "../../components/config/wayBack";
+import type { WriteKeepingMode } from "../../components/config/rollbackMode";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
 import type { Claim } from "../claims/claim";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { writeBackupFile, observeBackupFile } from "../../../components/steps/keptFile";
+import { writeBackupFile, observeBackupFile } from "../../../components/steps/localBackupFile";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { refuses } from "../../support/refuses";
 import { tempFolder } from "../../support/tempFolder";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { renderHtml, renderMarkdown } from "../../../../components/cli/report/document";
-import { buildMigrationReport } from "../../../../components/cli/report/moveReport";
+import { buildMigrationReport } from "../../../../components/cli/report/migrationReport";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { readJournal } from "../../../../components/cluster/journal";
 import { programVersion } from "../../../../components/config/programVersion";
