@@ -36,9 +36,11 @@ export function kubePermissions(stage: Stage, verbs: string, resource: string, g
   }));
 }
 
-export function permissionName(right: KubePermission): string {
+export function permissionName(permission: KubePermission): string {
   const resource =
-    right.subresource === undefined ? right.resource : `${right.resource}/${right.subresource}`;
-  const name = right.name === undefined ? "" : ` "${right.name}"`;
-  return `${right.verb} ${resource}${right.group === "" ? "" : `.${right.group}`}${name}`;
+    permission.subresource === undefined
+      ? permission.resource
+      : `${permission.resource}/${permission.subresource}`;
+  const name = permission.name === undefined ? "" : ` "${permission.name}"`;
+  return `${permission.verb} ${resource}${permission.group === "" ? "" : `.${permission.group}`}${name}`;
 }

@@ -67,12 +67,12 @@ export type Values = { rendered: Storage; replicas: number; flipped: boolean };
 export type Inventory = { entries: number; clusterId: string; version: string };
 export type Manifest = { entries: number; manifest: string };
 /** A file on the machine that ran the step. `file` is the path as the user gave it. */
-export type KeptFile = { file: string; sha256: string; bytes: number };
+export type LocalBackupFile = { file: string; sha256: string; bytes: number };
 /**
  * The result of a test restore of a snapshot. `image` is the image that was tested in place of the server's
  * image.
  */
-export type Drill = KeptFile & {
+export type Drill = LocalBackupFile & {
   image: string;
   index: number;
   equal: number;

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { docsPath, removeConfig, setConfig } from "./commands";
 import { rule, type ConfigFinding } from "./configRule";
 import { reaches } from "./configSchema";
-import { DATA_PATHS } from "./migrationMethod";
+import { MIGRATION_METHODS } from "./migrationMethod";
 import { GIT_VALUES } from "./deliveryConfig";
 import { askToSet, type Remedy } from "./remedy";
 
@@ -12,7 +12,7 @@ import { askToSet, type Remedy } from "./remedy";
  */
 export const CARRY_RULES = [
   rule(["carry", "snapshot"], ({ carry, snapshot }) => {
-    const { usesSnapshot, keepsStore } = DATA_PATHS[carry];
+    const { usesSnapshot, keepsStore } = MIGRATION_METHODS[carry];
     if (!usesSnapshot)
       return snapshot === undefined ? [] : [unusedKeyFinding("snapshot", carry, "restore or none")];
     if (snapshot === undefined) {
@@ -37,7 +37,7 @@ export const CARRY_RULES = [
     ];
   }),
   rule(["carry", "reseed"], ({ carry, reseed }) => {
-    if (!DATA_PATHS[carry].makesNewKeys)
+    if (!MIGRATION_METHODS[carry].makesNewKeys)
       return reseed === undefined ? [] : [unusedKeyFinding("reseed", carry, "reseed")];
     if (reseed !== undefined && reseed.jobs.length + reseed.discard.length > 0) return [];
     return [
@@ -51,7 +51,7 @@ export const CARRY_RULES = [
     ];
   }),
   rule(["carry", "backup"], ({ carry, backup }) =>
-    backup?.file === undefined || DATA_PATHS[carry].fromFileStorage
+    backup?.file === undefined || MIGRATION_METHODS[carry].fromFileStorage
       ? []
       : [unusedKeyFinding("backup.file", carry, "migrate")],
   ),
@@ -88,7 +88,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
   // With the migration methods restore and reseed, the config does not show whether the old server had file
   // storage. The preflight check rollback-file-data finds that out.
   rule(["rollback", "carry"], ({ rollback, carry }) => {
-    const { keepsStore, fromFileStorage } = DATA_PATHS[carry];
+    const { keepsStore, fromFileStorage } = MIGRATION_METHODS[carry];
     if (!(rollback === true && keepsStore) && !(rollback === "keep-writes" && !fromFileStorage)) return [];
     return [
       {
@@ -106,7 +106,7 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
     ];
   }),
   rule(["cleanup", "carry"], ({ cleanup, carry }) =>
-    cleanup === undefined || DATA_PATHS[carry].fromFileStorage
+    cleanup === undefined || MIGRATION_METHODS[carry].fromFileStorage
       ? []
       : [
           cleanupFinding(
@@ -187,7 +187,7 @@ export const DELIVERY_RULES = [
     ];
   }),
   rule(["carry", "delivery"], ({ carry, delivery }) => {
-    const { startsEmpty } = DATA_PATHS[carry];
+    const { startsEmpty } = MIGRATION_METHODS[carry];
     if ((delivery !== "external" && delivery !== "argocd") || !startsEmpty) return [];
     return [
       {
@@ -246,7 +246,7 @@ export const TALOS_RULE = rule(["git", "talos"], ({ git, talos }) =>
  */
 export const SEAL_RULES = [
   rule(["unseal", "carry"], ({ unseal, carry }) =>
-    unseal === "secret" || !DATA_PATHS[carry].startsEmpty
+    unseal === "secret" || !MIGRATION_METHODS[carry].startsEmpty
       ? []
       : [
           {
@@ -261,7 +261,7 @@ export const SEAL_RULES = [
         ],
   ),
   rule(["keySecret", "tokenFile", "carry"], ({ keySecret, tokenFile, carry }) => {
-    if (!DATA_PATHS[carry].makesNewKeys) return [];
+    if (!MIGRATION_METHODS[carry].makesNewKeys) return [];
     const why = `because the migration method ${carry} creates one new unseal key and a new root token, and stores both in the key Secret`;
     return [
       ...(typeof keySecret.unsealKey === "string"
@@ -310,7 +310,7 @@ export const KEY_FILE_RULES = [
         ],
   ),
   rule(["keyFile", "carry"], ({ keyFile, carry }) =>
-    keyFile === undefined || !DATA_PATHS[carry].startsEmpty
+    keyFile === undefined || !MIGRATION_METHODS[carry].startsEmpty
       ? []
       : [
           finding(

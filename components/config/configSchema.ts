@@ -38,8 +38,8 @@ export const MIGRATION_STAGES = ["network", "backup", "cutover", "replicas", "ve
 /** All stages, including the optional stage harden. The config key `stage` names the last one to run. */
 export const STAGES = [...MIGRATION_STAGES, "harden"] as const;
 export type Stage = (typeof STAGES)[number];
-/** The furthest stage that one `stage` command reaches in a sitting. Each later stage is a command of its own. */
-export const LAST_SITTING_STAGE: Stage = "verify";
+/** The furthest stage that one `stage` command reaches in a multi-stage run. Each later stage is a command of its own. */
+export const LAST_STAGE_IN_ONE_RUN: Stage = "verify";
 
 /** Returns true if a migration that runs up to `furthest` includes `stage`. */
 export function reaches(furthest: Stage, stage: Stage): boolean {

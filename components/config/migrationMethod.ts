@@ -4,18 +4,18 @@ import { CARRIES } from "./carryConfig";
  * The names of the migration methods. `carry: restore` covers two of them: "restore" takes a snapshot from the
  * running server, and "restore-file" uses an existing snapshot file.
  */
-export const PATH_NAMES = [...CARRIES, "restore-file"] as const;
-export type PathName = (typeof PATH_NAMES)[number];
+export const METHOD_NAMES = [...CARRIES, "restore-file"] as const;
+export type MethodName = (typeof METHOD_NAMES)[number];
 
 /**
  * Describes one migration method: how the data gets into the Raft cluster. The config key `carry` selects it.
  */
-export interface DataPath {
+export interface MigrationMethod {
   /**
    * The name is stored in the inputs of the steps and in the record of a passed rehearsal, so it must never
    * change.
    */
-  readonly name: PathName;
+  readonly name: MethodName;
   /** The storage types that the server may have before the migration. */
   readonly sources: readonly string[];
   /** Before the migration, the server must be a Raft cluster of one node. */
@@ -76,11 +76,11 @@ const COMMON = {
   neededToStop: ["inventory-cutover"],
   keyProvedBy: ["snapshot"],
   comparedWith: "cutover",
-} as const satisfies Partial<DataPath>;
+} as const satisfies Partial<MigrationMethod>;
 const EMPTY = { ...COMMON, startsEmpty: true, readyBy: "set-aside" };
 const RESTORE = { ...EMPTY, usesSnapshot: true, movedBy: "restore" };
 
-export const DATA_PATHS: Readonly<Record<PathName, DataPath>> = {
+export const MIGRATION_METHODS: Readonly<Record<MethodName, MigrationMethod>> = {
   migrate: {
     ...COMMON,
     name: "migrate",
@@ -130,9 +130,9 @@ export const DATA_PATHS: Readonly<Record<PathName, DataPath>> = {
 };
 
 /** Returns the migration method that a config selects. */
-export function dataPath({ carry, snapshot }: PathKeys): DataPath {
+export function migrationMethod({ carry, snapshot }: PathKeys): MigrationMethod {
   const usesExistingFile = carry === "restore" && snapshot?.from === "file";
-  return DATA_PATHS[usesExistingFile ? "restore-file" : carry];
+  return MIGRATION_METHODS[usesExistingFile ? "restore-file" : carry];
 }
 
 interface PathKeys {

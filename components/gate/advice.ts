@@ -3,7 +3,7 @@ import { isEntryOf, type JournalEntry } from "../cluster/journal";
 import type { EveryStep, MergeRequest } from "../cluster/stepFacts";
 import { clean } from "../cluster/text";
 import { docsPath, own, rollback, type Command } from "../config/commands";
-import { LAST_SITTING_STAGE, reaches, type MigrationConfig, type Stage } from "../config/configSchema";
+import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../config/configSchema";
 import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode";
 import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from "../run/rollbackState";
 import type { Diagnosis } from "./diagnosis/diagnosis";
@@ -115,7 +115,7 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
     };
   if (run !== undefined)
     return { text: "Wait for that run to finish. To check the status again:", commands: [own("status")] };
-  const isBack = isRolledBack(journal, config);
+  const rolledBack = isRolledBack(journal, config);
   const { underWay, cancellable } = rollbackState(journal);
   if (
     !config.rollback &&
@@ -127,7 +127,7 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
       text: "A rollback that discards writes has begun, and it has discarded nothing yet. The preview explains how to keep the writes:",
       commands: [own("stage", config.stage)],
     };
-  if (!isBack && (config.rollback || underWay))
+  if (!rolledBack && (config.rollback || underWay))
     return {
       text: "To finish the rollback:",
       commands: [rollback(requestedRollbackMode(config) ?? currentRollbackMode(journal))],
@@ -139,14 +139,14 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
     return { text: "To restore the Helm values of the migration:", commands: [own("repair")] };
   if (diagnosis.remedy.length > 0 && diagnosis.state !== "stopped" && !needsNoSource)
     return { text: "To check the server again:", commands: [own("status")] };
-  if (isBack) return afterRollback(config);
+  if (rolledBack) return afterRollback(config);
   const due = stages.find(({ state }) => state !== "passed");
   if (due === undefined)
     return { text: "The migration is complete. To write its report:", commands: [own("report")] };
   const merge = mergeAdvice(journal, config, seen);
   if (merge !== undefined) return merge.repeat;
-  // One sitting runs all stages that can still be rolled back.
-  const end = reaches(LAST_SITTING_STAGE, due.stage) ? LAST_SITTING_STAGE : due.stage;
+  // One multi-stage run runs all stages that can still be rolled back.
+  const end = reaches(LAST_STAGE_IN_ONE_RUN, due.stage) ? LAST_STAGE_IN_ONE_RUN : due.stage;
   const goal = reaches(config.stage, end) ? config.stage : end;
   const next = due.state === "to do" ? `Next is stage ${due.stage}` : `To continue stage ${due.stage}`;
   const onward = due.state === "to do" ? ". To run all stages up to" : ", and go on up to stage";
@@ -160,11 +160,11 @@ function afterRollback({ rollback: mode }: MigrationConfig): Advice {
   if (mode !== "one-node")
     return {
       text: "The migration was rolled back. To start it again:",
-      commands: [own("stage", LAST_SITTING_STAGE)],
+      commands: [own("stage", LAST_STAGE_IN_ONE_RUN)],
     };
   return {
     text: "The migration was rolled back to the end of stage cutover. Everything that stage cutover paused stays paused until stage land. To stay with one node, first set the config key replicas to 1. To continue:",
-    commands: [own("stage", LAST_SITTING_STAGE)],
+    commands: [own("stage", LAST_STAGE_IN_ONE_RUN)],
   };
 }
 

@@ -60,7 +60,7 @@ function hasStopped(state: ClusterState): boolean {
 
 /**
  * Describes what the run will do, and words the confirmation question. Has no side effects.
- * @param goal the last stage of the sitting. The stages up to it are described, too.
+ * @param goal the last stage of the multi-stage run. The stages up to it are described, too.
  */
 export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = ofRun.stage): Briefing {
   const config = { ...ofRun, stage: goal };

@@ -1,7 +1,7 @@
 // Finds the config keys that contradict what the cutover has done.
 import { lastDone } from "../cluster/journal";
 import type { MigrationConfig } from "../config/configSchema";
-import { DATA_PATHS } from "../config/migrationMethod";
+import { MIGRATION_METHODS } from "../config/migrationMethod";
 import { deliveryOf } from "../release/deliveryOf";
 import { methodOfSteps, settingsOfPlan } from "./journalSettings";
 import type { ClusterState } from "./read/clusterState";
@@ -24,7 +24,7 @@ export function contradictions(state: ClusterState, config: MigrationConfig): Co
   const planned = settingsOfPlan(lastDone(entries, "passed-cutover"));
   const { delivery, performanceMultiplier } = stored ?? planned;
   const method = stored?.carry ?? methodOfSteps(entries) ?? planned.method;
-  const path = method && DATA_PATHS[method];
+  const path = method && MIGRATION_METHODS[method];
   const tools = valueOr(state.delivery, undefined);
   // If another tool has taken the release over, the check delivery-fits asks for that tool.
   const isReplaced = delivery && tools && deliveryOf({ delivery }).fits(tools, config, true).fits === false;

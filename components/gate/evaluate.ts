@@ -31,7 +31,7 @@ export interface Gate {
 
 /**
  * Runs the diagnosis and all checks against a cluster state, and builds the report. Has no side effects.
- * @param goal the last stage of the sitting, if further stages follow this run. Their checks then block, too.
+ * @param goal the last stage of the multi-stage run, if further stages follow this run. Their checks then block, too.
  */
 export function evaluate(
   result: ConfigResult,

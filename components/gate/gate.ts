@@ -9,7 +9,7 @@ import { evaluate, type Gate } from "./evaluate";
 import { valueOr } from "./read/observed";
 import { bindPlan, boundPlanFile, noteRefusal } from "./approval/boundPlan";
 import { screenOf } from "./approval/screen";
-import { sittingGoal } from "./approval/finalStage";
+import { finalStage } from "./approval/finalStage";
 import { readableConfig } from "../config/readableConfig";
 import { contextOf, located, withLiveAccess } from "./read/liveAccess";
 import { readRehearsal, readStackTarget } from "./read/readRehearsal";
@@ -72,7 +72,7 @@ export async function runGate(result: ConfigResult, access?: ClusterAccess): Pro
     const hasWaited =
       used.kube && used.now === undefined && (await outlastLease(used.kube, config.namespace, first));
     const state = hasWaited === true ? await readClusterState(config, used) : first;
-    return { ...evaluate(result, config, state, undefined, sittingGoal(config)), ...(kube && { kube }) };
+    return { ...evaluate(result, config, state, undefined, finalStage(config)), ...(kube && { kube }) };
   };
   if (access !== undefined) return judge(access, access.kube);
   const ofStack = { rehearsal: () => readRehearsal(asked.rehearsal), stackTarget: readStackTarget };

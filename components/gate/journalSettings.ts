@@ -2,12 +2,12 @@
 // earlier one began it.
 import { textAt } from "../cluster/fields";
 import { isEntryOf, type JournalEntry } from "../cluster/journal";
-import { PATH_NAMES, type PathName } from "../config/migrationMethod";
+import { METHOD_NAMES, type MethodName } from "../config/migrationMethod";
 import { DELIVERIES, type Delivery } from "../config/deliveryConfig";
 import { deliveryOf } from "../release/deliveryOf";
 
 export interface PlannedSettings {
-  readonly method?: PathName | undefined;
+  readonly method?: MethodName | undefined;
   readonly delivery?: Delivery | undefined;
   readonly replicas?: number | undefined;
   readonly performanceMultiplier?: number | undefined;
@@ -16,7 +16,7 @@ export interface PlannedSettings {
 /** Reads the settings back from the plan that a step passed-STAGE has recorded (see `planPartsOf`). */
 export function settingsOfPlan(passed: JournalEntry | undefined): PlannedSettings {
   const part = (name: string) => textAt(passed?.observed, "plan", name) ?? "";
-  const method = PATH_NAMES.find((name) => name === part("carry").split(",")[0]);
+  const method = METHOD_NAMES.find((name) => name === part("carry").split(",")[0]);
   return {
     method,
     delivery: DELIVERIES.find(
@@ -31,7 +31,7 @@ export function settingsOfPlan(passed: JournalEntry | undefined): PlannedSetting
  * Returns the migration method whose own steps have acted last, or undefined if the steps do not show it.
  * Until the server is stopped, the methods none and restore have the same steps.
  */
-export function methodOfSteps(entries: readonly JournalEntry[]): PathName | undefined {
+export function methodOfSteps(entries: readonly JournalEntry[]): MethodName | undefined {
   if (entries.some(isEntryOf("carry", "done"))) return "migrate";
   const last = entries.findLast(
     isEntryOf(["file-copy", "trial-cutover", "reseed-check-backup", "reseed-check", "snapshot"], "done"),

@@ -3,7 +3,7 @@ import { deliveryOf } from "../release/deliveryOf";
 import type { MigrationConfig } from "../config/configSchema";
 import type { PlanParts } from "../run/evidence/planDigest";
 import { programDigest } from "../run/evidence/programDigest";
-import { dataPath } from "../config/migrationMethod";
+import { migrationMethod } from "../config/migrationMethod";
 import { planSteps } from "../run/plan";
 import { valueOr } from "./read/observed";
 import { clean } from "../cluster/text";
@@ -30,7 +30,7 @@ export function planPartsOf(state: ClusterState, config: MigrationConfig): PlanP
   return {
     program: programDigest(),
     steps: stepsDigest(config),
-    carry: `${dataPath(config).name}${deliveryOf(config).rehearsedAs}`,
+    carry: `${migrationMethod(config).name}${deliveryOf(config).rehearsedAs}`,
     replicas: String(config.replicas),
     timing: `performance_multiplier ${config.performanceMultiplier}`,
     chart: clean(dependencyOf(set, config) ?? (release === undefined ? UNKNOWN : chartOf(release, config))),
@@ -109,6 +109,6 @@ export function unresolved({ chart }: PlanParts): string[] {
  * cluster needs optional steps such as the one for Talos.
  */
 function stepsDigest(config: MigrationConfig): string {
-  const steps = planSteps("release", config.replicas, dataPath(config));
+  const steps = planSteps("release", config.replicas, migrationMethod(config));
   return createHash("sha256").update(JSON.stringify(steps)).digest("hex");
 }

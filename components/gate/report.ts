@@ -23,7 +23,7 @@ import {
  */
 export interface GateReport extends Findings {
   readonly stage: Stage | "rollback";
-  /** The last stage of the sitting. Present if further stages follow this run. */
+  /** The last stage of the multi-stage run. Present if further stages follow this run. */
   readonly goal?: Stage;
   /** Present if `stage` is "rollback". */
   readonly rollbackMode?: RollbackMode | undefined;

@@ -87,6 +87,7 @@ export interface Status extends Target {
    */
   readonly rehearsal?: Advice;
   readonly next: Advice;
+  /** How to roll back. `status --json` has published this name. */
   readonly wayBack?: Advice;
   /** What the user must do from now on. Present once the migration is permanent. */
   readonly duties?: readonly Advice[];

@@ -7,7 +7,7 @@ import { UnexpectedReply } from "./openBaoStatus";
 import { NoCaCertificate } from "./podTrust";
 import { RateLimited } from "./quota/rateLimited";
 
-export type Silence =
+export type RequestFailure =
   | {
       readonly kind:
         | "timeout"
@@ -26,7 +26,7 @@ export type Silence =
   | { readonly kind: "certificate-name"; readonly dnsNames: readonly string[] };
 
 /** Node's and OpenSSL's error codes. */
-const BY_CODE: Readonly<Record<string, Exclude<Silence["kind"], "certificate-name">>> = {
+const BY_CODE: Readonly<Record<string, Exclude<RequestFailure["kind"], "certificate-name">>> = {
   CERT_HAS_EXPIRED: "certificate-expired",
   CERT_NOT_YET_VALID: "certificate-expired",
   CERT_SIGNATURE_FAILURE: "certificate-untrusted",
@@ -43,20 +43,20 @@ const BY_CODE: Readonly<Record<string, Exclude<Silence["kind"], "certificate-nam
 
 const MAX_NAMES = 100;
 
-export function classifySilence(error: unknown): Silence {
+export function classifyFailure(error: unknown): RequestFailure {
   for (let cause = error; cause !== undefined && cause !== null; cause = (cause as Error).cause) {
-    const silence = classifySingleError(cause);
-    if (silence !== undefined) return silence;
+    const requestFailure = classifySingleError(cause);
+    if (requestFailure !== undefined) return requestFailure;
   }
   return { kind: "no-connection" };
 }
 
 /** True if the same request may succeed a moment later. */
-export function isTransientSilence({ kind }: Silence): boolean {
+export function isTransientFailure({ kind }: RequestFailure): boolean {
   return kind === "timeout" || kind === "no-connection";
 }
 
-function classifySingleError(error: unknown): Silence | undefined {
+function classifySingleError(error: unknown): RequestFailure | undefined {
   if (error instanceof NoAnswer) return { kind: "timeout" };
   if (error instanceof RateLimited) return { kind: "rate-limited" };
   // Go answers plain HTTP on a TLS port with status 400.

@@ -48,13 +48,13 @@ export interface DeliveryFacts {
    */
   readonly patched?: (name: ReleaseName) => PatchedObject;
   /** The Kubernetes permissions that the stages need to read and change the release. */
-  readonly rights: readonly KubePermission[];
+  readonly permissions: readonly KubePermission[];
   /** The additional permissions that the preflight checks use. */
   readonly reads: readonly KubePermission[];
   /** Permissions that the Role grants because many releases need them. Only `extraRights` requires them. */
-  readonly usualRights?: readonly KubePermission[];
+  readonly usualPermissions?: readonly KubePermission[];
   /** Returns the permissions that depend on the objects in the cluster. */
-  extraRights?(kube: KubeClient, name: ReleaseName): Promise<KubePermission[]>;
+  extraPermissions?(kube: KubeClient, name: ReleaseName): Promise<KubePermission[]>;
   /**
    * Returns the write with which step pause changes the release, for a dry run, and a function that describes
    * what is wrong with the object that the API server would store.

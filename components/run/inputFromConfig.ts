@@ -1,6 +1,6 @@
 // Builds a step's input from the config. Stacks store the input as JSON text, so even the order of its keys must stay as it is.
 import type { MigrationConfig } from "../config/configSchema";
-import { dataPath } from "../config/migrationMethod";
+import { migrationMethod } from "../config/migrationMethod";
 import { DEFAULT_UNSEAL_TIMEOUT_SECONDS } from "../config/keyConfig";
 import { raftTiming } from "../config/raftClusterConfig";
 import { inputFromPlan } from "./plan";
@@ -22,7 +22,7 @@ const WITH_GIT: readonly PlanStage[] = ["land", "rollback", "harden"];
  * stages, because Pulumi runs a finished step again whenever its input changes.
  */
 export function stepInput(step: string, config: MigrationConfig, stage: PlanStage): WrittenInput {
-  const path = dataPath(config).name;
+  const path = migrationMethod(config).name;
   // Once step harden-shares has replaced the stored key with key shares, the key holders unseal the servers.
   // The config key `unseal` only describes the time before that step.
   const unseal = step === "restart-sealed" && config.harden?.shares !== undefined ? "people" : config.unseal;

@@ -1,11 +1,11 @@
-import type { DataPath } from "../config/migrationMethod";
+import type { MigrationMethod } from "../config/migrationMethod";
 
 /**
  * Returns true if pod `<release>-0` runs on an initialised Raft store that contains the migrated data.
  * @param done returns whether the journal records a step as done
  */
 export function isMigrated(
-  { movedBy }: DataPath,
+  { movedBy }: MigrationMethod,
   seal: { readonly storageType: string; readonly initialized: boolean } | undefined,
   done: (step: string) => boolean,
 ): boolean {

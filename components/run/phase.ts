@@ -4,7 +4,7 @@ import { textAt } from "../cluster/fields";
 import { isEntryOf, isForward, type JournalEntry } from "../cluster/journal";
 import type { PodView } from "../cluster/readWorkload";
 import { STAGES, type Stage } from "../config/configSchema";
-import { DATA_PATHS, type DataPath } from "../config/migrationMethod";
+import { MIGRATION_METHODS, type MigrationMethod } from "../config/migrationMethod";
 import { repeatsForMoreNodes } from "./growth";
 import { isMigrated } from "./isMigrated";
 import { planSteps } from "./plan";
@@ -45,7 +45,7 @@ export interface Phase {
 /** What is known besides the journal. Without it, the phase is the one that the last run has recorded. */
 export interface PhaseFacts {
   /** The migration method. The default is migrate. */
-  readonly path?: DataPath;
+  readonly path?: MigrationMethod;
   /** The config key replicas. */
   readonly replicas?: number;
   /** The pod `<release>-0`, which shows a copy that has finished while no run was watching. */
@@ -86,7 +86,9 @@ export function isDone(completed: Stage | "none", stage: Stage): boolean {
 }
 
 const STAGE_OF_STEP: ReadonlyMap<string, string> = new Map(
-  Object.values(DATA_PATHS).flatMap((path) => planSteps("", 2, path).map(({ id, stage }) => [id, stage])),
+  Object.values(MIGRATION_METHODS).flatMap((path) =>
+    planSteps("", 2, path).map(({ id, stage }) => [id, stage]),
+  ),
 );
 
 /** Returns a filter for the journal entries of a stage's steps. */
@@ -140,7 +142,7 @@ function nameBeforeLanding(
 
 function hasDataOnRaft(
   entries: readonly JournalEntry[],
-  { path = DATA_PATHS.migrate, firstPod, stores = [] }: PhaseFacts,
+  { path = MIGRATION_METHODS.migrate, firstPod, stores = [] }: PhaseFacts,
   isSwitched: boolean,
 ): boolean {
   const done = (step: string): boolean => entries.some(isEntryOf(step, "done"));

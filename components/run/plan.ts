@@ -1,6 +1,6 @@
 import type { StepRegistry } from "../cluster/stepFacts";
 import type { MigrationConfig, Stage } from "../config/configSchema";
-import { DATA_PATHS, dataPath, type DataPath } from "../config/migrationMethod";
+import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../config/migrationMethod";
 import { raftTiming } from "../config/raftClusterConfig";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode";
 import { comparingInput, NEXT_POD_CHECK, type WrittenInput } from "./stepInput";
@@ -45,7 +45,7 @@ type InStop = "repeated" | "outage";
 export type StepName = Pick<StepRecord, "id" | "script">;
 
 /** Decides whether a step is part of a migration method. */
-type Where = (path: DataPath) => boolean;
+type Where = (path: MigrationMethod) => boolean;
 
 const EVERY: Where = () => true;
 const FILES: Where = (path) => path.fromFileStorage;
@@ -225,14 +225,14 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
  * of cleanup and rollback come last. `stepsForConfig` returns only the steps that a config needs.
  * @param path the migration method. The default is migrate.
  */
-export function planSteps(release: string, replicas: number, path = DATA_PATHS.migrate): StepRecord[] {
+export function planSteps(release: string, replicas: number, path = MIGRATION_METHODS.migrate): StepRecord[] {
   return expandPlan(release, replicas, path).map(({ record }) => record);
 }
 
 function expandPlan(
   release: string,
   replicas: number,
-  path: DataPath,
+  path: MigrationMethod,
 ): { record: StepRecord; options: Options }[] {
   const pods = Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
   const stages = Object.entries(PLAN) as [PlanStage, readonly Line[]][];
@@ -282,7 +282,7 @@ function buildRecord(
  * and without the steps of other rollback modes.
  */
 export function stepsForConfig(config: MigrationConfig): StepRecord[] {
-  const expanded = expandPlan(config.release, config.replicas, dataPath(config));
+  const expanded = expandPlan(config.release, config.replicas, migrationMethod(config));
   const all = expanded.map(({ record }) => record);
   const way = requestedRollbackMode(config) ?? "discard-writes";
   const isOmitted = ({ needs, ways }: Options) =>
@@ -300,22 +300,22 @@ export function stepsForConfig(config: MigrationConfig): StepRecord[] {
 
 /** Returns the values that a step's line in the table of all steps adds to its input. */
 export function inputFromPlan(id: string, config: MigrationConfig): Partial<WrittenInput> {
-  const expanded = expandPlan(config.release, config.replicas, dataPath(config));
+  const expanded = expandPlan(config.release, config.replicas, migrationMethod(config));
   return expanded.find(({ record }) => record.id === id)?.options.input?.(config) ?? {};
 }
 
 /** Returns, in order, the steps that step stop repeats if an earlier run did them. */
-export function preStopSteps(path: DataPath): StepName[] {
+export function preStopSteps(path: MigrationMethod): StepName[] {
   return stepsInStop("cutover", path, "repeated");
 }
 
 /** Returns, in order, the steps that the process of step stop continues with. Only a migration from file storage has any. */
-export function outageSteps(path: DataPath): StepName[] {
+export function outageSteps(path: MigrationMethod): StepName[] {
   return path.fromFileStorage ? stepsInStop("cutover", path, "outage") : [];
 }
 
 /** Returns, in order, the steps that the process of step rollback-stop continues with. */
-export function rollbackOutageSteps(path: DataPath): StepName[] {
+export function rollbackOutageSteps(path: MigrationMethod): StepName[] {
   return stepsInStop("rollback", path, "outage");
 }
 
@@ -328,7 +328,7 @@ export function followsStop(step: string): boolean {
   );
 }
 
-function stepsInStop(stage: PlanStage, path: DataPath, when: InStop): StepName[] {
+function stepsInStop(stage: PlanStage, path: MigrationMethod, when: InStop): StepName[] {
   const lines = PLAN[stage].filter(([, , , , where, , options]) => where(path) && options?.inStop === when);
   return lines.map(([id, script]) => ({ id, script }));
 }

@@ -7,7 +7,7 @@ import {
   type JournalEntry,
 } from "../cluster/journal";
 import type { MigrationConfig } from "../config/configSchema";
-import type { DataPath } from "../config/migrationMethod";
+import type { MigrationMethod } from "../config/migrationMethod";
 import type { RollbackMode } from "../config/rollbackMode";
 import { docsPath, rollback } from "../config/commands";
 import type { Obstacle } from "./step";
@@ -202,7 +202,7 @@ export const OTHER_KEY =
  * another folder.
  */
 export function pathRefusal(
-  path: DataPath,
+  path: MigrationMethod,
   state: RollbackState,
   source: string | undefined,
 ): string | undefined {

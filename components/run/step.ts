@@ -1,6 +1,6 @@
 import type { Place } from "../config/commands";
 import type { Journal } from "../cluster/journal";
-import type { DataPath } from "../config/migrationMethod";
+import type { MigrationMethod } from "../config/migrationMethod";
 import type { Facts } from "../cluster/stepFacts";
 import type { UnsealKey } from "../openbao/keys/keySecret";
 import type { KubeClient } from "../cluster/kubeClient";
@@ -63,7 +63,7 @@ export interface Step<S extends string = string, Result = object | void> {
    * outage, because starting a new process takes most of a second. They get this step's input. Pulumi still
    * starts their own processes afterwards, which find the work done.
    */
-  next?(path: DataPath): readonly Step[];
+  next?(path: MigrationMethod): readonly Step[];
 }
 
 /**

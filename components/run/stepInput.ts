@@ -1,6 +1,6 @@
 import { z } from "zod";
 import type { MigrationConfig } from "../config/configSchema";
-import { DATA_PATHS, PATH_NAMES } from "../config/migrationMethod";
+import { MIGRATION_METHODS, METHOD_NAMES } from "../config/migrationMethod";
 import { reseedSchema, snapshotSchema } from "../config/carryConfig";
 import { DELIVERIES } from "../config/deliveryConfig";
 import { DEFAULT_UNSEAL_TIMEOUT_SECONDS, UNSEALS } from "../config/keyConfig";
@@ -71,9 +71,9 @@ const schema = z.strictObject({
   keySecretVersion: z.string().optional(),
   /** The migration method, by its name. */
   path: z
-    .enum(PATH_NAMES)
+    .enum(METHOD_NAMES)
     .default("migrate")
-    .transform((name) => DATA_PATHS[name]),
+    .transform((name) => MIGRATION_METHODS[name]),
   snapshot: snapshotSchema.optional(),
   reseed: reseedSchema.optional(),
   /** The file that the step writes on this machine. Set only for steps backup-file and snapshot-drill. */

@@ -3,13 +3,13 @@
 import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
 import type { Facts } from "../cluster/stepFacts";
 import type { Stage } from "../config/configSchema";
-import type { DataPath } from "../config/migrationMethod";
+import type { MigrationMethod } from "../config/migrationMethod";
 
 /** The settings that determine the rounds. */
 export interface RoundSettings {
   readonly release: string;
   readonly replicas: number;
-  readonly path: DataPath;
+  readonly path: MigrationMethod;
   /** True if stage verify saves a snapshot, and restores it on a test server (step snapshot-drill). */
   readonly hasSnapshotDrill?: boolean | undefined;
 }

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { OpenBaoRelease } from "./resources/openBaoRelease";
 import { deliveryOf } from "../release/deliveryOf";
-import { dataPath } from "../config/migrationMethod";
+import { migrationMethod } from "../config/migrationMethod";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface CutoverStageArgs extends StageArgs {
@@ -24,7 +24,7 @@ export class CutoverStage extends MigrationStage {
   constructor(name: string, args: CutoverStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("cutover", "openbao-migration:components:CutoverStage", name, args.config, opts);
     const { config, maxEntryBytes } = args;
-    const { fromFileStorage } = dataPath(config);
+    const { fromFileStorage } = migrationMethod(config);
     const userAppliesValues = deliveryOf(config).userAppliesValues && fromFileStorage;
     // Each step that may copy the data needs the size limit. Steps flip and roll copy it again if somebody has
     // started the old server by hand (F68).

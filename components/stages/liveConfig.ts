@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { MigrationConfig } from "../config/configSchema";
-import { dataPath } from "../config/migrationMethod";
+import { migrationMethod } from "../config/migrationMethod";
 import type { JournalEntry } from "../cluster/journal";
 import type { KubeClient } from "../cluster/kubeClient";
 import { containsCredential } from "../openbao/config/targetValues";
@@ -36,7 +36,7 @@ export async function readLiveConfig(
   journal: readonly JournalEntry[],
 ): Promise<LiveConfig> {
   const release = await readRelease(kube, config);
-  if (!dataPath(config).fromFileStorage && wantsRaft(release) && !release.hasRaftLayer) {
+  if (!migrationMethod(config).fromFileStorage && wantsRaft(release) && !release.hasRaftLayer) {
     return { maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES };
   }
   const largest = largestFile(journal);

@@ -3,7 +3,7 @@
 import type { V1Job, V1Node, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import type { MigrationConfig } from "../config/configSchema";
 import { sharedVolumes } from "./auditVolumes";
-import { dataPath, type DataPath } from "../config/migrationMethod";
+import { migrationMethod, type MigrationMethod } from "../config/migrationMethod";
 import { namedServer } from "./network/probeRun";
 import { buildJob, type NodeJob } from "../jobs/nodeJob";
 import { probeClient, probePods, type Resources } from "../jobs/probePods";
@@ -53,7 +53,7 @@ export function plannedJobs(
   config: Settings & Pick<MigrationConfig, "carry" | "snapshot">,
   node: string | undefined,
 ): PlannedObject[] {
-  const { backup, cutover } = jobsOf(dataPath(config), config, node);
+  const { backup, cutover } = jobsOf(migrationMethod(config), config, node);
   return [
     ...backup.flatMap((job) => jobWithPod(statefulSet, "backup-job", job, config)),
     ...cutover.flatMap((job) => jobWithPod(statefulSet, "cutover-job", job, config)),
@@ -92,7 +92,11 @@ function jobWithPod(
   return [manifest, podOf(manifest)].map((one) => ({ use, manifest: one }));
 }
 
-function jobsOf({ fromFileStorage, finalSnapshot, startsEmpty }: DataPath, config: Settings, node?: string) {
+function jobsOf(
+  { fromFileStorage, finalSnapshot, startsEmpty }: MigrationMethod,
+  config: Settings,
+  node?: string,
+) {
   if (fromFileStorage) {
     return {
       backup: [jobs.fileCopyJob(config, node), jobs.keyProofJob(config, 0, node), plannedTrial(config, node)],

@@ -1,5 +1,5 @@
 import type { KubePermission } from "../../components/cluster/permission";
-import { QUOTA_RIGHTS } from "../../components/gate/permissions/permissions";
+import { QUOTA_PERMISSIONS } from "../../components/gate/permissions/permissions";
 
 /**
  * The read permissions that the gate needs in OpenBao's namespace, in addition to `RIGHTS`. If one is
@@ -9,7 +9,7 @@ import { QUOTA_RIGHTS } from "../../components/gate/permissions/permissions";
 export const NAMESPACE_READS: readonly KubePermission[] = [
   ...permissions("get", "namespaces"),
   ...permissions("list", "services persistentvolumeclaims"),
-  ...QUOTA_RIGHTS,
+  ...QUOTA_PERMISSIONS,
   ...permissions("list", "networkpolicies ingresses", "networking.k8s.io"),
   ...permissions("list", "httproutes tlsroutes", "gateway.networking.k8s.io"),
   ...permissions("list", "routes", "route.openshift.io"),
@@ -32,13 +32,13 @@ export const INIT_READS: readonly KubePermission[] = permissions("list", "statef
  * The permission to set the pod label that keeps routes pointing at the server until the cutover stops it.
  * Check clients-served requires it if a route depends on that label.
  */
-export const LABEL_RIGHTS: readonly KubePermission[] = permissions("patch", "pods");
+export const LABEL_PERMISSIONS: readonly KubePermission[] = permissions("patch", "pods");
 
 /**
  * The permissions for dry runs of the objects that the Helm values for Raft add or change. RBAC does not
  * distinguish a dry run from a real write, so they are in a separate Role. Without them the gate only warns.
  */
-export const DRY_RUN_RIGHTS: readonly KubePermission[] = [
+export const DRY_RUN_PERMISSIONS: readonly KubePermission[] = [
   ...permissions("create", "services"),
   ...permissions("patch", "services"),
   ...permissions("patch", "statefulsets", "apps"),

@@ -1,28 +1,32 @@
 import type { MigrationConfig } from "../../components/config/configSchema";
-import type { DataPath } from "../../components/config/migrationMethod";
+import type { MigrationMethod } from "../../components/config/migrationMethod";
 import {
   CLUSTER_READS,
   CONTROLLER_READS,
-  DRY_RUN_RIGHTS,
+  DRY_RUN_PERMISSIONS,
   INIT_READS,
-  LABEL_RIGHTS,
+  LABEL_PERMISSIONS,
   NAMESPACE_READS,
 } from "./gateReads";
 import { deliveryOf } from "../../components/release/deliveryOf";
 import {
-  ALERT_RIGHTS,
-  CILIUM_RIGHTS,
-  sampleRights,
+  ALERT_PERMISSIONS,
+  CILIUM_PERMISSIONS,
+  samplePermissions,
 } from "../../components/gate/permissions/optionalPermissions";
 import {
-  HOME_RIGHTS,
-  OWNER_RIGHTS,
-  sourceRights,
-  RESOURCE_SET_RIGHTS,
+  HOME_PERMISSIONS,
+  OWNER_PERMISSIONS,
+  sourcePermissions,
+  RESOURCE_SET_PERMISSIONS,
 } from "../../components/gate/permissions/ownerPermissions";
 import { CLUSTER, type KubePermission } from "../../components/cluster/permission";
-import { DIAGNOSIS_RIGHTS, RESEED_RIGHTS, RIGHTS } from "../../components/gate/permissions/permissions";
-import { ARGO_RIGHTS, ARGOCD_RIGHTS } from "../../components/release/argocd/argoPermissions";
+import {
+  DIAGNOSIS_PERMISSIONS,
+  RESEED_PERMISSIONS,
+  PERMISSIONS,
+} from "../../components/gate/permissions/permissions";
+import { ARGO_PERMISSIONS, ARGOCD_PERMISSIONS } from "../../components/release/argocd/argoPermissions";
 
 const ROLE_NAME = "openbao-raft-migration";
 const API = "rbac.authorization.k8s.io";
@@ -32,7 +36,7 @@ export interface RoleUse {
   readonly namespace: string;
   readonly delivery: MigrationConfig["delivery"];
   /** @default every migration method */
-  readonly path?: DataPath;
+  readonly path?: MigrationMethod;
   /**
    * The namespace of the Kustomization that applies the HelmRelease, and of its source. @default there is no
    * Kustomization
@@ -60,44 +64,44 @@ export interface RbacObject {
  * permissions for `carry: reseed` are in a separate Role.
  */
 export function rolesFor(use: RoleUse): RbacObject[] {
-  const { rights: permissions, reads, usualRights = [] } = deliveryOf(use);
+  const { permissions, reads, usualPermissions = [] } = deliveryOf(use);
   const all = [
-    ...RIGHTS,
-    ...DIAGNOSIS_RIGHTS,
+    ...PERMISSIONS,
+    ...DIAGNOSIS_PERMISSIONS,
     ...permissions,
     ...reads,
-    ...usualRights,
-    ...CILIUM_RIGHTS,
-    ...ALERT_RIGHTS,
-    ...LABEL_RIGHTS,
+    ...usualPermissions,
+    ...CILIUM_PERMISSIONS,
+    ...ALERT_PERMISSIONS,
+    ...LABEL_PERMISSIONS,
     ...NAMESPACE_READS,
     ...INIT_READS,
   ];
-  const namespaced = all.filter((right) => right.namespace === undefined);
-  const clusterWide = [...all.filter((right) => right.namespace === CLUSTER), ...CLUSTER_READS];
-  const sources = ["gitrepositories", "ocirepositories", "buckets"].flatMap(sourceRights);
-  const owner = [...OWNER_RIGHTS, ...RESOURCE_SET_RIGHTS, ...sources, ...CONTROLLER_READS];
+  const namespaced = all.filter((permission) => permission.namespace === undefined);
+  const clusterWide = [...all.filter((permission) => permission.namespace === CLUSTER), ...CLUSTER_READS];
+  const sources = ["gitrepositories", "ocirepositories", "buckets"].flatMap(sourcePermissions);
+  const owner = [...OWNER_PERMISSIONS, ...RESOURCE_SET_PERMISSIONS, ...sources, ...CONTROLLER_READS];
   return [
     ...roleWithBinding("Role", namespaced, use, use.namespace),
     ...(use.path?.makesNewKeys === false
       ? []
-      : roleWithBinding("Role", RESEED_RIGHTS, use, use.namespace, `${ROLE_NAME}-reseed`)),
-    ...roleWithBinding("Role", DRY_RUN_RIGHTS, use, use.namespace, `${ROLE_NAME}-dry-runs`),
+      : roleWithBinding("Role", RESEED_PERMISSIONS, use, use.namespace, `${ROLE_NAME}-reseed`)),
+    ...roleWithBinding("Role", DRY_RUN_PERMISSIONS, use, use.namespace, `${ROLE_NAME}-dry-runs`),
     ...roleWithBinding("ClusterRole", clusterWide, use),
     ...(use.fluxNamespace === undefined ? [] : roleWithBinding("Role", owner, use, use.fluxNamespace)),
     ...(use.argoNamespace === undefined
       ? []
       : roleWithBinding(
           "Role",
-          use.delivery === "argocd" ? ARGOCD_RIGHTS : ARGO_RIGHTS,
+          use.delivery === "argocd" ? ARGOCD_PERMISSIONS : ARGO_PERMISSIONS,
           use,
           use.argoNamespace,
         )),
     ...(use.releaseNamespace === undefined
       ? []
-      : roleWithBinding("Role", HOME_RIGHTS, use, use.releaseNamespace, `${ROLE_NAME}-release`)),
+      : roleWithBinding("Role", HOME_PERMISSIONS, use, use.releaseNamespace, `${ROLE_NAME}-release`)),
     ...use.sampleNamespaces.flatMap((namespace) =>
-      roleWithBinding("Role", sampleRights(namespace), use, namespace),
+      roleWithBinding("Role", samplePermissions(namespace), use, namespace),
     ),
   ];
 }

@@ -2,7 +2,7 @@
 // comment of the step's file.
 import { readFileSync } from "node:fs";
 import { MIGRATION_STAGES } from "../../components/config/configSchema";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { StepSources } from "../../components/stages/stepDigest";
 import { passedStep, planSteps } from "../../components/run/plan";
@@ -53,21 +53,21 @@ The last argument is the name of the step's file. Add \`context\`, \`delivery\`,
 them. \`stop\` and \`carry\` also need \`maxEntryBytes\`, and \`land-git\` needs \`git\` and \`performanceMultiplier\`.
 `.split("\n");
 
-function planForPath(path: keyof typeof DATA_PATHS): StepRecord[] {
+function planForPath(path: keyof typeof MIGRATION_METHODS): StepRecord[] {
   // A plan for two nodes has exactly one follower, whose steps stand for those of every follower.
-  return planSteps("openbao", 2, DATA_PATHS[path]).map((step) => ({
+  return planSteps("openbao", 2, MIGRATION_METHODS[path]).map((step) => ({
     ...step,
     id: step.id.replace(/-1$/, "-N"),
   }));
 }
 
 /** Describes a migration method for users. The name "restore-file" is internal, and no config key accepts it. */
-function describePath(path: keyof typeof DATA_PATHS): string {
+function describePath(path: keyof typeof MIGRATION_METHODS): string {
   if (path === "restore-file") return "`restore` (snapshot from a file)";
   return path === "restore" ? "`restore` (snapshot from the server)" : `\`${path}\``;
 }
 
-const PATHS = Object.keys(DATA_PATHS) as (keyof typeof DATA_PATHS)[];
+const PATHS = Object.keys(MIGRATION_METHODS) as (keyof typeof MIGRATION_METHODS)[];
 
 /**
  * Returns the steps of all migration methods without duplicates, in an order that is consistent with each migration

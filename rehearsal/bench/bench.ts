@@ -237,8 +237,8 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
     log(`${keys} keys by the other version: outage ${(otherResult.outageMs / 1000).toFixed(1)} s`);
     other.push(otherResult);
   }
-  const wayBackMs = await measureRollback(kube, join(runDir, "back"), stack!);
-  const row = { keys, entries: program[0]!.entries, hand, program, other, wayBackMs };
+  const rollbackMs = await measureRollback(kube, join(runDir, "back"), stack!);
+  const row = { keys, entries: program[0]!.entries, hand, program, other, rollbackMs };
   writeFileSync(join(runDir, "bench.json"), JSON.stringify(row), { mode: 0o600 });
   return row;
 }

@@ -14,7 +14,7 @@ export interface BenchRow {
   /** The measurements of the other version of the program (`--beside`). @default none */
   readonly other?: readonly Measured[];
   /** Outage of a rollback that keeps all writes made on Raft (rollback mode keep-writes), in milliseconds. */
-  readonly wayBackMs: number;
+  readonly rollbackMs: number;
 }
 
 export interface Measured {
@@ -62,7 +62,7 @@ export function benchTable(rows: readonly BenchRow[]): string {
       (program.outageMs / row.hand.outageMs).toFixed(2),
       outageGoal(row.keys),
       GOAL_ENTRIES_PER_SECOND,
-      seconds(row.wayBackMs),
+      seconds(row.rollbackMs),
       (row.other ?? []).length === 0 ? "not run" : formatOutages(row.other ?? []),
     ].join(" | ");
   });

@@ -8,7 +8,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { leasePath } from "../../components/cluster/lease";
 import { removeJob } from "../../components/jobs/nodeJob";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { outageSteps } from "../../components/run/plan";
 import type { PulumiStack } from "../pulumi/pulumiStack";
 import { SOURCE_NAMESPACE as NS } from "../objects/namespaces";
@@ -16,7 +16,7 @@ import { toolPath } from "../tools/tools";
 import { returnToFileStorage, readServerConfig, writeServerConfig } from "./handMove";
 
 const JOURNAL = `/api/v1/namespaces/${NS}/configmaps/${JOURNAL_NAME}`;
-const OUTAGE_STEPS = ["stop", ...outageSteps(DATA_PATHS.migrate).map(({ id }) => id)];
+const OUTAGE_STEPS = ["stop", ...outageSteps(MIGRATION_METHODS.migrate).map(({ id }) => id)];
 /** This step is repeated too, because it reads the storage entries into the node's page cache. */
 const KEY_PROOF = "key-proof-cutover";
 /**

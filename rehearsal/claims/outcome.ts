@@ -171,7 +171,7 @@ export function outcomeClaims(
       ),
       seen: `starts: ${outcome.starts.join(", ")}`,
     },
-    dataPathClaim(outcome, carry, seal),
+    migrationMethodClaim(outcome, carry, seal),
     ...(outcome.seals === undefined ? [] : [sealClaim(outcome.seals, seal)]),
     ...(outcome.tls === undefined ? [] : tlsClaims(outcome.tls, replicas)),
     ...comparisonClaims(outcome, load),
@@ -270,7 +270,11 @@ function abandonedStoreClaims({ givenUp, journal, sourceId }: Outcome, load: Loa
  * Returns the assertion that shows that the chosen migration method copied, restored or backed up the data
  * correctly.
  */
-function dataPathClaim(outcome: Outcome, carry: RehearsalOptions["carry"], { kind }: SourceSeal): Claim {
+function migrationMethodClaim(
+  outcome: Outcome,
+  carry: RehearsalOptions["carry"],
+  { kind }: SourceSeal,
+): Claim {
   const path = REHEARSED_PATHS[carry];
   if (path.fromFileStorage) {
     const carried = recordedFacts(outcome, "carry");

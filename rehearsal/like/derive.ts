@@ -4,7 +4,7 @@
 import { isMap } from "../../components/cluster/fields";
 import { statefulSetView } from "../../components/cluster/readWorkload";
 import type { MigrationConfig } from "../../components/config/configSchema";
-import { dataPath } from "../../components/config/migrationMethod";
+import { migrationMethod } from "../../components/config/migrationMethod";
 import { tagOf } from "../../components/gate/imageTag";
 import { field } from "../../components/openbao/config/configBlocks";
 import { configMap } from "../../components/openbao/config/mergedConfig";
@@ -60,7 +60,7 @@ export function derive(production: Production, today = new Date().toISOString().
   const { seal, harden, notRehearsed: ofSeal } = likeSeal(production);
   const [openbao, chart] = [openBaoVersion(production), chartVersion(production)];
   const release = likeRelease(production);
-  const carry = dataPath(config).name;
+  const carry = migrationMethod(config).name;
   const storage = REHEARSED_PATHS[carry].storages.find((one) => one === sourceStorage(serverConfig).type);
   const keys =
     entries === undefined
@@ -79,7 +79,7 @@ export function derive(production: Production, today = new Date().toISOString().
     seal: sealText(seal),
     hook: seal.kind === "shamir" ? pods.hook : undefined,
     harden,
-    sops: dataPath(config).makesNewKeys && config.git?.keySecret !== undefined,
+    sops: migrationMethod(config).makesNewKeys && config.git?.keySecret !== undefined,
     keys,
   };
   const waivers = config.waivers
@@ -185,10 +185,10 @@ function likeSeal(production: Production): {
   }
   // Stage harden can be rehearsed only if the keys start in a Secret and its Helm values need no merge.
   const hardens =
-    config.harden !== undefined && !rehearsesWithArgoCd(config) && !dataPath(config).makesNewKeys;
+    config.harden !== undefined && !rehearsesWithArgoCd(config) && !migrationMethod(config).makesNewKeys;
   const kind =
     config.keyFile !== undefined ? "file" : config.unseal === "people" && !hardens ? "people" : "shamir";
-  const same = dataPath(config).makesNewKeys
+  const same = migrationMethod(config).makesNewKeys
     ? undefined
     : parseSeal(`${kind}:${status?.shares}/${status?.threshold}`);
   const seal = same ?? parseSeal(kind === "shamir" ? "shamir:1/1" : `${kind}:5/3`)!;

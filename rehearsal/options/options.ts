@@ -1,6 +1,6 @@
 import { WRITE_KEEPING_MODES, type WriteKeepingMode } from "../../components/config/rollbackMode";
 import { parseArgs } from "node:util";
-import { PATH_NAMES, type PathName } from "../../components/config/migrationMethod";
+import { METHOD_NAMES, type MethodName } from "../../components/config/migrationMethod";
 import { DELIVERIES, type Delivery, usesDelivery } from "../../components/config/deliveryConfig";
 import { STAGES, type Stage } from "../../components/config/configSchema";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
@@ -73,7 +73,7 @@ export interface RehearsalOptions {
    * The migration method. In the stack's config, the method restore-file is selected by setting the key
    * `carry` to restore and the key `snapshot.from` to file.
    */
-  readonly carry: PathName;
+  readonly carry: MethodName;
   /** The source server's storage backend. "raft" means a single Raft node. */
   readonly storage: SourceStorageKind;
   /** Delete the source server's data before the migration begins. */
@@ -190,7 +190,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   const { "random-ids": randomIds, "made-by": madeBy, "failed-cutover": failedCutover, ...same } = more;
   // An invalid value is replaced by its default only so that parsing can continue. The function throws at the
   // end.
-  const carry = oneOf("carry", values.carry, PATH_NAMES) ?? "migrate";
+  const carry = oneOf("carry", values.carry, METHOD_NAMES) ?? "migrate";
   const opening = {
     seal: parseSeal(seal) ?? ONE_KEY,
     ...(hook !== undefined && { hook: oneOf("hook", hook, HOOKS) ?? "once" }),

@@ -1,10 +1,14 @@
-import { DATA_PATHS, type DataPath, type PathName } from "../../components/config/migrationMethod";
+import {
+  MIGRATION_METHODS,
+  type MigrationMethod,
+  type MethodName,
+} from "../../components/config/migrationMethod";
 
 /** The source server's storage backend before the migration. "raft" means a single Raft node. */
 export type SourceStorageKind = "file" | "raft";
 
 /** A migration method, with the additional properties that only the rehearsal needs. */
-export interface RehearsedPath extends DataPath {
+export interface RehearsedPath extends MigrationMethod {
   /** Describes what the migration starts from, for the report's title. */
   readonly startsFrom: string;
   /** The storage backends that the source server can have. The first is the default. */
@@ -16,33 +20,33 @@ export interface RehearsedPath extends DataPath {
   readonly killedIn: { readonly backup: string; readonly cutover: string };
 }
 
-export const REHEARSED_PATHS: Readonly<Record<PathName, RehearsedPath>> = {
+export const REHEARSED_PATHS: Readonly<Record<MethodName, RehearsedPath>> = {
   migrate: {
-    ...DATA_PATHS.migrate,
+    ...MIGRATION_METHODS.migrate,
     startsFrom: "file storage",
     storages: ["file"],
     killedIn: { backup: "file-copy", cutover: "flip" },
   },
   restore: {
-    ...DATA_PATHS.restore,
+    ...MIGRATION_METHODS.restore,
     startsFrom: "one Raft node",
     storages: ["raft"],
     killedIn: { backup: "snapshot", cutover: "restore" },
   },
   "restore-file": {
-    ...DATA_PATHS["restore-file"],
+    ...MIGRATION_METHODS["restore-file"],
     startsFrom: "an existing snapshot file",
     storages: ["raft"],
     killedIn: { backup: "snapshot", cutover: "restore" },
   },
   reseed: {
-    ...DATA_PATHS.reseed,
+    ...MIGRATION_METHODS.reseed,
     startsFrom: "a discarded store",
     storages: ["raft", "file"],
     killedIn: { backup: "inventory-backup", cutover: "init" },
   },
   none: {
-    ...DATA_PATHS.none,
+    ...MIGRATION_METHODS.none,
     startsFrom: "one Raft node",
     storages: ["raft"],
     killedIn: { backup: "snapshot", cutover: "inventory-cutover" },

@@ -109,7 +109,7 @@ export async function runStages(
     readonly names?: SourceNames;
     readonly replicas?: number;
     /** A rollback mode that keeps every write, with the callbacks to run before and after it. */
-    readonly wayBack?: RollbackHooks | undefined;
+    readonly rollbackHooks?: RollbackHooks | undefined;
     /** Called after a rollback in any mode has succeeded. */
     readonly rolledBack?: () => Promise<void>;
     readonly until?: Stage;
@@ -131,7 +131,7 @@ export async function runStages(
     ...(how.hardenBy?.["shares"] !== undefined && { harden: "harden-shares" }),
   };
   const order = stageOrder(how);
-  const killsEach = how.kill && how.wayBack === undefined;
+  const killsEach = how.kill && how.rollbackHooks === undefined;
   const runs: StageRun[] = [];
   for (const name of order) {
     const heartbeat = setInterval(() => log(`${name}: still running`), HEARTBEAT_MS);
@@ -150,11 +150,14 @@ export async function runStages(
     log(`${name}: begins`);
     await (name === "harden"
       ? stack.select(name, { harden: how.hardenBy })
-      : selectRunStage(stack, name, { ...how, way: how.wayBack?.way }));
-    const wayBack = name === "rollback" ? how.wayBack : undefined;
-    await wayBack?.before();
-    if (how.kill && wayBack !== undefined)
-      for (const step of rollbackStepIds(wayBack.way, how.rollback === "cutover" ? 1 : (how.replicas ?? 3)))
+      : selectRunStage(stack, name, { ...how, way: how.rollbackHooks?.way }));
+    const rollbackHooks = name === "rollback" ? how.rollbackHooks : undefined;
+    await rollbackHooks?.before();
+    if (how.kill && rollbackHooks !== undefined)
+      for (const step of rollbackStepIds(
+        rollbackHooks.way,
+        how.rollback === "cutover" ? 1 : (how.replicas ?? 3),
+      ))
         await killOnce(stack, kube, name, step, log);
     // Merge the Git branch before killing Pulumi. A run that waits for the merge never starts to resume Flux
     // (step resume), and so could not be killed in that step.
@@ -181,7 +184,7 @@ export async function runStages(
     log(`${name}: previewed in ${preview.seconds.toFixed(1)} s`);
     requireSuccess(name, "up", up);
     log(`${name}: done in ${up.seconds.toFixed(1)} s (${summaryOf(up)})`);
-    await wayBack?.after();
+    await rollbackHooks?.after();
     if (name === "rollback") await how.rolledBack?.();
     if (name !== "rollback" && name !== "cleanup") requireEvidence(name, await stack.outputs());
     // After the last stage, the caller runs this second `pulumi up` itself.

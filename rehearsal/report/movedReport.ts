@@ -1,5 +1,5 @@
 import { closingLines, lastComparisonLine } from "../../components/cli/report/lastComparison";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import type { LoadLog } from "../load/loadLog";
 import type { StageRun } from "../pulumi/runStages";
 import type { RehearsalOptions } from "../options/options";
@@ -33,7 +33,7 @@ export function movedReport({
   moreClaims,
 }: ReportInputs): RunReport {
   const carryFacts = recordedFacts(outcome, "carry");
-  const inventory = recordedFacts(outcome, `inventory-${DATA_PATHS[options.carry].comparedWith}`);
+  const inventory = recordedFacts(outcome, `inventory-${MIGRATION_METHODS[options.carry].comparedWith}`);
   const seconds = Number(carryFacts.copySeconds);
   const claims = [
     stagesClaim(stages),

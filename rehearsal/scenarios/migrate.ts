@@ -36,11 +36,11 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const { options, kube, runDir, stack, facts, outside } = run;
   const isRestored = REHEARSED_PATHS[options.carry].fromSnapshotFile;
   const sourceId = isRestored ? await saveSourceSnapshot(kube, runDir, options) : undefined;
-  const { stages, noChange, load, failed, wayBack, undoClaims } = await migrateUnderLoad(run);
+  const { stages, noChange, load, failed, rollbackHooks, undoClaims } = await migrateUnderLoad(run);
   if (failed !== undefined) return await reportFailure(run, failed, load);
 
   const outcome = await observeOutcome(kube, loadLogs(runDir), run.content, options, sourceId);
-  await wayBack?.end();
+  await rollbackHooks?.end();
   const landed = await claimsAfterMove(run, load, outcome.journal);
   // The failures come before stage harden, after which the old key shares unseal no server.
   const failures = await rehearseFailures(run);
@@ -56,7 +56,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
     ...(run.keyHolders !== undefined && isStraight
       ? [roundsClaim(run.keyHolders.rounds, options.replicas, outcome.journal)]
       : []),
-    ...(wayBack?.claims ?? []),
+    ...(rollbackHooks?.claims ?? []),
     ...undoClaims,
     ...(expectsNoFailedRequests(options) ? [unnoticedClaim(load, stages)] : []),
     ...landed,
@@ -77,7 +77,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   noChange: boolean;
   load: LoadLog;
   failed: StageFailed | undefined;
-  wayBack: KeepingRollback | undefined;
+  rollbackHooks: KeepingRollback | undefined;
   undoClaims: Claim[];
 }> {
   const { options, kube, runDir, stack, keyHolders, review, log } = run;
@@ -89,7 +89,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   }
   const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls, deletes });
   log(`client load is writing${deletes ? ", deleting and recreating, under rate limit quotas" : ""}`);
-  const wayBack = options.way && new KeepingRollback(run, options.way, running.file);
+  const rollbackHooks = options.way && new KeepingRollback(run, options.way, running.file);
   const stages: StageRun[] = [];
   const undoClaims: Claim[] = [];
   let load: LoadLog;
@@ -97,7 +97,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   let failed: StageFailed | undefined;
   try {
     if (options.lost) await loseStore(kube, options);
-    await wayBack?.prepare();
+    await rollbackHooks?.prepare();
     // After a rollback to one node, the migration is still under way, and automatic sync stays off.
     const rolledBack = async () => {
       if (review instanceof ArgoCdReview && options.way !== "one-node") await review.rolledBack();
@@ -111,7 +111,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
     }
     const merge = review && ((held: PulumiRun) => review.merge(held));
     stages.push(
-      ...(await runStages(stack, kube, { ...options, keyHolders, wayBack, rolledBack }, log, merge)),
+      ...(await runStages(stack, kube, { ...options, keyHolders, rollbackHooks, rolledBack }, log, merge)),
     );
     noChange = changedNothing(await stack.up());
     log(`second pulumi up: ${noChange ? "no change" : "CHANGES"}`);
@@ -122,7 +122,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
     await run.merger?.stop();
     load = await running.stop();
   }
-  return { stages, noChange, load, failed, wayBack, undoClaims };
+  return { stages, noChange, load, failed, rollbackHooks, undoClaims };
 }
 
 async function reportFailure(

@@ -1,4 +1,4 @@
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { rolesFor, type RbacObject } from "../../docs/generate/roles";
@@ -30,7 +30,7 @@ export async function runnerKubeconfig(
   const objects = rolesFor({
     namespace: SOURCE_NAMESPACE,
     delivery,
-    path: DATA_PATHS[carry],
+    path: MIGRATION_METHODS[carry],
     ...(flux && { fluxNamespace: FLUX_NAMESPACE }),
     ...(rehearsesWithArgoCd({ delivery }) && { argoNamespace: ARGO_NAMESPACE }),
     ...(elsewhere && { releaseNamespace: FLUX_NAMESPACE }),

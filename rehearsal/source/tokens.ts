@@ -116,8 +116,8 @@ export async function readSourceRootToken(kube: KubeClient): Promise<string> {
   return Buffer.from(data?.token ?? "", "base64").toString("utf8");
 }
 
-async function orphan(root: BaoSession, rights: object): Promise<string> {
-  const answer = await root.reply("POST", "auth/token/create-orphan", { ...rights, period: PERIOD });
+async function orphan(root: BaoSession, permissions: object): Promise<string> {
+  const answer = await root.reply("POST", "auth/token/create-orphan", { ...permissions, period: PERIOD });
   return (answer.body as { auth: { client_token: string } }).auth.client_token;
 }
 

@@ -249,7 +249,7 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     );
   });
 
-  it("a sitting advances the config only after a yes, and asks again before the outage", async () => {
+  it("a multi-stage run advances the config only after a yes, and asks again before the outage", async () => {
     const expires = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
     const waivers = [{ check: "rehearsal-evidence", reason: "a contract test", expires }];
     stacks.configure({ stage: "network", waivers });

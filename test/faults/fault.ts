@@ -1,4 +1,4 @@
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { parseFailpoint, type Failpoint } from "../../components/cluster/failpoint";
 import { planSteps } from "../../components/run/plan";
 import { isOutage, PROXY_FAULTS, type ArmedFault } from "./inject/faultProxy";
@@ -34,7 +34,7 @@ export type Fault =
 
 /** A step has the same stage on each migration method that has it. */
 const STAGE_OF = new Map(
-  Object.values(DATA_PATHS)
+  Object.values(MIGRATION_METHODS)
     .flatMap((path) => planSteps("openbao", 3, path))
     .map((record) => [record.id, record.stage]),
 );

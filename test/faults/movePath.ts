@@ -1,4 +1,4 @@
-import { PATH_NAMES, type PathName } from "../../components/config/migrationMethod";
+import { METHOD_NAMES, type MethodName } from "../../components/config/migrationMethod";
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
 import { stageOrder, type RunStage } from "../../rehearsal/pulumi/runStages";
 import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
@@ -11,7 +11,7 @@ export const RUN_STAGES: readonly RunStage[] = [...MIGRATION_STAGES, "rollback",
 /** The way that each run of a campaign takes. */
 export interface MovePath {
   /** The migration method. @default migrate */
-  readonly carry: PathName;
+  readonly carry: MethodName;
   /** What the source runs on. @default Raft with one node for all paths but migrate */
   readonly storage?: "file";
   /** The new keys of a reseed are kept in Git, encrypted by the real sops, which is built once. */
@@ -65,7 +65,7 @@ export function movePathOf(values: {
   readonly seal?: string | undefined;
   readonly "at-once": boolean;
 }): MovePath {
-  const carry = oneOf("carry", values.carry, PATH_NAMES);
+  const carry = oneOf("carry", values.carry, METHOD_NAMES);
   const rollback =
     values.rollback === undefined
       ? undefined

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { OUR_LABELS } from "../../components/cluster/fieldOwners";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { raftLayer } from "../../components/release/values/raftLayer";
@@ -364,7 +364,7 @@ function copied(): FenceFixture {
       const folder = tempFolder("fence");
       const fixture = await carryFixtures["raftStopped"]!(new StepFixture("final-snapshot"));
       const snapshot = { file: join(folder, "source.snap"), from: "source" as const, maxAgeHours: 24 };
-      const context = obeyed(fixture, DATA_PATHS.restore);
+      const context = obeyed(fixture, MIGRATION_METHODS.restore);
       return { context: { ...context, input: { ...context.input, snapshot } as StepContext["input"] } };
     },
   };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 import type { StepRecord } from "../../components/run/stepRecord";
@@ -36,13 +36,14 @@ const ONLY_LOOK = [
 
 /** Each step of any path once, with the paths that have it. */
 const steps = new Map<string, { record: StepRecord; paths: Path[] }>();
-for (const path of Object.values(DATA_PATHS)) {
+for (const path of Object.values(MIGRATION_METHODS)) {
   for (const record of planSteps("openbao", 3, path)) {
     // Its steps are tested with the real OpenBao, in test/contract.
     if (record.stage === "harden") continue;
     const known = steps.get(record.id) ?? { record, paths: [] };
     // What migrate has, too, before and after these stages is the same on each path.
-    if (known.paths.includes(DATA_PATHS.migrate) && !["backup", "cutover"].includes(record.stage)) continue;
+    if (known.paths.includes(MIGRATION_METHODS.migrate) && !["backup", "cutover"].includes(record.stage))
+      continue;
     steps.set(record.id, { ...known, paths: [...known.paths, path] });
   }
 }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { planSteps } from "../../components/run/plan";
 import { setAside } from "../../components/steps/cutover/setAside";
 import { finalSnapshot } from "../../components/steps/cutover/finalSnapshot";
@@ -40,7 +40,7 @@ const WITHOUT: Readonly<Record<string, string>> = {
 describe("the steps of the stages in which the pause holds (hazard F53)", () => {
   const STAGES = ["cutover", "replicas", "verify", "rollback"];
   const scripts = new Set(
-    Object.values(DATA_PATHS)
+    Object.values(MIGRATION_METHODS)
       .flatMap((path) => planSteps("openbao", 3, path))
       .filter(({ stage }) => STAGES.includes(stage))
       .map(({ script }) => script),

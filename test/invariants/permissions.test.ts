@@ -4,13 +4,13 @@ import { Journal } from "../../components/cluster/journal";
 import { reaches, STAGES, type Stage } from "../../components/config/configSchema";
 import { permissionName } from "../../components/cluster/permission";
 import {
-  DIAGNOSIS_RIGHTS,
-  QUOTA_RIGHTS,
-  RESEED_RIGHTS,
-  RIGHTS,
+  DIAGNOSIS_PERMISSIONS,
+  QUOTA_PERMISSIONS,
+  RESEED_PERMISSIONS,
+  PERMISSIONS,
   ROLLBACK_PERMISSIONS_STAGE,
 } from "../../components/gate/permissions/permissions";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { runPhases } from "../../components/steps/runStep";
 import type { Step, StepContext } from "../../components/run/step";
 import { fluxFacts } from "../../components/release/flux/fluxFacts";
@@ -18,14 +18,20 @@ import { planSteps } from "../../components/run/plan";
 import type { PlanStage } from "../../components/run/stepRecord";
 import { StepFixture } from "../support/fixtures/stepContext";
 import { carryFixtures, RESEED, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
-import { LABEL_RIGHTS } from "../../docs/generate/gateReads";
-import { recordingRights } from "../support/usedPermissions";
+import { LABEL_PERMISSIONS } from "../../docs/generate/gateReads";
+import { recordingPermissions } from "../support/usedPermissions";
 
-const COMMON = [...RIGHTS, ...DIAGNOSIS_RIGHTS, ...LABEL_RIGHTS, ...QUOTA_RIGHTS, ...fluxFacts.rights];
+const COMMON = [
+  ...PERMISSIONS,
+  ...DIAGNOSIS_PERMISSIONS,
+  ...LABEL_PERMISSIONS,
+  ...QUOTA_PERMISSIONS,
+  ...fluxFacts.permissions,
+];
 
 /** What the gate asks for until a stage. */
 function named(stage: Parameters<typeof reaches>[0]): Set<string> {
-  return new Set(COMMON.filter((right) => reaches(stage, right.stage)).map(permissionName));
+  return new Set(COMMON.filter((permission) => reaches(stage, permission.stage)).map(permissionName));
 }
 
 /** What the fakes do not reach, each with its user. */
@@ -64,15 +70,15 @@ describe("the rights that the gate asks for (F59)", () => {
       const used = new Set<string>();
       for (const make of Object.values(fixtures)) {
         const fixture = await make(new StepFixture(record.id));
-        for (const right of await rightsOf(fixture, step)) used.add(right);
+        for (const permission of await permissionsOf(fixture, step)) used.add(permission);
       }
-      for (const right of used) all.add(right);
+      for (const permission of used) all.add(permission);
       const granted = named(askedUpTo(record.stage));
-      assert.deepEqual([...used].filter((right) => !granted.has(right)).sort(), []);
+      assert.deepEqual([...used].filter((permission) => !granted.has(permission)).sort(), []);
     });
   }
 
-  for (const path of Object.values(DATA_PATHS).filter(({ name }) => name !== "migrate")) {
+  for (const path of Object.values(MIGRATION_METHODS).filter(({ name }) => name !== "migrate")) {
     const steps = planSteps("openbao", 3, path).filter(
       (one) => ["backup", "cutover"].includes(one.stage) || !ofMigrate.includes(one.id),
     );
@@ -82,26 +88,31 @@ describe("the rights that the gate asks for (F59)", () => {
         for (const make of [...Object.values(fixtures), ...Object.values(carryFixtures)]) {
           const fixture = await make(new StepFixture(record.id));
           const input = { ...fixture.context.input, path, reseed: RESEED };
-          for (const right of await rightsOf(fixture, await scriptOf(record.script), input)) used.add(right);
+          for (const permission of await permissionsOf(fixture, await scriptOf(record.script), input))
+            used.add(permission);
         }
-        if (path.makesNewKeys) for (const right of used) byReseed.add(right);
+        if (path.makesNewKeys) for (const permission of used) byReseed.add(permission);
         const stage = askedUpTo(record.stage);
-        const more = (path.makesNewKeys ? RESEED_RIGHTS : []).filter((right) => reaches(stage, right.stage));
+        const more = (path.makesNewKeys ? RESEED_PERMISSIONS : []).filter((permission) =>
+          reaches(stage, permission.stage),
+        );
         const granted = new Set([...named(stage), ...more.map(permissionName)]);
-        assert.deepEqual([...used].filter((right) => !granted.has(right)).sort(), []);
+        assert.deepEqual([...used].filter((permission) => !granted.has(permission)).sort(), []);
       });
     }
   }
 
   it("are used by a step each, or named as used elsewhere", () => {
     const asked = [...new Set(COMMON.map(permissionName))];
-    assert.deepEqual(asked.filter((right) => !all.has(right)).sort(), ELSEWHERE);
+    assert.deepEqual(asked.filter((permission) => !all.has(permission)).sort(), ELSEWHERE);
   });
 
   it("above that are used by a step of a reseed each, and are not in the others' already", () => {
     const common = new Set(COMMON.map(permissionName));
     assert.deepEqual(
-      RESEED_RIGHTS.map(permissionName).filter((right) => !byReseed.has(right) || common.has(right)),
+      RESEED_PERMISSIONS.map(permissionName).filter(
+        (permission) => !byReseed.has(permission) || common.has(permission),
+      ),
       [],
     );
   });
@@ -118,7 +129,7 @@ describe("the servers that the steps above speak to (F50)", () => {
 });
 
 /** Runs the step as far as it comes in a moment: only its calls count here, so no wait is waited out. */
-async function rightsOf(
+async function permissionsOf(
   fixture: StepFixture,
   step: Step,
   input: StepContext["input"] = fixture.context.input,
@@ -133,7 +144,7 @@ async function rightsOf(
     spokenTo.add(pod);
     return fixture.context.bao(pod);
   };
-  const recorded = recordingRights(kube, used, () => over);
+  const recorded = recordingPermissions(kube, used, () => over);
   const journal = new Journal(recorded, "openbao", "tester");
   const context = { ...fixture.context, input, bao, journal, kube: recorded };
   const run = runPhases(step, context).catch(() => undefined);

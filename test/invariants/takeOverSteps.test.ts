@@ -1,6 +1,6 @@
 // In a new Pulumi stack every step runs again. None may keep a colleague from ending an outage.
 import assert from "node:assert/strict";
-import { DATA_PATHS, type DataPath } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS, type MigrationMethod } from "../../components/config/migrationMethod";
 import { TO_FILE_STORAGE } from "../../components/config/rollbackMode";
 import { keyFingerprint } from "../../components/openbao/keys/proveKey";
 import { planSteps } from "../../components/run/plan";
@@ -48,7 +48,10 @@ function stepsBefore(id: string, steps: readonly StepRecord[]): StepRecord[] {
 }
 
 /** The first operator's run has died directly after the entry "act" of step stop. */
-async function interrupted(proof: object, path: DataPath = DATA_PATHS.migrate): Promise<StepFixture> {
+async function interrupted(
+  proof: object,
+  path: MigrationMethod = MIGRATION_METHODS.migrate,
+): Promise<StepFixture> {
   const fixture = moved("stop");
   const facts = { store: "store", nodes: ["node-1"], file: "first.tar.gz", nodeId: "openbao-0", ...proof };
   for (const { id } of stepsBefore("stop", planSteps("openbao", 3, path))) await fixture.done(id, facts);
@@ -83,7 +86,7 @@ describe("every step before the stop finds its work done without a token, a key 
           assert.deepEqual(await unfinished(fixture, steps, key), []);
       });
 
-  for (const path of [DATA_PATHS.restore, DATA_PATHS.reseed])
+  for (const path of [MIGRATION_METHODS.restore, MIGRATION_METHODS.reseed])
     it(`if the empty server of method ${path.name} runs`, async () => {
       const fixture = await (await interrupted(PROOFS["a stored key"], path)).done("set-aside");
       fixture.onRaft({ initialized: false, sealed: true });
@@ -98,11 +101,11 @@ describe("the steps from the stop on end the outage without a token", () => {
     for (const sealed of form === "auto-unseal" ? [false] : [true, false])
       it(`after ${form}, ${sealed ? "with a key file" : "without a key if the server is unsealed"}`, async () => {
         const fixture = copyingPods(await fixtures["paused"]!(new StepFixture("stop")));
-        const first = obeyed(fixture, DATA_PATHS.migrate);
+        const first = obeyed(fixture, MIGRATION_METHODS.migrate);
         await stop.act(first);
         await fixture.onRaft({ sealed }).done("key-proof-cutover", { store: "store", ...proof });
         const keyFile = sealed ? keyFileWith(STEP_KEY) : MISSING_FILE;
-        for (const step of [stop, ...stop.next!(DATA_PATHS.migrate)])
+        for (const step of [stop, ...stop.next!(MIGRATION_METHODS.migrate)])
           await runPhases(step, asColleague(first, { ...NO_FILES, keyFile, step: step.id }));
         assert.equal(fixture.servers["openbao-0"]!.seal["sealed"], false);
         assert.equal((await first.journal.done("unseal-0"))?.observed.peersUnchecked, true);

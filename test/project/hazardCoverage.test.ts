@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { checks } from "../../components/gate/checks/checks";
 import { CODES } from "../../docs/generate/codes";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
@@ -15,7 +15,7 @@ const catalogue = Object.entries(LAST).flatMap(([kind, last]) =>
 
 const guards: readonly { readonly name: string; readonly ids: readonly string[] }[] = [
   ...checks.map((check) => ({ name: `check ${check.id}`, ids: check.hazard.ids })),
-  ...Object.values(DATA_PATHS)
+  ...Object.values(MIGRATION_METHODS)
     .flatMap((path) => planSteps("openbao", 3, path))
     .map((step) => ({
       name: `step ${step.id}`,

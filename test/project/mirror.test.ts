@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { passedStep, planSteps } from "../../components/run/plan";
 import { StepSources } from "../../components/stages/stepDigest";
@@ -39,7 +39,7 @@ describe("test/ mirrors the source (docs/contributing.md)", () => {
   it("each step has tests at its own path or its factory's, or in test/contract", () => {
     const sources = new StepSources(PROJECT_ROOT);
     const records = [
-      ...Object.values(DATA_PATHS).flatMap((path) => planSteps("openbao", 3, path)),
+      ...Object.values(MIGRATION_METHODS).flatMap((path) => planSteps("openbao", 3, path)),
       passedStep("land"),
     ];
     const steps = new Set(

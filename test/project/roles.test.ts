@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
-import { CLUSTER_READS, DRY_RUN_RIGHTS, NAMESPACE_READS, SPARED_READS } from "../../docs/generate/gateReads";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
+import {
+  CLUSTER_READS,
+  DRY_RUN_PERMISSIONS,
+  NAMESPACE_READS,
+  SPARED_READS,
+} from "../../docs/generate/gateReads";
 import { permissionName, type KubePermission } from "../../components/cluster/permission";
 import { ROLE_DOCS, roleDoc } from "../../docs/generate/roleDoc";
 import { fluxFacts } from "../../components/release/flux/fluxFacts";
@@ -9,7 +14,7 @@ import { rolesFor, rulesOf } from "../../docs/generate/roles";
 import { readClusterState } from "../../components/gate/read/clusterState";
 import { findServers } from "../../components/gate/read/findServers";
 import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
-import { recordingRights, type Place } from "../support/usedPermissions";
+import { recordingPermissions, type Place } from "../support/usedPermissions";
 
 const CONFIG = {
   namespace: "openbao",
@@ -39,11 +44,13 @@ function fullFixture(): GateFixture {
 }
 
 /** Rights that the gate's look uses, as "verb resource", each with the place. */
-async function usedByGate(): Promise<{ right: string; place: Place }[]> {
+async function usedByGate(): Promise<{ permission: string; place: Place }[]> {
   const fixture = fullFixture();
-  const used = new Map<string, { right: string; place: Place }>();
-  const note = { add: (right: string, place: Place) => used.set(`${place} ${right}`, { right, place }) };
-  const kube = recordingRights(fixture.kube, note);
+  const used = new Map<string, { permission: string; place: Place }>();
+  const note = {
+    add: (permission: string, place: Place) => used.set(`${place} ${permission}`, { permission, place }),
+  };
+  const kube = recordingPermissions(fixture.kube, note);
   await readClusterState(configOf({ stage: "land", alerts: { enabled: true } }), { ...fixture.access, kube });
   return [...used.values()];
 }
@@ -72,30 +79,34 @@ describe("the Roles in docs/ (F59)", () => {
   it("holds all that the gate reads, but for what is spared: each verb that is removed is missed", async () => {
     const used = await usedByGate();
     const spared = new Set(SPARED_READS.map(permissionName));
-    const namespace = new Set([...granted("Role"), ...DRY_RUN_RIGHTS.map(permissionName)]);
+    const namespace = new Set([...granted("Role"), ...DRY_RUN_PERMISSIONS.map(permissionName)]);
     const place = { namespace, cluster: granted("ClusterRole") };
     const owners = ["get", "list"].map((verb) => `${verb} kustomizations.kustomize.toolkit.fluxcd.io`);
     const missing = used.filter(
-      (one) => !place[one.place].has(one.right) && !(one.place === "cluster" && spared.has(one.right)),
+      (one) =>
+        !place[one.place].has(one.permission) && !(one.place === "cluster" && spared.has(one.permission)),
     );
     assert.deepEqual(
-      missing.map(({ right }) => right).filter((right) => !owners.includes(right)),
+      missing.map(({ permission }) => permission).filter((permission) => !owners.includes(permission)),
       [],
     );
   });
 
   it("holds nothing for the gate that it does not read", async () => {
     const used = await usedByGate();
-    const at = (place: Place) => new Set(used.filter((one) => one.place === place).map(({ right }) => right));
+    const at = (place: Place) =>
+      new Set(used.filter((one) => one.place === place).map(({ permission }) => permission));
     const unused = (reads: readonly KubePermission[], place: Place) =>
-      reads.map(permissionName).filter((right) => !at(place).has(right));
+      reads.map(permissionName).filter((permission) => !at(place).has(permission));
     assert.deepEqual(unused([...NAMESPACE_READS, ...fluxFacts.reads], "namespace"), []);
     assert.deepEqual(unused([...CLUSTER_READS, ...SPARED_READS], "cluster"), []);
   });
 
   it("lets init find the server in the namespace that it is given", async () => {
     const used: string[] = [];
-    const kube = recordingRights(standaloneFixture().kube, { add: (right: string) => used.push(right) });
+    const kube = recordingPermissions(standaloneFixture().kube, {
+      add: (permission: string) => used.push(permission),
+    });
     await findServers(kube, "openbao");
     assert.deepEqual(used, ["list statefulsets.apps"]);
     for (const delivery of ["flux", "helm"] as const) assert.ok(granted("Role", delivery).has(used[0]!));
@@ -111,7 +122,7 @@ describe("the Roles in docs/ (F59)", () => {
 
   it("keeps apart what one migration method alone needs: whoever takes another leaves it out", () => {
     const names = (path?: "migrate" | "reseed") =>
-      rolesFor({ ...CONFIG, ...(path && { path: DATA_PATHS[path] }) })
+      rolesFor({ ...CONFIG, ...(path && { path: MIGRATION_METHODS[path] }) })
         .filter(({ kind }) => kind === "Role")
         .map(({ metadata }) => `${metadata.namespace} ${metadata.name}`);
     const common = [
@@ -130,7 +141,7 @@ describe("the Roles in docs/ (F59)", () => {
     assert.equal(granted("Role").has("patch helmreleases.helm.toolkit.fluxcd.io"), true);
     const helm = granted("Role", "helm");
     assert.deepEqual(
-      [...helm].filter((right) => right.includes("fluxcd")),
+      [...helm].filter((permission) => permission.includes("fluxcd")),
       [],
     );
     assert.equal(helm.has("patch statefulsets.apps"), true);

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DATA_PATHS } from "../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 import type { StepRecord } from "../../components/run/stepRecord";
@@ -10,7 +10,7 @@ export const PLAN_TEXT = join(PROJECT_ROOT, "test/components/run/plan/plan.txt")
 /** The steps of every migration method for three servers, one a line; paths whose stage has the same steps share its block. */
 export function planText(): string {
   const blocks = new Map<string, string[]>();
-  for (const path of Object.values(DATA_PATHS)) {
+  for (const path of Object.values(MIGRATION_METHODS)) {
     for (const [stage, lines] of stagesOf(planSteps("openbao", 3, path))) {
       const block = `${stage}\n${lines.join("\n")}\n`;
       blocks.set(block, [...(blocks.get(block) ?? []), path.name]);

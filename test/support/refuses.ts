@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { Refused, type Step } from "../../components/run/step";
 import { runPhases } from "../../components/steps/runStep";
-import type { PathName } from "../../components/config/migrationMethod";
+import type { MethodName } from "../../components/config/migrationMethod";
 import type { StepFixture, Input } from "./fixtures/stepContext";
 import { printed, prints } from "./printed";
 import { AwaitedMerge } from "../../components/run/awaitedMerge";
@@ -34,7 +34,7 @@ export async function refusesToAct(
   step: Step,
   fixture: StepFixture,
   hazard: string,
-  path: PathName = "migrate",
+  path: MethodName = "migrate",
   input: Input = {},
 ): Promise<Refused> {
   const refused = await refuses(runPhases(step, fixture.on(path, input)), hazard);

@@ -1,7 +1,7 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 
 /** One right in the words of `permissionName`, such as "patch statefulsets/scale.apps". */
-export type UsedRight = string;
+export type UsedPermission = string;
 
 /** The verbs behind each call of the client: `waitFor` lists and watches. */
 const VERBS: Readonly<Record<string, readonly string[]>> = {
@@ -26,9 +26,9 @@ export type Place = "namespace" | "cluster";
  * A client that notes the right that each of its calls needs.
  * @param used gets the rights, each with its place
  * @param ended ends a run that only its calls count of. */
-export function recordingRights(
+export function recordingPermissions(
   kube: KubeClient,
-  used: { add(right: UsedRight, place: Place): unknown },
+  used: { add(permission: UsedPermission, place: Place): unknown },
   ended: () => boolean = () => false,
 ): KubeClient {
   return new Proxy(kube, {
@@ -45,7 +45,11 @@ export function recordingRights(
 }
 
 /** "pods/log", "helmreleases.helm.toolkit.fluxcd.io". What is open to every user needs no right. */
-function note(used: { add(right: UsedRight, place: Place): unknown }, verb: string, path: string): void {
+function note(
+  used: { add(permission: UsedPermission, place: Place): unknown },
+  verb: string,
+  path: string,
+): void {
   if (path === "/version" || path.endsWith("/selfsubjectaccessreviews") || GROUP.test(path)) return;
   const parts =
     /^\/(?:api\/v1|apis\/(?<group>[^/]+)\/[^/]+)(?<space>\/namespaces\/[^/]+(?=\/))?\/(?<kind>[^/]+)(?<name>\/[^/]+(?:\/(?<sub>.+))?)?$/.exec(

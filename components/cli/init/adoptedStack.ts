@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { currentEntries, isEntryOf, isForward, lastDone } from "../../cluster/journal";
 import { docsPath } from "../../config/commands";
 import { configSchema, MIGRATION_STAGES, type MigrationConfig } from "../../config/configSchema";
-import { DATA_PATHS } from "../../config/migrationMethod";
+import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { rollbackSchema } from "../../config/rollbackMode";
 import { isDone, isEndOf, isOfStage, phaseOf } from "../../run/phase";
 import { currentRollbackMode, isRolledBack } from "../../run/rollbackState";
@@ -90,7 +90,7 @@ function missingBackups(
   const entries = currentEntries(history);
   const { name, completed } = phaseOf(entries);
   const { file, snapshotFile } = files.backup;
-  const isOnFiles = name === "preparing" && DATA_PATHS[settings.carry ?? "migrate"].fromFileStorage;
+  const isOnFiles = name === "preparing" && MIGRATION_METHODS[settings.carry ?? "migrate"].fromFileStorage;
   return {
     ...(isOnFiles && lastDone(entries, "backup-file") === undefined && { file }),
     ...(!isDone(completed, "verify") &&

@@ -31,7 +31,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { helmOwnerOf } from "../../release/helm/helmName";
 import { readDelivery } from "../../release/detectDelivery";
 import type { DetectedDelivery } from "../../release/deliveryFacts";
-import { DATA_PATHS } from "../../config/migrationMethod";
+import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
 import { findMigration, type FoundMigration } from "./findMigration";
 
@@ -137,7 +137,8 @@ function keySecretOf(
   const { name, unsealKey, rootToken } = keySecret;
   // A migration method that starts with an empty store works only with that Secret, and may yet have to fill it.
   const exists = (key: string): boolean =>
-    DATA_PATHS[carry].startsEmpty || secrets.some((one) => one.name === name && one.keys.includes(key));
+    MIGRATION_METHODS[carry].startsEmpty ||
+    secrets.some((one) => one.name === name && one.keys.includes(key));
   const keys = [unsealKey].flat();
   return {
     name,
@@ -167,10 +168,10 @@ async function diagnoseServer(requested: MigrationConfig, connect: Connect): Pro
   const { tls } = requested;
   if (
     answer?.known === false &&
-    answer.silence?.kind === "certificate-name" &&
+    answer.requestFailure?.kind === "certificate-name" &&
     tls?.serverName === undefined
   ) {
-    const serverName = serverNameAmong(answer.silence.dnsNames, config);
+    const serverName = serverNameAmong(answer.requestFailure.dnsNames, config);
     if (tls !== undefined && serverName !== undefined)
       return diagnoseServer({ ...requested, tls: { ...tls, serverName } }, connect);
   }

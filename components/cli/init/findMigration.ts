@@ -2,7 +2,7 @@
 import { currentEntries, isEntryOf, isForward, readJournal, type JournalEntry } from "../../cluster/journal";
 import type { KubeClient } from "../../cluster/kubeClient";
 import { STAGES } from "../../config/configSchema";
-import { DATA_PATHS } from "../../config/migrationMethod";
+import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig";
 import { recordedNodeCount } from "../../run/growth";
 import { methodOfSteps, settingsOfPlan } from "../../gate/journalSettings";
@@ -61,7 +61,8 @@ export async function findMigration(
 function deriveSettings(entries: readonly JournalEntry[], { raftConfig, tls }: Detected): Partial<Settings> {
   const passedSteps = STAGES.map((stage) => `passed-${stage}` as const);
   const planned = settingsOfPlan(entries.findLast(isEntryOf(passedSteps, "done")));
-  const path = DATA_PATHS[methodOfSteps(entries) ?? planned.method ?? (raftConfig ? "none" : "migrate")];
+  const path =
+    MIGRATION_METHODS[methodOfSteps(entries) ?? planned.method ?? (raftConfig ? "none" : "migrate")];
   // The Raft config that the cutover has written is newer than the plan of stage backup.
   const written = path.fromFileStorage ? raftConfig : undefined;
   const valuesOf = (name: string): string[] =>

@@ -1,5 +1,5 @@
 import type { MigrationConfig } from "../../config/configSchema";
-import { dataPath } from "../../config/migrationMethod";
+import { migrationMethod } from "../../config/migrationMethod";
 import { rollbackValue, type RollbackMode } from "../../config/rollbackMode";
 import { passphraseFor } from "../passphrase";
 import { stackConfig, stackName } from "../stackFile";
@@ -66,7 +66,7 @@ export function parseRollbackArguments(args: readonly string[]): RollbackArgumen
  * @throws Error that lists the supported modes
  */
 export function refuseUnsupportedMode({ stack, mode }: RollbackArguments, config: MigrationConfig): void {
-  const { fromFileStorage, keepsStore } = dataPath(config);
+  const { fromFileStorage, keepsStore } = migrationMethod(config);
   if (fromFileStorage || mode === "one-node" || (mode === "discard-writes" && !keepsStore)) return;
   const alternatives = [
     `To go back to one node on Raft, and keep every write:\n  ${stackCommandLine(rollbackBy("one-node"), stack)}`,

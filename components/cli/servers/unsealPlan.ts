@@ -11,7 +11,7 @@ import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/seal";
 import type { SealStatus } from "../../openbao/openBaoStatus";
-import { isTransientSilence } from "../../openbao/requestFailure";
+import { isTransientFailure } from "../../openbao/requestFailure";
 import { Refused } from "../../run/step";
 import { isDone, phaseOf } from "../../run/phase";
 
@@ -132,10 +132,12 @@ function actionFor(
     return mayRecover ? "wait" : "leave";
   }
   const waitingFor = valueOr(facts.pods, []).find((one) => one.name === pod && !one.terminating)?.waitingFor;
-  const { silence } = answer ?? {};
+  const { requestFailure } = answer ?? {};
   // OpenBao 2.6 answers with an error for a moment while it joins.
   const mayAnswer =
-    silence === undefined || isTransientSilence(silence) || silence.kind === "unexpected-reply";
+    requestFailure === undefined ||
+    isTransientFailure(requestFailure) ||
+    requestFailure.kind === "unexpected-reply";
   return mayAnswer && !FAILED_START.test(waitingFor ?? "") ? "wait" : "leave";
 }
 

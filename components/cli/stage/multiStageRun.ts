@@ -1,11 +1,11 @@
-// A sitting: one `stage` command in a terminal runs each stage up to the requested one. Every stage has its
+// A multi-stage run: one `stage` command in a terminal runs each stage up to the requested one. Every stage has its
 // own preview, saved plan and `pulumi up`, but the user is asked only at the start and before the outage.
 import { own, stackCommandLine } from "../../config/commands";
 import type { Stage } from "../../config/configSchema";
 import type { BoundPlan, Screen } from "../../gate/approval/boundPlan";
 import { prose } from "../../gate/statusText";
 import { passphraseFor } from "../passphrase";
-import { planSitting } from "./multiStagePlan";
+import { planMultiStage } from "./multiStagePlan";
 import type { StageArguments } from "./stageArguments";
 import {
   askForApproval,
@@ -25,16 +25,16 @@ import { askDecision } from "../decide";
 import { clean } from "../../cluster/text";
 
 /**
- * Runs the `stage` command. Only a user at a terminal gets a sitting, which advances the config key `stage`.
+ * Runs the `stage` command. Only a user at a terminal gets a multi-stage run, which advances the config key `stage`.
  * In all other cases the config stays as it was reviewed.
  * @returns the exit code: 0 done, 1 failed, 10 refused
  * @throws Error if the stack's passphrase is needed and nobody can type it
  */
-export async function runSitting(request: StageArguments, io: StageIo): Promise<number> {
+export async function runMultiStage(request: StageArguments, io: StageIo): Promise<number> {
   const position = request.yes || request.json || !io.hasTerminal ? undefined : await io.readPosition();
   if (position === undefined) return runStage(request, io);
   const undoes = decideUndo(request, io);
-  const plan = planSitting(request, position);
+  const plan = planMultiStage(request, position);
   if ("refusal" in plan) {
     io.show(plan.refusal);
     return STAGE_EXIT.refused;
@@ -42,7 +42,7 @@ export async function runSitting(request: StageArguments, io: StageIo): Promise<
   const passphrase = await passphraseFor(request.stack, io);
   if (position.isRolledBack) io.show("The migration was rolled back. This run starts it again.");
   const run = { ...request, passphrase, goal: request.stage, ...stageHooks(request, passphrase, undoes, io) };
-  const review = new SittingReview(io);
+  const review = new MultiStageReview(io);
   const { stages } = plan;
   for (const [at, stage] of stages.entries()) {
     const heading = () => io.show(`Stage ${stage} (${at + 1} of ${stages.length})`);
@@ -51,7 +51,7 @@ export async function runSitting(request: StageArguments, io: StageIo): Promise<
       ...((at > 0 || stage !== position.configured) && { stage }),
       ...(at === 0 && position.isRolledBack && { rollback: "false" }),
     };
-    // The first heading follows the question, because the first preview is about the whole sitting.
+    // The first heading follows the question, because the first preview is about the whole multi-stage run.
     const before = async () => void (at === 0 && stages.length > 1 && heading());
     const outcome: Outcome = io.isInterrupted()
       ? { code: STAGE_EXIT.failed }
@@ -70,7 +70,7 @@ export async function runSitting(request: StageArguments, io: StageIo): Promise<
       io.show(howToContinue(request, stage));
     return showEnding(hasUpdated ? { ...outcome, ending: "after update" } : outcome, io);
   }
-  throw new Error("the sitting did not end with the requested stage; this is a bug");
+  throw new Error("the multi-stage run did not end with the requested stage; this is a bug");
 }
 
 function howToContinue({ stack, stage: goal, undoOnFailure }: StageArguments, stage: Stage): string {
@@ -80,7 +80,7 @@ function howToContinue({ stack, stage: goal, undoOnFailure }: StageArguments, st
 }
 
 /** Remembers what the user has seen and approved, so that later previews show only what is new. */
-class SittingReview implements Review {
+class MultiStageReview implements Review {
   private approved: Screen | undefined;
   private readonly seenWarnings = new Set<string>();
   private readonly asked = new Set<Decision["id"]>();

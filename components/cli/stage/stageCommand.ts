@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { createLogUpdate } from "log-update";
 import { currentEntries, isEntryOf, readJournal, type JournalEntry } from "../../cluster/journal";
 import { STAGES } from "../../config/configSchema";
-import { DATA_PATHS } from "../../config/migrationMethod";
+import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { VERBOSE } from "../../gate/report";
 import { withLiveAccess } from "../../gate/read/liveAccess";
 import { deliveryInfo } from "../../release/deliveryInfo";
@@ -14,7 +14,7 @@ import { liveStatus } from "../statusCommand";
 import { askUser, discardTypedAhead, paintFor, print, printError, type Command } from "../terminal";
 import { PulumiLog, runOnScreen, runPulumi, type PulumiHooks, type PulumiResult } from "./loggedPulumi";
 import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
-import { runSitting } from "./multiStageRun";
+import { runMultiStage } from "./multiStageRun";
 import { parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
 import { PLANS, type StageIo } from "./stageRun";
 import { TerminalWatch } from "./closedTerminal";
@@ -44,7 +44,7 @@ export const stageCommand: Command = {
   run(args) {
     const request = parseStageArguments(args);
     const all = { ...request, verbose: isVerbose(request.verbose) };
-    return runSitting(all, createStageIo(all.stage, all));
+    return runMultiStage(all, createStageIo(all.stage, all));
   },
 };
 
@@ -163,10 +163,10 @@ export function createStageIo(
       const configured = configuredStage();
       if (configured === undefined || tryRead(() => stackConfig(folder, stack)) === undefined)
         return undefined;
-      const isBack = await hasRolledBack();
-      if (requestsRollback() && !isBack) return undefined;
+      const rolledBack = await hasRolledBack();
+      if (requestsRollback() && !rolledBack) return undefined;
       const { stages, servers } = await liveStatus(folder, stack);
-      return { configured, isRolledBack: isBack, stages, servers };
+      return { configured, isRolledBack: rolledBack, stages, servers };
     },
     async isDownInCutover() {
       if (isInterrupted) return false;
@@ -180,7 +180,7 @@ export function createStageIo(
     canUndoAlone() {
       const config = stackConfig(folder, stack);
       const { carry } = config;
-      if (DATA_PATHS[carry].fromFileStorage) return !deliveryInfo(config).userAppliesValues;
+      if (MIGRATION_METHODS[carry].fromFileStorage) return !deliveryInfo(config).userAppliesValues;
       throw new Error(
         `Nothing was done: --undo-on-failure only works if the config key carry is migrate, but it is ${carry}. Run the command without the flag.`,
       );

@@ -1,7 +1,7 @@
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { BOUND_PLAN, readBoundPlan, type BoundPlan, type Screen } from "../../gate/approval/boundPlan";
-import { SITTING_GOAL } from "../../gate/approval/finalStage";
+import { FINAL_STAGE_VARIABLE } from "../../gate/approval/finalStage";
 import { VERBOSE } from "../../gate/report";
 import { configKey, reaches, type Stage } from "../../config/configSchema";
 import { passphraseFor } from "../passphrase";
@@ -18,7 +18,7 @@ export const PLANS = ".pulumi-plans";
 
 export const STAGE_EXIT = { done: 0, failed: 1, refused: 10 } as const;
 
-/** Where a migration stands before a sitting. */
+/** Where a migration stands before a multi-stage run. */
 export interface Position extends Pick<Status, "stages" | "servers"> {
   /** The config key `stage`. */
   readonly configured: Stage;
@@ -181,9 +181,9 @@ export interface Run extends Pick<StageArguments, "stack" | "yes" | "json" | "ve
   readonly name: string;
   /** The run is refused unless the config names this stage. @default any stage */
   readonly stage?: Stage;
-  /** The last stage of the sitting that this run is part of. @default none */
+  /** The last stage of the multi-stage run that this run is part of. @default none */
   readonly goal?: Stage;
-  /** True if the sitting has already run a stage. @default false */
+  /** True if the multi-stage run has already run a stage. @default false */
   readonly followsUpdate?: boolean;
   readonly passphrase: Env;
   /**
@@ -251,7 +251,7 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
   const env = {
     [BOUND_PLAN]: boundPlanFile,
     ...(run.verbose && { [VERBOSE]: "1" }),
-    ...(run.goal && { [SITTING_GOAL]: run.goal }),
+    ...(run.goal && { [FINAL_STAGE_VARIABLE]: run.goal }),
     ...run.passphrase,
   };
   // Remove the plan files that a killed run may have left, so that they are not mistaken for the result of

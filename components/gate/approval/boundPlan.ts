@@ -23,7 +23,7 @@ const MAX_AGE_HOURS = 24;
 
 const screen = z.strictObject({
   findings: z.array(z.string()),
-  /** The warnings among the findings. A sitting recognises by its key a warning that it has shown. */
+  /** The warnings among the findings. A multi-stage run recognises by its key a warning that it has shown. */
   warnings: z.array(z.strictObject({ key: z.string(), lines: z.array(z.string()) })).optional(),
   /** The questions whose answers would remove findings that block the run. */
   decisions: z.array(decisionSchema).optional(),

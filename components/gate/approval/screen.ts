@@ -13,7 +13,7 @@ import { decisionsOf } from "./decisions";
 const CHANGES_MS = 20_000;
 
 /**
- * Returns the findings, the summary of what the run will do, and the confirmation question. In a sitting, the
+ * Returns the findings, the summary of what the run will do, and the confirmation question. In a multi-stage run, the
  * summary includes the stages that follow this run.
  * @param asked the config as the user wrote it
  * @param target the context, namespace and release

@@ -77,7 +77,7 @@ export const accessChecks: readonly Check[] = [
         failIfAny(
           denied
             .filter((one) => STAGES.indexOf(one.stage) <= STAGES.indexOf(furthest))
-            .map((one) => `${one.right} (stage ${one.stage})`),
+            .map((one) => `${one.permission} (stage ${one.stage})`),
           `${asked.length} permissions`,
           expected,
         ),

@@ -68,7 +68,7 @@ export const backupChecks: readonly Check[] = [
     },
     remedy:
       "Do not rely on these Jobs as a backup. Stage backup makes its own copy and verifies its content.",
-    source: "platform#1983, #2017; vault-raft-backup-agent#34",
+    source: "devantler-tech/platform#1983, #2017; vault-raft-backup-agent#34",
   },
   {
     id: "namespaces-open",
@@ -242,7 +242,7 @@ export const backupChecks: readonly Check[] = [
       "Ask for permission to list Velero's Backups, or have somebody check the newest one. This is the request that failed:",
       kubectl(["get", "backups.velero.io"], "all-namespaces"),
     ],
-    source: "platform#1996",
+    source: "devantler-tech/platform#1996",
   },
   {
     id: "velero-backup",
@@ -298,7 +298,7 @@ export const backupChecks: readonly Check[] = [
       `Take a Velero backup of the namespace ${config.namespace} with its volumes while the server runs, and read its warnings. If you have another backup of the volume, waive this check:`,
       waive("velero-backup", "The volume has another backup", config, now),
     ],
-    source: "platform#1996, #1979, #2021",
+    source: "devantler-tech/platform#1996, #1979, #2021",
   },
   {
     id: "key-copies",
@@ -329,7 +329,7 @@ export const backupChecks: readonly Check[] = [
     },
     remedy:
       "Step key-proof of stage backup shows which key unseals the store. Put that key into the other copy. Use SOPS to edit an encrypted file.",
-    source: "platform#1979",
+    source: "devantler-tech/platform#1979",
   },
   {
     id: "key-copies-generation",
@@ -360,7 +360,7 @@ export const backupChecks: readonly Check[] = [
       "Step key-proof of stage backup shows which key unseals the store. Put that key into the other copy, or remove the copy from Git. If it belongs to another environment, waive this check:",
       waive("key-copies-generation", "The copy belongs to another environment", config, now),
     ],
-    source: "docs/codes.md H6; platform#1979",
+    source: "docs/codes.md H6; devantler-tech/platform#1979",
   },
 ];
 

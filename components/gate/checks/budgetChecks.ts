@@ -39,7 +39,7 @@ export const budgetChecks: readonly Check[] = [
     },
     remedy:
       "Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set server.ha.disruptionBudget.enabled to true in the Helm values.",
-    source: "openbao-helm server-disruptionbudget.yaml; platform#2028",
+    source: "openbao-helm server-disruptionbudget.yaml; devantler-tech/platform#2028",
   },
   {
     id: "disruption-budget-value",
@@ -76,6 +76,6 @@ export const budgetChecks: readonly Check[] = [
     },
     remedy:
       "Remove server.ha.disruptionBudget.maxUnavailable from the Helm values, so that the chart computes it from the replicas. In a PodDisruptionBudget of your own, set maxUnavailable to 1.",
-    source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; platform#2028",
+    source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; devantler-tech/platform#2028",
   },
 ];

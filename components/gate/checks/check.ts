@@ -85,7 +85,7 @@ export interface Check {
    */
   readonly remedy: Remedy | ((config: MigrationConfig, now: string, state?: ClusterState) => Remedy);
   /**
-   * References to descriptions of the risk, for maintainers. "platform#N" means an issue of
+   * References to descriptions of the risk, for maintainers. "devantler-tech/platform#N" means an issue of
    * github.com/devantler-tech/platform.
    */
   readonly source?: string;

@@ -45,7 +45,7 @@ export const gitKeyChecks: readonly Check[] = [
       "Edit the file with SOPS so that it contains the live keys. If SOPS cannot decrypt it, set SOPS_AGE_KEY_FILE to your age identity. To stop comparing the file, remove its config key:",
       removeConfig("git.keySecret"),
     ],
-    source: "docs/codes.md H6; platform#1979",
+    source: "docs/codes.md H6; devantler-tech/platform#1979",
   },
   {
     id: "git-key-sink",

@@ -18,7 +18,7 @@ import type { ClusterState } from "../read/clusterState";
 import { shareNames } from "../../openbao/keys/keySecret";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { unsealMethodIn } from "../seal";
-import { DATA_PATHS } from "../../config/migrationMethod";
+import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Remedy } from "../../config/remedy";
 import { keyWriters } from "./keyWriters";
 import { docsPath, setConfig } from "../../config/commands";
@@ -147,7 +147,7 @@ export const keyChecks: readonly Check[] = [
       return seal.threshold <= shareCount ? pass(found, expected) : fail(found, expected);
     },
     remedy: ({ carry }) =>
-      DATA_PATHS[carry].startsEmpty
+      MIGRATION_METHODS[carry].startsEmpty
         ? "This migration method needs enough unseal key shares in the key Secret. List their names in the config key keySecret.unsealKey. With auto-unseal, set the config key carry to migrate or none."
         : [
             "Put enough key shares into the key Secret, and list their names in the config key keySecret.unsealKey. Or let key holders enter them whenever a server has to be unsealed:",
@@ -217,7 +217,7 @@ export const keyChecks: readonly Check[] = [
     },
     remedy:
       "Stop that tool from writing the Secret during the migration, or make sure that its source has the right keys. The finding has specific advice for the tool.",
-    source: "platform#1979",
+    source: "devantler-tech/platform#1979",
   },
   {
     id: "weak-seal",

@@ -143,7 +143,7 @@ export const networkChecks: readonly Check[] = [
       pulumi("refresh"),
       ...runStage(config, "network"),
     ],
-    source: "platform#1985; openbao#2274",
+    source: "devantler-tech/platform#1985; openbao#2274",
   },
   {
     id: "raft-policy-alone",
@@ -257,7 +257,7 @@ export const networkChecks: readonly Check[] = [
       pulumi("refresh"),
       ...runStage(config, "network"),
     ],
-    source: "platform#1985 (allow-openbao)",
+    source: "devantler-tech/platform#1985 (allow-openbao)",
   },
   {
     id: "headless-service",
@@ -312,7 +312,7 @@ export const networkChecks: readonly Check[] = [
       "Check whether a webhook keeps OpenBao from changing the label openbao-active, and whether the pods can reach the API server. This shows the label:",
       kubectl(["get", "pods", "-L", "openbao-active"]),
     ],
-    source: "platform#1999, #2002",
+    source: "devantler-tech/platform#1999, #2002",
   },
   {
     id: "host-network",

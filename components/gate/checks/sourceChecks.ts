@@ -156,7 +156,7 @@ export const sourceChecks: readonly Check[] = [
       "Do not restart the pod. The migration changes these values itself.",
       ...revertChange(state, config),
     ],
-    source: "openbao-helm values.yaml (OnDelete); platform#1982, #1965",
+    source: "openbao-helm values.yaml (OnDelete); devantler-tech/platform#1982, #1965",
   },
   {
     id: "move-journalled",
@@ -230,7 +230,7 @@ export const sourceChecks: readonly Check[] = [
       "Compare the running pod with the StatefulSet's template. If you do not want the difference, revert it in the Helm values.",
       kubectl(["describe", `pod/${release}-0`, `statefulset/${release}`]),
     ],
-    source: "openbao-helm values.yaml (OnDelete); platform#1965",
+    source: "openbao-helm values.yaml (OnDelete); devantler-tech/platform#1965",
   },
   {
     id: "replicas-numeric",
@@ -306,6 +306,6 @@ export const sourceChecks: readonly Check[] = [
       };
     },
     remedy: "Follow the finding, which has the cause and the remedy for each server.",
-    source: "platform#1964, #2055",
+    source: "devantler-tech/platform#1964, #2055",
   },
 ];

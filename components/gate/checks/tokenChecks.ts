@@ -141,11 +141,11 @@ export const tokenChecks: readonly Check[] = [
       if (skipReason !== undefined) return notApplicable(skipReason);
       // Check token-rights already reports a missing or invalid token, so this check does not report it
       // again.
-      const rights = state.token.known ? state.token.value.capabilities : state.token;
+      const permissions = state.token.known ? state.token.value.capabilities : state.token;
       if (
         !state.token.known ||
-        !rights.known ||
-        findMissingCapabilities(rights.value, state, config).length > 0
+        !permissions.known ||
+        findMissingCapabilities(permissions.value, state, config).length > 0
       )
         return notApplicable("there is no valid token (see check token-rights)");
       const { ttlSeconds } = state.token.value;

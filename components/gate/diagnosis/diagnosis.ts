@@ -122,7 +122,8 @@ function isStarting({ pods, servers }: StatusFacts): boolean {
   return valueOr(pods, []).every(({ name, ready }) => {
     const answer = servers[name];
     return (
-      answer?.known !== false || (!ready && (answer.silence?.kind ?? "no-connection") === "no-connection")
+      answer?.known !== false ||
+      (!ready && (answer.requestFailure?.kind ?? "no-connection") === "no-connection")
     );
   });
 }

@@ -11,7 +11,7 @@ import type { RemedyPart } from "../../config/remedy";
  *   storage.
  * - `old-values`: the data is on Raft, and somebody has applied the Helm values from before the migration.
  */
-export type ServerState =
+export type DiagnosedState =
   | "available"
   | "unknown"
   | "sealed"
@@ -27,7 +27,7 @@ export type ServerState =
 
 /** What state a server is in, why, and what to do about it. */
 export interface Finding {
-  readonly state: ServerState;
+  readonly state: DiagnosedState;
   /** The cause of the state, as a clause that can follow a colon and has no full stop. */
   readonly cause: string;
   /** Tells the user that the data is intact, and which actions to avoid. It is shown right after the cause. */

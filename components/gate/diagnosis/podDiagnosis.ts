@@ -40,16 +40,17 @@ function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): F
     return seal.sealed ? sealedServer(facts, config, pod, seal) : undefined;
   }
   if (pod.phase !== "Running" || pod.terminating) return notRunning(facts, config, pod);
-  const { why = "no answer in time", silence = { kind: "timeout" } as const } = answer ?? {};
+  const { why = "no answer in time", requestFailure = { kind: "timeout" } as const } = answer ?? {};
   // Only a failed connection suggests that the process is down. A server that presents a certificate, or
   // accepts the connection without answering, is running.
-  const isClosed = silence.kind === "no-connection";
+  const isClosed = requestFailure.kind === "no-connection";
   const trouble = troubleOf(facts, name);
   if (isClosed && trouble?.log?.showsFence === true) return fencedServer(facts, config, pod);
   if (isClosed && pod.isCrashing) return crashingServer(facts, config, pod);
   if (isClosed && pod.waitingFor !== undefined) return notRunning(facts, config, pod);
-  if (silence.kind === "timeout" && trouble?.log?.showsStuckFollower === true) return stuckFollower(name);
-  return silentServer(facts, config, { pod: name, silence, why, seen: evidenceOf(trouble) });
+  if (requestFailure.kind === "timeout" && trouble?.log?.showsStuckFollower === true)
+    return stuckFollower(name);
+  return silentServer(facts, config, { pod: name, requestFailure, why, seen: evidenceOf(trouble) });
 }
 
 function fencedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {

@@ -5,7 +5,7 @@ import { docsPath, kubectl, removeConfig, setConfig } from "../../config/command
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { RATE_LIMIT_REMEDY } from "../../openbao/quota/rateLimited";
-import type { Silence } from "../../openbao/requestFailure";
+import type { RequestFailure } from "../../openbao/requestFailure";
 import { shortList } from "../checks/check";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
@@ -21,7 +21,12 @@ import { showLog } from "./remedies";
 export function silentServer(
   facts: StatusFacts,
   config: MigrationConfig,
-  { pod, silence, why, seen }: { pod: string; silence: Silence; why: string; seen: readonly string[] },
+  {
+    pod,
+    requestFailure,
+    why,
+    seen,
+  }: { pod: string; requestFailure: RequestFailure; why: string; seen: readonly string[] },
 ): Finding {
   const finding = (
     cause: string,
@@ -34,7 +39,7 @@ export function silentServer(
     remedy,
   });
   const { caSecret = "", caKey = "", serverName = `${pod}.${config.release}-internal` } = config.tls ?? {};
-  switch (withListener(silence, facts, config)) {
+  switch (withListener(requestFailure, facts, config)) {
     case "listener-has-tls":
       return finding(`${pod} listens with TLS, but the stack's config has no tls settings`, caRemedy(facts));
     case "listener-has-no-tls":
@@ -62,7 +67,7 @@ export function silentServer(
         kubectl(["exec", pod, "--", "sh", "-c", "kill -HUP $(pidof bao)"]),
       ]);
     case "certificate-name": {
-      const names = silence.kind === "certificate-name" ? silence.dnsNames : [];
+      const names = requestFailure.kind === "certificate-name" ? requestFailure.dnsNames : [];
       const chosen = serverNameAmong(names, config);
       return finding(
         `the certificate of ${pod} does not contain the name ${serverName}`,
@@ -104,7 +109,11 @@ export function silentServer(
  * Refines the kind of failure with the server config. If the listener and this program disagree about TLS,
  * the listener may simply close the connection, and only the config reveals the mismatch.
  */
-function withListener({ kind }: Silence, facts: StatusFacts, { tls }: MigrationConfig): Silence["kind"] {
+function withListener(
+  { kind }: RequestFailure,
+  facts: StatusFacts,
+  { tls }: MigrationConfig,
+): RequestFailure["kind"] {
   const hasTls = valueOr(facts.nextPod, undefined)?.hasTls;
   if (kind !== "no-connection" || hasTls === undefined || hasTls === (tls !== undefined)) return kind;
   return hasTls ? "listener-has-tls" : "listener-has-no-tls";

@@ -8,13 +8,13 @@ import { OPERATOR_GROUP } from "../../release/flux/resourceSet";
 import type { KubeObject } from "../../cluster/kubeObject";
 
 /** The permissions that are needed in the namespace of the Kustomization that applies the HelmRelease. */
-export const OWNER_RIGHTS: readonly KubePermission[] = [
+export const OWNER_PERMISSIONS: readonly KubePermission[] = [
   ...kubePermissions("cutover", "get list watch patch", "kustomizations", "kustomize.toolkit.fluxcd.io"),
   ...kubePermissions("land", "get", "configmaps"),
 ];
 
 /** The permissions that are needed in the namespace of each ResourceSet that is paused. */
-export const RESOURCE_SET_RIGHTS: readonly KubePermission[] = kubePermissions(
+export const RESOURCE_SET_PERMISSIONS: readonly KubePermission[] = kubePermissions(
   "cutover",
   "get list watch patch",
   "resourcesets",
@@ -25,8 +25,8 @@ export const RESOURCE_SET_RIGHTS: readonly KubePermission[] = kubePermissions(
  * The permissions that are needed in the HelmRelease's namespace, if that is not OpenBao's namespace. Helm's
  * release record and the objects of spec.valuesFrom are stored there.
  */
-export const HOME_RIGHTS: readonly KubePermission[] = [
-  ...fluxFacts.rights,
+export const HOME_PERMISSIONS: readonly KubePermission[] = [
+  ...fluxFacts.permissions,
   ...kubePermissions("network", "get", "helmcharts", "source.toolkit.fluxcd.io"),
   ...kubePermissions("network", "get list", "secrets"),
   ...kubePermissions("network", "get", "configmaps"),
@@ -36,7 +36,7 @@ export const HOME_RIGHTS: readonly KubePermission[] = [
  * Returns the permissions that are needed in the namespace of the Kustomization's source.
  * @param plural the source's resource type, such as "gitrepositories"
  */
-export function sourceRights(plural: string): KubePermission[] {
+export function sourcePermissions(plural: string): KubePermission[] {
   return kubePermissions("cutover", "get patch", plural, "source.toolkit.fluxcd.io");
 }
 
@@ -46,7 +46,7 @@ export function sourceRights(plural: string): KubePermission[] {
  * they stay suspended, make the Kustomization's source fetch the newest revision before resuming (as a
  * rollback also does), and read the variables that it substitutes.
  */
-export async function ownerRights(
+export async function ownerPermissions(
   kube: KubeClient,
   helmRelease: KubeObject | undefined,
 ): Promise<KubePermission[]> {
@@ -55,17 +55,17 @@ export async function ownerRights(
   const paused = await pausedOwners({ get }, helmRelease);
   // If the HelmRelease is in a template, the commit arrives through the Kustomization above the ResourceSets.
   const above = isAppliedByResourceSet(helmRelease) ? applierOf(paused[0]?.object) : undefined;
-  const rightsFor = async ({ kind, namespace, path }: Applier): Promise<KubePermission[]> => {
-    if (kind === "ResourceSet") return within(RESOURCE_SET_RIGHTS, namespace);
+  const permissionsFor = async ({ kind, namespace, path }: Applier): Promise<KubePermission[]> => {
+    if (kind === "ResourceSet") return within(RESOURCE_SET_PERMISSIONS, namespace);
     const source = sourceOf(await get<Kustomization>(path), namespace);
     return [
-      ...within(OWNER_RIGHTS, namespace),
-      ...(source === undefined ? [] : within(sourceRights(pluralOf(source)), source.namespace)),
+      ...within(OWNER_PERMISSIONS, namespace),
+      ...(source === undefined ? [] : within(sourcePermissions(pluralOf(source)), source.namespace)),
     ];
   };
-  return (await Promise.all([...paused, ...(above ? [above] : [])].map(rightsFor))).flat();
+  return (await Promise.all([...paused, ...(above ? [above] : [])].map(permissionsFor))).flat();
 }
 
 function within(all: readonly KubePermission[], namespace: string): KubePermission[] {
-  return all.map((right) => ({ ...right, namespace }));
+  return all.map((permission) => ({ ...permission, namespace }));
 }

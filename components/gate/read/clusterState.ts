@@ -4,7 +4,7 @@ import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/stor
 import type { JournalEntry } from "../../cluster/journal";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { OpenBao } from "../../openbao/openBaoClient";
-import { dataPath, type DataPath } from "../../config/migrationMethod";
+import { migrationMethod, type MigrationMethod } from "../../config/migrationMethod";
 import type { QuotaView } from "./quota";
 import type { AccessView } from "./readAccess";
 import type { LeaseView } from "./readLease";
@@ -56,7 +56,7 @@ export interface ClusterState {
   /** The time at which reading began, by this machine's clock (RFC 3339). */
   readonly takenAt: string;
   /** The migration method that the config selects, which is the method by which the data gets to Raft. */
-  readonly path: DataPath;
+  readonly path: MigrationMethod;
   /** The number of Raft nodes that the config asks for. */
   readonly replicas: number;
   readonly api: Observed<{ readonly version: string }>;
@@ -311,7 +311,7 @@ export async function readClusterState(
   );
   return deepFreeze({
     takenAt,
-    path: dataPath(config),
+    path: migrationMethod(config),
     replicas: config.replicas,
     ...values,
     tookMs: Date.now() - started,

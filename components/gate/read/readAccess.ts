@@ -3,17 +3,17 @@ import { helmReleaseOf } from "../../release/release";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MigrationConfig, Stage } from "../../config/configSchema";
-import { dataPath } from "../../config/migrationMethod";
+import { migrationMethod } from "../../config/migrationMethod";
 import { booleanAt } from "../../cluster/fields";
-import { optionalRights } from "../permissions/optionalPermissions";
-import { ownerRights } from "../permissions/ownerPermissions";
+import { optionalPermissions } from "../permissions/optionalPermissions";
+import { ownerPermissions } from "../permissions/ownerPermissions";
 import { CLUSTER, permissionName, type KubePermission } from "../../cluster/permission";
-import { RESEED_RIGHTS, RIGHTS } from "../permissions/permissions";
+import { RESEED_PERMISSIONS, PERMISSIONS } from "../permissions/permissions";
 
 export interface AccessView {
   /** Every permission that was checked, in a form such as "create pods/portforward". */
   readonly asked: readonly string[];
-  readonly denied: readonly { readonly stage: Stage; readonly right: string }[];
+  readonly denied: readonly { readonly stage: Stage; readonly permission: string }[];
 }
 
 /**
@@ -30,13 +30,13 @@ export async function readAccess(
 ): Promise<AccessView> {
   const home = helmReleaseOf(config).namespace;
   const [optional, ofOwners] = await Promise.all([
-    optionalRights(kube, config),
-    ownerRights(kube, helmRelease),
+    optionalPermissions(kube, config),
+    ownerPermissions(kube, helmRelease),
   ]);
   const asked: KubePermission[] = [
-    ...RIGHTS,
-    ...deliveryOf(config).rights.map((right) => ({ namespace: home, ...right })),
-    ...(dataPath(config).makesNewKeys ? RESEED_RIGHTS : []),
+    ...PERMISSIONS,
+    ...deliveryOf(config).permissions.map((permission) => ({ namespace: home, ...permission })),
+    ...(migrationMethod(config).makesNewKeys ? RESEED_PERMISSIONS : []),
     ...optional,
   ];
   // Only the stage that makes the migration permanent (land) reads Helm's release record. The permission is
@@ -45,15 +45,18 @@ export async function readAccess(
     asked.push({ stage: "network", verb: "list", group: "", resource: "secrets", namespace: storage });
   asked.push(...ofOwners);
   const answers = await Promise.all(
-    asked.map(async (right) => ({ right, allowed: await isAllowed(kube, right, config.namespace) })),
+    asked.map(async (permission) => ({
+      permission,
+      allowed: await isAllowed(kube, permission, config.namespace),
+    })),
   );
   return {
     asked: asked.map(permissionName),
     denied: answers
       .filter((answer) => !answer.allowed)
-      .map(({ right }) => ({
-        stage: right.stage,
-        right: `${permissionName(right)} in ${right.namespace === CLUSTER ? "the cluster" : (right.namespace ?? config.namespace)}`,
+      .map(({ permission }) => ({
+        stage: permission.stage,
+        permission: `${permissionName(permission)} in ${permission.namespace === CLUSTER ? "the cluster" : (permission.namespace ?? config.namespace)}`,
       })),
   };
 }
@@ -64,14 +67,14 @@ export async function readAccess(
  */
 export async function isAllowed(
   kube: KubeClient,
-  right: KubePermission,
+  permission: KubePermission,
   namespace: string,
 ): Promise<boolean> {
-  const { stage: _stage, ...attributes } = right;
+  const { stage: _stage, ...attributes } = permission;
   const answer = await kube.create<KubeObject>("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", {
     apiVersion: "authorization.k8s.io/v1",
     kind: "SelfSubjectAccessReview",
-    spec: { resourceAttributes: { ...attributes, namespace: right.namespace ?? namespace } },
+    spec: { resourceAttributes: { ...attributes, namespace: permission.namespace ?? namespace } },
   } as KubeObject);
   return booleanAt(answer, "status", "allowed") === true;
 }

@@ -5,7 +5,7 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MigrationConfig } from "../../config/configSchema";
 import { COPY_CONTAINER } from "../../cluster/copyContainer";
-import { dataPath } from "../../config/migrationMethod";
+import { migrationMethod } from "../../config/migrationMethod";
 import { carryJob } from "../../jobs/stepJobs";
 import { copyInPodObstacle } from "../../server/copyInPod";
 import { probeResources, withJobResources } from "../../jobs/start/podResources";
@@ -100,7 +100,7 @@ async function copyDryRun(
   config: MigrationConfig,
   set: V1StatefulSet,
 ): Promise<AdmissionView | undefined> {
-  if (!dataPath(config).fromFileStorage) return undefined;
+  if (!migrationMethod(config).fromFileStorage) return undefined;
   const words = await copyInPodObstacle(kube, config, set, carryJob(config, {}));
   return words === undefined ? undefined : { use: "copy", what: COPY_CONTAINER, answer: "refused", words };
 }

@@ -5,7 +5,7 @@ import { clean } from "../../cluster/text";
 import { permissionName, type KubePermission, kubePermissions } from "../../cluster/permission";
 import { helmReleaseOf, type ReleaseName } from "../../release/release";
 import type { OwnerView } from "./readRelease";
-import { HELM_RIGHTS } from "../../release/helm/helmPermissions";
+import { HELM_PERMISSIONS } from "../../release/helm/helmPermissions";
 
 /** The resource types of which the chart creates additional objects when the server runs on Raft. */
 const RAFT_KINDS = ["services", "poddisruptionbudgets", "roles", "rolebindings"];
@@ -49,15 +49,15 @@ export async function readFluxAccount(
   const account = own ?? (await defaultAccount(kube, owner?.namespace ?? "flux-system"));
   if (account === undefined) return undefined;
   const home = helmReleaseOf(config).namespace;
-  const may = async (right: KubePermission): Promise<boolean> =>
-    isAllowed(kube, config.namespace, { namespace: home, name: account }, right);
-  const denied = async (rights: readonly KubePermission[]): Promise<string[]> => {
-    const allowed = await Promise.all(rights.map(may));
-    return rights.filter((_, at) => allowed[at] === false).map(permissionName);
+  const may = async (permission: KubePermission): Promise<boolean> =>
+    isAllowed(kube, config.namespace, { namespace: home, name: account }, permission);
+  const denied = async (permissions: readonly KubePermission[]): Promise<string[]> => {
+    const allowed = await Promise.all(permissions.map(may));
+    return permissions.filter((_, at) => allowed[at] === false).map(permissionName);
   };
   // An account with the verbs escalate and bind may create a Role that grants more than the account has
   // itself.
-  const [objects, passes] = await Promise.all([denied(RAFT_OBJECT_RIGHTS), denied(ROLE_PASSES)]);
+  const [objects, passes] = await Promise.all([denied(RAFT_OBJECT_PERMISSIONS), denied(ROLE_PASSES)]);
   const grants = passes.length === 0 ? [] : await denied(ROLE_GRANTS);
   return { name: clean(`${home}/${account}`), lacks: [...objects, ...grants] };
 }
@@ -107,7 +107,7 @@ async function isAllowed(
  * The permissions that Helm needs for the chart's additional Raft objects. Helm creates them in the cutover,
  * updates them later, and deletes them in a rollback.
  */
-const RAFT_OBJECT_RIGHTS: readonly KubePermission[] = HELM_RIGHTS.filter(({ resource }) =>
+const RAFT_OBJECT_PERMISSIONS: readonly KubePermission[] = HELM_PERMISSIONS.filter(({ resource }) =>
   RAFT_KINDS.includes(resource),
 );
 

@@ -8,7 +8,7 @@ import {
 } from "../../checkout/sopsKeyFile";
 import type { KeySecretObject } from "../../openbao/keys/keySecret";
 import { LandRefusal } from "../../run/landRefusal";
-import { dataPath } from "../../config/migrationMethod";
+import { migrationMethod } from "../../config/migrationMethod";
 
 /** The state of the encrypted copy of the key Secret in Git. It never includes the copy's content. */
 export interface GitKeyView {
@@ -44,7 +44,9 @@ export async function readGitKey(
   const { rootToken, ...unsealKey } = keys as Keys;
   const held = config.tokenFile === undefined ? { ...unsealKey, rootToken } : unsealKey;
   const copy = await orProblem(() => readSopsKeyFile(place, held));
-  const sink = dataPath(config).makesNewKeys ? await orProblem(() => dryRunSopsKeyFile(place)) : undefined;
+  const sink = migrationMethod(config).makesNewKeys
+    ? await orProblem(() => dryRunSopsKeyFile(place))
+    : undefined;
   return {
     file,
     ...(typeof copy === "string" ? { copy: "faulty" as const, fault: copy } : { copy: copy.state }),

@@ -184,9 +184,9 @@ async function tryWrite(kube: KubeClient, config: MigrationConfig, write: Planne
   // RoleBinding does not exist because a dry run stores nothing.
   if (answer.status === 404) return { what: answer.what, answer: "admitted", words: "" };
   if (answer.status !== 403) return viewOf(answer);
-  for (const right of rightsFor(write)) {
-    if (!(await isAllowed(kube, right, config.namespace)))
-      return { ...viewOf(answer), lacks: permissionName(right) };
+  for (const permission of permissionsFor(write)) {
+    if (!(await isAllowed(kube, permission, config.namespace)))
+      return { ...viewOf(answer), lacks: permissionName(permission) };
   }
   return viewOf(answer);
 }
@@ -216,7 +216,7 @@ async function takenName(
  * Returns the permissions that a change needs. For a Role or RoleBinding these include the permissions that
  * the Role grants, because Kubernetes lets nobody grant more than they have.
  */
-function rightsFor({ object: { apiVersion = "", kind = "" }, patch }: PlannedWrite): KubePermission[] {
+function permissionsFor({ object: { apiVersion = "", kind = "" }, patch }: PlannedWrite): KubePermission[] {
   const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
   const own = kubePermissions("cutover", patch === undefined ? "create" : "patch", resourceOf(kind), group);
   return kind.startsWith("Role") ? [...own, ...kubePermissions("cutover", "update patch", "pods")] : own;

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { leasingMounts } from "../../openbao/hardenNeeds";
 import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../openbao/keys/keySecret";
-import { dataPath } from "../../config/migrationMethod";
+import { migrationMethod } from "../../config/migrationMethod";
 import { readTokenFile } from "../../openbao/keys/tokenFile";
 import type { OpenBao } from "../../openbao/openBaoClient";
-import { classifySilence, type Silence } from "../../openbao/requestFailure";
-import { patientOpenBao, RETRY_PAUSE_MS } from "./retryingClient";
+import { classifyFailure, type RequestFailure } from "../../openbao/requestFailure";
+import { retryingClient, RETRY_PAUSE_MS } from "./retryingClient";
 import { known, notKnown, observe, valueOr, type Observed } from "./observed";
 import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
 import type { PodView } from "../../cluster/readWorkload";
@@ -19,7 +19,7 @@ import type { Concealed, Credential } from "../../openbao/keys/concealed";
  */
 export type ServerAnswer =
   | { readonly known: true; readonly value: NodeStatus }
-  | { readonly known: false; readonly why: string; readonly silence?: Silence };
+  | { readonly known: false; readonly why: string; readonly requestFailure?: RequestFailure };
 
 /** The answers of the servers, by pod name. */
 export type ServerAnswers = Readonly<Record<string, ServerAnswer>>;
@@ -41,7 +41,7 @@ export function readServers(
     if (!seen.known) return seen;
     // This timeout is slightly longer than that of the single requests inside `read`, so that those time out
     // first and each reports its own reason.
-    const bao = patientOpenBao(seen.value.bao, reader);
+    const bao = retryingClient(seen.value.bao, reader);
     return observe(what, reader.timeoutMs + RETRY_PAUSE_MS, () => read(bao, seen.value.token));
   };
   const { harden } = reader.config;
@@ -49,7 +49,7 @@ export function readServers(
   return {
     servers,
     token: ask("the requests to OpenBao that need the token", (bao, token) =>
-      tokenView(bao, token, reader.timeoutMs, dataPath(reader.config).finalSnapshot),
+      tokenView(bao, token, reader.timeoutMs, migrationMethod(reader.config).finalSnapshot),
     ),
     leasingMounts: mindsLeases
       ? ask("the leases of OpenBao's secrets engines", leasingMounts)
@@ -94,11 +94,11 @@ async function readOne(
     return notKnown(`pod ${pod.name} is not running (${pod.terminating ? "terminating" : pod.phase})`);
   const { timeoutMs } = reader;
   const retryMs = pod.ready ? reader.retryMs : Math.min(reader.retryMs, UNREADY_RETRY_MS);
-  let silence: Silence = { kind: "timeout" };
+  let requestFailure: RequestFailure = { kind: "timeout" };
   let isRefused = false;
   const answer = await observe(pod.name, timeoutMs, () =>
-    nodeStatus(patientOpenBao(openBao(pod.name), { timeoutMs, retryMs })).catch((error: unknown) => {
-      silence = classifySilence(error);
+    nodeStatus(retryingClient(openBao(pod.name), { timeoutMs, retryMs })).catch((error: unknown) => {
+      requestFailure = classifyFailure(error);
       // The kubelet buries "connection refused" in several lines about the pod's network namespace, so only
       // that phrase is reported.
       isRefused = String(error).includes("connection refused");
@@ -106,9 +106,9 @@ async function readOne(
     }),
   );
   if (answer.known) return answer;
-  if (silence.kind === "timeout")
-    return { known: false, why: `no answer within ${Math.ceil(timeoutMs / 1000)} s`, silence };
-  return { known: false, why: isRefused ? "connection refused" : answer.why, silence };
+  if (requestFailure.kind === "timeout")
+    return { known: false, why: `no answer within ${Math.ceil(timeoutMs / 1000)} s`, requestFailure };
+  return { known: false, why: isRefused ? "connection refused" : answer.why, requestFailure };
 }
 
 /**

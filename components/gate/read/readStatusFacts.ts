@@ -6,7 +6,7 @@ import { leasePath } from "../../cluster/lease";
 import { podsPath, statefulSetsPath } from "../../cluster/paths";
 import { podView, statefulSetView } from "../../cluster/readWorkload";
 import type { MigrationConfig } from "../../config/configSchema";
-import { dataPath } from "../../config/migrationMethod";
+import { migrationMethod } from "../../config/migrationMethod";
 import { renderedStorage } from "../../release/external/liveRelease";
 import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState";
 import { located } from "./liveAccess";
@@ -100,7 +100,7 @@ export async function readStatusFacts(
   );
   const facts = {
     takenAt,
-    path: dataPath(config),
+    path: migrationMethod(config),
     statefulSet: await mapObserved(set, "the StatefulSet", (object) => object && statefulSetView(object)),
     pods: await pods,
     servers: await servers,

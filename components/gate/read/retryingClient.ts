@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { OpenBaoUnreachable, type OpenBao } from "../../openbao/openBaoClient";
-import { isTransientSilence, classifySilence } from "../../openbao/requestFailure";
+import { isTransientFailure, classifyFailure } from "../../openbao/requestFailure";
 
 /** The pause between two attempts. */
 export const RETRY_PAUSE_MS = 250;
@@ -17,7 +17,7 @@ const ATTEMPTS_IN_LIMIT = 3;
  */
 const QUOTA_SHARE = 0.8;
 
-export interface Patience {
+export interface RetryLimits {
   /** How long a request may take in all, in milliseconds. */
   readonly timeoutMs: number;
   /** How long a connection that is refused or cut is tried again, in milliseconds. */
@@ -28,7 +28,7 @@ export interface Patience {
  * Wraps an OpenBao client so that it retries each request until the server answers or the time limit is
  * reached. Use it only for reads.
  */
-export function patientOpenBao(bao: OpenBao, { timeoutMs, retryMs }: Patience): OpenBao {
+export function retryingClient(bao: OpenBao, { timeoutMs, retryMs }: RetryLimits): OpenBao {
   const quotaEnd = performance.now() + QUOTA_SHARE * timeoutMs;
   return {
     where: bao.where,
@@ -42,10 +42,11 @@ export function patientOpenBao(bao: OpenBao, { timeoutMs, retryMs }: Patience): 
         try {
           return await bao.request(method, path, { ...call, timeoutMs: attemptMs, quotaWait });
         } catch (error) {
-          const silence = classifySilence(error);
-          const limit = silence.kind === "timeout" ? timeoutMs : Math.min(retryMs, timeoutMs);
+          const requestFailure = classifyFailure(error);
+          const limit = requestFailure.kind === "timeout" ? timeoutMs : Math.min(retryMs, timeoutMs);
           const isOver = elapsed() + 2 * RETRY_PAUSE_MS >= limit;
-          if (!(error instanceof OpenBaoUnreachable) || !isTransientSilence(silence) || isOver) throw error;
+          if (!(error instanceof OpenBaoUnreachable) || !isTransientFailure(requestFailure) || isOver)
+            throw error;
         }
         await delay(RETRY_PAUSE_MS);
       }

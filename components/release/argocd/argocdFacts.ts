@@ -1,7 +1,7 @@
 import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { externalFacts } from "../external/externalFacts";
-import { ARGOCD_RIGHTS, argoRights } from "./argoPermissions";
+import { ARGOCD_PERMISSIONS, argoPermissions } from "./argoPermissions";
 import { whyPauseIsBroken } from "./brokenPause";
 import { pinnedRelease } from "./pinnedRelease";
 import { noServer } from "../external/liveRelease";
@@ -21,9 +21,9 @@ export const argocdFacts: DeliveryFacts = {
   },
   readsValues: false,
   userAppliesValues: false,
-  rights: externalFacts.rights,
+  permissions: externalFacts.permissions,
   reads: externalFacts.reads,
-  extraRights: (kube, name) => argoRights(kube, name, ARGOCD_RIGHTS),
+  extraPermissions: (kube, name) => argoPermissions(kube, name, ARGOCD_PERMISSIONS),
   pullRequest: {
     why: [
       "The cluster already runs like this: openbao-raft-migration migrated OpenBao to Raft. This change makes Git match the",

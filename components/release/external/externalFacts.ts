@@ -4,7 +4,7 @@ import { TOOL_READS } from "../helm/helmPermissions";
 import { liveRelease, noServer } from "./liveRelease";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
-import { argoRights } from "../argocd/argoPermissions";
+import { argoPermissions } from "../argocd/argoPermissions";
 
 /**
  * The properties of delivery external, for a chart that is deployed by Argo CD, a k3s HelmChart, Terraform,
@@ -20,14 +20,14 @@ export const externalFacts: DeliveryFacts = {
   advice: GENERAL_ADVICE,
   readsValues: false,
   userAppliesValues: true,
-  rights: [
+  permissions: [
     ...kubePermissions("network", "get list", "secrets"),
     ...kubePermissions("cutover", "watch patch", "secrets"),
     ...kubePermissions("cutover", "delete", "configmaps"),
     ...kubePermissions("cutover", "patch", "statefulsets", "apps"),
   ],
   reads: TOOL_READS,
-  extraRights: argoRights,
+  extraPermissions: argoPermissions,
   // No pull request text is needed, because the user has given the values to the tool before the data is
   // migrated.
   pullRequest: { why: [], merge: () => [] },

@@ -49,7 +49,7 @@ export const fluxFacts: DeliveryFacts = {
     const spec = <T>(values: T) => ({ values: ownValues(of, values) });
     return { apiVersion: `${GROUP}/v2`, kind: "HelmRelease", metadata: { name, namespace }, spec };
   },
-  rights: [
+  permissions: [
     ...kubePermissions("network", "get", "helmreleases", GROUP),
     ...kubePermissions("cutover", "list watch patch", "helmreleases", GROUP),
   ],

@@ -2,11 +2,11 @@ import { KubeError } from "../../cluster/kubeClient";
 import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { readPlainHelmRelease, foreignRevisions, reviewRevision } from "./plainHelmRelease";
 import { plainRelease } from "./helmName";
-import { HELM_RIGHTS, TOOL_READS, HELM_INGRESS_RIGHTS } from "./helmPermissions";
+import { HELM_PERMISSIONS, TOOL_READS, HELM_INGRESS_PERMISSIONS } from "./helmPermissions";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { helm } from "../../config/commands";
-import { releaseRights } from "./releasePermissions";
+import { releasePermissions } from "./releasePermissions";
 
 export const helmFacts: DeliveryFacts = {
   who: "Helm itself",
@@ -29,10 +29,10 @@ export const helmFacts: DeliveryFacts = {
   readsValues: true,
   upgradedRelease: plainRelease,
   userAppliesValues: false,
-  rights: HELM_RIGHTS,
+  permissions: HELM_PERMISSIONS,
   reads: TOOL_READS,
-  usualRights: HELM_INGRESS_RIGHTS,
-  extraRights: releaseRights,
+  usualPermissions: HELM_INGRESS_PERMISSIONS,
+  extraPermissions: releasePermissions,
   pullRequest: {
     why: [
       "The cluster already runs like this: openbao-raft-migration migrated OpenBao to Raft. This change makes Git match the",

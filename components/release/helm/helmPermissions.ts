@@ -7,7 +7,7 @@ const RBAC = "rbac.authorization.k8s.io";
  * program's own API calls. The rest are for Helm to manage the chart's objects, some of which exist only in
  * standalone mode or only in HA mode.
  */
-export const HELM_RIGHTS: readonly KubePermission[] = [
+export const HELM_PERMISSIONS: readonly KubePermission[] = [
   ...kubePermissions("network", "get list", "secrets"),
   ...kubePermissions("cutover", "watch patch", "secrets"),
   ...kubePermissions("cutover", "delete", "configmaps"),
@@ -20,8 +20,8 @@ export const HELM_RIGHTS: readonly KubePermission[] = [
   // lets users create a Role with permissions that they have themselves.
   ...kubePermissions("cutover", "update patch", "pods"),
   ...kubePermissions("cutover", "get create patch delete", "rolebindings", RBAC),
-  ...kubePermissions("cutover", "get patch", "clusterrolebindings", RBAC).map((right) => ({
-    ...right,
+  ...kubePermissions("cutover", "get patch", "clusterrolebindings", RBAC).map((permission) => ({
+    ...permission,
     namespace: "",
   })),
 ];
@@ -30,7 +30,7 @@ export const HELM_RIGHTS: readonly KubePermission[] = [
  * The permissions to update the chart's Ingress, which changes with the values for Raft. The preflight checks
  * require them only if the release has an Ingress.
  */
-export const HELM_INGRESS_RIGHTS: readonly KubePermission[] = kubePermissions(
+export const HELM_INGRESS_PERMISSIONS: readonly KubePermission[] = kubePermissions(
   "cutover",
   "get patch",
   "ingresses",
@@ -46,4 +46,4 @@ export const TOOL_READS: readonly KubePermission[] = kubePermissions(
   "list",
   "helmcharts",
   "helm.cattle.io",
-).map((right) => ({ ...right, namespace: CLUSTER }));
+).map((permission) => ({ ...permission, namespace: CLUSTER }));

@@ -18,7 +18,7 @@ interface Kind {
  * object, including unchanged ones, and fails at the first that it may not read. That would leave the server
  * stopped with a changed config.
  */
-export async function releaseRights(kube: KubeClient, config: ReleaseName): Promise<KubePermission[]> {
+export async function releasePermissions(kube: KubeClient, config: ReleaseName): Promise<KubePermission[]> {
   // If Helm's release record cannot be read, the permission check reports the missing permission.
   const revisions = await helmRevisions(kube, plainRelease(config)).catch(() => []);
   const revision = deployedOf(revisions);

@@ -30,7 +30,7 @@ import { NOTE } from "../../run/stepEvents";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
-    "backup-file": { file: "backupFile"; facts: KeptFile & Manifest };
+    "backup-file": { file: "backupFile"; facts: LocalBackupFile & Manifest };
   }
 }
 

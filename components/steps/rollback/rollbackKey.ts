@@ -16,7 +16,7 @@ import {
   type Observation,
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
-import { isBack } from "./runsOnFileStorage";
+import { runsOnFileStorage } from "./runsOnFileStorage";
 import { setConfig } from "../../config/commands";
 
 declare module "../../cluster/stepFacts" {
@@ -30,7 +30,8 @@ export const rollbackKey: Step<"rollback-key", Facts<"rollback-key">> = {
 
   async observe(ctx): Promise<Observation<"rollback-key">> {
     const current = await readServerState(ctx);
-    if (await isBack(ctx, current)) return { state: "done", observed: { note: "it runs on file storage" } };
+    if (await runsOnFileStorage(ctx, current))
+      return { state: "done", observed: { note: "it runs on file storage" } };
     if ((await ctx.journal.done("rollback-swap")) !== undefined)
       return { state: "done", observed: { note: "Raft's files are set aside already" } };
     return { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };

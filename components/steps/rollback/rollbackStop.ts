@@ -15,7 +15,7 @@ import {
   waitUntilStopped,
 } from "../../server/serverPods";
 import { readServerState, scale, type ServerState } from "../../server/serverState";
-import { isBack } from "./runsOnFileStorage";
+import { runsOnFileStorage } from "./runsOnFileStorage";
 import { assertReadyToKeepWrites } from "./rollbackTrial";
 import { loadStep } from "../loadStep";
 import { rollbackOutageSteps } from "../../run/plan";
@@ -39,7 +39,8 @@ export const rollbackStop: Step<"rollback-stop"> = {
 
   async observe(ctx): Promise<Observation<"rollback-stop">> {
     const [current, pods] = await Promise.all([readServerState(ctx), remainingServerPods(ctx)]);
-    if (await isBack(ctx, current)) return { state: "done", observed: { note: "it runs on file storage" } };
+    if (await runsOnFileStorage(ctx, current))
+      return { state: "done", observed: { note: "it runs on file storage" } };
     if (current.statefulSet.spec?.replicas === 0 && pods.length === 0) {
       return { state: "done", observed: { replicas: 0 } };
     }

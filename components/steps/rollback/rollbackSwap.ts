@@ -19,7 +19,7 @@ import { lostNodeRemedy, remainingServerPods } from "../../server/serverPods";
 import { asideName, VOLUME_FULL } from "../../run/setAside";
 import { readServerState } from "../../server/serverState";
 import { carryBack, NothingMoved, restartOnRaft } from "./carryBack";
-import { isBack } from "./runsOnFileStorage";
+import { runsOnFileStorage } from "./runsOnFileStorage";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -48,7 +48,8 @@ export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
 
   async observe(ctx): Promise<Observation<"rollback-swap">> {
     const [current, pods] = await Promise.all([readServerState(ctx), remainingServerPods(ctx)]);
-    if (await isBack(ctx, current)) return { state: "done", observed: { note: "it runs on file storage" } };
+    if (await runsOnFileStorage(ctx, current))
+      return { state: "done", observed: { note: "it runs on file storage" } };
     if (pods.length > 0 || (current.statefulSet.spec?.replicas ?? 0) > 0) {
       return {
         state: "refuse",

@@ -23,7 +23,7 @@ import { writeNames } from "../namesFile";
 import type { Membership } from "../replicas/votes";
 import { actAndRecord } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
-import { refuseUnfitNames } from "./unstorableNames";
+import { refuseUnstorableNames } from "./unstorableNames";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { amount } from "../../cluster/text";
 import { pulumi as pulumiCommand } from "../../config/commands";
@@ -58,7 +58,7 @@ export const rollbackTrial: Step<"rollback-trial", Facts<"rollback-trial">> = {
   async act(ctx): Promise<Facts<"rollback-trial">> {
     const raft = await membershipOrThrow(ctx);
     if (raft === undefined) return { note: NOT_SERVING };
-    const size = await refuseUnfitNames(ctx, raft);
+    const size = await refuseUnstorableNames(ctx, raft);
     const [{ quiet }, { pod0 }] = await Promise.all([
       mountsOfCopy(raft.bao, raft.token),
       readServerState(ctx),
@@ -95,7 +95,7 @@ export async function assertReadyToKeepWrites(ctx: StepContext): Promise<void> {
     ctx.log("the trial of the rollback was done by an earlier run, and is repeated");
     await actAndRecord(rollbackTrial, { ...ctx, input: { ...ctx.input, step: "rollback-trial" } });
   }
-  await refuseUnfitNames(ctx, raft);
+  await refuseUnstorableNames(ctx, raft);
 }
 
 /**

@@ -23,7 +23,7 @@ const KV2_BYTES = 140;
  * @returns the number of entries and the size of the store
  * @throws Refused if file storage cannot store one of the keys
  */
-export async function refuseUnfitNames(
+export async function refuseUnstorableNames(
   ctx: StepContext,
   raft: Membership,
 ): Promise<{ readonly entries: number; readonly bytes: number }> {

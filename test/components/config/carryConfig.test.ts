@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { printed } from "../../support/printed";
 import { parseConfig } from "../../../config";
-import { DATA_PATHS, PATH_NAMES, type PathName } from "../../../components/config/migrationMethod";
+import { MIGRATION_METHODS, METHOD_NAMES, type MethodName } from "../../../components/config/migrationMethod";
 import { coverage, covers } from "../../../components/openbao/inventory/coverage";
 import { loopbackConfig } from "../../../components/openbao/config/loopbackConfig";
 import { planSteps, stepsForConfig } from "../../../components/run/plan";
@@ -99,7 +99,7 @@ describe("the config of the migration methods", () => {
 });
 
 describe("the plan of each migration method", () => {
-  const ids = (path: PathName) => planSteps("openbao", 3, DATA_PATHS[path]).map((step) => step.id);
+  const ids = (path: MethodName) => planSteps("openbao", 3, MIGRATION_METHODS[path]).map((step) => step.id);
 
   it("is what the stages, the plan digest and the journal ask by: stepsOf takes the config's path", async () => {
     const config = configOf({ carry: "restore", snapshot: { file: "/one.snap", from: "file" } });
@@ -115,7 +115,7 @@ describe("the plan of each migration method", () => {
     ];
     assert.deepEqual(
       taken,
-      planSteps("openbao", 3, DATA_PATHS["restore-file"])
+      planSteps("openbao", 3, MIGRATION_METHODS["restore-file"])
         .filter(({ id, stage }) => !left.includes(id) && stage !== "harden")
         .map(({ id }) => id),
     );
@@ -149,9 +149,9 @@ describe("the plan of each migration method", () => {
 
   it("names for each step only what was made before it, inside its stage", () => {
     const sources = new StepSources(PROJECT_ROOT);
-    for (const path of PATH_NAMES) {
+    for (const path of METHOD_NAMES) {
       const made = new Set<string>(Object.values(RESOURCES));
-      for (const step of planSteps("openbao", 3, DATA_PATHS[path])) {
+      for (const step of planSteps("openbao", 3, MIGRATION_METHODS[path])) {
         assert.doesNotThrow(() => sources.fileOf(step.script));
         for (const id of step.after) assert.ok(made.has(id), `${path}: ${step.id} after ${id}`);
         made.add(step.id);

@@ -6,7 +6,7 @@ import { PassThrough } from "node:stream";
 import { startTls, streamAgent, type PodTls } from "../../../components/cluster/podSocket";
 import { openBaoOver } from "../../../components/openbao/openBaoClient";
 import { sealStatus } from "../../../components/openbao/openBaoStatus";
-import { classifySilence } from "../../../components/openbao/requestFailure";
+import { classifyFailure } from "../../../components/openbao/requestFailure";
 import { listen } from "../../support/cleanUp";
 import { TestCertificates } from "../../support/fixtures/testCertificates";
 
@@ -19,7 +19,7 @@ async function silenceAt(server: http.Server, trust?: PodTls) {
   });
   const bao = openBaoOver(agent, "openbao-0");
   return sealStatus(bao)
-    .then(() => assert.fail("it answered"), classifySilence)
+    .then(() => assert.fail("it answered"), classifyFailure)
     .finally(() => bao.close());
 }
 
@@ -53,8 +53,10 @@ describe("why a server gave no answer", () => {
       streamAgent("a frozen server", (closed) => startTls(frozen, trust(), closed)),
       "openbao-0",
     );
-    const silence = await bao.request("GET", "/v1/sys/health", { timeoutMs: 50 }).catch(classifySilence);
-    assert.deepEqual([silence, frozen.destroyed], [{ kind: "timeout" }, false]);
+    const requestFailure = await bao
+      .request("GET", "/v1/sys/health", { timeoutMs: 50 })
+      .catch(classifyFailure);
+    assert.deepEqual([requestFailure, frozen.destroyed], [{ kind: "timeout" }, false]);
     bao.close();
     assert.equal(frozen.destroyed, true);
   });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import type { JournalEntry } from "../../../components/cluster/journal";
-import { DATA_PATHS } from "../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { planSteps } from "../../../components/run/plan";
 import { plannedRounds, remainingRounds, type RoundSettings } from "../../../components/run/unsealRounds";
 
-const THREE: RoundSettings = { release: "bao", replicas: 3, path: DATA_PATHS.migrate };
+const THREE: RoundSettings = { release: "bao", replicas: 3, path: MIGRATION_METHODS.migrate };
 const UNTIL_VERIFY = ["trial.1", "trial.2", "unseal-0.0", "follower-1.1", "follower-2.2"];
 
 function done(step: string, observed: object = {}): JournalEntry {
@@ -30,14 +30,14 @@ describe("the rounds of the key holders", () => {
   });
 
   it("include a restart of each node if the method has no trial migration, and are still six", () => {
-    assert.deepEqual(ids({ path: DATA_PATHS.none, hasSnapshotDrill: true }), [
+    assert.deepEqual(ids({ path: MIGRATION_METHODS.none, hasSnapshotDrill: true }), [
       ...["follower-1.1", "follower-2.2"],
       ...["restart-nodes.0", "restart-nodes.1", "restart-nodes.2", "snapshot-drill.1"],
     ]);
   });
 
   it("each have their own words, and name a step of the plan in its stage", () => {
-    for (const path of [DATA_PATHS.migrate, DATA_PATHS.none])
+    for (const path of [MIGRATION_METHODS.migrate, MIGRATION_METHODS.none])
       for (const replicas of [1, 3, 7]) {
         const rounds = plannedRounds({ ...THREE, path, replicas, hasSnapshotDrill: true }, []);
         const stages = new Map(planSteps("bao", replicas, path).map(({ id, stage }) => [id, stage]));
@@ -70,6 +70,6 @@ describe("the rounds of the key holders", () => {
     ];
     for (const journal of [one, grown])
       assert.deepEqual(ids({}, journal), ["follower-1.1", "follower-2.2", "restart-nodes.0"]);
-    assert.equal(ids({ path: DATA_PATHS.none }, grown).length, 5);
+    assert.equal(ids({ path: MIGRATION_METHODS.none }, grown).length, 5);
   });
 });

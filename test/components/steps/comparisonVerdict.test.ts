@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { takeInventory } from "../../../components/openbao/inventory/inventory";
 import {
   inventoryKey,
@@ -169,7 +169,7 @@ describe("the comparison with a server that is in use (F23)", () => {
 describe("a strict comparison (F23)", () => {
   for (const [why, input] of [
     ["inventory.strict", { strict: true }],
-    ["a migration method without a verified copy", { path: DATA_PATHS.restore }],
+    ["a migration method without a verified copy", { path: MIGRATION_METHODS.restore }],
   ] as const)
     it(`stops at a single delete with ${why}, but not at a policy that has the same text`, async () => {
       const { content, compare } = await migrated();

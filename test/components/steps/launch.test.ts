@@ -136,7 +136,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
 
   it("fails for a step that there is not, instead of ending well with nothing done (finding 0.1)", () => {
     // The other two are files beside the steps, and the last exports a function of its own name.
-    for (const name of ["nothing", "readyToStop", "isBack"]) {
+    for (const name of ["nothing", "readyToStop", "runsOnFileStorage"]) {
       const { status, stderr } = launch(name);
       assert.equal(status, 1);
       assert.match(stderr, new RegExp(`"${name}" is not a step`));

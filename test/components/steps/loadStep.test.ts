@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { passedStep, planSteps } from "../../../components/run/plan";
 import { findStep, loadStep } from "../../../components/steps/loadStep";
 
 describe("loading a step by its name", () => {
   it("finds every step of the plan: each file exports its step under the file's name", () => {
-    const records = Object.values(DATA_PATHS).flatMap((path) => planSteps("openbao", 3, path));
+    const records = Object.values(MIGRATION_METHODS).flatMap((path) => planSteps("openbao", 3, path));
     const scripts = new Set([...records, passedStep("land")].map(({ script }) => script));
     assert.deepEqual(
       [...scripts].filter((script) => findStep(script) === undefined),
@@ -14,6 +14,6 @@ describe("loading a step by its name", () => {
   });
 
   it("does not take a helper for a step", () => {
-    assert.throws(() => loadStep("isBack"), /no file isBack\.ts exports a step/);
+    assert.throws(() => loadStep("runsOnFileStorage"), /no file runsOnFileStorage\.ts exports a step/);
   });
 });

@@ -8,7 +8,7 @@ import { passed } from "../../../components/steps/passed";
 import { StagePassed } from "../../../components/stages/stagePassed";
 import { STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
 import type { Stage } from "../../../components/config/configSchema";
-import { type PathName, DATA_PATHS } from "../../../components/config/migrationMethod";
+import { type MethodName, MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { PLAN } from "../../support/fixtures/evidenceBuilder";
 import { recordResources } from "../../support/recordResources";
 import { configOf } from "../../support/fixtures/gateFixture";
@@ -124,8 +124,8 @@ describe("the evidence of a migration method (F64)", () => {
   it("is of that path's own steps", async () => {
     const fixture = new StepFixture("passed-cutover");
     const journal = new Journal(fixture.kube, "openbao", "tester", PLAN.program);
-    const stepsOf = (path: PathName) =>
-      planSteps("openbao", 3, DATA_PATHS[path])
+    const stepsOf = (path: MethodName) =>
+      planSteps("openbao", 3, MIGRATION_METHODS[path])
         .filter(({ stage, script }) => stage === "cutover" && script !== "passed")
         .map(({ id }) => id);
     for (const id of stepsOf("none")) {

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { DATA_PATHS } from "../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { Journal } from "../../../components/cluster/journal";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
@@ -201,7 +201,7 @@ interface Release extends KubeObject {
         podTimeoutSeconds: BOUND,
         copyTimeoutSeconds: BOUND,
         volatile: [],
-        path: DATA_PATHS.migrate,
+        path: MIGRATION_METHODS.migrate,
       },
       kube,
       journal: new Journal(kube, NS, "tester"),

@@ -6,7 +6,7 @@ import { CLIENT_LABEL } from "../../../rehearsal/objects/clientObjects";
 import { KEY_SECRET, openBaoImage } from "../../../rehearsal/objects/names";
 import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
 
-/** A Job as platforms have it (platform#1982): it initialises an empty server, and writes the keys over the stored ones. */
+/** A Job as platforms have it (devantler-tech/platform#1982): it initialises an empty server, and writes the keys over the stored ones. */
 export const INIT_JOB = "vault-init";
 const ENDED_SECONDS = 60;
 

@@ -16,7 +16,7 @@ describe("npm run bench", () => {
       hand: { outageMs: 31_240, copySeconds: 12 },
       program: [{ outageMs: 24_960, copySeconds: 0 }],
       other: [{ outageMs: 40_000, copySeconds: 1 }],
-      wayBackMs: 33_000,
+      rollbackMs: 33_000,
     };
     assert.equal(
       benchTable([row]).split("\n").at(-1),
@@ -28,7 +28,7 @@ describe("npm run bench", () => {
     const runs = (...seconds: number[]) =>
       seconds.map((outage) => ({ outageMs: outage * 1000, copySeconds: 1 }));
     const cell = (program: Measured[]) =>
-      benchTable([{ keys: 10, entries: 5, hand: program[0]!, program, wayBackMs: 1 }])
+      benchTable([{ keys: 10, entries: 5, hand: program[0]!, program, rollbackMs: 1 }])
         .split(" | ")
         .at(-8);
     assert.equal(cell(runs(12, 19, 15)), "15.0 (median of 3 runs: 12.0 to 19.0)");
@@ -38,7 +38,7 @@ describe("npm run bench", () => {
   it("tells the copy's rate from what migrate needs to start, whatever the size", () => {
     const row = (entries: number, copySeconds: number) => {
       const measured = { outageMs: 1, copySeconds };
-      return { keys: 1, entries, hand: measured, program: [measured], wayBackMs: 1 };
+      return { keys: 1, entries, hand: measured, program: [measured], rollbackMs: 1 };
     };
     assert.equal(
       describeCopyRate([row(81_000, 11), row(21_000, 5), row(1_000, 3)], "program"),

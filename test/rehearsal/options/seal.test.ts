@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
-import { DATA_PATHS } from "../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { parseConfig } from "../../../components/config/readConfig";
 import { parseOptions } from "../../../rehearsal/options/options";
 import { helmValuesText, type SourceVariant } from "../../../rehearsal/source/platformFiles";
@@ -74,7 +74,7 @@ describe("the seal of a rehearsed source", () => {
   });
 
   it("is refused with a migration method that cannot have it, and with a hook that has no key to give", () => {
-    for (const { name, startsEmpty } of Object.values(DATA_PATHS).filter((path) => path.startsEmpty)) {
+    for (const { name, startsEmpty } of Object.values(MIGRATION_METHODS).filter((path) => path.startsEmpty)) {
       assert.equal(startsEmpty, true);
       assert.throws(
         () => parseOptions(["--carry", name, "--seal", "transit"]),

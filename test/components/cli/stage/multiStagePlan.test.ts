@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { planSitting } from "../../../../components/cli/stage/multiStagePlan";
+import { planMultiStage } from "../../../../components/cli/stage/multiStagePlan";
 import type { Position } from "../../../../components/cli/stage/stageRun";
 import type { Stage } from "../../../../components/config/configSchema";
 import { positionAt } from "../../../support/fakes/fakePulumi";
 
 function planned(stage: Stage, position: Position): string {
-  const plan = planSitting({ stack: "prod", stage }, position);
+  const plan = planMultiStage({ stack: "prod", stage }, position);
   return "refusal" in plan ? plan.refusal.replace(/\s+/g, " ") : plan.stages.join(" ");
 }
 
-describe("the stages of a sitting", () => {
+describe("the stages of a multi-stage run", () => {
   it("are those that have not passed, and always the requested one", () => {
     assert.equal(planned("cutover", positionAt("network", 0)), "network backup cutover");
     assert.equal(planned("verify", positionAt("cutover", 2)), "cutover replicas verify");

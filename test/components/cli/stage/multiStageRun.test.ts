@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { runSitting } from "../../../../components/cli/stage/multiStageRun";
+import { runMultiStage } from "../../../../components/cli/stage/multiStageRun";
 import type { StageArguments } from "../../../../components/cli/stage/stageArguments";
 import type { Stage } from "../../../../components/config/configSchema";
 import type { Screen } from "../../../../components/gate/approval/boundPlan";
-import { SITTING_GOAL } from "../../../../components/gate/approval/finalStage";
+import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage";
 import { FakePulumi, positionAt } from "../../../support/fakes/fakePulumi";
 import type { Decision } from "../../../../components/gate/approval/decisions";
 
@@ -11,7 +11,7 @@ const VERIFY: StageArguments = { stack: "prod", stage: "verify", yes: false, jso
 const ALL = ["network", "backup", "cutover", "replicas", "verify"];
 
 /** Pulumi with a config file that `--config` changes, and a screen for each stage. */
-class SittingPulumi extends FakePulumi {
+class MultiStagePulumi extends FakePulumi {
   override position = positionAt("network", 0);
   readonly updated: string[] = [];
   readonly goals: (string | undefined)[] = [];
@@ -26,7 +26,7 @@ class SittingPulumi extends FakePulumi {
   override pulumi(args: readonly string[], env: Readonly<Record<string, string>>): Promise<number> {
     const set = /:stage=(\w+)/.exec(args.join(" "))?.[1] as Stage | undefined;
     const stage = set ?? this.position.configured;
-    this.goals.push(env[SITTING_GOAL]);
+    this.goals.push(env[FINAL_STAGE_VARIABLE]);
     this.configStage = stage;
     const decisions = this.open
       .filter((id) => !this.decided.includes(id))
@@ -58,15 +58,15 @@ class SittingPulumi extends FakePulumi {
   }
 }
 
-describe("a sitting", () => {
-  let io: SittingPulumi;
-  beforeEach(() => (io = new SittingPulumi().withStackFile()));
+describe("a multi-stage run", () => {
+  let io: MultiStagePulumi;
+  beforeEach(() => (io = new MultiStagePulumi().withStackFile()));
   afterEach(() => assert.deepEqual(io.left(), []));
 
   const CONTINUE = /The same command continues with it[^]*\n {2}npm run stage -- prod verify$/;
 
   it("runs each stage with one preview and one update, asks twice, and ends with one status", async () => {
-    assert.equal(await runSitting(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), 0);
     assert.deepEqual(io.shortCalls(), [
       ...["preview", "up"],
       ...ALL.slice(1).flatMap((stage) => [`draft stage=${stage}`, "preview", `set stage=${stage}`, "up"]),
@@ -84,19 +84,19 @@ describe("a sitting", () => {
 
   it("repeats only the rows about the outage before its second question", async () => {
     io.screens = { cutover: { outage: ["the outage"] } };
-    await runSitting(VERIFY, io);
+    await runMultiStage(VERIFY, io);
     assert.match(io.text(), /Stage cutover \(3 of 5\)\n+the outage\nStage replicas/);
   });
 
   it("discards what was typed during the earlier stages, before it asks about the outage", async () => {
-    await runSitting(VERIFY, io);
+    await runMultiStage(VERIFY, io);
     assert.deepEqual(io.discardedAfter, ["backup"]);
   });
 
   it("changes nothing after a no to the first question", async () => {
     io.position = positionAt("network", 1);
     io.answers = ["no"];
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual(io.shortCalls(), ["draft stage=backup", "preview"]);
     assert.equal(io.said.at(-1), "Nothing was done.");
   });
@@ -104,7 +104,7 @@ describe("a sitting", () => {
   for (const answer of ["no", undefined])
     it(`leaves the config at stage backup if the answer before the outage is ${answer}`, async () => {
       io.answers = ["yes", answer];
-      assert.equal(await runSitting(VERIFY, io), 10);
+      assert.equal(await runMultiStage(VERIFY, io), 10);
       assert.deepEqual(io.shortCalls().slice(-4), [
         "set stage=backup",
         "up",
@@ -118,27 +118,27 @@ describe("a sitting", () => {
 
   it("continues after the stages that have passed, with one question if the cutover is next", async () => {
     io.position = positionAt("backup", 2);
-    assert.equal(await runSitting(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), 0);
     assert.deepEqual([io.updated, io.questions], [ALL.slice(2), ["cutover? Type yes: "]]);
   });
 
   it("stops at a stage that fails", async () => {
     io.fails = "backup";
-    assert.equal(await runSitting(VERIFY, io), 1);
+    assert.equal(await runMultiStage(VERIFY, io), 1);
     assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 2), ["errors", "status"]]);
     assert.match(io.text(), CONTINUE);
   });
 
   it("shows all findings of a later preview that blocks", async () => {
     io.screens = { replicas: { question: undefined } };
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 3), ["status"]]);
     assert.match(io.text(), /findings of replicas\n\nStage replicas has not passed/);
   });
 
   it("starts no further stage after Ctrl-C, even if Pulumi has finished its update", async () => {
     io.isInterrupted = () => io.updated.length > 0;
-    assert.equal(await runSitting(VERIFY, io), 1);
+    assert.equal(await runMultiStage(VERIFY, io), 1);
     assert.deepEqual(io.shortCalls(), ["preview", "up"]);
     assert.match(io.text(), CONTINUE);
   });
@@ -150,7 +150,7 @@ describe("a sitting", () => {
       cutover: { warnings: [old!, late!], changes: ["other changes"] },
       verify: { warnings: [late!] },
     };
-    await runSitting(VERIFY, io);
+    await runMultiStage(VERIFY, io);
     assert.deepEqual(io.text().match(/^- .*/gm), ["- late"]);
     assert.match(io.text(), /other changes\n\nbriefing of cutover/);
   });
@@ -158,26 +158,26 @@ describe("a sitting", () => {
   it("asks again if the config or the cluster is no longer the approved one", async () => {
     io.screens = { backup: { subject: "another" } };
     io.answers = ["yes", "no"];
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual(io.updated, ["network"]);
     assert.match(io.text(), /findings of backup\n\nThe config or the Kubernetes context has changed/);
   });
 
   it("advances the config to stage land after the only question, and writes the report", async () => {
     io.position = positionAt("verify", 5);
-    assert.equal(await runSitting({ ...VERIFY, stage: "land" }, io), 0);
+    assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), 0);
     assert.deepEqual(io.shortCalls(), ["draft stage=land", "preview", "set stage=land", "up"]);
     assert.deepEqual([io.questions, io.ends], [["land? Type yes: "], ["report", "status"]]);
   });
 
   it("refuses stage land before it starts Pulumi, if that is too early", async () => {
-    assert.equal(await runSitting({ ...VERIFY, stage: "land" }, io), 10);
+    assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), 10);
     assert.deepEqual(io.calls, []);
   });
 
   it("starts again after a finished rollback", async () => {
     io.position = { ...positionAt("verify", 0), isRolledBack: true };
-    assert.equal(await runSitting(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), 0);
     assert.deepEqual(io.updated, ALL);
     assert.deepEqual(io.shortCalls().slice(2, 6), [
       "preview",
@@ -189,7 +189,7 @@ describe("a sitting", () => {
 
   it("rolls a failed cutover back with --undo-on-failure, and runs no later stage", async () => {
     Object.assign(io, { fails: "cutover", down: true });
-    assert.equal(await runSitting({ ...VERIFY, undoOnFailure: true }, io), 1);
+    assert.equal(await runMultiStage({ ...VERIFY, undoOnFailure: true }, io), 1);
     assert.deepEqual(io.shortCalls().slice(-4), [
       "set stage=cutover",
       "up",
@@ -201,22 +201,22 @@ describe("a sitting", () => {
 
   it("never changes the config with --yes, with --json or without a terminal", async () => {
     io.stageInFile = "network";
-    assert.equal(await runSitting({ ...VERIFY, yes: true }, io), 10);
-    assert.equal(await runSitting({ ...VERIFY, json: true }, io), 10);
+    assert.equal(await runMultiStage({ ...VERIFY, yes: true }, io), 10);
+    assert.equal(await runMultiStage({ ...VERIFY, json: true }, io), 10);
     io.hasTerminal = false;
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual([io.shortCalls(), io.goals], [["preview"], [undefined]]);
   });
 });
 
-describe("the decisions of a sitting", () => {
+describe("the decisions of a multi-stage run", () => {
   const DECISIONS = ["one-node", "retain-volume", "no-rehearsal"] as const;
-  let io: SittingPulumi;
-  beforeEach(() => (io = Object.assign(new SittingPulumi().withStackFile(), { open: [...DECISIONS] })));
+  let io: MultiStagePulumi;
+  beforeEach(() => (io = Object.assign(new MultiStagePulumi().withStackFile(), { open: [...DECISIONS] })));
   afterEach(() => assert.deepEqual(io.left(), []));
 
   it("replace the refusal, and are followed by a new preview and the usual question", async () => {
-    assert.equal(await runSitting(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), 0);
     assert.deepEqual(io.questions.slice(0, 4), [
       ...DECISIONS.map((id) => `${id}? [y/n] `),
       "network? Type yes: ",
@@ -227,35 +227,35 @@ describe("the decisions of a sitting", () => {
 
   it("are asked once, and a no leaves the finding", async () => {
     io.answers = ["n", "Y", undefined];
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual([io.decided, io.questions.length, io.updated], [["retain-volume"], 3, []]);
     assert.match(io.text(), /the refusal\nOnly your answers above have taken effect/);
   });
 
   it("are not made by Enter, or by any other word", async () => {
     Object.assign(io, { open: ["one-node"], answers: ["", "yellow", ""] });
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual([io.decided, io.shortCalls()], [[], ["preview"]]);
   });
 
   it("do not offer to skip a rehearsal that this machine can run", async () => {
     io.canRehearse = () => true;
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual(io.decided, ["one-node", "retain-volume"]);
   });
 
   it("leave the finding if the cluster refuses the change", async () => {
     io.applyDecision = () => Promise.reject(new Error("forbidden"));
-    assert.equal(await runSitting(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.match(io.text(), /That change failed: forbidden\nthe refusal$/);
   });
 
   it("are not asked with --yes, with --json or without a terminal", async () => {
     const network = { ...VERIFY, stage: "network" } as const;
-    assert.equal(await runSitting({ ...network, yes: true }, io), 10);
-    assert.equal(await runSitting({ ...network, json: true }, io), 10);
+    assert.equal(await runMultiStage({ ...network, yes: true }, io), 10);
+    assert.equal(await runMultiStage({ ...network, json: true }, io), 10);
     io.hasTerminal = false;
-    assert.equal(await runSitting(network, io), 10);
+    assert.equal(await runMultiStage(network, io), 10);
     assert.deepEqual([io.questions, io.decided], [[], []]);
   });
 });

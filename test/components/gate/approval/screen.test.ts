@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { Screen } from "../../../../components/gate/approval/boundPlan";
 import { screenOf } from "../../../../components/gate/approval/screen";
-import { SITTING_GOAL } from "../../../../components/gate/approval/finalStage";
+import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage";
 import { runGate } from "../../../../components/gate/gate";
 import { placeOf, statusOf } from "../../../../components/gate/status";
 import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
@@ -15,7 +15,7 @@ async function screenIn(
   values: Record<string, unknown>,
   goal = "verify",
 ): Promise<Screen> {
-  process.env[SITTING_GOAL] = goal;
+  process.env[FINAL_STAGE_VARIABLE] = goal;
   const asked = configOf(values);
   const gate = await runGate({ ok: true, config: asked }, fixture.access);
   const status = statusOf(gate.snapshot, gate.config, TARGET);
@@ -25,8 +25,8 @@ async function screenIn(
 
 const flat = (lines: readonly string[] = []): string => lines.join(" ").replace(/\s+/g, " ");
 
-describe("the screen of a preview in a sitting", () => {
-  keepEnvironment(SITTING_GOAL);
+describe("the screen of a preview in a multi-stage run", () => {
+  keepEnvironment(FINAL_STAGE_VARIABLE);
 
   it("describes all stages at the start, and announces the second question", async () => {
     const screen = await screenIn(standaloneFixture(), { stage: "network" });
@@ -57,7 +57,7 @@ describe("the screen of a preview in a sitting", () => {
     assert.match(flat(alone.briefing), /again while stage verify restarts the only node/);
   });
 
-  it("blocks the first stage for a finding of a later one, but only if the sitting reaches that stage", async () => {
+  it("blocks the first stage for a finding of a later one, but only if the multi-stage run reaches that stage", async () => {
     const fixture = standaloneFixture();
     fixture.patch("/api/v1/persistentvolumes/pv-data-0", {
       spec: { persistentVolumeReclaimPolicy: "Delete" },

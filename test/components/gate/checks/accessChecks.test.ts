@@ -3,7 +3,7 @@ import { checks } from "../../../../components/gate/checks/checks";
 import { evaluate } from "../../../../components/gate/evaluate";
 import { blocks } from "../../../../components/gate/report";
 import { readAccess } from "../../../../components/gate/read/readAccess";
-import { RIGHTS } from "../../../../components/gate/permissions/permissions";
+import { PERMISSIONS } from "../../../../components/gate/permissions/permissions";
 import { configOf, standaloneFixture, RELEASE } from "../../../support/fixtures/gateFixture";
 
 interface Review {
@@ -24,11 +24,11 @@ describe("a Role that lacks one verb (F59)", () => {
     fixture.kube.answer("create", /selfsubjectaccessreviews$/, (_path, _query, body) => ({
       status: { allowed: nameOf(body as Review) !== lacks },
     }));
-    const rights = checks.filter(({ id }) => id === "rights");
+    const permissions = checks.filter(({ id }) => id === "rights");
     const judge = async () => {
       const value = await readAccess(fixture.kube, config, fixture.kube.peek(RELEASE));
       const seen = { ...snapshot, access: { known: true as const, value } };
-      return { asked: value.asked, report: evaluate({ ok: true, config }, config, seen, rights).report };
+      return { asked: value.asked, report: evaluate({ ok: true, config }, config, seen, permissions).report };
     };
     const { asked, report } = await judge();
     assert.equal(blocks(report), false);
@@ -37,6 +37,6 @@ describe("a Role that lacks one verb (F59)", () => {
       assert.equal(row?.outcome, "FAIL", lacks);
       assert.ok(row.judgement.found.startsWith(`${lacks} in `), `${lacks}: ${row.judgement.found}`);
     }
-    assert.ok(asked.length > RIGHTS.length, `${asked.length} rights`);
+    assert.ok(asked.length > PERMISSIONS.length, `${asked.length} rights`);
   });
 });

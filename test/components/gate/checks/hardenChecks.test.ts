@@ -75,11 +75,13 @@ describe("the gate lets a killed run of stage harden go on (I45)", () => {
 describe("the token for the key shares of people (F27)", () => {
   const shares = { pgpKeys: ["ada.gpg", "bo.gpg"], needed: 2, file: "shares" };
   const asked = { ...configOf({ stage: "land" }), stage: "harden" as const, harden: { shares } };
-  const rights = Object.fromEntries(Object.entries(TOKEN_PATHS).map(([path, wanted]) => [path, [...wanted]]));
+  const permissions = Object.fromEntries(
+    Object.entries(TOKEN_PATHS).map(([path, wanted]) => [path, [...wanted]]),
+  );
 
   async function found(config: MigrationConfig): Promise<string> {
     const fixture = changing();
-    for (const server of Object.values(fixture.servers)) server.capabilities = rights;
+    for (const server of Object.values(fixture.servers)) server.capabilities = permissions;
     const check = checks.find(({ id }) => id === "token-rights")!;
     return check.judge(await fixture.snapshot(asked), config).found;
   }

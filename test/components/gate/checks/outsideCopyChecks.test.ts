@@ -4,7 +4,7 @@ import { checks } from "../../../../components/gate/checks/checks";
 import { known } from "../../../../components/gate/read/observed";
 import { parseConfig } from "../../../../config";
 import { configOf, raftFixture, standaloneFixture } from "../../../support/fixtures/gateFixture";
-import { RIGHTS } from "./planted/tokenHazards";
+import { PERMISSIONS } from "./planted/tokenHazards";
 
 const SNAPSHOT = { backup: { snapshotFile: "a.snap" } };
 const CLEANUP = { stage: "land", cleanup: { fileData: "data-openbao-0" } };
@@ -61,7 +61,7 @@ describe("the warning that no snapshot is proved (hazard F38)", () => {
 describe("config key backup", () => {
   it("asks the token for the right to take a snapshot, and only with snapshotFile (hazard F27)", async () => {
     const fixture = standaloneFixture();
-    fixture.servers["openbao-0"]!.capabilities = { ...RIGHTS, "sys/storage/raft/snapshot": ["deny"] };
+    fixture.servers["openbao-0"]!.capabilities = { ...PERMISSIONS, "sys/storage/raft/snapshot": ["deny"] };
     assert.equal((await judged("token-rights", {}, {}, fixture)).verdict, "pass");
     assert.match(
       (await judged("token-rights", SNAPSHOT, {}, fixture)).found,

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import * as http from "node:http";
-import { patientOpenBao } from "../../../../components/gate/read/retryingClient";
+import { retryingClient } from "../../../../components/gate/read/retryingClient";
 import { isBusy, openBaoAt, type OpenBaoUnreachable } from "../../../../components/openbao/openBaoClient";
 import { listen } from "../../../support/cleanUp";
 
@@ -10,7 +10,7 @@ async function ask(failures: number, fail: (response: http.ServerResponse) => vo
   const server = http.createServer((_request, response) =>
     ++requests > failures ? response.end() : fail(response),
   );
-  const bao = patientOpenBao(openBaoAt(`http://127.0.0.1:${await listen(server)}`), {
+  const bao = retryingClient(openBaoAt(`http://127.0.0.1:${await listen(server)}`), {
     timeoutMs: 3000,
     retryMs,
   });

@@ -3,7 +3,7 @@ import * as http from "node:http";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { observe } from "../../../../components/gate/read/observed";
-import { patientOpenBao } from "../../../../components/gate/read/retryingClient";
+import { retryingClient } from "../../../../components/gate/read/retryingClient";
 import { openBaoAt, type StreamingOpenBao } from "../../../../components/openbao/openBaoClient";
 import { health, isLeader } from "../../../../components/openbao/openBaoStatus";
 import { streamSnapshot } from "../../../../components/openbao/snapshot/snapshotTransfer";
@@ -45,7 +45,7 @@ describe("a request that a rate limit quota rejects", () => {
   });
 
   it("is not reported as a timeout by the gate", async () => {
-    const bao = patientOpenBao(await rejecting(Infinity), { timeoutMs: 3000, retryMs: 0 });
+    const bao = retryingClient(await rejecting(Infinity), { timeoutMs: 3000, retryMs: 0 });
     const seen = await observe("the leader", 3000, () => isLeader(bao));
     assert.equal(!seen.known && seen.failure, "rate-limited");
   });

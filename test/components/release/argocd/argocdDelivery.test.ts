@@ -5,9 +5,9 @@ import { parse } from "yaml";
 import { at, listAt, textAt } from "../../../../components/cluster/fields";
 import { Journal } from "../../../../components/cluster/journal";
 import { permissionName } from "../../../../components/cluster/permission";
-import { DIAGNOSIS_RIGHTS, RIGHTS } from "../../../../components/gate/permissions/permissions";
+import { DIAGNOSIS_PERMISSIONS, PERMISSIONS } from "../../../../components/gate/permissions/permissions";
 import { argocdDelivery } from "../../../../components/release/argocd/argocdDelivery";
-import { ARGOCD_RIGHTS } from "../../../../components/release/argocd/argoPermissions";
+import { ARGOCD_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
 import { hasAutoSync } from "../../../../components/release/argocd/argoApplications";
 import { isBlocked, NOTICE_TYPE } from "../../../../components/release/argocd/syncBlock";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
@@ -29,7 +29,7 @@ import { ArgocdFixture, RAFT_LAYER } from "../../../support/fixtures/argocdFixtu
 import { gitIn, gitTemplate } from "../../../support/fixtures/gitTemplate";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses, rejection } from "../../../support/refuses";
-import { recordingRights } from "../../../support/usedPermissions";
+import { recordingPermissions } from "../../../support/usedPermissions";
 
 const PAUSE_SECRET = pauseSecretPath("openbao");
 const SPEC = helmApplication().spec;
@@ -343,17 +343,17 @@ describe("delivery argocd: its Role (F59)", () => {
       [rollbackValues, await (await new ArgocdFixture("rollback-values").withAllNodes()).swappedBack()],
     ] as const;
     for (const [step, fixture] of arranged) {
-      const kube = recordingRights(fixture.kube, used);
+      const kube = recordingPermissions(fixture.kube, used);
       await runPhases(step, { ...fixture.context, kube, journal: new Journal(kube, "openbao", "tester") });
     }
-    const rights = [
-      ...RIGHTS,
-      ...DIAGNOSIS_RIGHTS,
-      ...argocdDelivery.rights,
-      ...ARGOCD_RIGHTS,
+    const permissions = [
+      ...PERMISSIONS,
+      ...DIAGNOSIS_PERMISSIONS,
+      ...argocdDelivery.permissions,
+      ...ARGOCD_PERMISSIONS,
       ...CLUSTER_READS,
     ];
-    const granted = new Set(rights.map(permissionName));
+    const granted = new Set(permissions.map(permissionName));
     assert.ok(used.has("patch applications.argoproj.io"));
     assert.deepEqual(
       [...used].filter((right) => !granted.has(right)),

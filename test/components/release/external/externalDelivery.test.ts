@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { externalFacts } from "../../../../components/release/external/externalFacts";
-import { QUOTA_RIGHTS, RIGHTS } from "../../../../components/gate/permissions/permissions";
-import { CLUSTER_READS, LABEL_RIGHTS } from "../../../../docs/generate/gateReads";
+import { QUOTA_PERMISSIONS, PERMISSIONS } from "../../../../components/gate/permissions/permissions";
+import { CLUSTER_READS, LABEL_PERMISSIONS } from "../../../../docs/generate/gateReads";
 import { permissionName } from "../../../../components/cluster/permission";
 import type { Step } from "../../../../components/run/step";
 import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
@@ -14,9 +14,9 @@ import { rollbackAskValues } from "../../../../components/steps/rollback/rollbac
 import { APPLICATION, application, ExternalFixture } from "../../../support/fixtures/externalFixture";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { copyingPods } from "../../../support/fakes/copyingPods";
-import { recordingRights } from "../../../support/usedPermissions";
+import { recordingPermissions } from "../../../support/usedPermissions";
 import { jobsMade } from "../../../support/jobsEnd";
-import { ARGO_RIGHTS } from "../../../../components/release/argocd/argoPermissions";
+import { ARGO_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
 
 describe("delivery by another tool", () => {
   it("stops the server after its values say Raft, and moves the data; no later step moves it twice", async () => {
@@ -48,16 +48,16 @@ describe("delivery by another tool", () => {
       if (step !== askRaftValues) fixture.onRaft();
       for (const done of ["land-git", "ask-raft-values"]) if (step.id !== done) await fixture.done(done);
       const used = new Set<string>();
-      const ctx = { ...fixture.with({ step: step.id }), kube: recordingRights(fixture.kube, used) };
+      const ctx = { ...fixture.with({ step: step.id }), kube: recordingPermissions(fixture.kube, used) };
       await step.act(ctx).catch(() => undefined);
       const granted = [
-        ...RIGHTS,
-        ...QUOTA_RIGHTS,
-        ...externalFacts.rights,
+        ...PERMISSIONS,
+        ...QUOTA_PERMISSIONS,
+        ...externalFacts.permissions,
         ...externalFacts.reads,
-        ...ARGO_RIGHTS,
+        ...ARGO_PERMISSIONS,
         ...CLUSTER_READS,
-        ...LABEL_RIGHTS,
+        ...LABEL_PERMISSIONS,
       ].map(permissionName);
       assert.deepEqual([...used].filter((right) => !granted.includes(right)).sort(), []);
     });

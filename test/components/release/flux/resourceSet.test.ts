@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { permissionName } from "../../../../components/cluster/permission";
-import { ownerRights } from "../../../../components/gate/permissions/ownerPermissions";
+import { ownerPermissions } from "../../../../components/gate/permissions/ownerPermissions";
 import { fluxLanding } from "../../../../components/release/flux/fluxLanding";
 import { hasApplied } from "../../../../components/release/flux/resourceSet";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
@@ -24,7 +24,7 @@ import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
 import { forAnswer, LONG, stepOf } from "../../../support/fixtures/pausedFixture";
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses } from "../../../support/refuses";
-import { recordingRights } from "../../../support/usedPermissions";
+import { recordingPermissions } from "../../../support/usedPermissions";
 
 const KUSTOMIZE_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 const REQUEST = "reconcile.fluxcd.io/requestedAt";
@@ -248,8 +248,8 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     await migrate();
     inGit = RAFT;
     const used = new Set<string>();
-    await resumeAll({ ...fixture.context, kube: recordingRights(fixture.kube, used) });
-    const asked = (await ownerRights(fixture.kube, live(fixture, RELEASE))).map(permissionName);
+    await resumeAll({ ...fixture.context, kube: recordingPermissions(fixture.kube, used) });
+    const asked = (await ownerPermissions(fixture.kube, live(fixture, RELEASE))).map(permissionName);
     const onOwners = [...used].filter((right) => /resourcesets|kustomizations/.test(right));
     assert.deepEqual([onOwners.length, onOwners.filter((right) => !asked.includes(right))], [4, []]);
   });

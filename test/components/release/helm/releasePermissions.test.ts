@@ -58,7 +58,7 @@ describe("Helm reads every object of the release in an upgrade (F59)", () => {
       `mutatingwebhookconfigurations.${ADMISSION} "openbao-agent-injector-cfg" in the cluster`,
     ];
     assert.deepEqual(
-      valueOr(access, undefined)?.denied.map(({ right }) => right),
+      valueOr(access, undefined)?.denied.map(({ permission }) => permission),
       wanted.flatMap((one) => [`get ${one}`, `patch ${one}`]),
     );
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { readJournal } from "../../../../components/cluster/journal";
-import { OWNER_RIGHTS } from "../../../../components/gate/permissions/ownerPermissions";
+import { OWNER_PERMISSIONS } from "../../../../components/gate/permissions/ownerPermissions";
 import { permissionName } from "../../../../components/cluster/permission";
 import { applyRelease } from "../../../../components/release/applyRelease";
 import { whilePaused } from "../../../../components/release/pause/pauseWatch";
@@ -20,7 +20,7 @@ import {
   resumeAs,
   stepOf,
 } from "../../../support/fixtures/pausedFixture";
-import { recordingRights } from "../../../support/usedPermissions";
+import { recordingPermissions } from "../../../support/usedPermissions";
 import { refuses } from "../../../support/refuses";
 import { managedBy } from "../../../support/fakes/fakeFields";
 import { HelmFixture } from "../../../support/fixtures/helmFixture";
@@ -100,10 +100,10 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
       setImmediate(() => void fixture.pod0("rev-1"));
       await forPod(ctx);
     });
-    await runPhases(step, { ...fixture.context, kube: recordingRights(fixture.kube, used) });
+    await runPhases(step, { ...fixture.context, kube: recordingPermissions(fixture.kube, used) });
     const watches = (names: Iterable<string>) =>
       [...names].filter((name) => /^(list|watch) kustomizations/.test(name)).sort();
-    assert.deepEqual(watches(OWNER_RIGHTS.map(permissionName)), watches(used));
+    assert.deepEqual(watches(OWNER_PERMISSIONS.map(permissionName)), watches(used));
     assert.equal(watches(used).length, 2);
   });
 

@@ -10,7 +10,7 @@ import { previewedState } from "../../../../components/gate/approval/previewedSt
 import { runGate } from "../../../../components/gate/gate";
 import { formatReport } from "../../../../components/gate/report";
 import { parseStageArguments } from "../../../../components/cli/stage/stageArguments";
-import { DATA_PATHS } from "../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
 import { stepInput } from "../../../../components/run/inputFromConfig";
 import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput";
 import { propertyRuns } from "../../../support/propertyRuns";
@@ -81,7 +81,7 @@ describe("hostile config values", () => {
           // An environment variable cannot hold NUL, and a line break could end a line of a log.
           assert.doesNotMatch(environment, /[\u0000-\u001f]/);
           const read = readStepInput({ [STEP_INPUT]: environment });
-          const defaults = { path: DATA_PATHS.migrate, unseal: "secret", unsealTimeoutSeconds: 3600 };
+          const defaults = { path: MIGRATION_METHODS.migrate, unseal: "secret", unsealTimeoutSeconds: 3600 };
           assert.deepEqual(read, { ...input, ...defaults });
         }
       }),

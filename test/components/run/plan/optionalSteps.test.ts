@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { parseConfig } from "../../../../config";
-import { optionalRights } from "../../../../components/gate/permissions/optionalPermissions";
+import { optionalPermissions } from "../../../../components/gate/permissions/optionalPermissions";
 import { permissionName } from "../../../../components/cluster/permission";
 import { planSteps, stepsForConfig } from "../../../../components/run/plan";
 import { stepInput } from "../../../../components/run/inputFromConfig";
@@ -86,7 +86,7 @@ describe("steps that only some configs ask for", () => {
 
 describe("rights that only some clusters and configs need (F59)", () => {
   const named = async (kube: FakeKube, values: object) =>
-    (await optionalRights(kube, configOf({ ...values }))).map(
+    (await optionalPermissions(kube, configOf({ ...values }))).map(
       (right) => `${right.stage}: ${permissionName(right)}${right.namespace ? ` in ${right.namespace}` : ""}`,
     );
 

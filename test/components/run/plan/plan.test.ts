@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { DATA_PATHS } from "../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
 import { outageSteps, preStopSteps, rollbackOutageSteps } from "../../../../components/run/plan";
 import { PLAN_TEXT, planText } from "../../../support/planText";
 
@@ -15,10 +15,16 @@ describe("the plan of steps", () => {
   });
 
   it("names the steps that step stop repeats, and those that its process goes on with", () => {
-    const around = Object.values(DATA_PATHS).map((path) =>
+    const around = Object.values(MIGRATION_METHODS).map((path) =>
       [preStopSteps(path), outageSteps(path)].map((steps) => steps.map(({ id }) => id).join(" ")),
     );
-    assert.deepEqual(Object.keys(DATA_PATHS), ["migrate", "restore", "restore-file", "reseed", "none"]);
+    assert.deepEqual(Object.keys(MIGRATION_METHODS), [
+      "migrate",
+      "restore",
+      "restore-file",
+      "reseed",
+      "none",
+    ]);
     assert.deepEqual(around, [
       ["inventory-cutover key-proof-cutover trial-cutover", "carry flip roll unseal-0"],
       ["inventory-cutover", ""],
@@ -30,7 +36,7 @@ describe("the plan of steps", () => {
 
   it("names the steps that the process of step rollback-stop continues with", () => {
     assert.deepEqual(
-      rollbackOutageSteps(DATA_PATHS.migrate).map(({ id }) => id),
+      rollbackOutageSteps(MIGRATION_METHODS.migrate).map(({ id }) => id),
       ["rollback-swap", "rollback-values", "rollback-unseal"],
     );
   });

@@ -10,7 +10,7 @@ import { KEY_SECRET, SECRETS } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { printed } from "../../../support/printed";
 
-describe("the only keys of the old store, while an init that nobody paused may write over them (platform#1982)", () => {
+describe("the only keys of the old store, while an init that nobody paused may write over them (devantler-tech/platform#1982)", () => {
   let empty: EmptyStoreFixture;
 
   /** Step set-aside has run on a stopped server, which is started again on the empty volume. */

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
 import { keyFingerprint } from "../../../../components/openbao/keys/proveKey";
 import { provenKey } from "../../../../components/server/unseal/provenKey";
 import { runPhases } from "../../../../components/steps/runStep";
@@ -68,7 +68,7 @@ describe("a key that was changed after its proof (hazard F26)", () => {
       await fixture.done(step, { store: "store", fingerprint: keyFingerprint(other, "store"), nodeId: "a" });
       const { context } = fixture;
       await assert.rejects(
-        runPhases(follower, { ...context, input: { ...context.input, path: DATA_PATHS[path] } }),
+        runPhases(follower, { ...context, input: { ...context.input, path: MIGRATION_METHODS[path] } }),
         prints(/\[F26\]\n[^]*If the store was rekeyed since then, .*\n.*then unseal it:\n.* --replicas=2$/),
       );
       assert.ok(!fixture.kube.writes.some(({ path }) => path.endsWith("/scale")));

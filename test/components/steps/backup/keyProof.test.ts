@@ -113,7 +113,7 @@ describe("step key-proof (hazard F24)", () => {
       return { ...fixture.context, keys: () => readKeySecret(fixture.kube, "openbao", input.keySecret) };
     }
 
-    it("lies beside it once the key is proven, and puts back what Git's placeholder has taken (platform#1979)", async () => {
+    it("lies beside it once the key is proven, and puts back what Git's placeholder has taken (devantler-tech/platform#1979)", async () => {
       const fixture = new StepFixture("key-proof");
       provesKeys(fixture, held());
       const ctx = withSecret(fixture);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { PathName } from "../../../../components/config/migrationMethod";
+import type { MethodName } from "../../../../components/config/migrationMethod";
 import { runPhases } from "../../../../components/steps/runStep";
 import { Refused, type StepContext } from "../../../../components/run/step";
 import { gitKeys } from "../../../../components/steps/cutover/gitKeys";
@@ -44,15 +44,15 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     made.commitAll();
   }
 
-  function context(path: PathName = "reseed"): StepContext {
+  function context(path: MethodName = "reseed"): StepContext {
     const { checkout, branch, helmRelease, replicasVariable } = made.plan;
     const git = { checkout, branch, helmRelease, replicasVariable, push, keySecret: FILE };
     return empty.on(path, { git });
   }
-  const run = (path?: PathName) => runPhases(gitKeys, context(path));
+  const run = (path?: MethodName) => runPhases(gitKeys, context(path));
   const live = (data: object) => empty.kube.put(KEY_SECRET, { data });
 
-  async function refuses(words: RegExp, path?: PathName): Promise<void> {
+  async function refuses(words: RegExp, path?: MethodName): Promise<void> {
     const head = made.git("for-each-ref", "--format=%(refname) %(objectname)");
     const error = await rejection(run(path));
     assert.equal(error instanceof Refused, true, String(error));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { isPaused } from "../../../../components/release/pause/pauseRecord";
 import { rollbackBegin } from "../../../../components/steps/rollback/rollbackBegin";
 import { APPLYING_ANNOTATION } from "../../../../components/release/release";
-import type { PathName } from "../../../../components/config/migrationMethod";
+import type { MethodName } from "../../../../components/config/migrationMethod";
 import { RAFT_VALUES, StepFixture, RELEASE, JOBS, pausedOnRaft } from "../../../support/fixtures/stepContext";
 import { annotated, moved, noServer, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { findsDone, refusesToAct } from "../../../support/refuses";
@@ -71,7 +71,7 @@ describe("a rollback", () => {
 });
 
 describe("a rollback of another migration method than migrate (F67)", () => {
-  const begins = async (path: PathName, storage: string | undefined) => {
+  const begins = async (path: MethodName, storage: string | undefined) => {
     const fixture = moved("rollback-begin");
     // What it serves from now is Raft in any case.
     if (storage !== undefined) await fixture.wrote("set-aside", "act", { storage });

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT_TOKEN, SECRET } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
-import { RIGHTS } from "./tokenHazards";
+import { PERMISSIONS } from "./tokenHazards";
 
 const REVOKE = { stage: "harden", harden: { rootToken: "revoke" } };
 const STANZA = 'seal "static" {\n  current_key_id = "1"\n  current_key = "file:///openbao/seal/key"\n}\n';
@@ -49,7 +49,7 @@ export const hardenHazards: readonly PlantedHazard[] = [
     config: { stage: "harden", tokenFile, harden: { seal: { stanza: STANZA }, keepKeyIn: "key" } },
     plant: (fixture) => {
       fixture.patch(SECRET, { data: { "root-token": null } });
-      fixture.servers["openbao-0"]!.capabilities = RIGHTS;
+      fixture.servers["openbao-0"]!.capabilities = PERMISSIONS;
     },
     found: /^sys\/rotate needs update\+sudo$/,
   },
@@ -58,7 +58,7 @@ export const hardenHazards: readonly PlantedHazard[] = [
     title: "a token that could make no root token on 2.6, once that is revoked (I44)",
     config: { ...REVOKE, tokenFile },
     plant: ({ servers }) => {
-      servers["openbao-0"]!.capabilities = RIGHTS;
+      servers["openbao-0"]!.capabilities = PERMISSIONS;
       servers["openbao-0"]!.seal["version"] = "2.6.2";
     },
     found: /^sys\/generate-root-token\/\* needs /,

@@ -3,7 +3,7 @@ import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes";
 import { SECRET } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
 
-export const RIGHTS = {
+export const PERMISSIONS = {
   ...Object.fromEntries(Object.entries(TOKEN_PATHS).map(([path, wanted]) => [path, [...wanted]])),
   ...Object.fromEntries(VOTE_PATHS.map((path) => [path, ["update"]])),
 };
@@ -24,20 +24,20 @@ export const tokenHazards: readonly PlantedHazard[] = [
   {
     check: "token-rights",
     title: "a token with too few rights (F27)",
-    plant: ({ servers }) => (servers["openbao-0"]!.capabilities = { ...RIGHTS, "sys/audit": ["read"] }),
+    plant: ({ servers }) => (servers["openbao-0"]!.capabilities = { ...PERMISSIONS, "sys/audit": ["read"] }),
     found: /^sys\/audit needs read\+sudo, has read$/,
   },
   {
     check: "token-rights",
     title: "a token that may not seal the trial's copy (F27)",
-    plant: ({ servers }) => (servers["openbao-0"]!.capabilities = { ...RIGHTS, "sys/seal": ["deny"] }),
+    plant: ({ servers }) => (servers["openbao-0"]!.capabilities = { ...PERMISSIONS, "sys/seal": ["deny"] }),
     found: /^sys\/seal needs update\+sudo, has deny$/,
   },
   {
     check: "token-rights",
     title: "a token that may not count the leases (F27)",
     plant: ({ servers }) =>
-      (servers["openbao-0"]!.capabilities = { ...RIGHTS, "sys/leases/lookup/auth/token/": ["update"] }),
+      (servers["openbao-0"]!.capabilities = { ...PERMISSIONS, "sys/leases/lookup/auth/token/": ["update"] }),
     found: /^sys\/leases\/lookup\/auth\/token\/ needs list\+sudo, has update$/,
   },
   {

@@ -14,11 +14,11 @@ import { pause } from "../../../../../components/steps/cutover/pause";
 import { resume } from "../../../../../components/steps/land/resume";
 import { rollbackValues } from "../../../../../components/steps/rollback/rollbackValues";
 import { runPhases } from "../../../../../components/steps/runStep";
-import { HELM_RIGHTS } from "../../../../../components/release/helm/helmPermissions";
+import { HELM_PERMISSIONS } from "../../../../../components/release/helm/helmPermissions";
 import { permissionName } from "../../../../../components/cluster/permission";
-import { RIGHTS } from "../../../../../components/gate/permissions/permissions";
+import { PERMISSIONS } from "../../../../../components/gate/permissions/permissions";
 import { reaches } from "../../../../../components/config/configSchema";
-import { recordingRights } from "../../../../support/usedPermissions";
+import { recordingPermissions } from "../../../../support/usedPermissions";
 import { FakeHelm } from "../../../../support/fakes/fakeHelm";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { HelmFixture, NAME, SECRET_VALUE, STANDALONE } from "../../../../support/fixtures/helmFixture";
@@ -255,9 +255,9 @@ describe("delivery by Helm itself", () => {
       if (step === applyReplicas) fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
       for (const done of ["land-git", "rollback-swap"]) await fixture.done(done);
       const used = new Set<string>();
-      const kube = recordingRights(fixture.kube, used);
+      const kube = recordingPermissions(fixture.kube, used);
       await runPhases(step, { ...fixture.with({ step: step.id }), kube }).catch(() => undefined);
-      const granted = [...RIGHTS, ...HELM_RIGHTS]
+      const granted = [...PERMISSIONS, ...HELM_PERMISSIONS]
         .filter((right) => reaches(stage, right.stage))
         .map(permissionName);
       assert.deepEqual([...used].filter((right) => !granted.includes(right)).sort(), []);

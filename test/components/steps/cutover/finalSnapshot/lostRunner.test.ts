@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
 import { runPhases } from "../../../../../components/steps/runStep";
 import type { Step, StepContext } from "../../../../../components/run/step";
 import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";
@@ -120,7 +120,7 @@ describe("a snapshot at hand that a run has sent, and died before it could say s
 
   const first = () => empty.done("snapshot", { file: empty.file, sha256: empty.digest });
   const run = (other: Partial<StepContext> = {}) => {
-    const input = { ...empty.context.input, path: DATA_PATHS["restore-file"] } as StepContext["input"];
+    const input = { ...empty.context.input, path: MIGRATION_METHODS["restore-file"] } as StepContext["input"];
     return runPhases(restore, { ...empty.context, ...other, input });
   };
   const sent = () =>

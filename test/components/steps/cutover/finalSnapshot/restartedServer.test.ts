@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Job } from "@kubernetes/client-node";
-import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
 import type { OpenBaoStream } from "../../../../../components/openbao/openBaoClient";
 import { provenKey } from "../../../../../components/server/unseal/provenKey";
 import { runPhases } from "../../../../../components/steps/runStep";
@@ -53,7 +53,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     server.stream = (_method: string, _path: string, { sink }: OpenBaoStream) =>
       new Promise((resolve) => sink!.end(packed(snapshotParts()), () => resolve(200)));
     const snapshot = { file: join(folder, "source.snap"), from: "source", maxAgeHours: 24 };
-    const input = { ...fixture.context.input, step: step.id, path: DATA_PATHS.restore, snapshot };
+    const input = { ...fixture.context.input, step: step.id, path: MIGRATION_METHODS.restore, snapshot };
     return runPhases(step, {
       ...fixture.context,
       input: input as StepContext["input"],
@@ -93,7 +93,10 @@ describe("an old Raft server that was started by hand after its last snapshot (h
 
   it("has its key noted with the snapshot: another one opens no follower (F26)", async () => {
     const { input } = fixture.context;
-    const restored: StepContext = { ...fixture.context, input: { ...input, path: DATA_PATHS.restore } };
+    const restored: StepContext = {
+      ...fixture.context,
+      input: { ...input, path: MIGRATION_METHODS.restore },
+    };
     await provenKey({ ...restored, keys: () => Promise.resolve(concealedKeys(KEYS)) });
     await assert.rejects(provenKey(restored), /\[F26\]$/);
   });

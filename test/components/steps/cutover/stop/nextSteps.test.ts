@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
 import { stop } from "../../../../../components/steps/cutover/stop";
 import { runPhases, runWithNext } from "../../../../../components/steps/runStep";
 import { JOBS, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
@@ -10,7 +10,7 @@ import { fixtures } from "../../../../support/fixtures/stepFixtures";
 /** A source that is ready for the stop. Its next server starts on Raft, with that seal status. */
 async function cutover(seal = {}) {
   const fixture = await fixtures["paused"]!(new StepFixture("stop"));
-  const context = obeyed(fixture, DATA_PATHS.migrate);
+  const context = obeyed(fixture, MIGRATION_METHODS.migrate);
   fixture.kube.onWrite(({ path }) => {
     if (path === SCALE) fixture.onRaft({ sealed: true, ...seal });
   });
@@ -54,7 +54,7 @@ describe("the process of step stop, which goes on while clients wait", () => {
     const { fixture, run, contextOf } = await cutover();
     await run();
     fixture.kube.writes.length = 0;
-    for (const step of [stop, ...stop.next!(DATA_PATHS.migrate)])
+    for (const step of [stop, ...stop.next!(MIGRATION_METHODS.migrate)])
       assert.equal((await runPhases(step, contextOf(step.id))).result, "already-done", step.id);
     assert.deepEqual(fixture.kube.writes, []);
   });

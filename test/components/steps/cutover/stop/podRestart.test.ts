@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { V1Job, V1Secret, V1StatefulSet } from "@kubernetes/client-node";
 import { hasCopyContainer } from "../../../../../components/cluster/copyContainer";
 import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
 import { SCRIPTS_SECRET } from "../../../../../components/jobs/copyTemplate";
 import { outdatedPods } from "../../../../../components/server/outdatedPods";
 import { carry } from "../../../../../components/steps/cutover/carry";
@@ -29,7 +29,7 @@ const BY_JOB = ["scale 0", "job", "scale 1"];
 
 async function cutover(status: object = COPIED) {
   const fixture = copyingPods(await fixtures["paused"]!(new StepFixture("stop")), status);
-  const context = obeyed(fixture, DATA_PATHS.migrate);
+  const context = obeyed(fixture, MIGRATION_METHODS.migrate);
   const { kube } = fixture;
   const template = () => kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template;
   const acts: string[] = [];
@@ -52,7 +52,7 @@ async function cutover(status: object = COPIED) {
     /** Runs step stop up to the request that begins the outage, after which the machine is gone. */
     dieAtTheStop: () => stop.act(contextOf("stop")),
     async takeOver() {
-      for (const step of [stop, ...stop.next!(DATA_PATHS.migrate)])
+      for (const step of [stop, ...stop.next!(MIGRATION_METHODS.migrate)])
         await runPhases(step, contextOf(step.id, "colleague"));
     },
     recorded: async () => (await context.journal.done("carry"))?.observed,

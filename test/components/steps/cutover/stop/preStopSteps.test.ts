@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { DATA_PATHS } from "../../../../../components/config/migrationMethod";
+import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
 import { Journal } from "../../../../../components/cluster/journal";
 import { contentOf } from "../../../../../components/openbao/inventory/coverage";
 import { loadInventory } from "../../../../../components/openbao/inventory/inventoryStore";
@@ -64,7 +64,7 @@ describe("the last looks before the stop", () => {
     const reseed = { jobs: [], discard: contentOf(before!).map(({ name }) => name) };
     const fixture = {
       ...context,
-      input: { ...context.input, step: "stop", path: DATA_PATHS.reseed, reseed },
+      input: { ...context.input, step: "stop", path: MIGRATION_METHODS.reseed, reseed },
     };
     const earlier = new Journal(context.kube, "openbao", "an earlier run");
     for (const step of ["inventory-cutover", "reseed-check"])

@@ -4,7 +4,10 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { isAsPaused } from "../../../../../components/release/flux/fluxPause";
-import { OWNER_RIGHTS, sourceRights } from "../../../../../components/gate/permissions/ownerPermissions";
+import {
+  OWNER_PERMISSIONS,
+  sourcePermissions,
+} from "../../../../../components/gate/permissions/ownerPermissions";
 import { permissionName } from "../../../../../components/cluster/permission";
 import { land } from "../../../../../components/checkout/landing";
 import { pauseBroken } from "../../../../../components/release/pause/pauseRecord";
@@ -18,7 +21,7 @@ import { HELM_RELEASE_FILE, VARIABLES_FILE } from "../../../../../rehearsal/sour
 import { followGit } from "./followGit";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { StepFixture, RELEASE, SERVER_LABELS, POD } from "../../../../support/fixtures/stepContext";
-import { recordingRights } from "../../../../support/usedPermissions";
+import { recordingPermissions } from "../../../../support/usedPermissions";
 import { awaitsMerge, refuses } from "../../../../support/refuses";
 import { tempFolder } from "../../../../support/tempFolder";
 import { prints } from "../../../../support/printed";
@@ -86,7 +89,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     execFileSync("git", ["-C", bare, "rev-parse", "main"], { encoding: "utf8" }).trim();
   const run = () => {
     const input = { ...fixture.context.input, step: "resume" };
-    return runPhases(resume, { ...fixture.context, input, kube: recordingRights(fixture.kube, used) });
+    return runPhases(resume, { ...fixture.context, input, kube: recordingPermissions(fixture.kube, used) });
   };
 
   it("waits with Helm, too: the next upgrade takes the values of the remote's main branch", async () => {
@@ -131,7 +134,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     });
     made.kube.put(SOURCE, { spec: {}, status: { artifact: { revision: `main@sha1:${mainCommit()}` } } });
     made.kube.put(VARIABLES, { data: { openbao_replicas: "3" } });
-    await runPhases(pause, { ...made.context, kube: recordingRights(made.kube, used) });
+    await runPhases(pause, { ...made.context, kube: recordingPermissions(made.kube, used) });
     made.threeVoters().statefulSet(3);
     await made.done("land-git");
     followGit(made.kube, { source: SOURCE, owner: OWNER, release: RELEASE }, () => ({
@@ -198,7 +201,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     fixture = await movedFixture();
     await run();
     const flux = (names: Iterable<string>) => [...names].filter((one) => one.includes(".toolkit.")).sort();
-    const asked = [...OWNER_RIGHTS, ...sourceRights("gitrepositories")].map(permissionName);
+    const asked = [...OWNER_PERMISSIONS, ...sourcePermissions("gitrepositories")].map(permissionName);
     assert.deepEqual(
       flux(used).filter((one) => !one.includes("helmreleases")),
       // Those are for the watch of the pause, while a step acts.
