@@ -33,7 +33,7 @@ import type { Evidence } from "./components/run/evidence/evidence";
 import { lastMigrationStepTime, stageName } from "./components/run/rollbackState";
 import { readableConfig } from "./components/config/readableConfig";
 import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
-import { rehearsedStages } from "./components/gate/checks/rehearsalChecks";
+import { rehearsedStages } from "./components/gate/checks/backup/rehearsalChecks";
 
 /**
  * The Pulumi program. It reads the config, runs the gate's checks, and then declares the stages up to the

@@ -5,7 +5,7 @@ import { leasePath } from "../cluster/lease";
 import { until } from "../run/until";
 import type { ClusterState } from "./read/clusterState";
 import { valueOr } from "./read/observed";
-import { isHeld, leaseView } from "./read/readLease";
+import { isHeld, leaseView } from "./read/cluster/readLease";
 
 /** No release of this program holds the Lease for longer without renewing it. */
 const MAX_WAIT_SECONDS = 60;

@@ -18,7 +18,7 @@ import { largestFile } from "../run/entrySize";
 import { describeExpectedOutage, distanceSeconds } from "../run/expectedOutage";
 import { formatAge, rollbackState } from "../run/rollbackState";
 import type { ClusterState } from "./read/clusterState";
-import type { ArgoView } from "./read/readArgo";
+import type { ArgoView } from "./deliveries/argocd/readArgo";
 import { valueOr } from "./read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "../run/growth";
 import { isDataMigrated, isPastOldServer, server0 } from "./progress";

@@ -12,7 +12,7 @@ import { screenOf } from "./approval/screen";
 import { finalStage } from "./approval/finalStage";
 import { readableConfig } from "../config/readableConfig";
 import { contextOf, located, withLiveAccess } from "./read/liveAccess";
-import { readRehearsal, readStackTarget } from "./read/readRehearsal";
+import { readRehearsal, readStackTarget } from "./read/backup/readRehearsal";
 import { blocks, formatReport, shortReport, STOPPED, VERBOSE, type GateReport } from "./report";
 import { readClusterState, type ClusterAccess } from "./read/clusterState";
 import { placeOf, statusOf } from "./status";

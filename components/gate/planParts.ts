@@ -12,7 +12,7 @@ import { helmReleaseOf } from "../release/release";
 import type { StatefulSetView } from "../cluster/readWorkload";
 import type { ReleaseView } from "./read/readRelease";
 import type { ClusterState } from "./read/clusterState";
-import { isExact, plainVersion } from "./checks/versionChecks";
+import { isExact, plainVersion } from "./checks/server/versionChecks";
 import { tagOf } from "./imageTag";
 
 /**

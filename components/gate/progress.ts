@@ -4,7 +4,7 @@ import type { PodView } from "../cluster/readWorkload";
 import type { Stage } from "../config/configSchema";
 import { valueOr } from "./read/observed";
 import { openRaftPorts } from "./raftPorts";
-import type { NodeStatus } from "./read/readOpenBao";
+import type { NodeStatus } from "./read/server/readOpenBao";
 import type { ClusterState } from "./read/clusterState";
 import { isDone, phaseOf, type Phase } from "../run/phase";
 

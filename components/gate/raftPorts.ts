@@ -1,4 +1,4 @@
-import type { PolicyView } from "./read/readPolicies";
+import type { PolicyView } from "./read/raft/readPolicies";
 import { RAFT_PORTS } from "../cluster/raftPolicyObjects";
 import type { ClusterState } from "./read/clusterState";
 

@@ -22,7 +22,7 @@ import { dutiesAfterLand } from "./duties";
 import { repeatsForMoreNodes } from "../run/growth";
 import { NO_CONTEXT } from "./read/liveAccess";
 import { valueOr } from "./read/observed";
-import { isHeld } from "./read/readLease";
+import { isHeld } from "./read/cluster/readLease";
 import type { StatusFacts } from "./read/readStatusFacts";
 import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../run/phase";
 import { phaseIn } from "./progress";

@@ -1,6 +1,6 @@
 import { unread, type Judgement } from "./checks/check";
 import { server0 } from "./progress";
-import type { NodeStatus } from "./read/readOpenBao";
+import type { NodeStatus } from "./read/server/readOpenBao";
 import type { ClusterState } from "./read/clusterState";
 
 /**

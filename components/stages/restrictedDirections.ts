@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { valueOr } from "../gate/read/observed";
-import type { PolicyView } from "../gate/read/readPolicies";
+import type { PolicyView } from "../gate/read/raft/readPolicies";
 import { type Direction, POLICY_NAME, serverLabels } from "../cluster/raftPolicyObjects";
 import type { ClusterState } from "../gate/read/clusterState";
 

@@ -9,7 +9,7 @@ import { dutiesAfterLand } from "../gate/duties";
 import { dutyLines } from "../gate/statusText";
 import type { PassedGate } from "../gate/gate";
 import { valueOr } from "../gate/read/observed";
-import type { StackTarget } from "../gate/read/readRehearsal";
+import type { StackTarget } from "../gate/read/backup/readRehearsal";
 import { isDone, phaseIn } from "../gate/progress";
 import { buildEvidence, type Evidence } from "../run/evidence/evidence";
 import { stepsForConfig } from "../run/plan";

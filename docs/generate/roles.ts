@@ -19,7 +19,7 @@ import {
   OWNER_PERMISSIONS,
   sourcePermissions,
   RESOURCE_SET_PERMISSIONS,
-} from "../../components/gate/permissions/ownerPermissions";
+} from "../../components/gate/deliveries/flux/ownerPermissions";
 import { CLUSTER, type KubePermission } from "../../components/cluster/permission";
 import {
   DIAGNOSIS_PERMISSIONS,

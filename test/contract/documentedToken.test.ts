@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { TOKEN_PATHS, tokenView } from "../../components/gate/read/readOpenBao";
+import { TOKEN_PATHS, tokenView } from "../../components/gate/read/server/readOpenBao";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { readConfig } from "../../config";
 import { PROJECT } from "../../components/config/configSchema";
 import { passGate } from "../../components/gate/gate";
-import { readRehearsal } from "../../components/gate/read/readRehearsal";
+import { readRehearsal } from "../../components/gate/read/backup/readRehearsal";
 import { inProduction, SECRET, standaloneFixture } from "../support/fixtures/gateFixture";
 
 /** The program's own gate over a cluster in memory: stack "dev" exports a file's evidence, "prod" asks for it. */

@@ -5,7 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { keyBackupName, putBack } from "../../components/openbao/keys/keySecretWriter";
 import { formatReport, STOPPED } from "../../components/gate/report";
-import { jobView } from "../../components/gate/read/readJobs";
+import { jobView } from "../../components/gate/read/workloads/readJobs";
 import { readScripts } from "../../components/gate/read/workloads/readScripts";
 import { initialises } from "../../components/gate/read/workloads/scriptActions";
 import { at } from "../../components/cluster/fields";

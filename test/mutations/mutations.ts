@@ -52,7 +52,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1964",
     says: "a follower behind the Service stays sealed, and its clients get 503",
-    guard: "components/gate/checks/sourceChecks.ts",
+    guard: "components/gate/checks/server/sourceChecks.ts",
     find: "pods.flatMap((pod) => diagnosePod(state, config, pod) ?? [])",
     by: "pods.flatMap((): NonNullable<ReturnType<typeof diagnosePod>>[] => [])",
     test: GATE,
@@ -106,7 +106,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1985",
     says: "8201 is closed, and no follower joins",
-    guard: "components/gate/checks/networkChecks.ts",
+    guard: "components/gate/checks/raft/networkChecks.ts",
     find: 'return fail(`closed: ${ports.closed.join(", ")}`, expected);',
     by: 'return pass("open", expected);',
     test: GATE,
@@ -133,7 +133,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1996",
     says: "the newest backup is PartiallyFailed",
-    guard: "components/gate/checks/backupChecks.ts",
+    guard: "components/gate/checks/backup/backupChecks.ts",
     find: 'if (newest.phase !== "Completed") return fail(`${newest.name} is ${newest.phase}`, expected);',
     by: "",
     test: GATE,
@@ -142,7 +142,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1996",
     says: "the newest backup is Completed, and OpenBao's volume is not in it",
-    guard: "components/gate/checks/backupChecks.ts",
+    guard: "components/gate/checks/backup/backupChecks.ts",
     find: "if (!hasDataVolume && newest.snapshots.completed === 0) {",
     by: "if (newest.volumes.length < 0) {",
     test: GATE,
@@ -169,7 +169,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#2028",
     says: "two disruption budgets on one pod: no drain ever ends",
-    guard: "components/gate/checks/budgetChecks.ts",
+    guard: "components/gate/checks/raft/budgetChecks.ts",
     find: "const fits = hasExpectedBudget || (serverBudgets.length === 0 && !needed);",
     by: "const fits = true;",
     test: GATE,
@@ -188,7 +188,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "openbao#2466",
     says: "2.5.0 cannot unseal what it migrated",
-    guard: "components/gate/checks/versionChecks.ts",
+    guard: "components/gate/checks/server/versionChecks.ts",
     find: "(minor === 5 && patch >= 1)",
     by: "minor === 5",
     test: GATE,
@@ -197,7 +197,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "openbao#2466",
     says: "2.5.0 waits in suspended values, and the flip starts it",
-    guard: "components/gate/checks/versionChecks.ts",
+    guard: "components/gate/checks/server/versionChecks.ts",
     find: 'if (running.verdict !== "pass") return running;',
     by: 'if (version !== "") return running;',
     test: GATE,
@@ -332,7 +332,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "OnDelete boot",
     says: "the values are flipped before the data is carried: the next restart boots empty",
-    guard: "components/gate/checks/sourceChecks.ts",
+    guard: "components/gate/checks/server/sourceChecks.ts",
     find: 'const fits = storageType === "raft" ? mode === "raft" : mode === "standalone";',
     by: "const fits = true;",
     test: GATE,
@@ -404,7 +404,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "wrong advice",
     says: "a rollback that keeps writes is finished as one that discards them",
-    guard: "components/gate/checks/rollbackRemedies.ts",
+    guard: "components/gate/checks/rollback/rollbackRemedies.ts",
     find: "return [FINISH[rollbackMode], rollback(rollbackMode)];",
     by: 'return [FINISH[rollbackMode], rollback("discard-writes")];',
     test: ADVICE,

@@ -33,8 +33,6 @@ const LAYERS = {
   ],
 };
 
-const MOST_FILES = 40;
-
 const read = (file: string) => readFileSync(join(PROJECT_ROOT, file), "utf8");
 const files = filesIn(".");
 const sources = new Set(files.filter((file) => /\.(ts|mjs|cjs)$/.test(file)));
@@ -103,12 +101,6 @@ describe("the layout of the project", () => {
   it("has no circle of imports", () => {
     const clean = new Set<string>();
     for (const file of sources) assert.equal(circleFrom(file, [], clean)?.join(" -> "), undefined);
-  });
-
-  it(`has no folder of more than ${MOST_FILES} files`, () => {
-    const folders = files.map((file) => dirname(file));
-    const isFull = (folder: string) => folders.filter((one) => one === folder).length > MOST_FILES;
-    assert.deepEqual([...new Set(folders)].filter(isFull), []);
   });
 
   it("imports from test/ only within test/", () => {

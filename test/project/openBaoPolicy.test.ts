@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { TOKEN_PATHS } from "../../components/gate/read/readOpenBao";
+import { TOKEN_PATHS } from "../../components/gate/read/server/readOpenBao";
 
 /** The rules of docs/openbao-policy.hcl: capabilities by path. */
 const RULES = new Map(

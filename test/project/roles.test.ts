@@ -12,7 +12,7 @@ import { ROLE_DOCS, roleDoc } from "../../docs/generate/roleDoc";
 import { fluxFacts } from "../../components/release/flux/fluxFacts";
 import { rolesFor, rulesOf } from "../../docs/generate/roles";
 import { readClusterState } from "../../components/gate/read/clusterState";
-import { findServers } from "../../components/gate/read/findServers";
+import { findServers } from "../../components/gate/read/server/findServers";
 import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
 import { recordingPermissions, type Place } from "../support/usedPermissions";
 

@@ -11,8 +11,8 @@ const NO_ADVICE: Readonly<Record<string, RegExp>> = {
   "cli/init/createStack.ts": /^pulumi stack init $/,
   // The name of a format that the key Secret or the key file may have.
   "cli/init/keyFileFlag.ts": /the output of bao operator init,/,
-  "gate/checks/keyChecks.ts": /bao operator init printed$/,
-  "gate/checks/tokenChecks.ts": /bao operator init printed$/,
+  "gate/checks/keys/keyChecks.ts": /bao operator init printed$/,
+  "gate/checks/keys/tokenChecks.ts": /bao operator init printed$/,
   // The shell script of a probe pod.
   "jobs/probePods.ts": /bao status/,
   // The name of a way to install the chart.

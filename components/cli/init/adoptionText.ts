@@ -5,7 +5,7 @@ import { docsPath, own } from "../../config/commands";
 import { configKey, type MigrationConfig } from "../../config/configSchema";
 import type { ClusterAccess } from "../../gate/read/clusterState";
 import { known, valueOr } from "../../gate/read/observed";
-import { isHeld } from "../../gate/read/readLease";
+import { isHeld } from "../../gate/read/cluster/readLease";
 import { readStatusFacts } from "../../gate/read/readStatusFacts";
 import { phaseIn } from "../../gate/progress";
 import { unsealMethodIn } from "../../gate/seal";

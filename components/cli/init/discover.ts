@@ -19,7 +19,7 @@ import {
   type FoundServer,
   type LikelyKeySecret,
   type SecretNames,
-} from "../../gate/read/findServers";
+} from "../../gate/read/server/findServers";
 import { withLiveAccess } from "../../gate/read/liveAccess";
 import { observe, valueOr } from "../../gate/read/observed";
 import { readStatusFacts } from "../../gate/read/readStatusFacts";

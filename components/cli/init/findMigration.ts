@@ -6,7 +6,7 @@ import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig";
 import { recordedNodeCount } from "../../run/growth";
 import { methodOfSteps, settingsOfPlan } from "../../gate/journalSettings";
-import { findServers, type FoundServer } from "../../gate/read/findServers";
+import { findServers, type FoundServer } from "../../gate/read/server/findServers";
 import { pausedDelivery } from "../../release/detectDelivery";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings";
 import { phaseOf } from "../../run/phase";

@@ -12,7 +12,7 @@ import { configKey, type MigrationConfig } from "../../config/configSchema";
 import { parseConfig } from "../../config/readConfig";
 import { commandsOf } from "../../config/remedy";
 import type { Advice } from "../../gate/advice";
-import { findServers, type FoundServer } from "../../gate/read/findServers";
+import { findServers, type FoundServer } from "../../gate/read/server/findServers";
 import { topKey } from "../../config/readableConfig";
 import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
 import { observe } from "../../gate/read/observed";

@@ -7,7 +7,7 @@ import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
 import type { Finding } from "../../gate/diagnosis/finding";
 import { unsealCommand } from "../../gate/diagnosis/remedies";
 import { valueOr } from "../../gate/read/observed";
-import { isHeld } from "../../gate/read/readLease";
+import { isHeld } from "../../gate/read/cluster/readLease";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { sharesWereDistributed } from "../../gate/seal";
 import { clean } from "../../cluster/text";

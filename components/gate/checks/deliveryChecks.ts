@@ -1,7 +1,7 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "./check";
 import { valueOr } from "../read/observed";
-import { isRecent } from "../read/readHelm";
+import { isRecent } from "../deliveries/helm/readHelm";
 import { reviewRevision } from "../../release/helm/plainHelmRelease";
 import { isDone, migrationHasBegun, observedStage } from "../progress";
 import { docsPath, helm } from "../../config/commands";

@@ -5,7 +5,7 @@ import { clean } from "../../cluster/text";
 import { tagOf } from "../imageTag";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { wasOnFilesAtBackup } from "../read/readSymptoms";
+import { wasOnFilesAtBackup } from "../read/server/readSymptoms";
 import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { phaseOf } from "../../run/phase";

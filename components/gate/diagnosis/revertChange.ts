@@ -7,7 +7,7 @@ import { partsOf, type RemedyPart } from "../../config/remedy";
 import { hasFileStorage } from "../../openbao/lacksFileStorage";
 import { tagOf } from "../imageTag";
 import { valueOr } from "../read/observed";
-import type { ServerRevision } from "../read/readRevisions";
+import type { ServerRevision } from "../read/server/readRevisions";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { nextStartOf } from "./nextStart";
 import { REPAIR_PAUSE } from "../../release/argocd/brokenPause";

@@ -11,12 +11,12 @@ import { renderedStorage } from "../../release/external/liveRelease";
 import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState";
 import { located } from "./liveAccess";
 import { valueOr, mapObserved } from "./observed";
-import { readApplication } from "./readApplication";
+import { readApplication } from "../deliveries/argocd/readApplication";
 import { readActiveEndpoints } from "./readCluster";
-import { leaseView } from "./readLease";
-import { serviceView } from "./readNetwork";
-import { readEach } from "./readServers";
-import { readSymptoms } from "./readSymptoms";
+import { leaseView } from "./cluster/readLease";
+import { serviceView } from "./raft/readNetwork";
+import { readEach } from "./server/readServers";
+import { readSymptoms } from "./server/readSymptoms";
 import { readUnsealers } from "./workloads/readUnsealers";
 
 export type StatusFacts = Pick<

@@ -5,9 +5,9 @@ import { clientServices } from "../../../components/gate/availability/clientServ
 import { protectClients } from "../../../components/gate/availability/protectClients";
 import { resolveRemedy } from "../../../components/gate/checks/check";
 import { checks } from "../../../components/gate/checks/checks";
-import { haSteps, storeSteps } from "../../../components/gate/checks/storeRemedies";
+import { haSteps, storeSteps } from "../../../components/gate/checks/storage/storeRemedies";
 import type { ClusterState } from "../../../components/gate/read/clusterState";
-import { storePlace } from "../../../components/gate/read/readDataVolume";
+import { storePlace } from "../../../components/gate/read/storage/readDataVolume";
 import { HA_MODE, type Values } from "./changes";
 
 export interface PrintedRemedy {
@@ -32,22 +32,25 @@ function ofCheck(file: string, id: string): PrintedRemedy {
 
 export const PRINTED: readonly PrintedRemedy[] = [
   {
-    ...ofCheck("seLinuxChecks", "selinux-level"),
+    ...ofCheck("storage/seLinuxChecks", "selinux-level"),
     affects: /^\+.*spec\.securityContext\.seLinuxOptions\.level=/,
   },
   {
-    ...ofCheck("raftStartChecks", "service-account-token"),
+    ...ofCheck("raft/raftStartChecks", "service-account-token"),
     given: { "server.gid": 2000 },
     affects: /\.fsGroup=/,
   },
-  ofCheck("admissionChecks", "followers-admitted"),
+  ofCheck("cluster/admissionChecks", "followers-admitted"),
   {
-    ...ofCheck("evictionChecks", "evictable-pods"),
+    ...ofCheck("raft/evictionChecks", "evictable-pods"),
     affects: /^\+.*\/(?:safe-to-evict=false|do-not-disrupt=true)$/,
   },
-  { ...ofCheck("storageChecks", "claims-outlive-scaling"), affects: /^\+.*\.when(?:Deleted|Scaled)=Retain$/ },
   {
-    file: "checks/storeRemedies",
+    ...ofCheck("storage/storageChecks", "claims-outlive-scaling"),
+    affects: /^\+.*\.when(?:Deleted|Scaled)=Retain$/,
+  },
+  {
+    file: "checks/storage/storeRemedies",
     title: "store-place",
     remedy: (config, _state, set) => storeSteps(storePlace(set, "/store"), config, "openbao"),
     given: {
@@ -58,7 +61,7 @@ export const PRINTED: readonly PrintedRemedy[] = [
     affects: /^\+.*(?:initContainers\[move-store\]|volumeClaimTemplates|volumeMounts\[data\])/,
   },
   {
-    file: "checks/storeRemedies",
+    file: "checks/storage/storeRemedies",
     title: "standalone-on-raft",
     remedy: (config, state) => haSteps({ joins: [], registration: false }, config, state),
     affects: HA_MODE,

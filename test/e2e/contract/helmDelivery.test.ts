@@ -19,7 +19,7 @@ import {
 import { manifestDrift } from "../../../components/release/helm/manifestDrift";
 import { readRelease } from "../../../components/release/releaseReader";
 import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm";
-import { readHelm } from "../../../components/gate/read/readHelm";
+import { readHelm } from "../../../components/gate/deliveries/helm/readHelm";
 import { raftLayer } from "../../../components/release/values/raftLayer";
 import type { StepContext } from "../../../components/run/step";
 import { until } from "../../../components/run/until";

@@ -5,7 +5,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import { isDone, migrationHasBegun, observedStage } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
-import { restrictsEgressOf, type PolicyView } from "../../read/readPolicies";
+import { restrictsEgressOf, type PolicyView } from "../../read/raft/readPolicies";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
 import { unsealsItself } from "../../unsealers";
 import {

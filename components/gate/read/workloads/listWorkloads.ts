@@ -1,7 +1,7 @@
 // Turns the objects that run pods into one list, in which each workload appears once.
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
 import { FIELD_MANAGER } from "../../../cluster/kubeClient";
-import { jobView } from "../readJobs";
+import { jobView } from "./readJobs";
 
 /** The kinds that run pods, each with its API. */
 export const WORKLOAD_APIS: Readonly<Record<string, string>> = {

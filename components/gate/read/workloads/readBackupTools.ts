@@ -5,7 +5,7 @@ import type { KubeObject } from "../../../cluster/kubeObject";
 import { clean } from "../../../cluster/text";
 import { known, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
-import { takesSnapshot } from "../readJobs";
+import { takesSnapshot } from "./readJobs";
 
 const COPIES = "copies the data volume";
 const RUNS = "runs a command in the server's pod";

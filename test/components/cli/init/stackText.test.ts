@@ -4,7 +4,7 @@ import { discover } from "../../../../components/cli/init/discover";
 import { stackText, type Answers } from "../../../../components/cli/init/stackText";
 import { stackFile, stackValues } from "../../../../components/cli/stackFile";
 import { parseConfig } from "../../../../components/config/readConfig";
-import { findServers } from "../../../../components/gate/read/findServers";
+import { findServers } from "../../../../components/gate/read/server/findServers";
 import {
   base64,
   helmFixture,

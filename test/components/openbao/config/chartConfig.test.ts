@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
 import type { KubeClient } from "../../../../components/cluster/kubeClient";
-import { serverConfigView } from "../../../../components/gate/read/readServerConfig";
+import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig";
 import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
 import { readLiveConfig } from "../../../../components/stages/liveConfig";
 import { chartConfig } from "../../../../components/openbao/config/chartConfig";

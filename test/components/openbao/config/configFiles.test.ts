@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { serverConfigView } from "../../../../components/gate/read/readServerConfig";
+import { serverConfigView } from "../../../../components/gate/read/server/readServerConfig";
 import { readAdditionalConfig } from "../../../../components/openbao/config/configFiles";
 import type { ServerConfig } from "../../../../components/openbao/config/configBlocks";
 import { mergedConfig } from "../../../../components/openbao/config/mergedConfig";

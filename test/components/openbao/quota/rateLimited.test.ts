@@ -3,7 +3,7 @@ import * as http from "node:http";
 import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { observe } from "../../../../components/gate/read/observed";
-import { retryingClient } from "../../../../components/gate/read/retryingClient";
+import { retryingClient } from "../../../../components/gate/read/server/retryingClient";
 import { openBaoAt, type StreamingOpenBao } from "../../../../components/openbao/openBaoClient";
 import { health, isLeader } from "../../../../components/openbao/openBaoStatus";
 import { streamSnapshot } from "../../../../components/openbao/snapshot/snapshotTransfer";

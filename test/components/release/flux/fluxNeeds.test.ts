@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFluxAccount } from "../../../../components/gate/read/readFluxAccount";
+import { readFluxAccount } from "../../../../components/gate/deliveries/flux/readFluxAccount";
 import { fluxNeeds, missingNeeds } from "../../../../components/release/flux/fluxNeeds";
 import { FakeKube } from "../../../support/fakes/fakeKube";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { permissionName } from "../../../../components/cluster/permission";
-import { ownerPermissions } from "../../../../components/gate/permissions/ownerPermissions";
+import { ownerPermissions } from "../../../../components/gate/deliveries/flux/ownerPermissions";
 import { fluxLanding } from "../../../../components/release/flux/fluxLanding";
 import { hasApplied } from "../../../../components/release/flux/resourceSet";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { readJournal } from "../../../../components/cluster/journal";
-import { OWNER_PERMISSIONS } from "../../../../components/gate/permissions/ownerPermissions";
+import { OWNER_PERMISSIONS } from "../../../../components/gate/deliveries/flux/ownerPermissions";
 import { permissionName } from "../../../../components/cluster/permission";
 import { applyRelease } from "../../../../components/release/applyRelease";
 import { whilePaused } from "../../../../components/release/pause/pauseWatch";

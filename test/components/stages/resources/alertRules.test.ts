@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { alertRules } from "../../../../components/stages/resources/alertRules";
-import { alertChecks } from "../../../../components/gate/checks/alertChecks";
+import { alertChecks } from "../../../../components/gate/checks/cluster/alertChecks";
 import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture";
 
 const rules = alertRules({ namespace: "vault", release: "bao", replicas: 5 }).groups.flatMap(

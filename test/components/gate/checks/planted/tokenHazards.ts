@@ -1,4 +1,4 @@
-import { TOKEN_PATHS } from "../../../../../components/gate/read/readOpenBao";
+import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao";
 import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes";
 import { SECRET } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";

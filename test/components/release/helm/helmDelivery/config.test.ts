@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { parseConfig } from "../../../../../config";
 import { withChart } from "../../../../../components/release/helm/helmChart";
-import { changedObjects, isRecent } from "../../../../../components/gate/read/readHelm";
+import { changedObjects, isRecent } from "../../../../../components/gate/deliveries/helm/readHelm";
 import { helmReleaseEdit } from "../../../../../components/checkout/helmReleaseEdit";
 import { pullRequestText } from "../../../../../components/checkout/pullRequest";
 import { renderValues } from "../../../../../components/checkout/renderedValues";

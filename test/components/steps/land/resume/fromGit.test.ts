@@ -7,7 +7,7 @@ import { isAsPaused } from "../../../../../components/release/flux/fluxPause";
 import {
   OWNER_PERMISSIONS,
   sourcePermissions,
-} from "../../../../../components/gate/permissions/ownerPermissions";
+} from "../../../../../components/gate/deliveries/flux/ownerPermissions";
 import { permissionName } from "../../../../../components/cluster/permission";
 import { land } from "../../../../../components/checkout/landing";
 import { pauseBroken } from "../../../../../components/release/pause/pauseRecord";

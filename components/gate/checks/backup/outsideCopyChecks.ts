@@ -1,0 +1,96 @@
+import { lastDone } from "../../../cluster/journal";
+import { reaches } from "../../../config/configSchema";
+import { lastVerifiedSnapshot } from "../../../run/provedSnapshot";
+import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { valueOr } from "../../read/observed";
+import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
+import { setConfig } from "../../../config/commands";
+import { askToSet } from "../../../config/remedy";
+
+/** Checks that a backup exists outside the cluster's volumes, both before and after the migration. */
+export const outsideCopyChecks: readonly Check[] = [
+  {
+    id: "backup-off-volume",
+    // This check applies to every stage, not only to stage backup, because the user can still fix the problem
+    // between that stage and the cutover.
+    stage: "every",
+    hazard: { ids: ["F89"], loss: "if that one disk fails, both the store and its only backup are lost" },
+    severity: "warn",
+    waivable: true,
+    observe: "the config key backup.file, the journal, and Velero's Backups",
+    judge: (state, { backup }) => {
+      const expected = "a file in openbao-migration:backup.file, or a Velero Backup";
+      if (!state.path.fromFileStorage)
+        return notApplicable("this migration method makes no copy on the volume");
+      if (isDataMigrated(state) || cutoverIsUnderWay(state))
+        return notApplicable("the cutover has already begun");
+      const file = backup?.file ?? lastDone(valueOr(state.journal, []), "backup-file")?.observed.file;
+      if (file !== undefined) return pass(file, expected);
+      // Check velero-backup examines the Velero backup, and blocks the cutover if there is none.
+      if (valueOr(state.velero, undefined) !== undefined) return pass("Velero is installed", expected);
+      return fail("the copy that stage backup makes is stored only on the server's own volume", expected);
+    },
+    remedy: [
+      "Let stage backup save a copy on this machine:",
+      setConfig({ "backup.file": "openbao-backup.tar.gz" }),
+    ],
+  },
+  {
+    id: "backup-names-free",
+    stage: "backup",
+    hazard: {
+      ids: ["F87"],
+      loss: "the run stops when it comes to that backup, because it overwrites no file",
+    },
+    severity: "block",
+    waivable: true,
+    skippedInOutage: true,
+    observe: "whether the files that the config key backup names exist on this machine, and the journal",
+    judge: ({ foreignBackups }, { backup }) => {
+      const expected = "names that no other file has";
+      if (backup === undefined) return notApplicable("the config names no backup file");
+      return judgeObserved(foreignBackups, expected, (keys) =>
+        keys.length === 0
+          ? pass("the names are free", expected)
+          : fail(
+              `these files exist, and are not backups of this server: ${keys.map((key) => backup[key]).join(", ")}`,
+              expected,
+              keys.flatMap((key) => askToSet(`backup.${key}`, "a new name that begins with openbao-backup")),
+            ),
+      );
+    },
+    remedy: "Give each stack its own file names in the config key backup.",
+  },
+  {
+    id: "snapshot-proved",
+    // This check applies to every stage, not only to stage land, because it must also run before the old file
+    // storage is deleted, which happens after that stage.
+    stage: "every",
+    hazard: {
+      ids: ["F89", "I24"],
+      loss: "no tested backup contains what clients have written since the cutover",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "the config key backup.snapshotFile and the journal, before stage land and before the cleanup",
+    judge: (state, { stage, cleanup, backup }) => {
+      const expected = "a Raft snapshot that was restored successfully in a test";
+      const journal = valueOr(state.journal, []);
+      const lands = reaches(stage, "land") && lastDone(journal, "zero-drift") === undefined;
+      const cleans = cleanup !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
+      if (!lands && !cleans) return notApplicable("this run includes neither stage land nor the cleanup");
+      const proved = lastVerifiedSnapshot(journal);
+      if (proved !== undefined) return pass(`${proved.observed.file}, tested at ${proved.time}`, expected);
+      if (backup?.snapshotFile !== undefined)
+        return pass("stage verify will save a snapshot first", expected);
+      return fail(
+        `no snapshot has been tested${cleans ? ", and cleanup deletes the last copy in the cluster" : ""}`,
+        expected,
+      );
+    },
+    remedy: [
+      "Let stage verify save a snapshot on this machine and test it:",
+      setConfig({ "backup.snapshotFile": "openbao-backup.snap" }),
+    ],
+  },
+];

@@ -1,0 +1,162 @@
+import { isEntryOf, type JournalEntry } from "../../../cluster/journal";
+import { STAGES, type MigrationConfig, reaches, type Stage } from "../../../config/configSchema";
+import { type Evidence, passedId } from "../../../run/evidence/evidence";
+import { planDifferences, planDigest } from "../../../run/evidence/planDigest";
+import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  type Check,
+  type Judgement,
+} from "../check";
+import { timeOf } from "../../../cluster/fields";
+import { valueOr } from "../../read/observed";
+import { chartOfRange, planPartsOf, unresolved } from "../../planParts";
+import {
+  cutoverIsUnderWay,
+  isDataMigrated,
+  isDone,
+  observedStage,
+  replicasAreUnderWay,
+} from "../../progress";
+import type { ClusterState } from "../../read/clusterState";
+import { docsPath, own } from "../../../config/commands";
+import { waive } from "../../waivers";
+
+const HOUR_MS = 3_600_000;
+/** How far the clocks of the rehearsal's machine and this machine may differ (F60). */
+const CLOCK_TOLERANCE_MS = 600_000;
+
+/**
+ * Checks that the same migration plan has already succeeded in a rehearsal: a practice run on a throw-away
+ * cluster.
+ */
+export const rehearsalChecks: readonly Check[] = [
+  {
+    id: "rehearsal-evidence",
+    stage: "every",
+    hazard: {
+      ids: ["F64", "F66"],
+      loss: "a migration that was never rehearsed runs on the only copy of your secrets",
+    },
+    severity: "block",
+    waivable: true,
+    skippedInOutage: true,
+    observe: `the record of a passed rehearsal, which is the file rehearsal.STACK.evidence.json or the output "evidence" of the stack in rehearsal.stack, compared with this migration's plan. With rehearsal.throwAway, the namespace's label ${REHEARSAL_LABEL} instead`,
+    judge: (state, config) => {
+      const expected = `each stage up to ${config.stage} passed in a rehearsal with this plan, at most ${config.rehearsal.maxAgeHours} h ago`;
+      return judgeObserved(state.rehearsal, expected, (view) => {
+        // An earlier run was allowed to start the cutover, so this run must be allowed to finish it.
+        if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
+        if (replicasAreUnderWay(state)) return notApplicable("the replicas are being added");
+        // The record of the passed rehearsal may become too old while the user's Git changes are in review.
+        // That must not block the run, because the HelmRelease stays suspended until stage land ends.
+        if (hasWrittenToGit(state))
+          return notApplicable("stage land has written its changes to Git, and they wait to be merged");
+        // If no policy blocks the ports, stage network looks done even though nothing has run yet.
+        const hasRun = isDataMigrated(state) || valueOr(state.journal, []).length > 0;
+        const observed = hasRun ? observedStage(state) : "none";
+        const remaining = STAGES.filter(
+          (stage) => STAGES.indexOf(stage) <= STAGES.indexOf(config.stage) && !isDone(observed, stage),
+        );
+        if (remaining.length === 0) return notApplicable(`stage ${config.stage} is done`);
+        const accepted = acceptedEarlier(state, config);
+        const needed = remaining.filter((stage) => !accepted.includes(stage));
+        if (needed.length === 0)
+          return pass("an earlier run of this migration was allowed to go this far", expected);
+        if (view === undefined) return judgeThrowAway(state, config);
+        if ("fault" in view) return fail(view.fault, expected);
+        const { evidence } = view;
+        const source = "file" in view ? view.file : `stack ${view.stack}`;
+        if (evidence.runId === valueOr(state.runId, undefined)) {
+          return fail(
+            `run ${evidence.runId} of ${source} was made on this same cluster, so it is not a rehearsal`,
+            expected,
+          );
+        }
+        const findings = needed.flatMap((stage) => stageProblems(evidence, stage, state, config));
+        const good = `run ${evidence.runId} of ${source}: ${needed.join(", ")}`;
+        return findings.length === 0
+          ? pass(good, expected)
+          : failIfAny([...new Set(findings)], good, expected);
+      });
+    },
+    remedy: (config, now) => [
+      `Rehearse the migration of this server on a throw-away cluster (${docsPath("rehearsal.md")}):`,
+      own("rehearse"),
+      "To continue without a rehearsal, waive this check:",
+      waive("rehearsal-evidence", "No cluster for a rehearsal", config, now),
+    ],
+    source: "docs/adr/0005-evidence-and-bound-plans.md",
+  },
+];
+
+/** Returns the stages for which this stack has valid evidence. The steps passed-STAGE record them in the journal. */
+export function rehearsedStages(state: ClusterState, config: MigrationConfig): Stage[] {
+  const view = valueOr(state.rehearsal, undefined);
+  if (view === undefined || "fault" in view || view.evidence.runId === valueOr(state.runId, undefined))
+    return [];
+  return STAGES.filter((stage) => stageProblems(view.evidence, stage, state, config).length === 0);
+}
+
+/**
+ * Returns the stages that need no evidence on this machine once the data is on Raft, so that anybody can finish the
+ * migration: the cutover, and the stages up to land for which an earlier run had evidence of the same plan.
+ */
+function acceptedEarlier(state: ClusterState, config: MigrationConfig): Stage[] {
+  if (!isDataMigrated(state)) return [];
+  const digest = planDigest(planPartsOf(state, config));
+  const journal = valueOr(state.journal, []);
+  const recorded = journal
+    .filter(isEntryOf(STAGES.map(passedId), "done", "found"))
+    .flatMap((entry: JournalEntry<`passed-${Stage}`>) => {
+      const { rehearsed } = entry.observed;
+      return rehearsed?.planDigest === digest ? rehearsed.stages : [];
+    });
+  return STAGES.filter((stage) => reaches(recorded.includes(stage) ? "land" : "cutover", stage));
+}
+
+function hasWrittenToGit({ journal }: ClusterState): boolean {
+  return valueOr(journal, []).some(isEntryOf("land-git", "done"));
+}
+
+/**
+ * Checks that a stack with `rehearsal.throwAway` really targets a disposable namespace. The namespace must
+ * have a label too, because a production config may have been copied from the rehearsal's config.
+ */
+function judgeThrowAway(state: ClusterState, config: MigrationConfig): Judgement {
+  const expected = `the config key rehearsal.stack, or the label ${REHEARSAL_LABEL}=true on a namespace whose data may be lost`;
+  return judgeExisting(state.namespace, "the namespace", expected, ({ labels }) =>
+    labels[REHEARSAL_LABEL] === "true"
+      ? notApplicable("this stack is a rehearsal, and its namespace is labelled as one")
+      : fail(
+          `rehearsal.throwAway is true, but namespace "${config.namespace}" is not labelled as disposable`,
+          expected,
+        ),
+  );
+}
+
+function stageProblems(
+  evidence: Evidence,
+  stage: Stage,
+  state: ClusterState,
+  config: MigrationConfig,
+): string[] {
+  const one = evidence.stages[stage];
+  if (one === undefined) return [`stage ${stage} was not passed in run ${evidence.runId}`];
+  const age = (timeOf(state.takenAt) ?? 0) - Date.parse(one.passedAt);
+  const old =
+    age > config.rehearsal.maxAgeHours * HOUR_MS
+      ? [`stage ${stage} was passed ${Math.floor(age / HOUR_MS)} h ago`]
+      : [];
+  const early =
+    age < -CLOCK_TOLERANCE_MS ? [`stage ${stage} was passed in the future (${one.passedAt})`] : [];
+  const currentPlan = planPartsOf(state, config);
+  const rehearsed =
+    one.plan.chart === chartOfRange(state) ? { ...one.plan, chart: currentPlan.chart } : one.plan;
+  return [...old, ...early, ...unresolved(currentPlan), ...planDifferences(rehearsed, currentPlan)];
+}

@@ -1,0 +1,189 @@
+import { STAGES } from "../../../config/configSchema";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check, type Judgement } from "../check";
+import { timeOf } from "../../../cluster/fields";
+import { isHeld } from "../../read/cluster/readLease";
+import { valueOr } from "../../read/observed";
+import { ROLLBACK_PERMISSIONS_STAGE } from "../../permissions/permissions";
+import type { ClusterState } from "../../read/clusterState";
+import { amount } from "../../../cluster/text";
+import { docsPath, git, kubectl } from "../../../config/commands";
+import { askToSet } from "../../../config/remedy";
+
+/** Checks for a concurrent run, the user's Kubernetes permissions, and the Git checkout. */
+export const accessChecks: readonly Check[] = [
+  {
+    id: "no-other-run",
+    stage: "every",
+    hazard: { ids: ["F8", "F9", "F10"], loss: "two runs could change the same store at the same time" },
+    severity: "block",
+    waivable: false,
+    alsoRollback: true,
+    observe: "the Lease that lets only one run work at a time, and which run owns it",
+    judge: ({ lease, serverTime, takenAt }) => {
+      const expected = "no other run owns the Lease";
+      return judgeObserved(lease, expected, (currentLease) => {
+        if (currentLease === undefined || currentLease.holder === "")
+          return pass("the Lease is free", expected);
+        if (currentLease.holderEnded)
+          return pass(`the Lease was left by ${currentLease.holder}, which has ended`, expected);
+        const now = timeOf(valueOr(serverTime, undefined)) ?? timeOf(takenAt) ?? 0;
+        if (isHeld(currentLease, now))
+          return fail(
+            `the Lease is owned by ${currentLease.holder}, renewed ${currentLease.renewTime || "at an unknown time"}`,
+            expected,
+          );
+        return pass(
+          `the Lease of ${currentLease.holder} has expired, last renewed ${currentLease.renewTime}`,
+          expected,
+        );
+      });
+    },
+    remedy: "Wait until that run has ended. If it dies, the next run takes the Lease over by itself.",
+    source: "pulumi pkg/backend/diy/lock.go; docs/codes.md F8, F9, F10",
+  },
+  {
+    id: "journal-readable",
+    stage: "every",
+    hazard: {
+      ids: ["F5", "F66"],
+      loss: "without the journal, the run cannot tell which steps are already done, and may repeat them",
+    },
+    severity: "block",
+    waivable: false,
+    alsoRollback: true,
+    observe: "the journal, the ConfigMap in which this program records its steps",
+    judge: ({ journal }) => {
+      const expected = "a readable journal, or no journal yet";
+      return judgeObserved(journal, expected, (entries) => pass(amount(entries.length, "entry"), expected));
+    },
+    remedy: [
+      "The journal is a ConfigMap. Check that you may read it:",
+      kubectl(["auth", "can-i", "get", "configmaps"]),
+    ],
+    source: "docs/codes.md F5, F66",
+  },
+  {
+    id: "rights",
+    stage: "every",
+    hazard: { ids: ["F59"], loss: "a step may fail for lack of a permission while OpenBao is not available" },
+    severity: "block",
+    waivable: true,
+    alsoRollback: true,
+    observe: "SelfSubjectAccessReviews for the verbs of each stage up to the configured one",
+    judge: ({ access }, config) => {
+      const expected = "every Kubernetes permission that the stages up to the configured stage need";
+      const furthest = config.rollback ? ROLLBACK_PERMISSIONS_STAGE : config.stage;
+      return judgeObserved(access, expected, ({ asked, denied }) =>
+        failIfAny(
+          denied
+            .filter((one) => STAGES.indexOf(one.stage) <= STAGES.indexOf(furthest))
+            .map((one) => `${one.permission} (stage ${one.stage})`),
+          `${asked.length} permissions`,
+          expected,
+        ),
+      );
+    },
+    remedy: [
+      `Ask an administrator for a Role with the missing verbs (${docsPath("security.md#kubernetes-permissions")}). This lists your present permissions:`,
+      kubectl(["auth", "can-i", "--list"]),
+    ],
+    source: "docs/codes.md F59",
+  },
+  {
+    id: "git-checkout",
+    stage: "land",
+    hazard: {
+      ids: ["F69"],
+      loss: "the cluster runs on Raft, but Git still has the old Helm values and would undo the migration",
+    },
+    severity: "block",
+    waivable: false,
+    observe:
+      "the checkout's folder and repository, the files that the config names, and the network policies openbao-raft",
+    judge: (state, config) =>
+      withCheckout(
+        state,
+        "a Git checkout that contains the files named in the config",
+        ({ folder, files, refused }, expected) => {
+          if (folder !== "repository")
+            return fail(`${config.git?.checkout ?? ""} is ${PATH_PROBLEMS[folder]}`, expected);
+          const absent = files.filter((file) => file.state !== "file");
+          if (absent.length === 0 && refused !== undefined)
+            return fail(refused.why, expected, refused.remedy);
+          return failIfAny(
+            [
+              ...absent.map((file) => `${file.path}: ${PATH_PROBLEMS[file.state]}`),
+              ...(refused === undefined ? [] : [refused.why]),
+            ],
+            amount(files.length, "file"),
+            expected,
+          );
+        },
+      ),
+    remedy: [
+      "Correct the problem in the finding. The file paths in the config key git are relative to the checkout. If the checkout's folder is wrong, change it.",
+      ...askToSet("git.checkout", "the folder of your Git checkout"),
+    ],
+    source: "docs/codes.md F69",
+  },
+  {
+    id: "git-landing",
+    stage: "every",
+    hazard: {
+      ids: ["F69"],
+      loss: "stage land will be unable to edit these files after the migration, so Git will still have the Helm values for one server",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "whether stage land can edit the files in the newest commit of the checkout",
+    judge: (state) =>
+      withCheckout(state, "files that stage land can edit", ({ folder, unfit }, expected) => {
+        if (folder !== "repository") return notApplicable("there is no repository");
+        return unfit === undefined ? pass("the files can be edited", expected) : fail(unfit, expected);
+      }),
+    remedy: "Change the file as the finding says, and commit it. You have time until stage land.",
+    source: "docs/codes.md F69",
+  },
+  {
+    id: "git-clean",
+    stage: "land",
+    hazard: {
+      ids: ["F69"],
+      loss: "uncommitted changes would be mixed into the commits of stage land",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "git status of the checkout",
+    judge: (state) =>
+      withCheckout(state, "no uncommitted changes", ({ folder, changed }, expected) =>
+        folder === "repository"
+          ? failIfAny(changed, "clean", expected)
+          : notApplicable("there is no repository"),
+      ),
+    remedy: (config) => [
+      "Commit or stash the changes. This lists them:",
+      git("-C", config.git?.checkout ?? ".", "status"),
+    ],
+    source: "docs/codes.md F69",
+  },
+];
+
+const PATH_PROBLEMS: Readonly<Record<string, string>> = {
+  missing: "missing",
+  "not-a-folder": "not a folder",
+  "not-a-repository": "not a Git repository",
+  outside: "a symbolic link that points outside the checkout",
+  other: "not a regular file",
+};
+
+type Checkout = NonNullable<Extract<ClusterState["checkout"], { known: true }>["value"]>;
+
+function withCheckout(
+  { checkout }: ClusterState,
+  expected: string,
+  judge: (checkout: Checkout, expected: string) => Judgement,
+): Judgement {
+  return judgeObserved(checkout, expected, (value) =>
+    value === undefined ? notApplicable("no checkout is configured") : judge(value, expected),
+  );
+}

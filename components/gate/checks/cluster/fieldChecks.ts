@@ -1,0 +1,104 @@
+import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../check";
+import { isDone, isPastOldServer, observedStage } from "../../progress";
+import type { ReleaseView } from "../../read/readRelease";
+import { kubectl } from "../../../config/commands";
+import { waive } from "../../waivers";
+import { helmReleaseOf } from "../../../release/release";
+import { withFlux } from "../../withDelivery";
+
+/**
+ * Checks for other tools that write or react to the HelmRelease and StatefulSet fields that this program
+ * changes. Most of these tools are detected from `metadata.managedFields`.
+ */
+export const fieldChecks: readonly Check[] = [
+  {
+    id: "field-owners",
+    stage: "every",
+    hazard: {
+      ids: ["I1", "F53"],
+      loss: "a tool that is not paused restores the old Helm values, or this program overwrites that tool's changes",
+    },
+    severity: "block",
+    waivable: true,
+    alsoRollback: true,
+    observe:
+      "the owners (metadata.managedFields) of each HelmRelease field that this program writes. Once this program has suspended the HelmRelease, they are compared with the owners that it recorded at that time",
+    judge: withFlux((state, config) => {
+      const expected =
+        "the HelmRelease fields that this program changes are written only by Flux or by hand (kubectl, flux), and only by this program once it has suspended the HelmRelease";
+      if (!config.rollback && isDone(observedStage(state), "land"))
+        return notApplicable("the migration has completed stage land");
+      return judgeExisting(state.release, "the release", expected, (release) =>
+        failIfAny(release.fieldConflicts, describeTakenFields(release), expected),
+      );
+    }),
+    remedy: (config, now) => {
+      const { name, namespace } = helmReleaseOf(config);
+      return [
+        "Stop the tool that the finding names. This shows the fields that it manages:",
+        kubectl(["get", "helmrelease", name, "-o", "yaml", "--show-managed-fields"], { namespace }),
+        "If that tool never writes by itself, waive this check:",
+        waive("field-owners", "That tool never writes by itself", config, now),
+      ];
+    },
+    source: "kubernetes.io, server-side apply, conflicts",
+  },
+  {
+    id: "resumed-by-git",
+    stage: "cutover",
+    hazard: {
+      ids: ["F69"],
+      loss: "in stage land, Flux starts a Helm upgrade before the program has checked that Git keeps the new values",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "whether the HelmRelease in Git sets spec.suspend: false, according to metadata.managedFields",
+    judge: withFlux(({ release }) => {
+      const expected = "Git does not set spec.suspend to false";
+      return judgeExisting(release, "the release", expected, ({ resumedByGit, pausedByUs }) => {
+        if (pausedByUs) return notApplicable("this program has paused the release");
+        return resumedByGit
+          ? fail("Git sets spec.suspend: false on the HelmRelease", expected)
+          : pass("Git does not set spec.suspend", expected);
+      });
+    }),
+    remedy: "Remove the line suspend: false from the HelmRelease in Git. Flux behaves the same without it.",
+    source: "fluxcd.io helmreleases, suspend; kubernetes.io, server-side apply",
+  },
+  {
+    id: "restart-controller",
+    stage: "cutover",
+    hazard: {
+      ids: ["I4", "F40"],
+      loss: "the controller reacts to the new server config or key Secret, and Kubernetes restarts the server at a moment that the program does not choose, for example just after it was unsealed",
+    },
+    severity: "block",
+    waivable: true,
+    explains: ["update-on-delete"],
+    observe: "the annotations and variables of Reloader and Wave on the StatefulSet, and its update strategy",
+    judge: (state) => {
+      const expected = "updateStrategy OnDelete, with which a changed pod template restarts no pod";
+      if (isPastOldServer(state)) return notApplicable("the cutover has begun");
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) => {
+        if (set.restartControllers.length === 0) return pass("no such controller", expected);
+        const found = `the StatefulSet is watched by ${set.restartControllers.join(" and ")}, and has updateStrategy ${set.updateStrategy}`;
+        return set.updateStrategy === "OnDelete" ? pass(found, expected) : fail(found, expected);
+      });
+    },
+    remedy:
+      "Set the Helm value server.updateStrategyType to OnDelete, which is the chart's default, and apply it. That change restarts no pod, and you can undo it after stage land.",
+    source: "github.com/stakater/Reloader; github.com/wave-k8s/wave",
+  },
+];
+
+/**
+ * Describes which Helm values this program takes over from other field managers with a forced server-side
+ * apply.
+ */
+function describeTakenFields({ takenFrom, pausedByUs }: ReleaseView): string {
+  const verb = pausedByUs ? "taken from" : "will be taken from";
+  const descriptions = takenFrom.map(({ manager, values }) => `${verb} ${manager}: ${values.join(", ")}`);
+  return descriptions.length === 0
+    ? "no other field manager owns a value that this program writes"
+    : descriptions.join("; ");
+}

@@ -1,0 +1,83 @@
+import { fail, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
+import { clean } from "../../../cluster/text";
+import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../progress";
+import { git, removeConfig } from "../../../config/commands";
+
+const NOT_CONFIGURED = "the config key git.keySecret is not set";
+
+/** Checks the SOPS-encrypted copy of the key Secret in Git, which the config key `git.keySecret` names. */
+export const gitKeyChecks: readonly Check[] = [
+  {
+    id: "git-key-generation",
+    stage: "every",
+    hazard: {
+      ids: ["H6", "I49"],
+      loss: "a deploy tool, or a person who restores from Git, may overwrite the correct keys with the keys of another store",
+    },
+    severity: "block",
+    waivable: true,
+    skippedInOutage: true,
+    observe:
+      "the file git.keySecret on the branch that stage land commits to, decrypted in memory with SOPS and compared with the key Secret",
+    judge: (state) => {
+      const expected =
+        "the same keys as the Secret in the cluster, encrypted to the recipients in .sops.yaml";
+      const reseed = state.path.makesNewKeys;
+      if (reseed && (cutoverIsUnderWay(state) || isDataMigrated(state)))
+        return notApplicable(
+          "the migration creates new keys, and its own steps write them to this file and compare it",
+        );
+      return judgeObserved(state.gitKey, expected, (view) => {
+        if (view === undefined) return notApplicable(NOT_CONFIGURED);
+        const { file, copy, fault } = view;
+        if (copy === "same") return pass(`${file}: equal`, expected);
+        if (copy === "faulty") return fail(clean(fault ?? file, 500), expected);
+        if (copy === "unreadable")
+          return unclear(`${file}: encrypted, and none of your age identities can decrypt it`, expected);
+        if (copy !== "missing")
+          return fail(`${file}: contains different keys than the Secret in the cluster`, expected);
+        return reseed
+          ? pass(`${file}: does not exist yet, and step git-keys will write it`, expected)
+          : fail(`${file}: no such file`, expected);
+      });
+    },
+    remedy: [
+      "Edit the file with SOPS so that it contains the live keys. If SOPS cannot decrypt it, set SOPS_AGE_KEY_FILE to your age identity. To stop comparing the file, remove its config key:",
+      removeConfig("git.keySecret"),
+    ],
+    source: "docs/codes.md H6; devantler-tech/platform#1979",
+  },
+  {
+    id: "git-key-sink",
+    stage: "every",
+    hazard: {
+      ids: ["H6", "F69"],
+      loss: "the new keys are created, but their copy cannot be written to Git",
+    },
+    severity: "block",
+    waivable: false,
+    observe:
+      "if the migration creates new keys (the config key carry is reseed): the checkout's branch and uncommitted changes, sops on the PATH, its creation rules, a test encryption of placeholders in memory, and (with git.push) a dry run of the push",
+    judge: (state) => {
+      const expected =
+        "a clean checkout on a branch, and a sops whose creation rules encrypt a Secret to age recipients";
+      if (!state.path.makesNewKeys) return notApplicable("this migration method does not create new keys");
+      // Once the new keys exist, a killed run may have left uncommitted files in the Git checkout. They must
+      // not stop the next run.
+      if (hasNewKeys(state))
+        return notApplicable(
+          "the new keys already exist, and steps git-keys and git-keys-land write them to Git",
+        );
+      return judgeObserved(state.gitKey, expected, (view) => {
+        if (view === undefined) return notApplicable(NOT_CONFIGURED);
+        return view.sinkProblem === undefined
+          ? pass(view.file, expected)
+          : fail(clean(view.sinkProblem, 500), expected);
+      });
+    },
+    remedy: (config) => [
+      "Install SOPS 3.10 or newer, and give .sops.yaml a rule with age and encrypted_regex. Switch the checkout to a branch, and commit or stash what this lists:",
+      git("-C", config.git?.checkout ?? ".", "status"),
+    ],
+  },
+];

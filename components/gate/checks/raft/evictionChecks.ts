@@ -1,0 +1,145 @@
+import { reaches } from "../../../config/configSchema";
+import {
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  type Check,
+} from "../check";
+import { isDone, observedStage } from "../../progress";
+import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
+import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
+import { kubectl } from "../../../config/commands";
+import { valueOr } from "../../read/observed";
+import { keepRest, serverValues } from "../../valuesRemedy";
+
+/**
+ * Pod annotations that encourage an eviction, each with the value that has that effect. `undefined` means any
+ * value.
+ */
+const EVICTION_ANNOTATIONS: Readonly<Record<string, string | undefined>> = {
+  [ASKS_FOR_EVICTION]: undefined,
+  "cluster-autoscaler.kubernetes.io/safe-to-evict": "true",
+};
+
+/** Taints that mark a node which will be removed soon. */
+const REMOVAL_TAINTS: readonly string[] = [
+  "ToBeDeletedByClusterAutoscaler",
+  "DeletionCandidateOfClusterAutoscaler",
+  "karpenter.sh/disrupted",
+  "karpenter.sh/disruption",
+];
+
+/** Checks for controllers that could evict or add a server's pod during the cutover. */
+export const evictionChecks: readonly Check[] = [
+  {
+    id: "autoscalers",
+    // This check applies to every stage, not only to stage cutover, because autoscalers are still a danger
+    // while the followers join.
+    stage: "every",
+    hazard: {
+      ids: ["I41", "F40", "F51"],
+      loss: "a pod is evicted between two steps, or a second pod starts on an empty store",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "VerticalPodAutoscalers, HorizontalPodAutoscalers and KEDA's ScaledObjects of the namespace that target the StatefulSet",
+    judge: (state, { stage }) => {
+      const expected = "no active autoscaler for the StatefulSet from stage cutover on";
+      if (isDone(observedStage(state), "verify")) return notApplicable("stage verify is done");
+      return judgeObserved(state.autoscalers, expected, (all) => {
+        const acting = all.filter((one) => one.does !== undefined);
+        const found = acting.map(({ name, does }) => `${name} (${does ?? ""})`);
+        if (found.length > 0 && !reaches(stage, "cutover"))
+          return pass(`stage cutover will refuse ${shortList(found)}`, expected);
+        return failIfAny(
+          found,
+          all.length === 0 ? "none" : "the autoscalers only make recommendations",
+          expected,
+        );
+      });
+    },
+    remedy: (_config, _now, state) => [
+      "Until stage verify is done, set each VerticalPodAutoscaler to updateMode Off, and delete each HorizontalPodAutoscaler and ScaledObject of the StatefulSet. If they come from Git, make the change there.",
+      ...(state === undefined ? [] : valueOr(state.autoscalers, []))
+        .filter(({ does }) => does !== undefined)
+        .map(({ name }) => {
+          const [kind = "", object = ""] = name.toLowerCase().split(" ");
+          const off = JSON.stringify({ spec: { updatePolicy: { updateMode: "Off" } } });
+          return kubectl(
+            kind === "verticalpodautoscaler"
+              ? ["patch", kind, object, "--type", "merge", "-p", off]
+              : ["delete", kind, object],
+          );
+        }),
+    ],
+    source: "docs/codes.md I41; kubernetes/autoscaler vertical-pod-autoscaler, update modes",
+  },
+  {
+    id: "evictable-pods",
+    stage: "cutover",
+    hazard: {
+      ids: ["I41", "F40"],
+      loss: "the server's pod may be evicted during the cutover and has to start again",
+    },
+    severity: "warn",
+    waivable: true,
+    observe:
+      "annotations of the pod template that encourage eviction, and the taints, cordons and Karpenter label of the servers' nodes",
+    judge: ({ statefulSet, nodes, pods }) => {
+      const expected = "nothing that marks the pods or their nodes for eviction";
+      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
+        judgeObserved(nodes, expected, (all) =>
+          judgeObserved(pods, expected, (servers) => {
+            const used = all.filter((node) => servers.some((pod) => pod.node === node.name));
+            return failIfAny(
+              [...findEvictionAnnotations(set), ...used.flatMap((node) => findNodeRisks(node, set))],
+              "none",
+              expected,
+            );
+          }),
+        ),
+      );
+    },
+    remedy: (config) => [
+      "During the migration, suspend the descheduler, uncordon the named nodes, and give the pods these annotations in the Helm values:",
+      ...serverValues(config, [
+        "annotations:",
+        '  cluster-autoscaler.kubernetes.io/safe-to-evict: "false"',
+        '  karpenter.sh/do-not-disrupt: "true"',
+      ]),
+      keepRest("server.annotations"),
+    ],
+    source: "docs/codes.md I41; kubernetes-sigs/descheduler and karpenter.sh, annotations",
+  },
+];
+
+function findEvictionAnnotations({ evictionMarks }: StatefulSetView): string[] {
+  return Object.entries(EVICTION_ANNOTATIONS)
+    .filter(([key, value]) => {
+      const mark = evictionMarks[key];
+      return mark !== undefined && (value === undefined || mark === value);
+    })
+    .map(([key]) => `annotation ${key}`);
+}
+
+function findNodeRisks(
+  { name, labels, taints, unschedulable }: NodeView,
+  { evictionMarks }: StatefulSetView,
+): string[] {
+  const removalTaints = taints
+    .filter((taint) => REMOVAL_TAINTS.includes(taint.key))
+    .map((taint) => taint.key);
+  const karpenter =
+    Object.hasOwn(labels, "karpenter.sh/nodepool") && evictionMarks["karpenter.sh/do-not-disrupt"] !== "true";
+  return [
+    ...removalTaints.map((key) => `node ${name} is about to be removed (taint ${key})`),
+    ...(unschedulable ? [`node ${name} is cordoned`] : []),
+    ...(karpenter
+      ? [`node ${name} is managed by Karpenter, and the pods lack the annotation karpenter.sh/do-not-disrupt`]
+      : []),
+  ];
+}

@@ -1,0 +1,287 @@
+import { peerOf } from "../../../openbao/openBaoStatus";
+import { restoreVoters, voterProblems } from "../../../openbao/raftVotes";
+import { diagnosePod } from "../../diagnosis/podDiagnosis";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  type Check,
+} from "../check";
+import { valueOr } from "../../read/observed";
+import {
+  cutoverIsUnderWay,
+  isDataMigrated,
+  replicasAreUnderWay,
+  replicasWereAdded,
+  phaseIn,
+} from "../../progress";
+import { amount } from "../../../cluster/text";
+import { bao, docsPath, setConfig } from "../../../config/commands";
+import { applyValues, runStage } from "../remedyParts";
+import { phaseOf } from "../../../run/phase";
+
+/**
+ * Checks the health of the Raft cluster once it exists, and the settings that affect adding and restarting
+ * its servers.
+ */
+export const raftChecks: readonly Check[] = [
+  {
+    id: "raft-leader",
+    stage: "replicas",
+    hazard: {
+      ids: ["F42", "F43"],
+      loss: "clients get errors until more than half of the voters are up and unsealed",
+    },
+    // This is only a warning, because the run has to continue so that the steps which add the followers can
+    // unseal a restarted voter.
+    severity: "warn",
+    waivable: true,
+    followersOnly: true,
+    observe: "the status of each server while followers are being added",
+    judge: (state) => {
+      const expected = "a Raft leader";
+      if (!replicasAreUnderWay(state)) return notApplicable("no follower is being added");
+      const servers = Object.entries(state.servers).map(([pod, status]) => ({
+        pod,
+        status: valueOr(status, undefined),
+      }));
+      const leader = servers.find(({ status }) => status?.isLeader === true);
+      if (leader !== undefined) return pass(leader.pod, expected);
+      const unavailable = servers.filter(({ status }) => status?.seal.sealed !== false);
+      const descriptions = unavailable.map(
+        ({ pod, status }) => `${pod} ${status === undefined ? "does not answer" : "is sealed"}`,
+      );
+      return fail(
+        ["the Raft cluster has no leader, so OpenBao is NOT available", ...descriptions].join("; "),
+        expected,
+      );
+    },
+    remedy: (config) => [
+      `Run stage replicas. It unseals the voters, and reports why one does not stay up. To do that by hand, see ${docsPath("troubleshooting.md#openbao-is-down")}.`,
+      ...runStage(config, "replicas"),
+    ],
+  },
+  {
+    id: "hook-wait",
+    stage: "replicas",
+    hazard: {
+      ids: ["F49", "I31"],
+      loss: "stage replicas takes longer. While the hook waits, a follower has no DNS record, so the leader cannot reach it",
+    },
+    severity: "warn",
+    waivable: true,
+    followersOnly: true,
+    observe: "the server's postStart hook: how often it loops and how long it sleeps",
+    judge: ({ statefulSet }, config) => {
+      const expected = "no postStart hook, or one that ends immediately";
+      return judgeExisting(statefulSet, "the StatefulSet", expected, ({ hook }) => {
+        if (hook === undefined) return pass("no postStart hook that waits", expected);
+        if (hook.seconds === undefined) return fail(`the postStart hook ${hook.how}`, expected);
+        const totalMinutes = Math.ceil((hook.seconds * (config.replicas - 1)) / 60);
+        return fail(
+          `${hook.how}: up to ${hook.seconds} s for each follower, and ${totalMinutes} min for stage replicas. The run continues when the hook ends`,
+          expected,
+        );
+      });
+    },
+    remedy:
+      "You only have to wait. Keep the config key podTimeoutSeconds above the hook's waiting time. To shorten the wait, lower the number of rounds in server.postStart.",
+    source: "seen on the rehearsal cluster: the kubelet reports no pod address before postStart has ended",
+  },
+  {
+    id: "liveness-probe",
+    stage: "cutover",
+    hazard: { ids: ["I8"], loss: "a liveness probe kills a sealed server before it can be unsealed" },
+    severity: "warn",
+    waivable: true,
+    observe: "liveness probe of the StatefulSet",
+    judge: ({ statefulSet }) => {
+      const expected = "no liveness probe during the migration";
+      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
+        set.hasLiveness ? fail("a liveness probe", expected) : pass("none", expected),
+      );
+    },
+    remedy: (config) => [
+      "Set server.livenessProbe.enabled to false until the migration is done.",
+      applyValues(config),
+    ],
+  },
+  {
+    id: "raft-node-id",
+    stage: "verify",
+    hazard: { ids: ["I15"], loss: "a Raft node without a pod counts towards the quorum, but never votes" },
+    severity: "block",
+    waivable: true,
+    observe: "the node ids and addresses in the Raft configuration, compared with the pod names",
+    judge: (state, { release, replicas }) => {
+      const expected = "each Raft node has the name of a pod as its id or in its address";
+      if (!isDataMigrated(state)) return notApplicable("the data is not on Raft yet");
+      if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
+      if (replicasAreUnderWay(state)) return notApplicable("the replicas are being added");
+      return judgeObserved(state.token, expected, ({ peers }) =>
+        judgeObserved(peers, expected, (list) => {
+          // A non-voter without a pod is not a problem, because the step that adds this follower starts its
+          // pod again.
+          const nonVoters = list.filter((peer) => !peer.voter);
+          const known = [
+            ...Object.keys(state.servers).map((pod) => peerOf(list, pod)),
+            ...Array.from({ length: replicas - 1 }, (_, at) => peerOf(nonVoters, `${release}-${at + 1}`)),
+          ];
+          const nodesWithoutPod = list.filter((peer) => !known.includes(peer)).map((peer) => peer.nodeId);
+          if (nodesWithoutPod.length === 0) return pass(amount(list.length, "node"), expected);
+          return fail(shortList(nodesWithoutPod), expected, [
+            "If such a node has no pod and will not get one again, remove it from Raft:",
+            ...nodesWithoutPod.map((id) => bao("operator", "raft", "remove-peer", id)),
+          ]);
+        }),
+      );
+    },
+    remedy: [
+      "Remove each Raft node that has no pod. This lists the nodes:",
+      bao("operator", "raft", "list-peers"),
+    ],
+  },
+  {
+    id: "raft-voters",
+    stage: "verify",
+    hazard: {
+      ids: ["F42", "F43"],
+      loss: "a cluster without all its voters does not survive the loss of a node",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "voters in the Raft configuration",
+    judge: (state, config) => {
+      const expected = `${config.replicas} voters and one leader`;
+      if (!isDataMigrated(state)) return notApplicable("the data is not on Raft yet");
+      if (!state.statefulSet.known || state.statefulSet.value === undefined) {
+        return notApplicable("the StatefulSet is not known");
+      }
+      const isGrowing = state.statefulSet.value.replicas < config.replicas || replicasAreUnderWay(state);
+      if (isGrowing && !replicasWereAdded(state, config.replicas)) {
+        return notApplicable("stage replicas has not added all voters yet");
+      }
+      return judgeObserved(state.token, expected, ({ peers }) =>
+        judgeObserved(peers, expected, (list) => {
+          const voters = list.filter((peer) => peer.voter).length;
+          const leaders = list.filter((peer) => peer.leader).length;
+          const found = `${amount(voters, "voter")}, ${amount(leaders, "leader")}`;
+          return voters === config.replicas && leaders === 1 ? pass(found, expected) : fail(found, expected);
+        }),
+      );
+    },
+    remedy: restoreVoters(),
+    source: "docs/codes.md F42, F43",
+  },
+  {
+    id: "raft-healthy",
+    stage: "land",
+    hazard: {
+      ids: ["F42", "F43"],
+      loss: "the rollback is given up for a cluster that may not survive the loss of another server",
+    },
+    severity: "block",
+    waivable: false,
+    explains: ["raft-voters", "servers-unsealed"],
+    observe:
+      "the seal status of every server, and the voters in the Raft configuration. Step resume checks both again, and waits until every follower has caught up",
+    judge: (state, config) => {
+      const expected = amount(config.replicas, "unsealed voter");
+      if (phaseIn(state).name === "landed") return notApplicable("the migration is already permanent");
+      if (!replicasWereAdded(state, config.replicas))
+        return notApplicable("step resume checks this after stage replicas has added all voters");
+      const pods = Array.from({ length: config.replicas }, (_, at) => `${config.release}-${at}`);
+      return judgeObserved(state.pods, expected, () => {
+        const findings = pods.flatMap((pod) => diagnosePod(state, config, pod) ?? []);
+        const remedy = findings.flatMap((one) => [...one.evidence, ...one.remedy]);
+        if (findings.length > 0)
+          return fail(
+            shortList(findings.map(({ cause }) => cause)),
+            expected,
+            remedy.length > 0 ? remedy : undefined,
+          );
+        return judgeObserved(state.token, expected, ({ peers }) =>
+          judgeObserved(peers, expected, (list) => failIfAny(voterProblems(list, pods), expected, expected)),
+        );
+      });
+    },
+    remedy: restoreVoters(),
+  },
+  {
+    id: "one-node",
+    stage: "replicas",
+    hazard: {
+      ids: ["I36"],
+      loss: "each restart is an outage, and one volume has the only copy of the data. The chart's disruption budget makes a drain hang",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "the config key replicas, and whether the Helm values disable the chart's disruption budget",
+    judge: ({ release }, { replicas }) => {
+      if (replicas > 1) return notApplicable("the config has more than one replica");
+      const isChartBudgetOff = valueOr(release, undefined)?.pdbOff === true;
+      const found = `the migration ends with one node${isChartBudgetOff ? "" : ", which a drain cannot evict"}`;
+      return fail(found, "three nodes, or a waiver if one node is enough");
+    },
+    remedy: "To let nodes drain, set server.ha.disruptionBudget.enabled to false in the Helm values.",
+    source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable",
+  },
+  {
+    id: "replicas-landed",
+    stage: "every",
+    hazard: {
+      ids: ["I35", "F43"],
+      loss: "lowering the number of replicas removes servers that Raft still counts as voters, which can break the quorum",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "the StatefulSet's number of replicas after stage land",
+    judge: ({ journal, statefulSet }, { replicas }) => {
+      const expected = `${amount(replicas, "replica")}, as openbao-migration:replicas says`;
+      const landed = phaseOf(valueOr(journal, [])).name === "landed";
+      if (!landed) return notApplicable("the migration has not completed stage land");
+      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) => {
+        const found = `the StatefulSet has ${amount(set.replicas, "replica")}`;
+        return set.replicas === replicas ? pass(found, expected) : fail(found, expected);
+      });
+    },
+    remedy: ({ replicas }, _now, state) => {
+      const running = state && valueOr(state.statefulSet, undefined)?.replicas;
+      const fits = running !== undefined && running % 2 === 1;
+      return [
+        "After stage land, the Helm values decide the number of servers, and the config key replicas has to match it. Remove a server from Raft before you lower that number.",
+        ...(running !== undefined && running < replicas
+          ? [
+              `To run ${amount(replicas, "server")}, set server.ha.replicas to ${replicas} in your Helm values and apply them.`,
+            ]
+          : []),
+        ...(fits
+          ? [
+              "If the present number is intended, set the config to it:",
+              setConfig({ replicas: String(running) }),
+            ]
+          : []),
+      ];
+    },
+  },
+  {
+    id: "update-on-delete",
+    stage: "cutover",
+    hazard: { ids: ["F91"], loss: "a rolling update restarts servers while the program adds them" },
+    severity: "warn",
+    waivable: true,
+    observe: "update strategy of the StatefulSet",
+    judge: ({ statefulSet }) => {
+      const expected = "updateStrategy OnDelete, so that only this program restarts the pods";
+      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
+        set.updateStrategy === "OnDelete" ? pass("OnDelete", expected) : fail(set.updateStrategy, expected),
+      );
+    },
+    remedy: (config) => ["Set server.updateStrategyType to OnDelete.", applyValues(config)],
+    source: "openbao-helm values.yaml",
+  },
+];

@@ -1,0 +1,248 @@
+import type { PeerCertificate } from "node:tls";
+import { identityError } from "../../../cluster/certificateNames";
+import type { MountView } from "../../../cluster/readWorkload";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  unclear,
+  unread,
+  type Check,
+} from "../check";
+import { valueOr } from "../../read/observed";
+import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../progress";
+import { shortages } from "../../read/cluster/quota";
+import type { ClusterState } from "../../read/clusterState";
+import { amount } from "../../../cluster/text";
+import { setConfig } from "../../../config/commands";
+import { askToSet } from "../../../config/remedy";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../remedyParts";
+import { keepRest, wholeSecurityContext } from "../../valuesRemedy";
+
+/**
+ * Checks what the chart and the server need on Raft but not on file storage. Without these checks, a problem
+ * would only appear after the old server has been stopped.
+ */
+export const raftStartChecks: readonly Check[] = [
+  {
+    id: "raft-services",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54"],
+      loss: "the API server rejects the active and standby Services, so the upgrade to Raft fails while the server is stopped, or clients cannot find the leader",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "server.service in the Helm values, and whether the ResourceQuotas allow the Services that the chart adds",
+    judge: (state, config) => {
+      const expected =
+        "an enabled Service for the leader, no fixed cluster IP, and enough quota for the Services that the chart adds";
+      if (isOnRaft(state)) return notApplicable("the release is on Raft already");
+      if (hasValuesAheadOfStop(state)) {
+        const service = `Service ${config.release}-active`;
+        const exists = valueOr(state.services, []).some(({ name }) => name === `${config.release}-active`);
+        if (exists) return pass(`${service} exists`, expected);
+        // If this program applies the values, a run may have died before they were rendered. The next run
+        // applies them again, so it only matters whether that can succeed.
+        if (deliveryOf(config).userAppliesValues)
+          return judgeObserved(state.services, expected, () =>
+            fail(`the values for Raft are applied, but there is no ${service}`, expected),
+          );
+      }
+      return judgeExisting(state.release, "the release", expected, ({ addedServices }) => {
+        const { count, type, clusterIp, active } = addedServices;
+        if (!active)
+          return fail(
+            "the leader's Service is disabled, or the leader's pod would not get the label that the Service selects",
+            expected,
+          );
+        if (clusterIp)
+          return fail(
+            "server.service.clusterIP is set, and every Service would get that same address",
+            expected,
+          );
+        const amounts = {
+          services: count,
+          "count/services": count,
+          ...(type !== "ClusterIP" && { "services.nodeports": count }),
+          ...(type === "LoadBalancer" && { "services.loadbalancers": count }),
+        };
+        return judgeObserved(state.quotas, expected, (quotas) =>
+          failIfAny(shortages(quotas, [{ amounts }]), `the quotas allow ${count} more Services`, expected),
+        );
+      });
+    },
+    remedy: [
+      "Leave server.service.active and server.serviceAccount.serviceDiscovery enabled, and remove server.service.clusterIP from the Helm values. If a quota is named, raise it. This shows the quotas:",
+      showQuotas(),
+    ],
+    source: "openbao-helm templates/server-ha-active-service.yaml",
+  },
+  {
+    id: "service-account-token",
+    stage: "cutover",
+    hazard: {
+      ids: ["I10", "F59"],
+      loss: "on Raft, the server needs the token for service registration and exits without it. By then the old server has been stopped",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "whether the first server has its ServiceAccount token mounted and can read it",
+    judge: (state) => {
+      const expected = "a token at /var/run/secrets/kubernetes.io/serviceaccount that the server can read";
+      if (isOnRaft(state)) return notApplicable("the release is on Raft already");
+      return judgeObserved(state.pods, expected, (pods) => {
+        const first = pods.find(({ ordinal }) => ordinal === 0);
+        if (first === undefined) return notApplicable("no server runs");
+        if (first.token === "none") return fail("the ServiceAccount token is not mounted", expected);
+        return first.token === "readable"
+          ? pass("mounted", expected)
+          : fail(
+              "the pod runs as root, so the token file belongs to root, but the server runs as user openbao",
+              expected,
+            );
+      });
+    },
+    remedy: (config, _now, state) => [
+      "If the token is not mounted, set automountServiceAccountToken to true on the server's ServiceAccount. If only root can read it, set server.statefulSet.securityContext.pod.fsGroup to 1000.",
+      ...(state !== undefined && valueOr(state.pods, [])[0]?.token === "none"
+        ? []
+        : wholeSecurityContext(config, state, { fsGroup: 1000 })),
+      applyValues(config),
+      ...restartServer(config, state),
+    ],
+    source:
+      'openbao serviceregistration/kubernetes; the chart\'s own config has service_registration "kubernetes"',
+  },
+  {
+    id: "join-ca",
+    stage: "cutover",
+    hazard: {
+      ids: ["F61"],
+      loss: "the server reads this CA file for the first time when it starts on Raft. It exits if the file is missing, and no follower joins if the CA is wrong",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "whether the server's container mounts the CA file that retry_join uses",
+    judge: (state, { tls }) => {
+      const expected = `a file from Secret "${tls?.caSecret ?? "?"}", whose CA this program has verified`;
+      if (tls === undefined || isOnRaft(state))
+        return notApplicable("TLS is off, or the release is on Raft already");
+      const file = valueOr(state.serverConfig, undefined)?.joinCa;
+      if (file === undefined) return notApplicable("no CA file for retry_join is known");
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, ({ mounts }) => {
+        const mount = findMount(file, mounts);
+        if (mount === undefined)
+          return fail(`${file} is not in any volume mount of the server's container`, expected);
+        return mount.kind === "secret" && mount.name === tls.caSecret
+          ? pass(file, expected)
+          : fail(`${file} comes from ${mount.kind} "${mount.name}"`, expected);
+      });
+    },
+    remedy: ({ tls }) => [
+      `Mount the Secret ${tls?.caSecret ?? "of the config key tls.caSecret"} into the server with server.volumes and server.volumeMounts.`,
+      keepRest("server.volumes", "server.volumeMounts"),
+      ...askToSet("tls.caFile", "the path of the CA file in the pod"),
+    ],
+    source: "openbao physical/raft JoinConfig, which reads leader_ca_cert_file at each start",
+  },
+  {
+    id: "certificate-names",
+    stage: "cutover",
+    hazard: {
+      ids: ["I53", "F61"],
+      loss: "after the cutover no follower can join, because the certificate that all servers share is not valid for their names",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "the names in the first server's certificate, compared with the DNS names of all servers",
+    judge: (state, { tls, release, replicas }) => {
+      const names = Array.from({ length: replicas }, (_, n) => `${release}-${n}.${release}-internal`);
+      const expected = `a certificate for ${names.join(", ")}`;
+      if (tls === undefined || cutoverIsUnderWay(state))
+        return notApplicable("TLS is off, or the cutover is in progress");
+      if (tls.serverName !== undefined)
+        return notApplicable(`all servers are verified with the name ${tls.serverName}`);
+      const file = valueOr(state.serverConfig, undefined)?.certFile ?? "";
+      const mounts = valueOr(state.statefulSet, undefined)?.mounts ?? [];
+      if (findMount(file, mounts)?.kind === "other")
+        return notApplicable("each pod may get its own certificate");
+      const subjectaltname = server0(state)?.certificateNames;
+      if (server0(state) === undefined) return unread("the first server did not answer", expected);
+      if (subjectaltname === undefined) return unclear("the first server presented no certificate", expected);
+      // Only the subject alternative names count, because Go's TLS client, which a follower uses, ignores the
+      // common name.
+      const certificate = { subjectaltname } as PeerCertificate;
+      const missing = names.filter((name) => identityError(name, certificate) !== undefined);
+      if (missing.length === 0) return pass("the certificate covers all servers", expected);
+      const shared = /DNS:([a-z0-9][-a-z0-9.]*)(?:,|$)/.exec(subjectaltname)?.[1];
+      return fail(
+        shortList(missing.map((name) => `no ${name}`)),
+        expected,
+        shared === undefined
+          ? undefined
+          : [
+              `Let all servers be verified by a name that the certificate has. Or issue a new certificate for *.${release}-internal.`,
+              setConfig({ "tls.serverName": shared }),
+            ],
+      );
+    },
+    remedy: (config, _now, state) => [
+      `Issue a certificate with these DNS names, or with *.${config.release}-internal, and put it into the server's TLS Secret.`,
+      ...restartServer(config, state),
+      "Or keep the certificate, and let all servers be verified by one of its names.",
+      ...askToSet("tls.serverName", "that name"),
+    ],
+    source: "hashicorp/vault#12982",
+  },
+  {
+    id: "shared-claims",
+    stage: "cutover",
+    hazard: {
+      ids: ["I42", "F37"],
+      loss: "a follower on another node waits for a volume that is attached to the first server, so Raft runs with only one node",
+    },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe:
+      "the access modes of the PersistentVolumeClaims that the StatefulSet's pod template mounts by name",
+    judge: (state) => {
+      const expected = "PersistentVolumeClaims that several nodes can mount";
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, ({ mounts }) => {
+        const shared = mounts.filter(({ kind }) => kind === "claim").map(({ name }) => name);
+        if (shared.length === 0)
+          return notApplicable("the pod template mounts no PersistentVolumeClaim by name");
+        return judgeObserved(state.claimModes, expected, (modes) =>
+          failIfAny(
+            shared.filter((name) => !(modes[name] ?? []).some((mode) => mode.endsWith("Many"))),
+            amount(shared.length, "claim"),
+            expected,
+          ),
+        );
+      });
+    },
+    remedy: [
+      "Remove these PersistentVolumeClaims from server.volumes and server.volumeMounts, or give them volumes with ReadWriteMany or ReadOnlyMany.",
+      ...stayWithOneNode(),
+    ],
+    source: "kubernetes.io/docs/concepts/storage/persistent-volumes, access modes",
+  },
+];
+
+/** Returns the innermost volume mount that contains the file. */
+function findMount(file: string, mounts: readonly MountView[]): MountView | undefined {
+  const containing = mounts.filter(({ path }) => file === path || file.startsWith(`${path}/`));
+  return containing.sort((a, b) => b.path.length - a.path.length)[0];
+}
+
+function isOnRaft(state: ClusterState): boolean {
+  if (isDataMigrated(state) || cutoverIsUnderWay(state)) return true;
+  return valueOr(state.release, undefined)?.mode === "raft" && !hasValuesAheadOfStop(state);
+}

@@ -1,0 +1,233 @@
+import { TO_FILE_STORAGE } from "../../../config/rollbackMode";
+import { ACTIVE_LABEL } from "../../../release/values/raftObjects";
+import { NEXT_POD_CHECK } from "../../../run/stepInput";
+import { NEXT_POD_REMEDY } from "../../../server/nextPod";
+import { valueOr } from "../../read/observed";
+import { shortages } from "../../read/cluster/quota";
+import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites";
+import type { ClusterState } from "../../read/clusterState";
+import { isDataMigrated, isDone, isDown, observedStage } from "../../progress";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  shortList,
+  unclear,
+  type Check,
+  type Judgement,
+} from "../check";
+import { amount } from "../../../cluster/text";
+import { docsPath, pulumi } from "../../../config/commands";
+import { applyValues, stayWithOneNode, showQuotas } from "../remedyParts";
+
+/**
+ * Checks with dry runs, before the server is stopped, that the API server will accept the objects that the
+ * Helm values for Raft and a rollback need.
+ */
+export const raftWriteChecks: readonly Check[] = [
+  {
+    id: NEXT_POD_CHECK,
+    // The cutover, the restarts in stages verify and harden, and a rollback all create a new server pod.
+    stage: "every",
+    hazard: {
+      ids: ["F59", "I42"],
+      loss: "the server is stopped and cannot be started again, not even by a rollback",
+    },
+    severity: "block",
+    waivable: true,
+    alsoRollback: true,
+    rollbackModes: TO_FILE_STORAGE,
+    explains: ["followers-admitted"],
+    observe: "dry runs of the first server's pod, both for Raft and for a rollback, and the ResourceQuotas",
+    judge: (state, { rollback, stage }) => {
+      const expected = "a new pod of the server is admitted";
+      const stops = rollback
+        ? isDataMigrated(state)
+        : stage === "harden" || !isDone(observedStage(state), "verify");
+      if (!stops || isDown(state) || valueOr(state.pods, []).length === 0)
+        return notApplicable("this run does not stop a server");
+      const overdrawn = overdrawnQuotas(state);
+      if (overdrawn.length > 0)
+        return fail(shortList(overdrawn), expected, ["Raise that quota. This shows it:", showQuotas()]);
+      return judgeObserved(state.raftWrites, expected, ({ pods }) => judgeDryRuns(pods, expected));
+    },
+    remedy: NEXT_POD_REMEDY,
+  },
+  {
+    id: "raft-objects-admitted",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54", "F59", "I36"],
+      loss: "the upgrade to Raft fails halfway, and the server must not restart until that is fixed",
+    },
+    severity: "block",
+    waivable: true,
+    explains: ["replica-objects-admitted"],
+    observe: "dry runs of each object that the values for one Raft node add or change",
+    judge: ({ raftWrites, helm }) => {
+      const expected = "every object that the values for Raft add or change is admitted";
+      return judgeObserved(raftWrites, expected, ({ cutover, unrendered }) => {
+        const judgement = judgeDryRuns(cutover, expected);
+        // If Helm cannot render the current values either, check helm-renders-same reports that.
+        const rendersToday = valueOr(helm, undefined)?.changed !== undefined;
+        if (judgement.verdict !== "pass" || unrendered === undefined || !rendersToday) return judgement;
+        const remedy =
+          "Correct the value that Helm names. To reproduce the error, do a dry run of your usual Helm upgrade with server.ha.enabled and server.ha.raft.enabled set to true.";
+        return fail(`Helm cannot render the values for Raft: ${unrendered}`, expected, remedy);
+      });
+    },
+    remedy:
+      "Exempt that object from the rule in the finding, or change it in the Helm values. With one server, the chart's PodDisruptionBudget always has maxUnavailable 0. To avoid that, set server.ha.disruptionBudget.enabled to false, and create your own with maxUnavailable 1.",
+  },
+  {
+    id: "replica-objects-admitted",
+    stage: "replicas",
+    hazard: { ids: ["F54", "F59"], loss: "the server is on Raft, and its followers cannot be added" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "dry runs of the StatefulSet and the PodDisruptionBudget for all replicas",
+    judge: ({ raftWrites }) => {
+      const expected = "the StatefulSet and its budget are admitted with all replicas";
+      return judgeObserved(raftWrites, expected, ({ replicas }) => judgeDryRuns(replicas, expected));
+    },
+    remedy: [
+      "Exempt that object from the rule in the finding, or set the config key replicas to a number that the rule allows.",
+      ...stayWithOneNode(),
+    ],
+  },
+  {
+    id: "raft-objects-tried",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54", "F59"],
+      loss: "a rule that rejects one of these objects is only noticed when the values for Raft are applied",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "which dry runs of the objects for Raft you lack the permission for",
+    judge: ({ raftWrites }) => {
+      const expected = "the permissions for a dry run of every object";
+      if (!raftWrites.known) return notApplicable("no dry run was made");
+      const { cutover, replicas } = raftWrites.value;
+      const lacking = [...new Set([...cutover, ...replicas].flatMap(({ lacks }) => lacks ?? []))];
+      return failIfAny(
+        lacking.map((permission) => `you may not ${permission}`),
+        "every dry run was made",
+        expected,
+      );
+    },
+    remedy: [
+      `Ask an administrator to bind the Role openbao-raft-migration-dry-runs to you (${docsPath("security.md#kubernetes-permissions")}), or to run the preview once:`,
+      pulumi("preview"),
+    ],
+  },
+  {
+    id: "clients-served",
+    stage: "cutover",
+    hazard: {
+      ids: ["F105", "I9"],
+      loss: "clients lose access to the server as soon as the values for Raft are applied, which is before the planned outage",
+    },
+    severity: "block",
+    waivable: true,
+    observe: `routes and Services that the values for Raft change, a dry run of the label ${ACTIVE_LABEL}, and host names of external-dns`,
+    judge: ({ raftWrites, path }, config) => {
+      const { namespace, release } = config;
+      const expected = "every route and Service keeps reaching the server until the cutover stops it";
+      return judgeObserved(raftWrites, expected, ({ routes, services }) => {
+        const host = services.find(({ name }) => name === `${release}-standby`)?.hostName;
+        if (host !== undefined) {
+          const found = `external-dns would send ${host} to Service ${release}-standby, too, which has no endpoint before stage replicas`;
+          return fail(found, expected, ["Set server.service.standby.enabled to false.", applyValues(config)]);
+        }
+        // On the other migration methods the values are applied after the stop.
+        if (routes === undefined || !path.fromFileStorage)
+          return pass("no route changes before the server is stopped", expected);
+        return judgeLabel(routes, namespace, expected);
+      });
+    },
+    remedy: `Allow this user to set the label ${ACTIVE_LABEL} on the server's pod.`,
+  },
+  {
+    id: "added-load-balancers",
+    stage: "cutover",
+    hazard: {
+      ids: ["F105"],
+      loss: "each load balancer costs money and exposes OpenBao at one more address. A load balancer that requests a fixed address does not get it",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "the type of the Services that the values for Raft add",
+    judge: ({ raftWrites }) => {
+      const names = (valueOr(raftWrites, undefined)?.services ?? []).flatMap((one) =>
+        one.isLoadBalancer ? one.name : [],
+      );
+      return names.length === 0
+        ? pass("none", "no new load balancer")
+        : fail(
+            `the chart adds ${names.join(" and ")} with type LoadBalancer, like server.service`,
+            "no new load balancer",
+          );
+    },
+    remedy:
+      "Set server.service.standby.enabled to false in the Helm values. To avoid both load balancers, set server.service.type to ClusterIP, and use the UI's Service as the load balancer (ui.enabled and ui.serviceType), which gets another address.",
+  },
+];
+
+function judgeLabel(
+  { names, label }: NonNullable<RaftWritesView["routes"]>,
+  namespace: string,
+  expected: string,
+): Judgement {
+  const routeChange = `${shortList(names)} will lead to the pod with the label ${ACTIVE_LABEL}`;
+  if (label.answer === "admitted") return pass(`${routeChange}, which the program sets`, expected);
+  if (label.lacks !== undefined) {
+    const remedy = `Add "${label.lacks}" in namespace ${namespace} to this user's Role (${docsPath("security.md#kubernetes-permissions")}).`;
+    return fail(`${routeChange}, and this user may not ${label.lacks} to set it`, expected, remedy);
+  }
+  return (label.answer === "refused" ? fail : unclear)(
+    `${routeChange}, which is refused: ${label.words}`,
+    expected,
+  );
+}
+
+/**
+ * Fails if a dry run was rejected. The finding quotes only the message for the first object, because one rule
+ * usually rejects several objects with the same message.
+ */
+function judgeDryRuns(views: readonly WriteView[], expected: string): Judgement {
+  if (views.length === 0) return notApplicable("no object has to be created or changed");
+  const tried = views.filter(({ lacks }) => lacks === undefined);
+  for (const [answer, judge] of [
+    ["refused", fail],
+    ["unknown", unclear],
+  ] as const) {
+    const [first, ...others] = tried.filter((one) => one.answer === answer);
+    if (first === undefined) continue;
+    const names = [...new Set(others.map(({ what }) => what))].filter((what) => what !== first.what);
+    return judge(
+      `${first.what}: ${first.words}${names.length === 0 ? "" : `; the same applies to ${shortList(names)}`}`,
+      expected,
+    );
+  }
+  return pass(amount(tried.length, "dry run"), expected);
+}
+
+/**
+ * Describes the quotas that are already exceeded. A quota that was lowered below the current usage rejects
+ * every new pod, even one that replaces a deleted pod.
+ */
+function overdrawnQuotas({ quotas, admission }: ClusterState): string[] {
+  const needs = valueOr(admission, []).find(({ use }) => use === "follower")?.needs;
+  if (needs === undefined) return [];
+  const freed = valueOr(quotas, []).map((quota) => ({
+    ...quota,
+    left: Object.fromEntries(
+      Object.entries(quota.left).map(([key, left]) => [key, left + (needs.amounts[key] ?? 0)]),
+    ),
+  }));
+  return shortages(freed, [needs]).map((shortage) => `quota ${shortage}`);
+}

@@ -1,0 +1,416 @@
+import { isEntryOf, type Beat } from "../../../cluster/journal";
+import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode";
+import { missingVotePaths } from "../../../openbao/raftVotes";
+import {
+  formatAge,
+  firstHasEveryWrite,
+  landedRefusal,
+  otherModeRefusal,
+  pathRefusal,
+  rollbackState,
+  type RollbackState,
+} from "../../../run/rollbackState";
+import {
+  fail,
+  notApplicable,
+  pass,
+  failIfAny,
+  judgeObserved,
+  judgeExisting,
+  unclear,
+  type Check,
+} from "../check";
+import { valueOr } from "../../read/observed";
+import { isDataMigrated, server0, isPausedBeforeStop, phaseIn } from "../../progress";
+import type { ReleaseView } from "../../read/readRelease";
+import type { ClusterState } from "../../read/clusterState";
+import { isExact, plainVersion, valuesTag } from "../server/versionChecks";
+import { tagOf } from "../../imageTag";
+import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
+import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands";
+import { writePolicy } from "../remedyParts";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { keyPlaceNoun } from "../../../openbao/keys/keySource";
+import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks";
+import { newestProof } from "../../../openbao/keys/unsealMethod";
+import { waive } from "../../waivers";
+
+/**
+ * Checks the preconditions of a rollback. The first check is the exception: it blocks the migration while a
+ * rollback is unfinished.
+ */
+export const rollbackChecks: readonly Check[] = [
+  {
+    id: "rollback-finished",
+    stage: "every",
+    hazard: {
+      ids: ["F67", "F68"],
+      loss: "the migration would continue from a state that is partly rolled back",
+    },
+    severity: "block",
+    waivable: false,
+    observe:
+      "how far an unfinished rollback has progressed according to the journal, and whether OpenBao is available on Raft",
+    judge: (state) => {
+      const expected = "no unfinished rollback";
+      return judgeObserved(state.journal, expected, (entries) => {
+        const { underWay, cancellable } = rollbackState(entries);
+        if (!underWay) return pass("none", expected);
+        if (cancellable === "now")
+          return pass("a rollback had begun but changed nothing, so it is cancelled", expected);
+        if (cancellable === "never")
+          return fail("a rollback has begun, and has changed too much to be cancelled", expected);
+        return servesOnRaft(state)
+          ? pass(
+              "a rollback had stopped the server, but OpenBao is available on Raft again, so the rollback is cancelled",
+              expected,
+            )
+          : fail("a rollback has begun and stopped the server; Raft's files are untouched", expected);
+      });
+    },
+    remedy: (config, _now, state) =>
+      state === undefined
+        ? "Finish the rollback in the mode in which it began. If it has not touched Raft's files, you can instead start and unseal the servers, which cancels it. The finding has the commands."
+        : leaveRollback(state, config),
+    source: "docs/codes.md F67, F68",
+  },
+  {
+    id: "rollback-not-landed",
+    stage: "rollback",
+    hazard: { ids: ["F79"], loss: "every write since the cutover would be lost" },
+    severity: "block",
+    waivable: false,
+    observe:
+      "whether the journal records that the server was stopped and the release resumed, and this program's annotations on the HelmRelease that mark it as suspended and record the old Helm values",
+    judge: (state) => {
+      const expected = "a migration that has not completed stage land";
+      return judgeObserved(state.journal, expected, (entries) =>
+        judgeExisting(state.release, "the release", expected, (release) => {
+          const progress = rollbackState(entries);
+          const resumed = release.mode === "raft" && !release.pausedByUs && !progress.underWay;
+          // If the migration keeps the server's Raft store, the server is never stopped and its old Helm
+          // values are not recorded. A missing record then does not show that the migration is complete.
+          const forgotten = !state.path.keepsStore && isJournalLostAfterLanding(state, release, progress);
+          return progress.landedAt !== undefined || resumed || forgotten
+            ? fail(landedRefusal(progress, new Date(state.takenAt)), expected)
+            : pass("stage land is not complete", expected);
+        }),
+      );
+    },
+    remedy: [
+      "Stay on Raft, and repair the cluster there. Turn the rollback off:",
+      setConfig({ rollback: "false" }),
+    ],
+  },
+  {
+    id: "rollback-every-write",
+    stage: "rollback",
+    rollbackModes: WRITE_KEEPING_MODES,
+    hazard: { ids: ["F43", "F70"], loss: "the remaining node may lack writes that Raft has acknowledged" },
+    severity: "block",
+    waivable: false,
+    explains: ["rollback-vote-rights"],
+    observe:
+      "whether the cluster has a leader, and, in the journal, whether any follower was a voter and how far a rollback in another mode has progressed",
+    judge: (state, config) => {
+      const expected = "a Raft leader, or the first server as the only voter";
+      const rollbackMode = requestedRollbackMode(config) ?? "keep-writes";
+      return judgeObserved(state.journal, expected, (entries) => {
+        const conflict = otherModeRefusal(entries, rollbackMode);
+        if (conflict !== undefined)
+          return fail("a rollback in another mode is in progress", "none", finishRollback(entries));
+        if (servesOnRaft(state)) return pass("the cluster has a leader", expected);
+        const onFile = server0(state)?.seal.storageType === "file";
+        if (rollbackMode === "one-node")
+          return onFile
+            ? fail("the server runs on file storage", "a Raft cluster with a leader", [
+                "There is nothing to roll back. Turn the rollback off:",
+                setConfig({ rollback: "false" }),
+              ])
+            : fail("the Raft cluster has no leader", "a Raft cluster with a leader");
+        if (onFile) return notApplicable("the server runs on file storage");
+        return firstHasEveryWrite(entries)
+          ? pass("no other voter", expected)
+          : fail("the Raft cluster has no leader", expected);
+      });
+    },
+    remedy: (config, _now, state) => [
+      "Only a leader knows which volume has every write, so OpenBao has to be available on Raft before this rollback.",
+      ...(state === undefined ? ["Start and unseal the servers."] : startRaft(state, config)),
+      `If Raft cannot be repaired, ${docsPath("rollback.md")} describes what the other rollback modes would lose.`,
+    ],
+  },
+  {
+    id: "rollback-vote-rights",
+    stage: "rollback",
+    rollbackModes: WRITE_KEEPING_MODES,
+    hazard: {
+      ids: ["F27"],
+      loss: "the followers would remain voters, and could accept writes that the first server lacks",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "the capabilities of the program's token on the paths that turn a follower into a non-voter",
+    judge: (state) => {
+      const expected = "a token that may turn the followers into non-voters";
+      const token = valueOr(state.token, undefined);
+      if (token === undefined || valueOr(token.peers, []).length < 2)
+        return notApplicable("the Raft cluster has no follower");
+      return judgeObserved(token.capabilities, expected, (capabilities) =>
+        failIfAny(
+          missingVotePaths((path) => capabilities[path] ?? []).map((path) => `${path} needs update`),
+          "the token has all required capabilities",
+          expected,
+        ),
+      );
+    },
+    remedy: ["Update the token's policy:", writePolicy()],
+  },
+  {
+    id: "rollback-old-values",
+    stage: "rollback",
+    rollbackModes: TO_FILE_STORAGE,
+    hazard: {
+      ids: ["F96"],
+      loss: "the rollback does not know which Helm values to restore, so the server could start with the wrong ones",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "the server mode in the HelmRelease's values, and the annotation that records the old values",
+    judge: (state) => {
+      const expected =
+        "standalone Helm values, or the record of them that this program made at the start of the cutover";
+      return judgeExisting(state.release, "the release", expected, (view) => {
+        if (view.mode === "standalone") return pass("standalone", expected);
+        if (view.keepsOriginalValues) return pass(`${view.mode}, old values recorded`, expected);
+        return judgeObserved(state.journal, expected, (entries) =>
+          isJournalLostAfterLanding(state, view, rollbackState(entries))
+            ? notApplicable("the migration has completed stage land")
+            : fail(`the Helm values select ${view.mode}, and the old values are not recorded`, expected),
+        );
+      });
+    },
+    remedy: (config) => deliveryOf(config).advice.restoreStandalone,
+  },
+  {
+    id: "rollback-file-data",
+    stage: "rollback",
+    rollbackModes: TO_FILE_STORAGE,
+    hazard: { ids: ["I18", "F38"], loss: "the standalone server would start without its data" },
+    severity: "block",
+    waivable: false,
+    observe:
+      "the claim data-<release>-0, and whether the journal records a cleanup. The rollback's Job checks the files themselves",
+    judge: (state, { release }) => {
+      const name = `data-${release}-0`;
+      const expected = `claim ${name} is Bound and still contains the file storage`;
+      return judgeObserved(state.claims, expected, (claims) =>
+        judgeObserved(state.journal, expected, (entries) => {
+          const claim = claims.find((one) => one.name === name);
+          if (claim === undefined) return fail(`no claim ${name}`, expected);
+          if (claim.terminating || claim.phase !== "Bound") {
+            return fail(
+              claim.terminating ? "the claim is being deleted" : claim.phase || "the claim has no phase",
+              expected,
+            );
+          }
+          const progress = rollbackState(entries);
+          const otherPath = pathRefusal(state.path, progress, server0(state)?.seal.storageType ?? "file");
+          if (otherPath !== undefined)
+            return fail(
+              "this rollback mode does not fit the migration method that was used",
+              "a migration from file storage",
+              `Set the config key carry to the value that the migration used, if you have changed it. Otherwise follow ${docsPath("data-paths.md#rolling-back")}. The old store is still complete on the volume of the first server, so do not delete that volume.`,
+            );
+          return progress.cleanedUp
+            ? fail("the optional cleanup has deleted the file storage", expected)
+            : pass(`volume ${claim.volume}`, expected);
+        }),
+      );
+    },
+    remedy: ({ release }) => [
+      "The rollback needs the file storage on this PersistentVolumeClaim. This shows its state:",
+      kubectl(["describe", "pvc", `data-${release}-0`]),
+    ],
+    source: "docs/codes.md F38",
+  },
+  {
+    id: "rollback-key",
+    stage: "rollback",
+    rollbackModes: ["discard-writes"],
+    hazard: {
+      ids: ["F24", "F26"],
+      loss: "the Raft servers are stopped, and the stored key cannot unseal the file storage",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "whether the key Secret or the key file still contains the key that step key-proof tested",
+    judge: (state, config) => {
+      const expected = "the unseal key that step key-proof tested on the file storage";
+      if (!isDataMigrated(state)) return notApplicable("no server runs on Raft");
+      if (!state.path.fromFileStorage)
+        return notApplicable("step rollback-key tests the old keys before the servers are stopped");
+      if (config.unseal === "people") return notApplicable("no stored key is used");
+      return judgeObserved(state.keyProof, expected, (proof) => {
+        if (proof === undefined) return notApplicable("no key has been tested");
+        if (hasKeyFileFault(state)) return notApplicable(NO_KEY_FILE);
+        return proof.sameKey
+          ? pass(`tested at ${proof.provenAt}`, expected)
+          : fail(
+              `the unseal key in the ${keyPlaceNoun(config)} is not the key that unseals the file storage`,
+              expected,
+            );
+      });
+    },
+    remedy: (config) =>
+      `Keep a copy of the present unseal key, because Raft needs it. Then put the key from before the cutover into the ${keyPlaceNoun(config)}. A rekey on Raft did not change the key of the file storage.`,
+    source: "docs/codes.md F24, F26",
+  },
+  {
+    id: "rollback-shares",
+    stage: "rollback",
+    rollbackModes: ["discard-writes"],
+    hazard: {
+      ids: ["F24"],
+      loss: "the Raft servers are stopped, and the key holders' shares cannot unseal the file storage",
+    },
+    severity: "block",
+    waivable: true,
+    skippedInOutage: true,
+    observe: "whether key holders replace the stored key that was tested on the file storage",
+    judge: (state, config) => {
+      const proof = newestProof(valueOr(state.journal, []))?.observed;
+      if (config.unseal !== "people" || !state.path.fromFileStorage || proof?.fingerprint === undefined)
+        return notApplicable("key holders do not replace a stored key");
+      const serves = Object.values(state.servers).some((one) => one.known && one.value.health === 200);
+      if (!serves || !isDataMigrated(state)) return notApplicable("no server is active on Raft");
+      return fail(
+        "a stored key was tested on the file storage, but the key holders' shares were not",
+        "the key shares from before the cutover",
+      );
+    },
+    remedy: (config, now) => [
+      "The file storage needs the key shares from before the cutover, because a rekey on Raft did not change its key. If the key holders have those shares, confirm it:",
+      waive("rollback-shares", "The key holders have the shares from before the cutover", config, now),
+      "Otherwise keep the writes, which also keeps the present key:",
+      rollback("keep-writes"),
+    ],
+    source: "docs/codes.md F24",
+  },
+  {
+    id: "rollback-version",
+    stage: "rollback",
+    rollbackModes: TO_FILE_STORAGE,
+    hazard: {
+      ids: ["I12", "F39"],
+      loss: "openbao-0 would not start again, because OpenBao 2.7 no longer supports file storage",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "server.image.tag and the chart's version in the HelmRelease; the StatefulSet's image",
+    judge: (state) => judgeRollbackVersion(state),
+    remedy: (config) => deliveryOf(config).advice.keepOldVersion,
+    source: "openbao#2846; deprecation notice of file storage",
+  },
+  {
+    id: "rollback-loss",
+    stage: "rollback",
+    rollbackModes: ["discard-writes"],
+    hazard: { ids: ["F81"], loss: "writes that were made on Raft are not in the file storage" },
+    severity: "warn",
+    waivable: true,
+    observe: "when the old server was stopped according to the journal, and whether the data is on Raft",
+    judge: (state) => judgeLostWrites(state),
+    remedy: (config, _now, state) => {
+      const entries = state === undefined ? [] : valueOr(state.journal, []);
+      const canKeep =
+        config.carry === "migrate" &&
+        !rollbackState(entries).otherPath &&
+        otherModeRefusal(entries, "keep-writes") === undefined;
+      return [
+        "If you accept that loss, there is nothing to do. Raft's files stay on the volumes, in the folder rolled-back.",
+        ...(canKeep ? ["To keep the writes, roll back like this instead:", rollback("keep-writes")] : []),
+      ];
+    },
+    source: "docs/codes.md F81",
+  },
+];
+
+/**
+ * Returns true if the migration seems to be complete (stage land is done) and the journal ConfigMap was lost
+ * afterwards. Stage land removes the record of the old Helm values, so nothing then shows which storage the
+ * server used before.
+ */
+function isJournalLostAfterLanding(
+  state: ClusterState,
+  { mode, keepsOriginalValues }: ReleaseView,
+  { fileDataAsOf, underWay }: RollbackState,
+): boolean {
+  const onFile = server0(state)?.seal.storageType === "file";
+  return mode === "raft" && !keepsOriginalValues && !onFile && fileDataAsOf === undefined && !underWay;
+}
+
+/**
+ * Returns true if a server is active on Raft. If the StatefulSet is scaled to zero, answers from its
+ * terminating pods do not count.
+ */
+function servesOnRaft(state: ClusterState): boolean {
+  const wanted = valueOr(state.statefulSet, undefined)?.replicas ?? 0;
+  const active = Object.values(state.servers).some((one) => one.known && one.value.health === 200);
+  return wanted > 0 && active && isDataMigrated(state);
+}
+
+function judgeRollbackVersion(state: ClusterState) {
+  const expected = "an OpenBao version before 2.7, which still supports file storage";
+  const journalHas = (step: string, beat: Beat) => valueOr(state.journal, []).some(isEntryOf(step, beat));
+  if (journalHas("rollback-values", "done") || !(isDataMigrated(state) || journalHas("flip", "act")))
+    return notApplicable("the rollback applies no chart");
+  return judgeExisting(state.release, "the release", expected, (release) => {
+    const tag = valuesTag(state);
+    return tag === undefined
+      ? judgeChart(release, valueOr(state.statefulSet, undefined)?.image ?? "", expected)
+      : judgeFileStorageSupport(tagOf(`x:${tag}`), `server.image.tag ${tag}`, expected);
+  });
+}
+
+/**
+ * Judges whether the chart would install an OpenBao that supports file storage. If the chart's version is a
+ * range, the verdict is "unknown", because Flux picks the newest matching chart. With `delivery: helm`, the
+ * chart in Helm's record of the release is used.
+ */
+function judgeChart({ chart, chartVersion, runningChart }: ReleaseView, image: string, expected: string) {
+  const found = `chart ${chart} ${chartVersion}`.trim();
+  if (!isExact(chartVersion))
+    return unclear(`${found} may bring a newer OpenBao, and server.image.tag is not set`, expected);
+  const runs = plainVersion(chartVersion) === plainVersion(runningChart ?? chartVersion);
+  const version = runs ? tagOf(image) : undefined;
+  return version === undefined
+    ? pass(found, expected)
+    : judgeFileStorageSupport(version, `${found}, image tag ${version}`, expected);
+}
+
+function judgeFileStorageSupport(version: string | undefined, found: string, expected: string) {
+  const parts = /^(\d{1,4})\.(\d{1,4})/.exec(version ?? "");
+  if (parts === null) return unclear(`${found} names no version`, expected);
+  const [major, minor] = parts.slice(1).map(Number) as [number, number];
+  return major < 2 || (major === 2 && minor < 7) ? pass(found, expected) : fail(found, expected);
+}
+
+function judgeLostWrites(state: ClusterState) {
+  const expected = "no writes since the cutover to Raft";
+  return judgeObserved(state.journal, expected, (entries) => {
+    const { fileDataAsOf } = rollbackState(entries);
+    if (fileDataAsOf === undefined && !isDataMigrated(state))
+      return notApplicable("the server was not stopped");
+    const mayHaveStarted =
+      entries.some(isEntryOf("roll", "act")) || (phaseIn(state).copiesInPod && !isPausedBeforeStop(state));
+    if (!mayHaveStarted && !isDataMigrated(state)) return pass("no server has run on Raft", expected);
+    if (fileDataAsOf === undefined)
+      return unclear("the journal does not say when the server was stopped", expected);
+    const age = formatAge(fileDataAsOf, new Date(state.takenAt));
+    return fail(
+      `the file storage was last current at ${age}, and everything written since then is lost`,
+      expected,
+    );
+  });
+}

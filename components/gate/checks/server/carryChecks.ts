@@ -1,0 +1,308 @@
+import { CLAIM_NAME } from "../../../openbao/initClaim";
+import { JOURNAL_NAME, isEntryOf, lastDone } from "../../../cluster/journal";
+import { peerOf } from "../../../openbao/openBaoStatus";
+import { AUTO_JOIN, podHost } from "../../../openbao/config/retryJoin";
+import { copyName } from "../../../steps/backup/reseedTemplates";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  unclear,
+  type Check,
+} from "../check";
+import { valueOr } from "../../read/observed";
+import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../progress";
+import { withServer } from "../../withServer";
+import { amount } from "../../../cluster/text";
+import { docsPath, kubectl, setConfig } from "../../../config/commands";
+import { askToSet } from "../../../config/remedy";
+import { applyValues, runStage } from "../remedyParts";
+import { phaseOf } from "../../../run/phase";
+import { keepRest } from "../../valuesRemedy";
+
+const HOUR_MS = 3_600_000;
+
+/** Checks the preconditions that are specific to a migration method (the config key `carry`). */
+export const carryChecks: readonly Check[] = [
+  {
+    id: "data-claim-shared",
+    stage: "backup",
+    hazard: {
+      ids: ["F37"],
+      loss: "the Job that makes the backup copy cannot mount the server's volume, so stage backup times out without a copy",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "access modes of the PersistentVolumeClaim data-<release>-0",
+    judge: (state, { release }) => {
+      const expected = "a volume that a Job on the server's node can mount while the server is running";
+      if (!state.path.fromFileStorage || isDataMigrated(state))
+        return notApplicable("no file storage is copied");
+      return judgeObserved(state.claims, expected, (claims) => {
+        const modes = claims.find((one) => one.name === `data-${release}-0`)?.accessModes ?? [];
+        const found = modes.join(", ") || "no access mode";
+        return modes.includes("ReadWriteOncePod") ? fail(found, expected) : pass(found, expected);
+      });
+    },
+    remedy:
+      "Replace the PersistentVolumeClaim with one that has ReadWriteOnce and uses the same volume. First set the volume's reclaim policy to Retain. Then stop the server, delete the claim, patch claimRef and accessModes of the volume, and create the claim again with its old name.",
+    source: "Kubernetes documentation, Persistent Volumes: access modes",
+  },
+  {
+    id: "snapshot-fresh",
+    stage: "cutover",
+    hazard: { ids: ["F30"], loss: "everything that was written after the snapshot was taken is lost" },
+    severity: "block",
+    waivable: true,
+    observe: "the time at which the snapshot file was taken, as stage backup recorded it in the journal",
+    judge: (state, config) => {
+      if (!state.path.fromSnapshotFile)
+        return notApplicable("this migration method does not restore an existing snapshot file");
+      if (isDataMigrated(state)) return notApplicable("the snapshot has already been restored");
+      const hours = config.snapshot?.maxAgeHours ?? 24;
+      const expected = `a snapshot that is at most ${hours} h old`;
+      return judgeObserved(state.journal, expected, (entries) => {
+        const snapshotEntry = lastDone(entries, "snapshot");
+        if (snapshotEntry === undefined) return notApplicable("stage backup has not read the snapshot yet");
+        const taken = Date.parse(String(snapshotEntry.observed.createdAt));
+        // The snapshot's age is counted only until step set-aside, which moves the old store's files out of
+        // the way. After that step no client writes to the old store, and no newer snapshot of it can be
+        // taken.
+        const setAside = lastDone(entries, "set-aside");
+        const age = (Date.parse(setAside?.time ?? state.takenAt) - taken) / HOUR_MS;
+        const found = `the snapshot was taken ${age.toFixed(1)} h ${setAside === undefined ? "ago" : "before the old store was set aside"}`;
+        return age <= hours ? pass(found, expected) : fail(found, expected);
+      });
+    },
+    remedy: (config) => [
+      ...askToSet("snapshot.file", "the path of a newer snapshot, which must differ from the present path"),
+      "Then let stage backup read it. To accept the age instead, raise the config key snapshot.maxAgeHours.",
+      ...runStage(config, "backup"),
+    ],
+    source: "docs/codes.md F30",
+  },
+  {
+    id: "carry-unchanged",
+    // This check applies to every stage, not only to stage cutover. If the user has changed the migration
+    // method, the journal entries of the previous method can make the cutover look done.
+    stage: "every",
+    hazard: {
+      ids: ["H2", "F19"],
+      loss: "the old store's files have been moved away and nothing fills the new store, so the run succeeds but OpenBao has no secrets",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "whether the config key carry has changed since step set-aside moved the old store",
+    judge: ({ journal, path }) => {
+      const expected = "the same migration method with which the old store's files were moved away";
+      return judgeObserved(journal, expected, (entries) => {
+        const attempts = entries.filter(isEntryOf("set-aside"));
+        const lastEmptyAttempt = attempts.findLastIndex(({ observed }) => observed.moved === 0);
+        if (!attempts.slice(lastEmptyAttempt + 1).some(({ beat }) => beat === "act"))
+          return notApplicable("the old store's files have not been moved away");
+        if (phaseOf(entries).name === "landed")
+          return notApplicable("the migration has completed stage land");
+        const [fromSource, reseeds] = [
+          lastDone(entries, "final-snapshot"),
+          lastDone(entries, "reseed-check"),
+        ];
+        const began = fromSource ? "restore" : reseeds ? "reseed" : "restore, with snapshot.from: file";
+        const found = `the config selects the migration method "${path.name}", but the store was set aside by carry: ${began}`;
+        // The snapshot with the old server's last writes can only be taken before the old store's files are
+        // moved away.
+        const fits = path.startsEmpty && (!path.finalSnapshot || fromSource);
+        return fits
+          ? pass(path.name, expected)
+          : fail(found, expected, [
+              `Set the config back to the migration method that began the migration. To roll back instead, see ${docsPath("data-paths.md#rolling-back")}.`,
+              setConfig(
+                began === "restore" || began === "reseed"
+                  ? { carry: began }
+                  : { carry: "restore", "snapshot.from": "file" },
+              ),
+            ]);
+      });
+    },
+    remedy: `Set the config key carry back to the migration method that the finding names. To roll back instead, see ${docsPath("data-paths.md#rolling-back")}.`,
+    source: "docs/data-paths.md",
+  },
+  {
+    id: "reseed-templates",
+    stage: "backup",
+    hazard: {
+      ids: ["F94"],
+      loss: "the new store stays empty, because a Job that should fill it does not exist",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "the names of the CronJobs and Jobs in the namespace",
+    judge: (state, { reseed }) => {
+      const expected = "each CronJob and Job that the config key reseed.jobs names to fill the new store";
+      if (!state.path.makesNewKeys || isDataMigrated(state))
+        return notApplicable("no new, empty store has to be filled by your Jobs");
+      return judgeObserved(state.cronJobs, expected, (cronJobs) =>
+        judgeObserved(state.jobs, expected, (jobs) => {
+          const existing = { CronJob: cronJobs.map((one) => one.name), Job: jobs.map((one) => one.name) };
+          const wanted = reseed?.jobs ?? [];
+          const hasSavedCopy = (one: string) => existing.Job.includes(copyName(one));
+          return failIfAny(
+            wanted
+              .filter(
+                (one) =>
+                  !existing[one.kind].includes(one.name) && !(one.kind === "Job" && hasSavedCopy(one.name)),
+              )
+              .map((one) => `no ${one.kind} "${one.name}"`),
+            amount(wanted.length, "template"),
+            expected,
+          );
+        }),
+      );
+    },
+    remedy: [
+      "Correct the names in the config key reseed.jobs. This lists what exists:",
+      kubectl(["get", "cronjobs,jobs"]),
+    ],
+  },
+  {
+    id: "reseed-key-secret",
+    stage: "cutover",
+    hazard: { ids: ["F25"], loss: "the server is stopped, and then its new keys cannot be stored" },
+    severity: "block",
+    waivable: false,
+    observe: "whether the key Secret is immutable",
+    judge: (state) => {
+      const expected = "a key Secret that is not immutable, so that the new keys can be stored";
+      if (!state.path.makesNewKeys) return notApplicable("this migration method does not create new keys");
+      if (hasNewKeys(state)) return notApplicable("the key Secret already contains the new keys");
+      return judgeObserved(state.keySecret, expected, ({ immutable }) =>
+        immutable ? fail("the key Secret is immutable", expected) : pass("not immutable", expected),
+      );
+    },
+    remedy: ({ keySecret }) =>
+      `Copy the Secret ${keySecret.name} under another name. Then delete it, and create it again with the same keys but without immutable: true.`,
+    source: "Kubernetes documentation, Secrets: immutable ones can only be deleted and created again",
+  },
+  {
+    id: "init-claim",
+    stage: "cutover",
+    hazard: {
+      ids: ["F5", "F19"],
+      loss: "the journal is lost, so the program would mistake the new store that it has filled for the old store, and stop it",
+    },
+    severity: "block",
+    waivable: false,
+    observe: `whether the journal records that the old store was moved away (step set-aside), if the ConfigMap ${CLAIM_NAME} records that a new store was initialised`,
+    judge: (state) => {
+      const expected = `no ConfigMap ${CLAIM_NAME}, or a journal that records the migration which created it`;
+      if (!state.path.startsEmpty)
+        return notApplicable("this migration method does not initialise a new store");
+      return judgeObserved(state.initClaim, expected, (claimState) =>
+        judgeObserved(state.journal, expected, (entries) => {
+          // A rollback sets the ConfigMap's state to "not-made" (no new store was initialised), and starts a
+          // new journal.
+          if (claimState === undefined || claimState === "not-made")
+            return pass(claimState ?? "no such ConfigMap", expected);
+          return entries.some(({ step }) => step === "set-aside")
+            ? pass(`${claimState}, by the migration in the journal`, expected)
+            : fail(
+                `the ConfigMap ${CLAIM_NAME} says "${claimState}", but the journal has no step set-aside`,
+                expected,
+              );
+        }),
+      );
+    },
+    remedy: `Restore the ConfigMap ${JOURNAL_NAME} from a backup. Delete the ConfigMap ${CLAIM_NAME} only if you also want to replace the store that is running now.`,
+    source: "docs/data-paths.md, One init",
+  },
+  {
+    id: "raft-join",
+    stage: "replicas",
+    hazard: {
+      ids: ["I29", "I30"],
+      loss: "a follower starts but never joins, because its config names no leader, or names a Service that may pick any pod",
+    },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "retry_join in the rendered server config, if the server is already on Raft",
+    judge: (state, config) => {
+      const { path, release, serverConfig } = state;
+      const first = `${config.release}-0`;
+      const expected = `retry_join with leader_api_addr of ${first}.${config.release}-internal, or ${AUTO_JOIN}`;
+      if (path.fromFileStorage) return notApplicable("this program writes retry_join itself");
+      if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
+      return judgeExisting(release, "the release", expected, ({ mode }) => {
+        if (mode !== "raft") return notApplicable("this program writes retry_join itself");
+        return judgeObserved(serverConfig, expected, (server) => {
+          if (server?.joins === undefined) return unclear("no Raft config was found", expected);
+          const found = `retry_join names ${shortList(server.joins) || "nobody"}`;
+          const fits = (host: string) => host === AUTO_JOIN || host.split(".")[0] === first;
+          if (server.joins.some(fits)) return pass(found, expected);
+          return server.joins.includes("?") ? unclear(found, expected) : fail(found, expected);
+        });
+      });
+    },
+    remedy: (config) => [
+      "Add these blocks to the storage block in server.ha.raft.config:",
+      {
+        snippet: Array.from(
+          { length: config.replicas },
+          (_, n) =>
+            `retry_join { leader_api_addr = "${config.tls === undefined ? "http" : "https"}://${podHost(config.release, n)}:8200" }`,
+        ),
+      },
+      keepRest("server.ha.raft.config"),
+      applyValues(config),
+    ],
+    source: "openbao-helm values.yaml (its default names nobody); NVIDIA/nvcf#820; openbao#2975",
+  },
+  {
+    id: "raft-node-names",
+    stage: "cutover",
+    hazard: {
+      ids: ["I15"],
+      loss: "followers join with the same node id, or replace the first node, and the migration cannot continue",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "the Raft node's id and address, and node_id in the rendered server config, if the server is already on Raft",
+    judge: (state, { release }) => {
+      const pod = `${release}-0`;
+      const expected = `${pod} as the node's id or in its address, and no node_id that all pods share`;
+      const { path, serverConfig, statefulSet, token } = state;
+      if (path.fromFileStorage || path.fromSnapshotFile)
+        return notApplicable("this migration method does not start from a running Raft server");
+      if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
+      return withServer(state, expected, ({ storageType }) => {
+        if (storageType !== "raft") return notApplicable("this program sets the node ids itself");
+        return judgeObserved(token, expected, ({ peers }) =>
+          judgeObserved(peers, expected, (list) => {
+            const id = valueOr(serverConfig, undefined)?.nodeId ?? "HOSTNAME";
+            const shared = id !== "HOSTNAME" && valueOr(statefulSet, undefined)?.setsNodeId !== true;
+            // The migration methods restore and reseed create a new store, which gets its address from the chart.
+            // The old node's address only matters if the store is kept.
+            const hasUnknownAddress = path.keepsStore && peerOf(list, pod) === undefined;
+            return failIfAny(
+              [
+                ...(hasUnknownAddress
+                  ? list.map(({ nodeId, address }) => `node ${nodeId} at ${address}`)
+                  : []),
+                ...(shared ? [`node_id "${id}" for every pod`] : []),
+              ],
+              list.map(({ address }) => address).join(", "),
+              expected,
+            );
+          }),
+        );
+      });
+    },
+    remedy:
+      "If all pods share a node_id, write it without a newline into the file node-id on the node's data volume, and then remove it from server.ha.raft.config. If the node has another address, leave server.ha.clusterAddr at the chart's default, and set the config key carry to restore.",
+    source: "openbao-helm values.yaml (clusterAddr, setNodeId)",
+  },
+];

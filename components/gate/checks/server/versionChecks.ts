@@ -1,0 +1,300 @@
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  unclear,
+  type Check,
+} from "../check";
+import { fittingNodes } from "../../../cluster/nodeFit";
+import { tagOf, versionIn } from "../../imageTag";
+import { valueOr } from "../../read/observed";
+import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../progress";
+import type { ClusterState } from "../../read/clusterState";
+import { withServer } from "../../withServer";
+import { amount } from "../../../cluster/text";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { removeConfig } from "../../../config/commands";
+import { askToSet } from "../../../config/remedy";
+import { applyValues, restartServer } from "../remedyParts";
+
+const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
+
+/** Checks the server's config, its listener's TLS settings, and the OpenBao version. */
+export const versionChecks: readonly Check[] = [
+  {
+    id: "server-config",
+    stage: "cutover",
+    hazard: {
+      ids: ["F106", "I27"],
+      loss: "after the old server is stopped, the new server does not start on Raft, or runs without an audit log",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "the standalone server config in the Helm values, converted to a Raft config in memory",
+    judge: (state) => {
+      const expected = "a server config that can be converted to a Raft config";
+      const isConverted = !state.path.fromFileStorage || cutoverIsUnderWay(state);
+      if (isConverted && valueOr(state.release, undefined)?.mode === "raft")
+        return notApplicable("the release is on Raft already");
+      return judgeObserved(state.serverConfig, expected, (config) => {
+        if (config === undefined) {
+          return isDataMigrated(state)
+            ? notApplicable("the release is on Raft")
+            : unclear("no server config was found", expected);
+        }
+        // Once the user has applied the values for Raft, the rendered config is the converted one.
+        const fault = hasValuesAheadOfStop(state) ? config.renderedFault : config.fault;
+        if (fault !== undefined) return fail(fault, expected);
+        const devices = config.auditDevices.join(", ") || "none";
+        return pass(`storage ${config.storage ?? "?"}, audit ${devices}`, expected);
+      });
+    },
+    remedy: (config) => ["Correct server.standalone.config in the Helm values.", applyValues(config)],
+  },
+  {
+    id: "listener-tls",
+    // This check applies to every stage, not only to stage cutover. If it fails, no server answers, and every
+    // check that queries a server would report a misleading cause.
+    stage: "every",
+    hazard: {
+      ids: ["F61"],
+      loss: "the program and the followers use HTTP where the listener expects TLS, so no request succeeds and no follower joins",
+    },
+    severity: "block",
+    waivable: true,
+    blocksOtherChecks: true,
+    observe: "tls_disable of the API listener in the server config, compared with the config key tls",
+    judge: (state, { tls }) => {
+      const expected =
+        "openbao-migration:tls set exactly if the listener uses TLS, and a listener that does not require client certificates";
+      if (isDataMigrated(state)) return notApplicable("the data is on Raft already");
+      return judgeObserved(state.serverConfig, expected, (server) => {
+        if (server?.tls === undefined) return notApplicable("no listener is known");
+        const found = `TLS is ${server.tls ? "on" : "off"}, openbao-migration:tls is ${tls === undefined ? "not set" : "set"}`;
+        if (!server.tls && tls !== undefined)
+          return fail(found, expected, ["Remove the config key tls:", removeConfig("tls")]);
+        if (server.tls && tls === undefined) return fail(found, expected);
+        if (server.tls && server.clientCerts === true)
+          return fail(
+            "tls_require_and_verify_client_cert: this program has no client certificate",
+            expected,
+            "Turn off tls_require_and_verify_client_cert in the listener until the migration is done.",
+          );
+        return pass(found, expected);
+      });
+    },
+    remedy: [...askToSet("tls.caSecret", "the name of the Secret with the CA of the listener's certificate")],
+    source: "docs/codes.md F61",
+  },
+  {
+    id: "plaintext-listener",
+    stage: "verify",
+    hazard: {
+      ids: ["F101"],
+      loss: "anyone who can read the network traffic between clients and OpenBao can read tokens and secrets. Raft's traffic on port 8201 is always encrypted",
+    },
+    severity: "warn",
+    waivable: true,
+    isReminder: true,
+    observe: "tls_disable of the API listener in the server config",
+    judge: (state) => {
+      const expected = "a listener with TLS, unless you accept unencrypted traffic inside the cluster";
+      const tls = valueOr(state.serverConfig, undefined)?.tls;
+      if (!isDataMigrated(state) || tls === undefined)
+        return notApplicable("this is reported after the migration");
+      return tls
+        ? pass("TLS is on", expected)
+        : fail("the listener has no TLS, as before the migration", expected);
+    },
+    remedy:
+      "After stage land, give the listener tls_cert_file and tls_key_file (https://openbao.org/docs/configuration/listener/tcp/).",
+  },
+  {
+    id: "version-source",
+    stage: "cutover",
+    hazard: {
+      ids: ["I11", "I12"],
+      loss: "OpenBao 2.5.0 cannot unseal the store after the migration, and 2.7 no longer supports file storage",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "version of the first server, of the StatefulSet's image, and server.image.tag of the values",
+    judge: (state, config) =>
+      cutoverIsUnderWay(state)
+        ? notApplicable("the cutover is in progress")
+        : withServer(state, VERSIONS, ({ version }) => {
+            const running = judgeVersion(version, VERSIONS);
+            if (running.verdict !== "pass") return running;
+            // Two more versions matter. With updateStrategy OnDelete, the pod template can have a different
+            // image than the running pod, and this program's Jobs use the template's image. The cutover
+            // applies the Helm values, so their image tag takes effect then.
+            const next = [
+              [tagOf(valueOr(state.statefulSet, undefined)?.image ?? ""), "image tag", "in the template"],
+              [tagOf(`x:${valuesTag(state) ?? ""}`), "server.image.tag", "in the values"],
+            ] as const;
+            const wrong = next.find(
+              ([tag]) => tag !== undefined && judgeVersion(tag, VERSIONS).verdict === "fail",
+            );
+            if (wrong === undefined) return running;
+            const [tag, what, where] = wrong;
+            return fail(`${what} ${tag} ${where}, running ${version}`, VERSIONS, [
+              "Do not restart the server with that image.",
+              ...pinVersion(config, state),
+            ]);
+          }),
+    remedy: (config, _now, state) => [
+      `Set server.image.tag to a supported version: ${VERSIONS}.`,
+      applyValues(config),
+      ...restartServer(config, state),
+    ],
+    source: "openbao#2466, #2467, #2846",
+  },
+  {
+    id: "version-target",
+    stage: "cutover",
+    hazard: {
+      ids: ["I12", "F39"],
+      loss: "the new pod would run a different OpenBao version than the one that wrote the data",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "the image in the StatefulSet's template and server.image.tag in the Helm values, compared with the running version",
+    judge: (state) => {
+      const expected = "an image of the running version";
+      if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) =>
+        withServer(state, expected, ({ version }) => {
+          const tag = tagOf(set.image);
+          if (tag === undefined) return unclear(`image "${set.image}" names no version`, expected);
+          const found = `image tag ${tag}, running ${version}`;
+          if (!isTagOf(tag, version)) return fail(found, expected);
+          const wanted = valuesTag(state);
+          if (wanted === undefined) return pass(found, expected);
+          // The Helm values of a suspended release can contain an image tag that has not been applied yet.
+          // The cutover would apply it.
+          const next = tagOf(`x:${wanted}`);
+          if (next === undefined)
+            return unclear(`server.image.tag "${wanted}" in the values names no version`, expected);
+          return isTagOf(next, version)
+            ? pass(found, expected)
+            : fail(`server.image.tag ${next} in the values, running ${version}`, expected);
+        }),
+      );
+    },
+    remedy: (config, _now, state) => ["Migrate first, and upgrade afterwards.", ...pinVersion(config, state)],
+    source: "deprecation notice of file storage",
+  },
+  {
+    id: "version-pinned",
+    stage: "cutover",
+    hazard: {
+      ids: ["I12"],
+      loss: "the cutover or a rollback installs the newest matching chart or image, which may be a different OpenBao version",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "server.image.tag and the chart's version in the release",
+    judge: (state) => {
+      const expected = "a full version in server.image.tag, or an exact chart version";
+      return judgeExisting(state.release, "the release", expected, ({ chart, chartVersion }) => {
+        const tag = valuesTag(state);
+        if (tag !== undefined) {
+          const one = /^v?\d+\.\d+\.\d|@sha256:/.test(tag);
+          return (one ? pass : fail)(`server.image.tag ${tag}`, expected);
+        }
+        const found = `chart ${chart} ${chartVersion}`.trim();
+        return isExact(chartVersion) ? pass(found, expected) : fail(`${found}, and no tag`, expected);
+      });
+    },
+    remedy: (config, _now, state) => pinVersion(config, state),
+    source: "openbao#2846; deprecation notice of file storage",
+  },
+  {
+    id: "image-present",
+    stage: "network",
+    hazard: {
+      ids: ["F39"],
+      loss: "a node that cannot pull the server's image delays the stage that needs it",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "the images that are present on the nodes which can run a server",
+    judge: ({ statefulSet, nodes }) => {
+      const expected = "the server's image on every node that can run a server";
+      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
+        judgeObserved(nodes, expected, (all) => {
+          const fitting = fittingNodes(set, all);
+          const image = qualifyImageName(set.image);
+          const nodesWithoutImage = fitting.filter(
+            (node) => !node.images.map(qualifyImageName).includes(image),
+          );
+          return failIfAny(
+            nodesWithoutImage.map((node) => node.name),
+            `on ${amount(fitting.length, "node")}`,
+            expected,
+          );
+        }),
+      );
+    },
+    remedy:
+      "There is nothing to do if the nodes can pull the image: stage network pulls it on each of them. A kubelet lists only its 50 largest images, so the image may be there already.",
+    source: "docs/codes.md F39",
+  },
+];
+
+function pinVersion(config: MigrationConfig, state: ClusterState | undefined): string[] {
+  const running = state && server0(state)?.seal.version;
+  const version = running === undefined ? "the running version" : `version ${plainVersion(running)}`;
+  return [
+    `Set server.image.tag to your registry's tag for ${version} until stage land is done.`,
+    applyValues(config),
+  ];
+}
+
+/**
+ * Returns true if the text is one exact chart version. A range is not, and neither is a `chartRef`, whose
+ * version is set in another object.
+ */
+export function isExact(chartVersion: string): boolean {
+  return /^v?\d+\.\d+\.\d+(?:[-+]\S*)?$/.test(chartVersion);
+}
+
+/** Returns server.image.tag from the release's Helm values, or undefined if the chart's default applies. */
+export function valuesTag(state: ClusterState): string | undefined {
+  const tag = valueOr(state.release, undefined)?.imageTag;
+  if (tag === undefined || tag.kind === "absent" || tag.text === "") return undefined;
+  return tag.text ?? tag.shown;
+}
+
+/** Returns the image name as a container runtime reports it, with its registry and tag. */
+function qualifyImageName(image: string): string {
+  const [first = ""] = image.split("/");
+  const hosted = image.includes("/") && /[.:]|^localhost$/.test(first);
+  const path = hosted ? image : `docker.io/${image.includes("/") ? "" : "library/"}${image}`;
+  return /@|:[^/]+$/.test(path) ? path : `${path}:latest`;
+}
+
+function judgeVersion(version: string, expected: string) {
+  const parts = /^v?(\d{1,4})\.(\d{1,4})\.(\d{1,4})/.exec(version);
+  if (parts === null) return unclear(`version "${version}"`, expected);
+  const [major, minor, patch] = parts.slice(1).map(Number) as [number, number, number];
+  const fits = major === 2 && (minor === 4 || (minor === 5 && patch >= 1) || minor === 6);
+  return fits ? pass(version, expected) : fail(version, expected);
+}
+
+/** Returns the version without a leading "v" and without build metadata. */
+export function plainVersion(version: string): string {
+  return version.replace(/^v/, "").replace(/\+.*$/, "");
+}
+
+/**
+ * Returns true if the tag names exactly this version. A tag such as 2.5 does not, because another node may
+ * pull a different patch release for it.
+ */
+function isTagOf(tag: string, version: string): boolean {
+  return tag === versionIn(version);
+}

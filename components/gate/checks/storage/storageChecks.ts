@@ -1,0 +1,493 @@
+import { amount } from "../../../cluster/text";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  unclear,
+  unread,
+  type Check,
+} from "../check";
+import { peerOf } from "../../../openbao/openBaoStatus";
+import { notKnown, valueOr } from "../../read/observed";
+import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { rollbackState } from "../../../run/rollbackState";
+import { hasRun, isSetAside } from "../../../run/setAside";
+import type { ClaimTemplateView } from "../../../cluster/readWorkload";
+import { claimsWithoutVolume, type WantedClaim } from "../../followerVolumes";
+import { classOf, isMadeByHand, type ClaimView, type StorageClassView } from "../../read/storage/readStorage";
+import type { ClusterState } from "../../read/clusterState";
+import { withFollowersDue } from "../../withFollowersDue";
+import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies";
+import { docsPath, kubectl } from "../../../config/commands";
+import { applyValues, stayWithOneNode } from "../remedyParts";
+import type { Remedy } from "../../../config/remedy";
+import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
+import { bytesOf } from "../../../cluster/fields";
+import { serverValues } from "../../valuesRemedy";
+
+const GIB = 1024 ** 3;
+/**
+ * The free space that step file-copy (jobs/fileCopy.sh) requires, as a multiple of the store's size. It
+ * covers the backup copy, the later Raft store, and a margin.
+ */
+export const COPY_FACTOR = 2.5;
+/**
+ * The free space, in bytes, that Raft needs in addition. An empty Raft store preallocates two files of 16
+ * MiB, and the same amount again is reserved for the log.
+ */
+export const RAFT_FLOOR = 64 * 1024 ** 2;
+
+/** Checks the servers' volumes, and the StatefulSet fields that could make the Helm upgrade fail. */
+export const storageChecks: readonly Check[] = [
+  {
+    id: "data-claim-bound",
+    stage: "backup",
+    hazard: { ids: ["F37", "F38"], loss: "the data is not on the volume that the program would copy" },
+    severity: "block",
+    waivable: false,
+    observe: "the PersistentVolumeClaim data-<release>-0 and its phase",
+    judge: ({ claims }, { release }) => {
+      const name = `data-${release}-0`;
+      const expected = `claim ${name} is Bound`;
+      return judgeObserved(claims, expected, (list) => {
+        const claim = list.find((one) => one.name === name);
+        if (claim === undefined) return fail(`no claim ${name}`, expected);
+        if (claim.terminating) return fail("the claim is being deleted", expected);
+        return claim.phase === "Bound"
+          ? pass(`volume ${claim.volume}`, expected)
+          : fail(claim.phase || "the claim has no phase", expected);
+      });
+    },
+    remedy: ({ release }) => [
+      "The Helm value server.dataStorage.enabled must be true. This shows why the claim is not bound:",
+      kubectl(["describe", "pvc", `data-${release}-0`]),
+    ],
+  },
+  {
+    id: "openebs-volume-shared",
+    stage: "backup",
+    hazard: {
+      ids: ["F37"],
+      loss: "OpenEBS does not let the Jobs mount the volume beside the server, so stage backup times out without a copy",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "spec.shared of the ZFSVolume or LVMVolume behind data-<release>-0, or its StorageClass if that object cannot be read",
+    judge: (state, { release }) => {
+      if (!state.path.fromFileStorage || isDataMigrated(state))
+        return notApplicable("no file storage is copied");
+      const claim = valueOr(state.claims, []).find(({ name }) => name === `data-${release}-0`);
+      const volume = valueOr(state.volumes, []).find(({ name }) => name === claim?.volume)?.openEbs;
+      if (volume === undefined) return notApplicable("no volume of OpenEBS ZFS or LVM was found");
+      const expected = 'an OpenEBS volume with shared: "yes", which a second pod can mount';
+      const what = `${volume.resource} ${volume.name}`;
+      const storageClass = valueOr(state.storageClasses, []).find(({ name }) => name === claim?.storageClass);
+      if ((volume.object ?? storageClass)?.isShared === true) return pass(`${what} is shared`, expected);
+      const found =
+        volume.object === undefined
+          ? "cannot be read, and its StorageClass does not make it shared"
+          : "is not shared";
+      return fail(`${what} ${found}`, expected, shareVolumeRemedy(volume));
+    },
+    remedy: shareVolumeRemedy({ resource: "zfsvolumes.zfs.openebs.io", name: "VOLUME" }),
+    source: "verifyMountRequest in mount.go of github.com/openebs/zfs-localpv and lvm-localpv",
+  },
+  {
+    id: "raft-leftovers",
+    stage: "replicas",
+    hazard: {
+      ids: ["I33", "I32"],
+      loss: "a follower starts with the data of an earlier attempt, and never joins",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "the PersistentVolumeClaims data-<release>-N of followers that have no pod yet",
+    judge: (state, config) => {
+      const expected = "no data PersistentVolumeClaim for a replica that is not running";
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) =>
+        judgeObserved(state.claims, expected, (claims) => {
+          const from = Math.max(1, set.replicas);
+          if (!state.journal.known) return unread(state.journal.why, expected);
+          const journal = state.journal.value;
+          const { underWay, cancellable } = rollbackState(journal);
+          if (underWay && cancellable === "never") return notApplicable("a rollback has to end first");
+          const left = claims.filter(
+            (claim) =>
+              claim.template === "data" &&
+              claim.ordinal >= from &&
+              claim.ordinal < config.replicas &&
+              !isSetAside(journal, claim.ordinal, claim.uid),
+          );
+          const peers = valueOr(valueOr(state.token, undefined)?.peers ?? notKnown(""), undefined);
+          // A follower whose pod this program stopped again is not a voter. Its PersistentVolumeClaim is not
+          // a leftover, because the step that adds this follower restarts the pod.
+          const mayVote = ({ ordinal }: ClaimView) =>
+            peers === undefined || peerOf(peers, `${config.release}-${ordinal}`)?.voter === true;
+          const ours = left.filter((claim) => hasRun(journal, claim.ordinal));
+          const live = ours.filter(mayVote).map((claim) => claim.name);
+          if (live.length > 0) {
+            const found = `${live.join(", ")}: these claims belong to nodes of this Raft cluster, which was scaled down. Do not delete them`;
+            return fail(
+              found,
+              `a StatefulSet of ${config.replicas} replicas`,
+              scaledDownRemedy(state, config),
+            );
+          }
+          if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
+          const stale = left.filter((claim) => !ours.includes(claim)).map((claim) => claim.name);
+          return stale.length === 0
+            ? pass("none", expected)
+            : fail(shortList(stale), expected, leftoversRemedy(state, stale));
+        }),
+      );
+    },
+    remedy:
+      "If the PersistentVolumeClaims belong to nodes of this Raft cluster, scale the StatefulSet up again and unseal the servers. If an interrupted rollback left them, finish it. Otherwise keep a copy of their data, and delete them. The finding has the commands.",
+    source: "dc-tec#341; vault#31732",
+  },
+  {
+    id: "reclaim-policy",
+    stage: "cutover",
+    hazard: {
+      ids: ["F38"],
+      loss: "if the PersistentVolumeClaim is deleted, its volume and the only copy of the store are deleted too",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "reclaim policy of the volume of data-<release>-0",
+    judge: (state, { release }) => {
+      const expected = "the reclaim policy Retain";
+      // During the cutover, neither an expired waiver nor an unreadable volume may block the run, because
+      // that would prolong the outage.
+      if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
+      const { claims, volumes } = state;
+      return judgeObserved(claims, expected, (list) =>
+        judgeObserved(volumes, expected, (all) => {
+          const claim = list.find((one) => one.name === `data-${release}-0`);
+          const volume = all.find((one) => one.name === claim?.volume);
+          if (volume === undefined)
+            return unclear("the data claim's PersistentVolume was not found", expected);
+          return volume.reclaimPolicy === "Retain"
+            ? pass("Retain", expected)
+            : fail(`${volume.reclaimPolicy || "no policy"} on volume ${volume.name}`, expected, [
+                "Make the volume outlive its claim:",
+                kubectl(
+                  [
+                    "patch",
+                    "pv",
+                    volume.name,
+                    "-p",
+                    JSON.stringify({ spec: { persistentVolumeReclaimPolicy: "Retain" } }),
+                  ],
+                  "cluster",
+                ),
+              ]);
+        }),
+      );
+    },
+    remedy:
+      "Set persistentVolumeReclaimPolicy of the claim's PersistentVolume to Retain. The finding has the command.",
+    source: "docs/codes.md F38",
+  },
+  {
+    id: "claims-outlive-scaling",
+    stage: "cutover",
+    hazard: {
+      ids: ["F38", "I33"],
+      loss: "when the cutover scales the StatefulSet to 0, Kubernetes deletes the PersistentVolumeClaim and the store on it",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "persistentVolumeClaimRetentionPolicy of the StatefulSet",
+    judge: ({ statefulSet }) => {
+      const expected = "whenScaled: Retain and whenDeleted: Retain";
+      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) => {
+        const found = `whenScaled: ${set.whenScaled}, whenDeleted: ${set.whenDeleted}`;
+        return set.whenScaled === "Retain" && set.whenDeleted === "Retain"
+          ? pass(found, expected)
+          : fail(found, expected);
+      });
+    },
+    remedy: (config) => [
+      "Set these Helm values:",
+      ...serverValues(config, [
+        "persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }",
+      ]),
+      applyValues(config),
+    ],
+    source: "openbao-helm values.yaml; docs/codes.md F38",
+  },
+  {
+    id: "storage-class",
+    stage: "every",
+    hazard: { ids: ["F37"], loss: "the followers' pods stay Pending, because they get no volume" },
+    severity: "block",
+    waivable: false,
+    followersOnly: true,
+    observe: "the StorageClass of each volumeClaimTemplate",
+    judge: withFollowersDue(({ statefulSet, storageClasses, claims }) => {
+      const expected =
+        "every volumeClaimTemplate names a StorageClass that exists, or there is a default one";
+      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
+        judgeObserved(storageClasses, expected, (classes) =>
+          failIfAny(
+            set.claimTemplates
+              .filter((one) => !classes.some(({ name }) => name === classOf(one, classes)))
+              .filter((one) => !isBoundByName(one, classes, valueOr(claims, [])))
+              .map(
+                ({ name, storageClass }) =>
+                  `${name}: no ${storageClass === undefined ? "default StorageClass" : `"${storageClass}"`}`,
+              ),
+            "all exist",
+            expected,
+          ),
+        ),
+      );
+    }),
+    remedy: [
+      "Create the missing StorageClass, or mark one as the default. This lists them:",
+      kubectl(["get", "storageclass"], "cluster"),
+    ],
+    source: "docs/codes.md F37",
+  },
+  {
+    id: "free-volumes",
+    stage: "every",
+    hazard: { ids: ["F37"], loss: "the followers' pods stay Pending, because they get no volume" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe: "the Available PersistentVolumes, if a claim template's StorageClass does not provision volumes",
+    judge: withFollowersDue((state, { release, replicas }) => {
+      const expected = "a free volume for each claim of each follower, accessible from that follower's node";
+      const set = valueOr(state.statefulSet, undefined);
+      const wanted = findClaimsNeedingVolumes(state, release, replicas);
+      if (set === undefined || wanted.length === 0)
+        return notApplicable("no volume has to be created by hand");
+      // A migration in progress may have begun with a Role that cannot list PersistentVolumes, and must be
+      // able to finish with that Role.
+      if (!state.freeVolumes.known && isDataMigrated(state)) return notApplicable(state.freeVolumes.why);
+      return judgeObserved(state.freeVolumes, expected, (free) => {
+        const taken = valueOr(state.pods, []).map(({ node }) => node);
+        const left = claimsWithoutVolume(wanted, free, set, valueOr(state.nodes, []), taken);
+        if (left[0] === undefined) return pass(amount(wanted.length, "volume"), expected);
+        const { storageClass, template } = left[0];
+        const spreadAdvice =
+          set.spreadKeys.length > 0
+            ? ` Put each follower's local volumes on a different node, and none on ${taken.join(" or ")}.`
+            : "";
+        return fail(
+          `no provisioner creates volumes of storage class "${storageClass}", and there is no free volume for ${shortList(left.map(({ name }) => name))}`,
+          expected,
+          [
+            `Create a PersistentVolume for each of these claims, as you did for ${template.name}-${release}-0. It needs storageClassName "${storageClass}", at least ${template.size}, and an empty folder that the server's user can write to.${spreadAdvice}`,
+            ...stayWithOneNode(),
+          ],
+        );
+      });
+    }),
+    remedy: `Create a PersistentVolume for each claim of each follower. To count them, this check needs permission to list persistentvolumes (${docsPath("security.md#kubernetes-permissions")}).`,
+    source: "kubernetes.io, Persistent Volumes: static provisioning",
+  },
+  {
+    id: "immutable-fields",
+    stage: "cutover",
+    hazard: {
+      ids: ["I6", "F55"],
+      loss: "Kubernetes rejects the Helm upgrade during the cutover, while the server is stopped",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "the StatefulSet's claim templates, pod management policy and Service name, compared with the Helm values",
+    judge: ({ release, statefulSet }, config) => {
+      const expected = "Helm values that match the StatefulSet's immutable fields";
+      return judgeExisting(release, "the release", expected, (values) =>
+        judgeExisting(statefulSet, "the StatefulSet", expected, (set) => {
+          const found: string[] = [];
+          const compareField = (what: string, live: string | undefined, wanted: string | undefined) => {
+            if (wanted !== undefined && wanted !== "" && live !== wanted) {
+              found.push(`${what}: ${live ?? "absent"} live, ${wanted} in the values`);
+            }
+          };
+          const template = (name: string) => set.claimTemplates.find((one) => one.name === name);
+          compareField("podManagementPolicy", set.podManagementPolicy, values.podManagementPolicy);
+          compareField("data size", normaliseSize(template("data")?.size), normaliseSize(values.dataSize));
+          compareField("data class", template("data")?.storageClass, values.dataClass);
+          if (template("audit") !== undefined) {
+            compareField(
+              "audit size",
+              normaliseSize(template("audit")?.size),
+              normaliseSize(values.auditSize),
+            );
+            compareField("audit class", template("audit")?.storageClass, values.auditClass);
+          }
+          compareField("serviceName", set.serviceName, `${config.release}-internal`);
+          return failIfAny(found, "equal", expected);
+        }),
+      );
+    },
+    remedy:
+      "Set these Helm values to what the StatefulSet has now. Kubernetes does not allow these fields to change.",
+    source: "openbao-helm 81a328b, 33bdef7; vault-helm#658",
+  },
+  {
+    id: "data-room",
+    stage: "backup",
+    hazard: {
+      ids: ["F33", "F34"],
+      loss: "the volume fills up during the copy, while the server is stopped, and the new store is left incomplete",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "the kubelet's usage statistics for the claim data-<release>-0",
+    judge: (state, { release }) => {
+      const copies = state.path.fromFileStorage;
+      const expected = copies
+        ? `free space for the backup copy, the Raft store and its log: ${COPY_FACTOR} times the used space`
+        : "free space for a new Raft store next to the old one: as much as is used now, plus Raft's log";
+      if (isDataMigrated(state) || cutoverIsUnderWay(state))
+        return notApplicable("the data was copied already");
+      if (state.path.keepsStore) return notApplicable("this migration method does not copy the store");
+      if (!copies && valueOr(state.release, undefined)?.mode !== "raft")
+        return notApplicable("no old Raft store is kept next to the new one");
+      // The kubelet counts a complete or partial backup copy as used space. Only step file-copy can tell that
+      // copy from the data.
+      if (copies && valueOr(state.journal, []).some((one) => one.step === "file-copy"))
+        return notApplicable(
+          "the backup copy has begun, and its step file-copy measures the free space itself",
+        );
+      const fallbackNote = copies
+        ? "step file-copy measures the data"
+        : "no step measures the space, so check yourself that a second copy of the store fits";
+      // A user with permissions in only one namespace cannot query the kubelets. Step file-copy measures the
+      // free space itself before it copies anything.
+      if (!state.volumeUse.known) return notApplicable(`${state.volumeUse.why}; ${fallbackNote}`);
+      return judgeObserved(state.volumeUse, expected, (list) => {
+        const use = list.find((one) => one.claim === `data-${release}-0`);
+        if (use === undefined)
+          return notApplicable(`the kubelet reported no usage for the data volume; ${fallbackNote}`);
+        const size = bytesOf(valueOr(state.claims, []).find((one) => one.name === use.claim)?.size ?? "");
+        if (size !== undefined && use.capacityBytes > 2 * size) {
+          return notApplicable(
+            `the volume shares a disk with ${formatGib(use.availableBytes)} free; ${fallbackNote}`,
+          );
+        }
+        const needed = (copies ? COPY_FACTOR : 1) * use.usedBytes + RAFT_FLOOR;
+        const found = `${formatGib(use.availableBytes)} free, ${formatGib(needed)} needed`;
+        return use.availableBytes >= needed ? pass(found, expected) : fail(found, expected);
+      });
+    },
+    remedy: ({ release }) =>
+      `Expand the claim data-${release}-0 before the cutover. Its StorageClass must have allowVolumeExpansion.`,
+    source: "docs/codes.md F33",
+  },
+  {
+    id: "audit-room",
+    stage: "every",
+    hazard: {
+      ids: ["I34", "F35"],
+      loss: "a full audit volume blocks every request, while the pod's probes still pass",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "the kubelet's usage statistics for the audit volumes",
+    judge: ({ volumeUse, claims, pods }) => {
+      const expected = "at least 10 % free on every audit volume";
+      return judgeObserved(claims, expected, (list) => {
+        const audit = list.filter((claim) => claim.template === "audit");
+        if (audit.length === 0) return notApplicable("no audit volume");
+        return judgeObserved(volumeUse, expected, (uses) => {
+          const measured = uses.filter((use) => audit.some((claim) => claim.name === use.claim));
+          if (measured.length === 0) return unread("the kubelets reported no usage statistics", expected);
+          const free = (use: (typeof uses)[number]) => use.availableBytes / Math.max(1, use.capacityBytes);
+          const full = measured
+            .filter((use) => free(use) < 0.1)
+            .map((use) => `${use.claim} on ${use.node}: ${Math.floor(free(use) * 100)} % free`);
+          const running = valueOr(pods, [])
+            .filter((pod) => pod.phase === "Running")
+            .map((pod) => pod.ordinal);
+          const unmeasured = audit
+            .filter((claim) => running.includes(claim.ordinal))
+            .filter((claim) => !measured.some((use) => use.claim === claim.name))
+            .map((claim) => `no usage statistics for ${claim.name}`);
+          return full.length === 0 && unmeasured.length > 0
+            ? unclear(shortList(unmeasured), expected)
+            : failIfAny(
+                [...full, ...unmeasured],
+                `${amount(measured.length, "volume")} with enough free space`,
+                expected,
+              );
+        });
+      });
+    },
+    remedy: "Rotate the audit log or move it away, or expand the volume.",
+    source: "vault#18943; kubriX#519",
+  },
+];
+
+/**
+ * Returns true if a PersistentVolumeClaim from this template is already bound with the template's storage
+ * class name. Statically provisioned volumes bind by that name, so the StorageClass object need not exist.
+ */
+function isBoundByName(
+  template: ClaimTemplateView,
+  classes: readonly StorageClassView[],
+  claims: readonly ClaimView[],
+): boolean {
+  return claims.some(
+    (one) =>
+      one.template === template.name &&
+      one.phase === "Bound" &&
+      one.storageClass === classOf(template, classes),
+  );
+}
+
+/**
+ * Returns the followers' PersistentVolumeClaims that are not bound yet and whose volumes have to be created
+ * by hand.
+ */
+function findClaimsNeedingVolumes(state: ClusterState, release: string, replicas: number): WantedClaim[] {
+  if (!state.storageClasses.known) return [];
+  const [classes, claims] = [state.storageClasses.value, valueOr(state.claims, [])];
+  const templates = (valueOr(state.statefulSet, undefined)?.claimTemplates ?? []).filter(
+    (one) => isMadeByHand(one, classes) && isBoundByName(one, classes, claims),
+  );
+  return Array.from({ length: replicas - 1 }, (_, at) => at + 1)
+    .flatMap((ordinal) =>
+      templates.map((template) => ({
+        name: `${template.name}-${release}-${ordinal}`,
+        ordinal,
+        template,
+        storageClass: classOf(template, classes),
+      })),
+    )
+    .filter(({ name }) => !claims.some((one) => one.name === name && one.phase === "Bound"));
+}
+
+function normaliseSize(quantity: string | undefined): string | undefined {
+  if (quantity === undefined) return undefined;
+  return String(bytesOf(quantity) ?? quantity);
+}
+
+function formatGib(bytes: number): string {
+  return `${(bytes / GIB).toFixed(2)} GiB`;
+}
+
+function shareVolumeRemedy({ resource, name, object }: OpenEbsVolume): Remedy {
+  const patch = ["patch", resource, name, "--type=merge", "-p", '{"spec":{"shared":"yes"}}'];
+  return [
+    "Mark the volume itself as shared, because a changed StorageClass applies only to new volumes. The server keeps running, and its data is not touched:",
+    kubectl(patch, { namespace: object?.namespace ?? "openebs" }),
+    ...(object === undefined
+      ? [
+          `Change the namespace if OpenEBS is installed in another one. If you may not list ${resource} in all namespaces, have an administrator run the command, and then waive this check.`,
+        ]
+      : []),
+  ];
+}

@@ -1,0 +1,200 @@
+import type { MigrationConfig } from "../../../config/configSchema";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { valueOr } from "../../read/observed";
+import { MOVER } from "../../read/storage/readDataVolume";
+import type { ClusterState } from "../../read/clusterState";
+import { hasValuesAheadOfStop, isDataMigrated, isPastOldServer } from "../../progress";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
+import { haSteps, storeSteps } from "./storeRemedies";
+import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../remedyParts";
+import { selectorMatchesLabels } from "../../../cluster/selector";
+
+const BEGUN = "the cutover has stopped the old server";
+
+/** Checks where the store is located, and which other pods can access its files. */
+export const storeChecks: readonly Check[] = [
+  {
+    id: "store-place",
+    // This check applies to every stage, not only to stage backup: its remedy restarts the server, so the
+    // first preview should report the problem.
+    stage: "every",
+    hazard: {
+      ids: ["I17", "I18"],
+      loss: "the migration does not find the store, or the additional servers have no volume for their own stores",
+    },
+    severity: "block",
+    waivable: false,
+    explains: [
+      "data-claim-bound",
+      "immutable-fields",
+      "reclaim-policy",
+      "shared-claims",
+      "files-on-volume",
+      "volume-users",
+    ],
+    observe: "the path in the storage block, compared with the volume mounts of the server's container",
+    judge: (state, config) => {
+      const { release, replicas } = config;
+      const claim = `data-${release}-0`;
+      const expected = `the store at the top of the claim ${claim}, which the chart creates`;
+      const place = valueOr(state.storePlace, undefined);
+      if (isPastOldServer(state)) return notApplicable(BEGUN);
+      if (place === undefined) return notApplicable("the server config names no folder for the store");
+      const { path, on, words: volumeDescription, folder } = place;
+      // With the migration method "none", which keeps the existing Raft store, no Job reads the store, so it
+      // may stay in a subfolder. But Raft does not create that folder on a follower's empty volume, so there
+      // must be no followers, or something must create it.
+      const mayStay = state.path.keepsStore && (replicas === 1 || place.isPrepared);
+      if (on === "data" && !place.isOwn && (folder === "" || mayStay)) {
+        if (!place.hasMover) return pass(path, expected);
+        const remedy = [
+          `Once the server has started with it and serves your secrets, remove ${MOVER} from server.extraInitContainers.`,
+          applyValues(config),
+        ];
+        return fail(
+          `the init container ${MOVER} is still there, and would run on each new server`,
+          expected,
+          remedy,
+        );
+      }
+      const image = valueOr(state.statefulSet, undefined)?.image ?? "";
+      const found = `the store ${path} is ${folder === "" ? "on" : `in the folder "${folder}" of`} ${volumeDescription}${place.isOwn ? ", which server.volumes names" : ""}`;
+      const goal = {
+        data: `Move the store to the top of the claim ${claim}, where the chart expects it. The server has to restart for that.`,
+        other: `Copy the store to the claim ${claim}, and leave ${volumeDescription} as it is. The server has to restart for that.`,
+        pod: `DO NOT RESTART THE SERVER YET: the store would be lost. Copy it to the claim ${claim}.`,
+      }[on];
+      const steps = keepsStorage(state) ? storeSteps(place, config, image) : [DO_NOT_RESTART];
+      const backups =
+        on === "other"
+          ? `From then on, ${volumeDescription} no longer gets any writes. Point every tool that backs it up at the claim ${claim}, or its backups will be out of date without any error.`
+          : `The store's files then have a new location. Update every tool that backs them up to use the top of the claim ${claim}.`;
+      return fail(found, expected, [goal, ...steps, backups]);
+    },
+    remedy:
+      "Move the store to the top of the chart's data volume, and point your backup tools at the new location. The finding has the steps. Do not just enable server.dataStorage or change the path: the server would start empty.",
+    source: "openbao-helm _helpers.tpl, openbao.volumeclaims; openbao physical/raft/fsm.go",
+  },
+  {
+    id: "standalone-on-raft",
+    stage: "every",
+    hazard: {
+      ids: ["I4", "I35"],
+      loss: "in standalone mode the chart runs only one server, so no follower can be added",
+    },
+    severity: "block",
+    waivable: false,
+    explains: [
+      "values-match-store",
+      "carry-fits-storage",
+      "server-config",
+      "raft-join",
+      "move-journalled",
+      // With the default migration method, the following checks mistake a server on Raft for one that was already
+      // migrated.
+      "one-disruption-budget",
+      "plaintext-listener",
+      "weak-seal",
+    ],
+    observe: "the storage block of a release in standalone mode",
+    judge: (state, config) => {
+      const expected = "standalone mode for file storage, or server.ha.raft.config for a server on Raft";
+      const lacks = valueOr(state.serverConfig, undefined)?.raftLacks;
+      if (isPastOldServer(state)) return notApplicable(BEGUN);
+      if (lacks === undefined || hasValuesAheadOfStop(state) || !isStandalone(state, config))
+        return pass("the mode fits the storage block", expected);
+      return fail('server.standalone.config has storage "raft"', expected, [
+        CHECK_RAFT_CONTENT,
+        "The data is on Raft already. Switch the release to HA mode with this one node, which takes one restart of the server.",
+        ...haSteps(lacks, config, state),
+      ]);
+    },
+    remedy:
+      "Move the config to server.ha.raft.config, with retry_join and with server.ha.replicas set to 1. The finding has the steps.",
+    source: "openbao-helm _helpers.tpl, openbao.mode",
+  },
+  {
+    id: "volume-writers",
+    stage: "cutover",
+    hazard: {
+      ids: ["F22"],
+      loss: "another pod that mounts the data volume could write to the store while it is being copied, and nothing would verify those writes",
+    },
+    severity: "block",
+    waivable: false,
+    observe: "pods that can write to the claim data-<release>-0, other than the server's and those of Jobs",
+    judge: (state, { release }) => {
+      const expected = `no other pod that can write to claim data-${release}-0`;
+      if (!willStopServer(state))
+        return notApplicable("the server will not be stopped, or the step that stops it checks this itself");
+      return judgeObserved(state.volumeUsers, expected, (users) =>
+        failIfAny(
+          users.filter(({ staysWriting }) => staysWriting).map(({ name }) => name),
+          "none",
+          expected,
+        ),
+      );
+    },
+    remedy:
+      "Stop that pod, for example by scaling its Deployment to 0. Or let it mount the claim with readOnly: true.",
+  },
+  {
+    id: "volume-users",
+    stage: "every",
+    hazard: {
+      ids: ["F89", "I24"],
+      loss: "on Raft, a copy of the volume's files is a copy of open databases, which is not a reliable backup",
+    },
+    severity: "warn",
+    waivable: true,
+    observe:
+      "CronJobs, pods and sidecars that mount claim data-<release>-0, or copy from it with kubectl. Also the annotations of K8up, Velero, Kasten and Stash, and, if you may list them, K8up's Schedules, VolSync's ReplicationSources and the newest Velero Backup",
+    judge: (state, { release }) => {
+      const expected = "backups that use Raft snapshots, and nothing else that accesses the data volume";
+      return judgeObserved(state.volumeUsers, expected, (users) => {
+        const names = users
+          .filter(({ staysWriting }) => !staysWriting || !willStopServer(state))
+          .map(({ name }) => name);
+        return failIfAny(
+          [
+            ...names.map((name) => `${name} accesses the files of volume data-${release}-0`),
+            ...valueOr(state.backupTools, []),
+            ...describeVeleroAccess(state, release),
+          ],
+          "none",
+          expected,
+        );
+      });
+    },
+    remedy:
+      "If it is a backup, keep it until the cutover. Then replace it with one that takes Raft snapshots, such as the chart's snapshotAgent. The migration does not pause a backup operator, so choose a time at which no backup is due. Stage land resumes a CronJob without changing it.",
+    source: "openbao.org, Storage: backups",
+  },
+];
+
+/**
+ * Returns true if the release is in standalone mode. If the Helm values cannot be
+ * read, the mode is inferred from the two Services that the chart only creates in HA mode.
+ */
+function isStandalone({ release, services }: ClusterState, config: MigrationConfig): boolean {
+  if (deliveryOf(config).readsValues) return valueOr(release, undefined)?.mode === "standalone";
+  const haServices = [`${config.release}-active`, `${config.release}-standby`];
+  return services.known && !services.value.some(({ name }) => haServices.includes(name));
+}
+
+function willStopServer(state: ClusterState): boolean {
+  return !state.path.keepsStore && !isDataMigrated(state) && !isPastOldServer(state);
+}
+
+/** Describes the file system backup and the hooks of the newest Velero Backup, which need no annotation. */
+function describeVeleroAccess({ velero, statefulSet }: ClusterState, release: string): string[] {
+  const backup = valueOr(velero, undefined)?.newest;
+  if (backup === undefined) return [];
+  const labels = valueOr(statefulSet, undefined)?.podLabels ?? {};
+  return [
+    ...(backup.volumes.includes(`${release}-0/data`) ? ["copies the data volume"] : []),
+    ...(backup.hookSelectors.some((one) => selectorMatchesLabels(one, labels))
+      ? ["runs a command in the server's pod"]
+      : []),
+  ].map((effect) => `Velero ${effect} (Backup ${backup.name})`);
+}

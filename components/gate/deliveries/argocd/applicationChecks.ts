@@ -1,0 +1,149 @@
+import { docsPath } from "../../../config/commands";
+import { partsOf } from "../../../config/remedy";
+import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause";
+import { PERMANENT_DIFF_ADVICE } from "../../../release/argocd/comparison";
+import { isDone, observedStage } from "../../progress";
+import type { ApplicationView, RunningApplication } from "./readApplication";
+import { withDelivery } from "../../withDelivery";
+import {
+  fail,
+  failIfAny,
+  judgeObserved,
+  notApplicable,
+  pass,
+  type Check,
+  type Judgement,
+} from "../../checks/check";
+
+/**
+ * Checks that this program can pause the Argo CD Application, and apply values through it. They run from the first
+ * stage on, because most of their remedies need a commit.
+ */
+export const applicationChecks: readonly Check[] = [
+  {
+    id: "application-parent",
+    stage: "every",
+    hazard: {
+      ids: ["I38", "F53"],
+      loss: "Argo CD syncs the old Helm values during the migration, and restarts the server while its data is being copied",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "the ApplicationSet or parent Application that creates the server's Argo CD Application",
+    judge: beforePause(
+      "nothing switches the Application's automatic sync on again",
+      ({ name, putBackBy }, expected) =>
+        putBackBy === undefined
+          ? pass(name, expected)
+          : fail(`${putBackBy.name} would switch the automatic sync of ${name} on again`, expected, [
+              ...partsOf(putBackBy.remedy),
+              "Commit that change, and wait until it is applied.",
+            ]),
+    ),
+    remedy: `Make the ApplicationSet or parent Application ignore the sync policy (${docsPath("delivery.md#argo-cd")}).`,
+    source: "docs/adr/0017",
+  },
+  {
+    id: "application-parameters",
+    stage: "every",
+    hazard: { ids: ["F107"], loss: "the Helm values for Raft have no effect, or only a part of them has" },
+    severity: "block",
+    waivable: false,
+    observe: "helm.parameters and helm.fileParameters of the server's Argo CD Application",
+    judge: beforePause(
+      "no Helm parameter sets a value that the migration changes",
+      ({ parameters }, expected) =>
+        failIfAny(
+          parameters.map((name) => `the parameter ${name}`),
+          "none",
+          expected,
+        ),
+    ),
+    remedy:
+      "Move these settings from the Application's Helm parameters to its values, because parameters override all values.",
+    source: "argo-cd.readthedocs.io, Helm value precedence",
+  },
+  {
+    id: "application-synced",
+    stage: "every",
+    hazard: {
+      ids: ["F108"],
+      loss: "step pause refuses, because the sync that switches to Raft would also apply changes that nobody has synced yet",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "the conditions of the server's Argo CD Application, and the sync status of the server's objects",
+    judge: beforePause(
+      "Argo CD reports the server's objects as Synced",
+      ({ name, error, unsynced }, expected) =>
+        error === undefined
+          ? failIfAny(
+              unsynced.map((object) => `${object} is not Synced`),
+              name,
+              expected,
+            )
+          : fail(`${name} reports ${error}`, expected, "Remove the cause of that error."),
+    ),
+    remedy: `Review the Application's diff in Argo CD. If it selects Raft, revert that commit. Otherwise sync it. ${PERMANENT_DIFF_ADVICE}`,
+    source: "docs/adr/0017",
+  },
+  {
+    id: "application-windows",
+    stage: "every",
+    hazard: {
+      ids: ["F109"],
+      loss: "while such a window blocks syncs, the cutover cannot start, and a rollback leaves OpenBao stopped",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "the sync windows of the Argo CD AppProject",
+    judge: beforePause("every sync window of the Application allows manual syncs", ({ windows }, expected) =>
+      failIfAny(windows, "no window blocks manual syncs", expected),
+    ),
+    remedy: "Set manualSync: true on these sync windows until stage land has ended.",
+    source: "argo-cd.readthedocs.io, sync windows",
+  },
+  {
+    id: "application-paused",
+    stage: "every",
+    hazard: { ids: ["F53"], loss: "the stage stops at its first step" },
+    severity: "block",
+    waivable: false,
+    alsoRollback: true,
+    observe: "the sync policy and the last operation of the paused Argo CD Application",
+    judge: untilVerified("no sync by anyone else until stage land", (view, expected) => {
+      if (!view.isPaused) return notApplicable("the Application is not paused");
+      return view.broken === undefined
+        ? pass("none", expected)
+        : fail(view.broken.why, expected, view.broken.remedy);
+    }),
+    remedy: REPAIR_PAUSE,
+    source: "docs/adr/0017",
+  },
+];
+
+/** After stage verify the user merges the values, and may sync them. */
+function untilVerified(
+  expected: string,
+  judge: (view: ApplicationView, expected: string) => Judgement,
+): Check["judge"] {
+  return withDelivery("argocd", (state) =>
+    isDone(observedStage(state), "verify")
+      ? notApplicable("this program applies no more values")
+      : judgeObserved(state.application, expected, (view) =>
+          view === undefined
+            ? notApplicable("no Application with a Helm source was found")
+            : judge(view, expected),
+        ),
+  );
+}
+
+function beforePause(
+  expected: string,
+  judge: (view: RunningApplication, expected: string) => Judgement,
+): Check["judge"] {
+  return untilVerified(expected, (view) =>
+    view.isPaused ? notApplicable("this program has paused the Application") : judge(view, expected),
+  );
+}

@@ -1,0 +1,82 @@
+import { at } from "../../../cluster/fields";
+import type { KubeClient } from "../../../cluster/kubeClient";
+import type { Remedy } from "../../../config/remedy";
+import {
+  applicationError,
+  blockingWindows,
+  overridingParameters,
+} from "../../../release/argocd/applicationProblems";
+import { describeApplication, hasAutoSync, syncOwner } from "../../../release/argocd/argoApplications";
+import { whoSynced, whyPauseIsBroken } from "../../../release/argocd/brokenPause";
+import { readPin } from "../../../release/argocd/pinnedRelease";
+import { findServerApplication } from "../../../release/argocd/serverApplication";
+import { pendingObjects } from "../../../release/argocd/comparison";
+import { deliveryOf } from "../../../release/deliveryOf";
+import type { ReleaseName } from "../../../release/release";
+import type { Obstacle } from "../../../run/step";
+import { applicationServiceValues, pinSources } from "../../../release/argocd/syncOperation";
+
+/** The Argo CD Application through which this program applies its Helm values. */
+export type ApplicationView = (PausedApplication | RunningApplication) & {
+  /** The Helm values for the Services that the Application sets. */
+  readonly serviceValues: readonly string[];
+};
+
+export interface PausedApplication {
+  readonly isPaused: true;
+  readonly broken: Obstacle | undefined;
+  /** Somebody else's sync during the pause, as a clause. */
+  readonly otherSync: string | undefined;
+  /** True if no operation keeps Argo CD from accepting a sync. */
+  readonly acceptsSync: boolean;
+}
+
+export interface RunningApplication {
+  readonly isPaused: false;
+  /** The name for messages. */
+  readonly name: string;
+  /** The ApplicationSet or parent Application that would switch the automatic sync on again. */
+  readonly putBackBy?: { readonly name: string; readonly remedy: Remedy };
+  /** Why Argo CD cannot compare the Application with Git. */
+  readonly error: string | undefined;
+  /** The server's objects that are not Synced. */
+  readonly unsynced: readonly string[];
+  /** The Helm parameters that would override the migration's values. */
+  readonly parameters: readonly string[];
+  /** The sync windows that can block this program's syncs. */
+  readonly windows: readonly string[];
+}
+
+/** Returns undefined if the delivery syncs no Application, or if there is none that it could sync. */
+export async function readApplication(
+  kube: KubeClient,
+  name: ReleaseName,
+): Promise<ApplicationView | undefined> {
+  if (deliveryOf(name).override === undefined) return undefined;
+  const pin = await readPin(kube, name);
+  if (pin !== undefined) {
+    const paused = await kube.get(pin.path);
+    const by = whoSynced(paused, pin, name);
+    return {
+      isPaused: true,
+      serviceValues: applicationServiceValues(pin),
+      broken: await whyPauseIsBroken(kube, name),
+      otherSync: by && `${by} synced ${describeApplication(paused)}`,
+      acceptsSync: at(paused, "operation") === undefined,
+    };
+  }
+  const found = await findServerApplication(kube, name);
+  if ("unsupported" in found) return undefined;
+  const { application } = found;
+  const owner = hasAutoSync(application) ? await syncOwner(kube, application) : undefined;
+  return {
+    isPaused: false,
+    serviceValues: applicationServiceValues(pinSources(found)),
+    name: describeApplication(application),
+    ...(owner?.ignoresSyncPolicy === false && !owner.keepsDisabledSync && { putBackBy: owner }),
+    error: applicationError(application),
+    unsynced: pendingObjects(application, name),
+    parameters: overridingParameters(found),
+    windows: await blockingWindows(kube, application),
+  };
+}

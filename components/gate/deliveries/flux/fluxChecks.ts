@@ -1,0 +1,296 @@
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  type Check,
+} from "../../checks/check";
+import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { kubectl, removeConfig, docsPath } from "../../../config/commands";
+import { showQuotas } from "../../checks/remedyParts";
+import { helmReleaseOf } from "../../../release/release";
+import { valueOr } from "../../read/observed";
+import { withFlux } from "../../withDelivery";
+import { APPLIER_LABELS } from "../../../release/flux/fluxOwner";
+import { OPERATOR_GROUP } from "../../../release/flux/resourceSet";
+import type { OwnerInChain } from "../../read/readRelease";
+
+/** Checks for Flux objects, Jobs, webhooks and quotas that could undo or disturb the cutover. */
+export const fluxChecks: readonly Check[] = [
+  {
+    id: "owners-known",
+    stage: "cutover",
+    hazard: {
+      ids: ["I1", "I38", "F53"],
+      loss: "a Kustomization that the program does not know resumes the HelmRelease during the cutover",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "the chain of Flux Kustomizations and ResourceSets that own the HelmRelease",
+    judge: withFlux(({ owners }) => {
+      const expected =
+        "every Kustomization or ResourceSet that owns the HelmRelease, according to its labels, exists";
+      return judgeObserved(owners, expected, (list) => {
+        const missing = list.filter((one) => one.detail === "not found");
+        const names = (some: readonly OwnerInChain[]) =>
+          some
+            .map(
+              (one) =>
+                `${one.kind === "ResourceSet" ? "ResourceSet " : ""}${one.namespace}/${one.name}${one.suspended ? " (suspended)" : ""}`,
+            )
+            .join(", ");
+        const above = list.filter((one) => !one.willPause);
+        const parentsNote = above.length === 0 ? "" : `; will be told not to reconcile it: ${names(above)}`;
+        return missing.length > 0
+          ? fail(
+              missing.map((one) => `${one.kind} ${one.namespace}/${one.name} does not exist`).join(", "),
+              expected,
+            )
+          : pass(
+              list.length === 0
+                ? "no Kustomization applies the HelmRelease"
+                : `will be suspended: ${names(list.filter((one) => one.willPause))}${parentsNote}`,
+              expected,
+            );
+      });
+    }),
+    remedy: (config, _now, state) => {
+      const chain = state === undefined ? [] : valueOr(state.owners, []);
+      const kind = chain.at(-1)?.kind === "ResourceSet" ? "ResourceSet" : "Kustomization";
+      const resource =
+        kind === "ResourceSet"
+          ? `resourcesets.${OPERATOR_GROUP}`
+          : "kustomizations.kustomize.toolkit.fluxcd.io";
+      // The labels that name the missing owner are on the object below it.
+      const {
+        kind: below,
+        name,
+        namespace,
+      } = chain.at(-2) ?? { kind: "HelmRelease", ...helmReleaseOf(config) };
+      const labels = ["name", "namespace"].map((label) => `${APPLIER_LABELS[kind]}/${label}-`);
+      return [
+        `This lists the ${kind}s:`,
+        kubectl(["get", resource], "all-namespaces"),
+        "If the missing one was removed on purpose, remove the labels that name it:",
+        kubectl(["label", below.toLowerCase(), name, ...labels], { namespace }),
+      ];
+    },
+    source: "flux2#5341; sylva-core#1895",
+  },
+  {
+    id: "resource-set-template",
+    stage: "cutover",
+    hazard: {
+      ids: ["F110"],
+      loss: "stage land cannot commit the values or check them, so Flux stays paused after the migration",
+    },
+    severity: "block",
+    waivable: true,
+    explains: ["git-landing"],
+    observe: "whether a ResourceSet applies the HelmRelease, whether it is disabled, and the config key git",
+    judge: withFlux(({ owners }, { git }) => {
+      const expected =
+        "a ResourceSet that is enabled, and no config key git, if the HelmRelease is in its template";
+      return judgeObserved(owners, expected, (list) => {
+        const [nearest] = list;
+        if (nearest?.kind !== "ResourceSet") return notApplicable("no ResourceSet applies the HelmRelease");
+        const found = `the HelmRelease is in the template of ResourceSet ${nearest.namespace}/${nearest.name}`;
+        if (git !== undefined)
+          return fail(`${found}, which this program cannot edit`, expected, [
+            "Remove the config key git. Stage land then gives you the values to commit, and checks the template:",
+            removeConfig("git"),
+          ]);
+        const disabled = list.find((one) => one.willPause && one.suspended && !one.pausedByUs);
+        return disabled === undefined
+          ? pass(found, expected)
+          : fail(`${found}, and ResourceSet ${disabled.namespace}/${disabled.name} is disabled`, expected);
+      });
+    }),
+    remedy: `Enable the ResourceSet before the migration, because only the Flux Operator can render its template (${docsPath("delivery.md#flux")}).`,
+    source: "fluxoperator.dev, ResourceSet, reconciliation configuration",
+  },
+  {
+    id: "waiting-kustomizations",
+    stage: "cutover",
+    hazard: {
+      ids: ["I38"],
+      loss: "from stage cutover until the end of stage land, these Kustomizations do not apply new commits",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "Kustomizations that depend on the one that will be suspended, and have the same source",
+    judge: withFlux(({ dependents }) => {
+      const expected = "no Kustomization depends on the one that will be suspended";
+      return judgeObserved(dependents, expected, (names) => failIfAny(names, "none", expected));
+    }),
+    remedy:
+      "Merge urgent changes before stage cutover, and continue to stage land soon after it. Or remove the HelmRelease's Kustomization from their spec.dependsOn.",
+    source: "fluxcd.io, Kustomization, dependencies",
+  },
+  {
+    id: "flux-remediation",
+    stage: "cutover",
+    hazard: {
+      ids: ["I8", "F54"],
+      loss: "after the migration, Flux uninstalls the server if an upgrade fails",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "upgrade and install remediation of the HelmRelease",
+    judge: withFlux(({ release }) => {
+      const expected =
+        "a remediation strategy that rolls a failed upgrade back and does not uninstall it (the program turns remediation off during the migration)";
+      return judgeExisting(release, "the release", expected, (value) => {
+        if (value.pausedByUs) return notApplicable("this program has paused the release");
+        const found = `upgrade retries ${value.upgradeRetries ?? 0}, strategy ${value.upgradeStrategy ?? "rollback"}, install retries ${value.installRetries ?? 0}`;
+        return value.upgradeStrategy === "uninstall" ? fail(found, expected) : pass(found, expected);
+      });
+    }),
+    remedy: "Set spec.upgrade.remediation.strategy of the HelmRelease to rollback in Git.",
+    source: "helm-controller#1559; flux2#5916",
+  },
+  {
+    id: "values-preserved",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54"],
+      loss: "after a rollback, Helm keeps the values for Raft, and the old server does not start",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "spec.upgrade.preserveValues of the HelmRelease",
+    judge: withFlux(({ release }) => {
+      const expected = "preserveValues is not set, so that Helm drops values that are removed";
+      return judgeExisting(release, "the release", expected, ({ preservesValues }) =>
+        preservesValues ? fail("preserveValues: true", expected) : pass("not set", expected),
+      );
+    }),
+    remedy:
+      "Write the values that Helm preserves into spec.values of the HelmRelease, and remove spec.upgrade.preserveValues.",
+    source: "fluxcd.io helmreleases, upgrade configuration",
+  },
+  {
+    id: "active-jobs",
+    stage: "cutover",
+    hazard: {
+      ids: ["F23", "F22", "I41"],
+      loss: "anything that the Job writes to OpenBao after the last comparison is not verified",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "running Jobs in the namespace that this program did not create",
+    judge: (state, { namespace }) => {
+      const expected = "no running Job other than this program's";
+      if (isDataMigrated(state) || cutoverIsUnderWay(state)) return notApplicable("the cutover has begun");
+      // An unsealer's CronJob often runs every minute. Step pause suspends it, and waits for its last Job.
+      const unsealing = (valueOr(state.unsealers, undefined)?.found ?? [])
+        .filter((one) => one.unseals && one.isRunOfCronJob && one.namespace === namespace)
+        .map(({ name }) => name);
+      return judgeObserved(state.jobs, expected, (jobs) =>
+        failIfAny(
+          jobs
+            .filter((job) => job.active && !job.ours && !unsealing.includes(job.name))
+            .map((job) => job.name),
+          "none",
+          expected,
+        ),
+      );
+    },
+    remedy: [
+      "Wait until the Job has ended, or delete it if it never will. This shows its progress:",
+      kubectl(["get", "jobs"]),
+    ],
+  },
+  {
+    id: "cron-jobs",
+    stage: "cutover",
+    hazard: { ids: ["F22", "I24"], loss: "a CronJob starts during the outage" },
+    severity: "warn",
+    waivable: true,
+    observe: "CronJobs in the namespace",
+    judge: ({ cronJobs }) => {
+      const expected = "any CronJobs, because stage cutover suspends them and stage land resumes them";
+      return judgeObserved(cronJobs, expected, (list) => {
+        const live = list.filter((job) => !job.suspended).map((job) => `${job.name} (${job.schedule})`);
+        return pass(live.length === 0 ? "none" : `will be paused: ${live.join(", ")}`, expected);
+      });
+    },
+    remedy: "There is nothing to do.",
+  },
+  {
+    id: "push-secrets",
+    stage: "cutover",
+    hazard: {
+      ids: ["F23", "I48"],
+      loss: "the PushSecret writes new random values into the store during the migration",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "PushSecrets of External Secrets",
+    judge: ({ externalWriters }) => {
+      const expected = "no PushSecret with a refresh interval";
+      return judgeObserved(externalWriters, expected, (all) => {
+        const live = all.filter((one) => one.kind === "PushSecret" && !/^0[a-z]*$/.test(one.detail || "1h"));
+        return failIfAny(
+          live.map((one) => `${one.namespace}/${one.name}`),
+          "none",
+          expected,
+        );
+      });
+    },
+    remedy:
+      'Set its refreshInterval to "0" until stage land has ended. If it comes from Git, make the change there.',
+  },
+  {
+    id: "pod-webhooks",
+    stage: "replicas",
+    hazard: {
+      ids: ["I9"],
+      loss: "if the webhook keeps OpenBao from changing the labels of its pods, the leader's Service has no endpoint",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "mutating webhooks that intercept pod updates",
+    judge: ({ podWebhooks }) => {
+      const expected = "no mutating webhook on UPDATE of pods";
+      return judgeObserved(podWebhooks, expected, (hooks) =>
+        failIfAny(
+          hooks
+            .filter((hook) => hook.operations.some((one) => one === "UPDATE" || one === "*"))
+            .map((hook) => hook.name),
+          "none",
+          expected,
+        ),
+      );
+    },
+    remedy:
+      "Make sure that the webhook lets OpenBao change the labels openbao-* of its pods. Stage verify checks the endpoints of the leader's Service.",
+  },
+  {
+    id: "quota-room",
+    stage: "backup",
+    hazard: {
+      ids: ["F59"],
+      loss: "Kubernetes may reject the Job that copies the data, after the server has been stopped",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "ResourceQuotas of the namespace that are used up",
+    judge: ({ quotas }) => {
+      const expected = "no quota of the namespace is used up";
+      return judgeObserved(quotas, expected, (all) =>
+        failIfAny(
+          all
+            .filter((quota) => quota.full.length > 0)
+            .map((quota) => `${quota.name}: ${quota.full.join(", ")}`),
+          all.length === 0 ? "no quota" : "every quota has enough capacity",
+          expected,
+        ),
+      );
+    },
+    remedy: ["Raise the quota until stage land has ended. This shows it:", showQuotas()],
+    source: "docs/codes.md F59",
+  },
+];

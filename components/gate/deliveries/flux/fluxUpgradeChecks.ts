@@ -1,0 +1,199 @@
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  type Check,
+} from "../../checks/check";
+import { valueOr } from "../../read/observed";
+import { missingNeeds } from "../../../release/flux/fluxNeeds";
+import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { kubectl } from "../../../config/commands";
+import { withFlux } from "../../withDelivery";
+import { deliveryOf } from "../../../release/deliveryOf";
+
+/**
+ * Checks that Flux will be able to upgrade the release to Raft. That upgrade happens after the server is
+ * stopped, so any problem with it prolongs the outage.
+ */
+export const fluxUpgradeChecks: readonly Check[] = [
+  {
+    id: "flux-needs",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54"],
+      loss: "Flux does not start the new server, and OpenBao stays down until the other release or the chart is ready",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "the HelmReleases in spec.dependsOn of the HelmRelease, and the chart that Flux has fetched for it",
+    judge: withFlux((state) => {
+      const expected = "the HelmRelease's dependencies and its chart are ready";
+      if (cutoverIsUnderWay(state)) return notApplicable("the cutover has begun");
+      return judgeObserved(state.fluxNeeds, expected, (needs) => {
+        if (needs === undefined) return notApplicable("Flux does not apply the release");
+        const missing = missingNeeds(needs);
+        if (missing !== undefined) return fail(missing, expected);
+        const named = needs.map(({ object, state: readiness }) =>
+          readiness === "unseen"
+            ? `${object} (you lack permission to read it, so the cutover checks it through Flux before it stops the server)`
+            : object,
+        );
+        return pass(named.length === 0 ? "the HelmRelease has no dependencies" : shortList(named), expected);
+      });
+    }),
+    remedy: [
+      "Repair that object, or remove it from spec.dependsOn in Git. This shows why it is not ready:",
+      kubectl(
+        ["get", "helmreleases.helm.toolkit.fluxcd.io,helmcharts.source.toolkit.fluxcd.io"],
+        "all-namespaces",
+      ),
+    ],
+    source: "fluxcd.io, HelmRelease, dependencies",
+  },
+  {
+    id: "flux-account",
+    stage: "cutover",
+    hazard: {
+      ids: ["F54", "F59"],
+      loss: "Flux lacks permission to create the objects that a server on Raft needs, and OpenBao stays down until you grant it",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "the ServiceAccount that Flux uses to apply the release, and LocalSubjectAccessReviews for the permissions that Helm needs",
+    judge: withFlux(({ fluxAccount }) => {
+      const expected = "a ServiceAccount with all permissions that the upgrade to Raft and a rollback need";
+      return judgeObserved(fluxAccount, expected, (account) => {
+        if (account === undefined)
+          return notApplicable("Flux applies the release with its own ServiceAccount");
+        return account.lacks.length === 0
+          ? pass(`ServiceAccount ${account.name}`, expected)
+          : fail(`ServiceAccount ${account.name} may not ${shortList(account.lacks)}`, expected, [
+              "Bind a Role with these permissions to that ServiceAccount. This lists what it has now:",
+              kubectl([
+                "auth",
+                "can-i",
+                "--list",
+                "--as",
+                `system:serviceaccount:${account.name.replace("/", ":")}`,
+              ]),
+            ]);
+      });
+    }),
+    remedy: "Bind a Role with the missing permissions to that ServiceAccount.",
+    source:
+      "fluxcd.io, HelmRelease, role-based access control; kubernetes.io, privilege escalation prevention",
+  },
+  {
+    id: "values-from",
+    stage: "cutover",
+    hazard: {
+      ids: ["I1", "I35"],
+      loss: "these objects keep the values from before the migration, which take effect again if somebody removes the new values from the HelmRelease",
+    },
+    severity: "warn",
+    waivable: true,
+    observe: "the objects in spec.valuesFrom of the HelmRelease, merged as Flux merges them",
+    judge: withFlux(({ release }, config) => {
+      const expected = "readable valuesFrom objects that set neither server.standalone nor server.ha";
+      return judgeExisting(release, "the release", expected, ({ valuesFrom, unread, referred }) => {
+        if (unread.length > 0) return fail(`not read: ${shortList(unread)}`, expected);
+        if (referred.length === 0) return pass(shortList(valuesFrom) || "no valuesFrom", expected);
+        const file = config.git?.helmRelease ?? "the HelmRelease's file";
+        return fail(
+          `${shortList(valuesFrom)} has ${referred.join(" and ")}. Stage land writes the change into spec.values of ${file}, which takes precedence`,
+          expected,
+        );
+      });
+    }),
+    remedy:
+      "If an object was not read, create it or ask for permission to read it. Otherwise there is nothing to do before the migration. After stage land, remove server.standalone and server.ha from the source of these objects.",
+    source: "fluxcd.io helmreleases, values references",
+  },
+  {
+    id: "values-written-win",
+    stage: "cutover",
+    hazard: {
+      ids: ["I4", "I35"],
+      loss: "the chart does not get the values for Raft, and OpenBao stays down after the cutover stops it",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "the entries of spec.valuesFrom that have a targetPath, because they can override spec.values",
+    judge: withFlux((state) => {
+      const expected = "no targetPath that overrides a value which the migration changes";
+      if (cutoverIsUnderWay(state) || isDataMigrated(state)) return notApplicable("the cutover has begun");
+      return judgeExisting(state.release, "the release", expected, ({ overridden }) =>
+        failIfAny(overridden, "none", expected),
+      );
+    }),
+    remedy: "Write that value into spec.values in Git, and remove the object from spec.valuesFrom.",
+    source: "fluxcd/pkg chartutil, ChartValuesFromReferences",
+  },
+  {
+    id: "chart-around-openbao",
+    stage: "every",
+    hazard: {
+      ids: ["I4", "F54"],
+      loss: "the program writes values that the chart does not read, and OpenBao stays down after the cutover stops it",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "the values of the HelmRelease, and whether the StatefulSet's label helm.sh/chart names the chart that Flux installed",
+    judge: (state, { helmRelease }) => {
+      const expected =
+        "the official OpenBao chart, or a parent chart whose key for OpenBao's values is known";
+      if (cutoverIsUnderWay(state) || isDataMigrated(state)) return notApplicable("the cutover has begun");
+      if (helmRelease?.dependency !== undefined)
+        return pass(`OpenBao's values are under spec.values.${helmRelease.dependency}`, expected);
+      const rendered = valueOr(state.statefulSet, undefined)?.podLabels["helm.sh/chart"];
+      return judgeExisting(state.release, "the release", expected, (release) => {
+        const { valuesBelow, runningName, runningChart, ready } = release;
+        if (valuesBelow !== undefined)
+          return fail(`the server's values are at spec.values.${valuesBelow}.server`, expected);
+        if (rendered === undefined || runningName === undefined || runningChart === undefined)
+          return pass("there is no parent chart", expected);
+        // Builds the value of the label helm.sh/chart in the same way as Helm's standard chart helper.
+        const installed = `${runningName}-${runningChart}`
+          .replaceAll("+", "_")
+          .slice(0, 63)
+          .replace(/-$/, "");
+        return rendered === installed || ready !== "True"
+          ? pass(rendered, expected)
+          : fail(`the installed chart is ${installed}, which contains ${rendered} as a dependency`, expected);
+      });
+    },
+    remedy: (config) => deliveryOf(config).advice.parentChart,
+    source: "helm.sh, values of dependencies; fluxcd.io, HelmRelease, chart",
+  },
+  {
+    id: "chart-other-parts",
+    stage: "cutover",
+    hazard: {
+      ids: ["F102"],
+      loss: "each upgrade also renders these objects again, so generated values such as a random password change",
+    },
+    severity: "warn",
+    waivable: true,
+    observe:
+      "the objects of the Helm release that do not come from OpenBao's chart, if that chart is a dependency of a parent chart",
+    judge: ({ otherParts }) => {
+      const expected =
+        "no other objects in the Helm release, because each step that changes OpenBao's values upgrades them all";
+      return judgeObserved(otherParts, expected, (parts) =>
+        parts === undefined
+          ? notApplicable("OpenBao's chart has no parent chart")
+          : failIfAny(parts, "none", expected),
+      );
+    },
+    remedy:
+      "There is nothing to do if the chart renders the same objects at each upgrade. If it generates values, such as a random password, give it fixed ones before stage cutover.",
+    source: "helm.sh, charts, dependencies",
+  },
+];

@@ -1,0 +1,80 @@
+import { deliveryOf } from "../../../release/deliveryOf";
+import { helmReleaseOf } from "../../../release/release";
+import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import type { MigrationConfig, Stage } from "../../../config/configSchema";
+import { migrationMethod } from "../../../config/migrationMethod";
+import { booleanAt } from "../../../cluster/fields";
+import { optionalPermissions } from "../../permissions/optionalPermissions";
+import { ownerPermissions } from "../../deliveries/flux/ownerPermissions";
+import { CLUSTER, permissionName, type KubePermission } from "../../../cluster/permission";
+import { RESEED_PERMISSIONS, PERMISSIONS } from "../../permissions/permissions";
+
+export interface AccessView {
+  /** Every permission that was checked, in a form such as "create pods/portforward". */
+  readonly asked: readonly string[];
+  readonly denied: readonly { readonly stage: Stage; readonly permission: string }[];
+}
+
+/**
+ * Checks each permission that the migration needs with a SelfSubjectAccessReview, which stores nothing in the
+ * cluster.
+ * @param storage the namespace in which Helm stores its release record. By default this is OpenBao's
+ * namespace.
+ */
+export async function readAccess(
+  kube: KubeClient,
+  config: MigrationConfig,
+  helmRelease: KubeObject | undefined,
+  storage = config.namespace,
+): Promise<AccessView> {
+  const home = helmReleaseOf(config).namespace;
+  const [optional, ofOwners] = await Promise.all([
+    optionalPermissions(kube, config),
+    ownerPermissions(kube, helmRelease),
+  ]);
+  const asked: KubePermission[] = [
+    ...PERMISSIONS,
+    ...deliveryOf(config).permissions.map((permission) => ({ namespace: home, ...permission })),
+    ...(migrationMethod(config).makesNewKeys ? RESEED_PERMISSIONS : []),
+    ...optional,
+  ];
+  // Only the stage that makes the migration permanent (land) reads Helm's release record. The permission is
+  // checked from the first stage on, because another team may have to grant it in that namespace.
+  if (storage !== config.namespace)
+    asked.push({ stage: "network", verb: "list", group: "", resource: "secrets", namespace: storage });
+  asked.push(...ofOwners);
+  const answers = await Promise.all(
+    asked.map(async (permission) => ({
+      permission,
+      allowed: await isAllowed(kube, permission, config.namespace),
+    })),
+  );
+  return {
+    asked: asked.map(permissionName),
+    denied: answers
+      .filter((answer) => !answer.allowed)
+      .map(({ permission }) => ({
+        stage: permission.stage,
+        permission: `${permissionName(permission)} in ${permission.namespace === CLUSTER ? "the cluster" : (permission.namespace ?? config.namespace)}`,
+      })),
+  };
+}
+
+/**
+ * Returns true if the current user has the permission.
+ * @param namespace the namespace to check if the permission names none
+ */
+export async function isAllowed(
+  kube: KubeClient,
+  permission: KubePermission,
+  namespace: string,
+): Promise<boolean> {
+  const { stage: _stage, ...attributes } = permission;
+  const answer = await kube.create<KubeObject>("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", {
+    apiVersion: "authorization.k8s.io/v1",
+    kind: "SelfSubjectAccessReview",
+    spec: { resourceAttributes: { ...attributes, namespace: permission.namespace ?? namespace } },
+  } as KubeObject);
+  return booleanAt(answer, "status", "allowed") === true;
+}

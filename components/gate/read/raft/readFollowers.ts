@@ -1,0 +1,121 @@
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { at, listAt, nameOf, textAt } from "../../../cluster/fields";
+import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { readPodProxy, type ProxyVariables } from "../../../cluster/podProxy";
+import { statefulSetView } from "../../../cluster/readWorkload";
+import { clean } from "../../../cluster/text";
+import type { Reader } from "../reader";
+import { known, valueOr, type Observed } from "../observed";
+import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "../storage/readStorage";
+import { dataIn, readScripts } from "../workloads/readScripts";
+import { initialises, UNSEAL_CALL } from "../workloads/scriptActions";
+
+/**
+ * Facts about a command, hook, sidecar or init container in a server's pod. The script's text is not kept,
+ * because it may contain a key.
+ */
+export interface StartScript {
+  /** A description for messages, such as "the postStart hook". */
+  readonly what: string;
+  readonly initialises: boolean;
+  /**
+   * The file from which the script seems to read the unseal key, if that file is on a volume that is separate
+   * for each server.
+   */
+  readonly ownKeyFile?: string;
+}
+
+/**
+ * The scripts (commands, hooks, sidecars and init containers) and the HTTP proxy environment variables with
+ * which a new OpenBao pod starts.
+ */
+export interface FollowerStart {
+  readonly scripts: readonly StartScript[];
+  readonly proxy: ProxyVariables;
+}
+
+/**
+ * Matches a script that tests whether the pod's name has ordinal 0, which suggests that it acts only on the
+ * first server.
+ */
+const FIRST_ONLY = /(?:hostname|pod_name)\b.*(?:-0\b|(?:=|-eq|-ne)\s*["']?0\b)|\*-0\)/i;
+
+/**
+ * Reads the facts that matter only for additional servers: their start scripts, and the free
+ * PersistentVolumes.
+ */
+export function readFollowers(
+  reader: Reader,
+  set: Promise<Observed<KubeObject | undefined>>,
+  storageClasses: Promise<Observed<readonly StorageClassView[]>>,
+) {
+  const { namespace } = reader.config;
+  const followerStart = set.then((seen) => {
+    if (!seen.known) return seen;
+    return reader.read(
+      "the start scripts and the HTTP proxy variables of the OpenBao pod",
+      async (kube): Promise<FollowerStart> => {
+        const object = (seen.value ?? {}) as V1StatefulSet;
+        const [scripts, proxy] = await Promise.all([
+          readStartScripts(kube, namespace, object),
+          readPodProxy(kube, namespace, object),
+        ]);
+        return { scripts, proxy };
+      },
+    );
+  });
+  const freeVolumes = Promise.all([set, storageClasses]).then(
+    ([seen, classes]): Promise<Observed<readonly FreeVolume[]>> | Observed<readonly FreeVolume[]> => {
+      const { claimTemplates } = statefulSetView(valueOr(seen, undefined));
+      // PersistentVolumes are listed only if they are provisioned by hand. That is rare, and a cluster may
+      // have thousands of volumes.
+      if (!classes.known || !claimTemplates.some((one) => isMadeByHand(one, classes.value))) return known([]);
+      return reader.read("the free PersistentVolumes", async (kube) =>
+        (await kube.list<KubeObject>("/api/v1/persistentvolumes")).flatMap(
+          (one) => freeVolumeView(one, namespace) ?? [],
+        ),
+      );
+    },
+  );
+  return { followerStart, freeVolumes };
+}
+
+async function readStartScripts(
+  kube: KubeClient,
+  namespace: string,
+  set: V1StatefulSet,
+): Promise<StartScript[]> {
+  const pod = set.spec?.template.spec;
+  const ownVolumes = [
+    ...listAt(set, "spec", "volumeClaimTemplates").map(nameOf),
+    ...listAt(pod, "volumes").flatMap((one) =>
+      at(one, "hostPath") === undefined ? [] : (textAt(one, "name") ?? []),
+    ),
+  ];
+  const scripts = await readScripts(pod, async (kind, name) =>
+    dataIn(kind, await kube.find(`/api/v1/namespaces/${namespace}/${kind}/${name}`)),
+  );
+  return scripts.map((script) => ({
+    what: script.what,
+    initialises: initialises(script) && !FIRST_ONLY.test(script.text),
+    ...keyFileOf(script.text, script.container, ownVolumes),
+  }));
+}
+
+function keyFileOf(
+  text: string,
+  container: unknown,
+  volumes: readonly string[],
+): Pick<StartScript, "ownKeyFile"> {
+  if (!UNSEAL_CALL.test(text)) return {};
+  const folders = listAt(container, "volumeMounts")
+    .filter((mount) => volumes.includes(textAt(mount, "name") ?? ""))
+    .map((mount) => (textAt(mount, "mountPath") ?? "").replace(/\/*$/, "/"));
+  // A path after ">" is an output file, such as the hook's log, so it cannot be the key file.
+  const read = text.replace(/>\s*\S+/g, "").match(/\/[\w./-]+/g) ?? [];
+  const file = read.find(
+    (path) => folders.some((folder) => `${path}/`.startsWith(folder)) && !path.endsWith(".log"),
+  );
+  return file === undefined ? {} : { ownKeyFile: clean(file) };
+}

@@ -1,0 +1,234 @@
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { dryRun, type DryRun, type PlannedWrite } from "../../../cluster/dryRun";
+import { labelsAt, nameOf, textAt } from "../../../cluster/fields";
+import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { collectionPath, resourceOf } from "../../../cluster/paths";
+import { permissionName, kubePermissions, type KubePermission } from "../../../cluster/permission";
+import type { PodView } from "../../../cluster/readWorkload";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { record } from "../../../openbao/openBaoStatus";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { subcharts } from "../../../release/helm/helmChart";
+import { helmOwnerOf } from "../../../release/helm/helmName";
+import { deployedOf, helmRecord, helmRevisions } from "../../../release/helm/helmRecord";
+import { isMarked } from "../../../release/pause/pauseRecord";
+import { effectiveValues, wantsRaft, type Release, type DesiredValues } from "../../../release/release";
+import { renderedStorage } from "../../../release/external/liveRelease";
+import * as raft from "../../../release/values/raftObjects";
+import { raftTarget } from "../../../release/values/raftTarget";
+import { HelmError } from "../../../release/helm/runHelm";
+import { activeLabelWrite } from "../../../server/activeLabel";
+import { nextPodDryRun } from "../../../server/nextPod";
+import { HELM_TIMEOUT_FACTOR, type Reader } from "../reader";
+import { known, notKnown, valueOr, type Observed } from "../observed";
+import { isAllowed } from "../cluster/readAccess";
+import { merged } from "../../../release/values/mergeValues";
+
+/** The API server's answer to a dry run of one change that the Helm values for Raft will cause. */
+export interface WriteView extends Pick<DryRun, "what" | "answer" | "words"> {
+  /**
+   * The permission that the user lacks for the dry run. If present, the answer says nothing about the object
+   * itself.
+   */
+  readonly lacks?: string;
+}
+
+/** A Service that the chart adds. */
+export interface AddedService {
+  readonly name: string;
+  readonly isLoadBalancer: boolean;
+  /** The host name that external-dns publishes for the Service. */
+  readonly hostName?: string;
+}
+
+/**
+ * The results of dry runs of the Kubernetes changes that the switch to Raft needs. Some of them must succeed
+ * after the server is stopped, and the others are made while OpenBao is available.
+ */
+export interface RaftWritesView {
+  /** The dry runs of the first server's pod, as it will be created on Raft or after a rollback. */
+  readonly pods: readonly WriteView[];
+  /**
+   * The objects that the Helm values for one Raft node add or change. Empty once those values are applied and the old server has stopped.
+   */
+  readonly cutover: readonly WriteView[];
+  /** The objects that change when the followers are added. Empty once the replica count has been raised. */
+  readonly replicas: readonly WriteView[];
+  /**
+   * The reason why Helm could not render the values. If present, the changes were derived from the live
+   * objects instead.
+   */
+  readonly unrendered?: string;
+  /**
+   * The routes that will send traffic to the pod that is labelled as the active OpenBao node, and the result
+   * of a dry run of setting that label.
+   */
+  readonly routes?: { readonly names: readonly string[]; readonly label: WriteView };
+  readonly services: readonly AddedService[];
+}
+
+type Raw = Readonly<Record<"set" | "configMap", Promise<Observed<KubeObject | undefined>>>> & {
+  readonly releaseObject: Promise<Observed<Release | undefined>>;
+  readonly pods: Promise<Observed<readonly PodView[]>>;
+};
+type Planned = Pick<RaftWritesView, "unrendered"> & { readonly writes: readonly PlannedWrite[] };
+
+export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed<RaftWritesView>> {
+  const seen = await raw.set;
+  if (!seen.known) return notKnown(`the StatefulSet is not known (${seen.why})`);
+  // Check stateful-set-exists reports a missing StatefulSet.
+  if (seen.value === undefined) return known({ pods: [], cutover: [], replicas: [], services: [] });
+  const set = seen.value as V1StatefulSet & KubeObject;
+  const release: DesiredValues = valueOr(await raw.releaseObject, undefined) ?? { values: {} };
+  const storage = renderedStorage(valueOr(await raw.configMap, undefined) ?? {});
+  const onFile = storage === undefined ? !wantsRaft(release) : storage === "file";
+  const boundMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
+  const { config } = reader;
+  const isAhead = await isMergedBeforeStop(config, raw);
+  const read = async (kube: KubeClient): Promise<RaftWritesView> => {
+    const { writes: all, ...more } =
+      onFile || isAhead ? await planned(kube, config, set, release, boundMs) : { writes: [] };
+    const writes = onFile ? all : await raft.withoutExisting(kube, config.namespace, all);
+    const tried = (list: readonly PlannedWrite[]) =>
+      Promise.all(list.map((one) => tryWrite(kube, config, one)));
+    const routes = writes.filter((one) => raft.routesToActivePod(one, config.release));
+    const [pods, cutover, replicas, [label]] = await Promise.all([
+      Promise.all(podSets(set, writes, config).map((one) => nextPodDryRun(kube, config.namespace, one))),
+      tried(writes),
+      laterWrites(kube, config, { set, values: effectiveValues(release) }, writes).then(tried),
+      tried(routes.length === 0 ? [] : [activeLabelWrite(config.release)]),
+    ]);
+    return {
+      pods: pods.map(viewOf),
+      cutover,
+      replicas,
+      ...more,
+      ...(label && {
+        routes: { names: routes.map(({ object }) => `${object.kind} ${nameOf(object)}`), label },
+      }),
+      services: writes.filter(({ object, patch }) => object.kind === "Service" && !patch).map(addedService),
+    };
+  };
+  return reader.read("the dry runs of the Helm values for Raft", read, boundMs);
+}
+
+/**
+ * Returns true while the old server still runs in a cutover in which the user applies the values. The user's
+ * tool may have failed to create some of the objects, so they are tried again.
+ */
+async function isMergedBeforeStop(config: MigrationConfig, raw: Raw): Promise<boolean> {
+  const [release, [pod]] = [valueOr(await raw.releaseObject, undefined), valueOr(await raw.pods, [])];
+  const isAsked = deliveryOf(config).userAppliesValues && release !== undefined && isMarked(release);
+  return isAsked && !config.rollback && pod !== undefined && pod.ready && !pod.terminating && !pod.setsNodeId;
+}
+
+async function planned(
+  kube: KubeClient,
+  config: MigrationConfig,
+  set: V1StatefulSet & KubeObject,
+  release: DesiredValues,
+  timeoutMs: number,
+): Promise<Planned> {
+  const place = deliveryOf(config).upgradedRelease?.(config);
+  const [raftConfig, revision] = await Promise.all([
+    // If no Raft config can be built, check server-config reports the reason.
+    raftTarget(kube, config, release, 0).catch(() => ""),
+    place && helmRevisions(kube, place).then(deployedOf),
+  ]);
+  const source = { namespace: config.namespace, set, values: effectiveValues(release), raftConfig };
+  const recorded = revision && raftConfig !== "" ? helmRecord(revision) : undefined;
+  if (recorded === undefined || subcharts(recorded.chart).length > 0)
+    return { writes: await raft.derivedWrites(kube, source) };
+  try {
+    return { writes: await raft.renderedWrites(config, recorded, raftConfig, timeoutMs) };
+  } catch (error) {
+    if (!(error instanceof HelmError)) throw error;
+    return { writes: await raft.derivedWrites(kube, source), unrendered: error.summary };
+  }
+}
+
+/**
+ * Returns the StatefulSets whose pods must be admitted: the current one and its Raft form or, in a rollback,
+ * its form after the rollback.
+ */
+function podSets(
+  set: V1StatefulSet,
+  writes: readonly PlannedWrite[],
+  { rollback }: MigrationConfig,
+): V1StatefulSet[] {
+  const forward = writes.find(({ object }) => object.kind === "StatefulSet")?.patch;
+  const patches = rollback ? [raft.nodeIdPatch(set, false)] : [{}, ...(forward ? [forward] : [])];
+  return patches.map((patch) => merged(record(set), record(patch)));
+}
+
+async function laterWrites(
+  kube: KubeClient,
+  { namespace, release, replicas }: MigrationConfig,
+  source: Pick<raft.RaftSource, "set" | "values">,
+  first: readonly PlannedWrite[],
+): Promise<PlannedWrite[]> {
+  if (replicas === 1 || source.set.spec?.replicas === replicas) return [];
+  const object = { apiVersion: "policy/v1", kind: "PodDisruptionBudget", metadata: { name: release } };
+  const added = first.find((one) => one.object.kind === object.kind && one.patch === undefined);
+  if (added !== undefined || first.length > 0) return raft.replicaWrites(source, added, replicas);
+  const budgets = await kube.list(collectionPath(object, namespace));
+  const live = budgets.some((one) => nameOf(one) === release) ? { object, patch: {} } : undefined;
+  return raft.replicaWrites(source, live, replicas);
+}
+
+async function tryWrite(kube: KubeClient, config: MigrationConfig, write: PlannedWrite): Promise<WriteView> {
+  const answer = await dryRun(kube, config.namespace, write);
+  if (answer.answer === "exists") return takenName(kube, config, write, answer);
+  // HTTP 404 is not a refusal. An object that is missing will be created again, and the Role of a new
+  // RoleBinding does not exist because a dry run stores nothing.
+  if (answer.status === 404) return { what: answer.what, answer: "admitted", words: "" };
+  if (answer.status !== 403) return viewOf(answer);
+  for (const permission of permissionsFor(write)) {
+    if (!(await isAllowed(kube, permission, config.namespace)))
+      return { ...viewOf(answer), lacks: permissionName(permission) };
+  }
+  return viewOf(answer);
+}
+
+/**
+ * Decides whether an existing object with the same name blocks the change. Helm refuses to adopt an object
+ * that it did not create, whereas Flux and Argo CD adopt it.
+ */
+async function takenName(
+  kube: KubeClient,
+  config: MigrationConfig,
+  { object }: PlannedWrite,
+  answer: DryRun,
+): Promise<WriteView> {
+  const place = deliveryOf(config).upgradedRelease?.(config);
+  if (place === undefined) return viewOf(answer);
+  const live = await kube.find(`${collectionPath(object, config.namespace)}/${nameOf(object)}`);
+  if (live === undefined || helmOwnerOf(live) === place.name) return viewOf(answer);
+  return {
+    what: answer.what,
+    answer: "refused",
+    words: "the object already exists, and Helm does not adopt an object that does not belong to its release",
+  };
+}
+
+/**
+ * Returns the permissions that a change needs. For a Role or RoleBinding these include the permissions that
+ * the Role grants, because Kubernetes lets nobody grant more than they have.
+ */
+function permissionsFor({ object: { apiVersion = "", kind = "" }, patch }: PlannedWrite): KubePermission[] {
+  const group = apiVersion.includes("/") ? apiVersion.split("/")[0] : "";
+  const own = kubePermissions("cutover", patch === undefined ? "create" : "patch", resourceOf(kind), group);
+  return kind.startsWith("Role") ? [...own, ...kubePermissions("cutover", "update patch", "pods")] : own;
+}
+
+function viewOf({ what, answer, words }: DryRun): WriteView {
+  return { what, answer, words };
+}
+
+function addedService({ object }: PlannedWrite): AddedService {
+  const annotations = Object.entries(labelsAt(object, "metadata", "annotations"));
+  const [, hostName] = annotations.find(([key]) => /^external-dns\b.*[/-]hostname$/.test(key)) ?? [];
+  const isLoadBalancer = textAt(object, "spec", "type") === "LoadBalancer";
+  return { name: nameOf(object), isLoadBalancer, ...(hostName !== undefined && { hostName }) };
+}

@@ -1,0 +1,32 @@
+import { isDeepStrictEqual } from "node:util";
+import { at, listAt, textAt } from "../../../cluster/fields";
+import { clean } from "../../../cluster/text";
+import { NODE_ID } from "../../../release/values/raftObjects";
+import { withoutCopyContainer } from "../../../cluster/copyContainer";
+
+/**
+ * Describes how the containers of the pod template differ from those of the running pod, apart from the node id
+ * that the Helm values for Raft add. Containers and variables that only the pod has are ignored, because a
+ * webhook may have injected them.
+ */
+export function pendingContainers(statefulSet: unknown, pod: unknown): string[] {
+  const running = containersOf(at(pod, "spec"));
+  return containersOf(at(withoutCopyContainer(statefulSet), "spec", "template", "spec")).flatMap((wanted) => {
+    const name = clean(textAt(wanted, "name") ?? "");
+    const live = running.find((one) => textAt(one, "name") === textAt(wanted, "name"));
+    if (live === undefined) return [`container ${name} is new`];
+    const hasOtherEnv = listAt(wanted, "env")
+      .filter((variable) => textAt(variable, "name") !== NODE_ID)
+      .some((variable) => !listAt(live, "env").some((one) => isDeepStrictEqual(one, variable)));
+    const fields = ["image", "command", "args"].filter(
+      (key) => !isDeepStrictEqual(at(wanted, key), at(live, key)),
+    );
+    return [...fields, ...(hasOtherEnv ? ["env"] : [])].map(
+      (key) => `the field ${key} of container ${name} has changed`,
+    );
+  });
+}
+
+function containersOf(spec: unknown): readonly unknown[] {
+  return [...listAt(spec, "initContainers"), ...listAt(spec, "containers")];
+}

@@ -1,0 +1,74 @@
+// Reads the earlier revisions of the server, so that the diagnosis can suggest one to revert to.
+import { parseAllDocuments } from "yaml";
+import { labelsAt, listAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
+import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { serverContainer } from "../../../cluster/serverContainer";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { renderedStorage } from "../../../release/external/liveRelease";
+import type { HelmPlace } from "../../../release/helm/helmName";
+import { helmRecord, helmRevisions } from "../../../release/helm/helmRecord";
+import { deliveryOf } from "../../../release/deliveryOf";
+
+/** One revision of the Helm release, or of the StatefulSet where another tool applies the chart. */
+export interface ServerRevision {
+  readonly number: number;
+  readonly image: string;
+  /** The label helm.sh/chart of the pod, such as "openbao-0.29.2". */
+  readonly chart?: string | undefined;
+  /** The storage type in the server config. A revision of the StatefulSet does not record it. */
+  readonly storage?: string | undefined;
+}
+
+/**
+ * The maximum number of Helm revisions to read, because each one has to be unpacked and parsed. Helm keeps
+ * ten by default, but can be configured to keep all.
+ */
+const MOST_REVISIONS = 30;
+
+/** Returns the revisions of the server, oldest first. */
+export function readRevisions(kube: KubeClient, config: MigrationConfig): Promise<ServerRevision[]> {
+  const place = deliveryOf(config).upgradedRelease?.(config);
+  return place !== undefined ? ofHelm(kube, config, place) : ofStatefulSet(kube, config);
+}
+
+async function ofHelm(
+  kube: KubeClient,
+  config: MigrationConfig,
+  place: HelmPlace,
+): Promise<ServerRevision[]> {
+  const applied = (await helmRevisions(kube, place, true)).filter(({ status }) =>
+    ["deployed", "superseded"].includes(status),
+  );
+  return applied.slice(-MOST_REVISIONS).map((revision) => {
+    const objects = parseAllDocuments(helmRecord(revision).manifest).map((one) => one.toJS() as KubeObject);
+    const find = (kind: string, name: string): KubeObject | undefined =>
+      objects.find((one) => textAt(one, "kind") === kind && nameOf(one) === name);
+    const configMap = find("ConfigMap", `${config.release}-config`);
+    return {
+      ...revisionOf(revision.revision, find("StatefulSet", config.release)),
+      storage: configMap && renderedStorage(configMap),
+    };
+  });
+}
+
+async function ofStatefulSet(
+  kube: KubeClient,
+  { namespace, release }: MigrationConfig,
+): Promise<ServerRevision[]> {
+  const all = await kube.list<KubeObject & { data?: unknown }>(
+    `/apis/apps/v1/namespaces/${namespace}/controllerrevisions`,
+  );
+  return all
+    .filter((one) =>
+      listAt(one, "metadata", "ownerReferences").some((owner) => textAt(owner, "name") === release),
+    )
+    .map((one) => revisionOf(numberAt(one, "revision") ?? 0, one.data))
+    .sort((a, b) => a.number - b.number);
+}
+
+function revisionOf(number: number, statefulSet: unknown): ServerRevision {
+  const server = serverContainer(listAt(statefulSet, "spec", "template", "spec", "containers"));
+  const chart = labelsAt(statefulSet, "spec", "template", "metadata", "labels")["helm.sh/chart"];
+  return { number, image: textAt(server, "image") ?? "", chart };
+}

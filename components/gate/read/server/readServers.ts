@@ -1,0 +1,151 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { leasingMounts } from "../../../openbao/hardenNeeds";
+import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../../openbao/keys/keySecret";
+import { migrationMethod } from "../../../config/migrationMethod";
+import { readTokenFile } from "../../../openbao/keys/tokenFile";
+import type { OpenBao } from "../../../openbao/openBaoClient";
+import { classifyFailure, type RequestFailure } from "../../../openbao/requestFailure";
+import { retryingClient, RETRY_PAUSE_MS } from "./retryingClient";
+import { known, notKnown, observe, valueOr, type Observed } from "../observed";
+import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
+import type { PodView } from "../../../cluster/readWorkload";
+import type { Reader } from "../reader";
+import { requireKeyFileToken } from "../../../openbao/keys/keySource";
+import type { Concealed, Credential } from "../../../openbao/keys/concealed";
+
+/**
+ * The status that one server reported, or the reason why it did not answer. `silence` is the kind of failure,
+ * and is absent if the pod is not running.
+ */
+export type ServerAnswer =
+  | { readonly known: true; readonly value: NodeStatus }
+  | { readonly known: false; readonly why: string; readonly requestFailure?: RequestFailure };
+
+/** The answers of the servers, by pod name. */
+export type ServerAnswers = Readonly<Record<string, ServerAnswer>>;
+
+/**
+ * Queries every running pod directly, never through a Service (I3), and then queries the active server with
+ * the token. The token is kept only in memory.
+ */
+export function readServers(
+  reader: Reader,
+  pods: Promise<Observed<readonly PodView[]>>,
+  secretObject: Promise<Observed<KeySecretObject | undefined>>,
+  openBao: (pod: string) => OpenBao,
+) {
+  const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), openBao));
+  const active = activeWithToken(reader, servers, secretObject, openBao);
+  const ask = async <T>(what: string, read: (bao: OpenBao, token: Credential) => Promise<T>) => {
+    const seen = await active;
+    if (!seen.known) return seen;
+    // This timeout is slightly longer than that of the single requests inside `read`, so that those time out
+    // first and each reports its own reason.
+    const bao = retryingClient(seen.value.bao, reader);
+    return observe(what, reader.timeoutMs + RETRY_PAUSE_MS, () => read(bao, seen.value.token));
+  };
+  const { harden } = reader.config;
+  const mindsLeases = harden?.rootToken !== undefined && harden.rootLeases === undefined;
+  return {
+    servers,
+    token: ask("the requests to OpenBao that need the token", (bao, token) =>
+      tokenView(bao, token, reader.timeoutMs, migrationMethod(reader.config).finalSnapshot),
+    ),
+    leasingMounts: mindsLeases
+      ? ask("the leases of OpenBao's secrets engines", leasingMounts)
+      : Promise.resolve(known(undefined)),
+  };
+}
+
+/** Asks each pod for its status, and asks again while the servers elect a leader. */
+export async function readEach(
+  reader: Reader,
+  pods: readonly PodView[],
+  openBao: (pod: string) => OpenBao,
+): Promise<ServerAnswers> {
+  const end = performance.now() + reader.retryMs;
+  for (;;) {
+    const entries = pods.map(async (pod) => [pod.name, await readOne(reader, pod, openBao)] as const);
+    const answers = Object.fromEntries(await Promise.all(entries));
+    if (!isElecting(Object.values(answers)) || performance.now() + RETRY_PAUSE_MS >= end) return answers;
+    await delay(RETRY_PAUSE_MS);
+  }
+}
+
+/** True if a majority of the servers is unsealed, and none is active. */
+function isElecting(answers: readonly ServerAnswer[]): boolean {
+  const unsealed = answers.flatMap((one) => (one.known && !one.value.seal.sealed ? one.value : []));
+  const standbys = unsealed.filter(({ health }) => health === 429);
+  return standbys.length === unsealed.length && standbys.length > answers.length / 2;
+}
+
+/**
+ * How long a refused connection is retried for a pod that is not ready. Such a pod is expected to refuse
+ * connections, so the time is short.
+ */
+const UNREADY_RETRY_MS = 2_000;
+
+async function readOne(
+  reader: Reader,
+  pod: PodView,
+  openBao: (pod: string) => OpenBao,
+): Promise<ServerAnswer> {
+  if (pod.phase !== "Running" || pod.terminating)
+    return notKnown(`pod ${pod.name} is not running (${pod.terminating ? "terminating" : pod.phase})`);
+  const { timeoutMs } = reader;
+  const retryMs = pod.ready ? reader.retryMs : Math.min(reader.retryMs, UNREADY_RETRY_MS);
+  let requestFailure: RequestFailure = { kind: "timeout" };
+  let isRefused = false;
+  const answer = await observe(pod.name, timeoutMs, () =>
+    nodeStatus(retryingClient(openBao(pod.name), { timeoutMs, retryMs })).catch((error: unknown) => {
+      requestFailure = classifyFailure(error);
+      // The kubelet buries "connection refused" in several lines about the pod's network namespace, so only
+      // that phrase is reported.
+      isRefused = String(error).includes("connection refused");
+      throw error;
+    }),
+  );
+  if (answer.known) return answer;
+  if (requestFailure.kind === "timeout")
+    return { known: false, why: `no answer within ${Math.ceil(timeoutMs / 1000)} s`, requestFailure };
+  return { known: false, why: isRefused ? "connection refused" : answer.why, requestFailure };
+}
+
+/**
+ * Reads the token from the config's `tokenFile`, or from `keyFile` if the key Secret has no token, or returns
+ * the reason why it cannot be read. Returns undefined if the token has to come from the key Secret.
+ */
+export function tokenInFile(
+  { keySecret, keyFile, tokenFile }: Reader["config"],
+  secret: KeySecretObject | undefined,
+): { readonly value: Concealed } | { readonly fault: string } | undefined {
+  try {
+    if (tokenFile !== undefined) return { value: readTokenFile(tokenFile) };
+    if (keyFile === undefined || unlessNoKey(() => rootTokenOf(keySecret, secret)) !== undefined)
+      return undefined;
+    return { value: requireKeyFileToken(keyFile) };
+  } catch (error) {
+    if (error instanceof NoKey) return { fault: error.message };
+    throw error;
+  }
+}
+
+async function activeWithToken(
+  reader: Reader,
+  servers: Promise<ServerAnswers>,
+  secretObject: Promise<Observed<KeySecretObject | undefined>>,
+  openBao: (pod: string) => OpenBao,
+): Promise<Observed<{ readonly bao: OpenBao; readonly token: Credential }>> {
+  const secret = await secretObject;
+  const own = tokenInFile(reader.config, valueOr(secret, undefined));
+  if (own === undefined && !secret.known) return notKnown(`the key Secret is not known (${secret.why})`);
+  if (own !== undefined && "fault" in own) return notKnown(own.fault);
+  const token =
+    own?.value ?? unlessNoKey(() => rootTokenOf(reader.config.keySecret, valueOr(secret, undefined)));
+  if (token === undefined) return notKnown("the key Secret contains no usable token");
+  const active = Object.entries(await servers).find(
+    ([, status]) => status.known && status.value.health === 200,
+  );
+  if (active === undefined) return notKnown("no active OpenBao answered");
+  return known({ bao: openBao(active[0]), token });
+}

@@ -1,0 +1,160 @@
+// Reads the facts that the diagnosis can get from Kubernetes even if the OpenBao servers do not answer: the
+// config that a restarted pod would get, earlier revisions, events and logs.
+import { isEntryOf, type JournalEntry } from "../../../cluster/journal";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { statefulSetView, type PodView } from "../../../cluster/readWorkload";
+import { clean } from "../../../cluster/text";
+import { configBlocks, field } from "../../../openbao/config/configBlocks";
+import { hasFurtherConfig } from "../../../openbao/config/configFiles";
+import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig";
+import { lacksFileStorage } from "../../../openbao/lacksFileStorage";
+import { renderedConfig, renderedStorage } from "../../../release/external/liveRelease";
+import { repeatedElections } from "../../../server/elections";
+import { readElectionFacts } from "../../../server/explainElections";
+import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble";
+import { tagOf } from "../../imageTag";
+import { known, valueOr, mapObserved, type Observed } from "../observed";
+import { storePlace } from "../storage/readDataVolume";
+import type { Reader } from "../reader";
+import { readRevisions } from "./readRevisions";
+import type { ServerAnswers } from "./readServers";
+
+/**
+ * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's
+ * template. A field is absent if those objects do not determine it.
+ */
+export interface NextPodView {
+  /** The volume that contains the path of the storage block. Absent if that path is deleted with the pod. */
+  readonly storeVolume?: string;
+  /** True if the server reads further config files, which may override the storage block of the ConfigMap. */
+  readonly hasFurtherConfig?: boolean;
+  readonly hasTls?: boolean;
+  readonly certFile?: string;
+  /** The type of the auto-unseal, such as "transit". */
+  readonly autoUnseal?: string;
+}
+
+interface Sources {
+  readonly set: Promise<Observed<KubeObject | undefined>>;
+  readonly configMap: Promise<Observed<KubeObject | undefined>>;
+  readonly pods: Promise<Observed<readonly PodView[]>>;
+  readonly servers: Promise<ServerAnswers>;
+  readonly journal: Promise<Observed<readonly JournalEntry[]>>;
+}
+
+export function readSymptoms(reader: Reader, { set, configMap, pods, servers, journal }: Sources) {
+  return {
+    nextPod: mapObserved(configMap, "the server's ConfigMap", async (map) =>
+      map === undefined ? {} : nextPodView(renderedConfig(map), valueOr(await set, undefined)),
+    ),
+    elections: servers.then((answers) => readElections(reader, answers)),
+    revisions: Promise.all([set, configMap, servers, journal]).then(([template, map, answers, entries]) =>
+      servesAsRendered(valueOr(template, undefined), valueOr(map, undefined), answers, valueOr(entries, []))
+        ? known([])
+        : reader.read("the earlier revisions of the Helm release or StatefulSet", (kube) =>
+            readRevisions(kube, reader.config),
+          ),
+    ),
+    troubles: Promise.all([pods, servers]).then(([seen, answers]) =>
+      seen.known ? readTroubles(reader, seen.value, answers) : seen,
+    ),
+  };
+}
+
+/**
+ * True if a running server has an initialised store of the storage type that a restarted pod would use, too.
+ * No change of the release has to be reverted then.
+ */
+function servesAsRendered(
+  set: KubeObject | undefined,
+  configMap: KubeObject | undefined,
+  answers: ServerAnswers,
+  journal: readonly JournalEntry[],
+): boolean {
+  const storage = configMap && renderedStorage(configMap);
+  const version = tagOf((set && statefulSetView(set).image) ?? "");
+  if (storage === undefined) return true;
+  if (storage === "pebbledb" || (storage === "file" && lacksFileStorage(version))) return false;
+  if (storage !== "file" && wasOnFilesAtBackup(journal)) return false;
+  return Object.values(answers).some(
+    (answer) => answer.known && answer.value.seal.initialized && answer.value.seal.storageType === storage,
+  );
+}
+
+/** True if stage backup has found the data in file storage, and the cutover has not begun. */
+export function wasOnFilesAtBackup(journal: readonly JournalEntry[]): boolean {
+  return journal.some(isEntryOf("file-copy", "done")) && !journal.some(isEntryOf(["pause", "stop"]));
+}
+
+/**
+ * The cause of repeated Raft leader elections, and its remedy. Undefined if the logs show no repeated
+ * elections.
+ */
+export type Elections = ReturnType<typeof repeatedElections>;
+
+/**
+ * Searches the servers' logs for repeated elections. The logs are read only if several servers are unsealed
+ * and none is active.
+ */
+async function readElections(reader: Reader, answers: ServerAnswers): Promise<Observed<Elections>> {
+  const codes = Object.values(answers).flatMap((answer) => (answer.known ? answer.value.health : []));
+  if (codes.includes(200) || codes.filter((code) => code === 429).length < 2) return known(undefined);
+  return reader.read("the servers' logs", async (kube) =>
+    repeatedElections(await readElectionFacts({ kube, input: reader.config })),
+  );
+}
+
+/** Reads events and logs only for the pods that are not unsealed, so that a healthy server costs no request. */
+async function readTroubles(
+  reader: Reader,
+  pods: readonly PodView[],
+  answers: ServerAnswers,
+): Promise<Observed<Readonly<Record<string, PodTrouble>>>> {
+  const { config } = reader;
+  const names = [...new Set([`${config.release}-0`, ...pods.map(({ name }) => name)])].filter((name) => {
+    const answer = answers[name];
+    return answer?.known !== true || answer.value.seal.sealed;
+  });
+  if (names.length === 0) return known({});
+  return reader.read("the pods' events and logs", async (kube) => {
+    const entries = names.map(async (name) => {
+      const pod = pods.find((one) => one.name === name);
+      const run = answers[name]?.known !== true && pod?.isCrashing === true ? "exited" : "current";
+      return [name, await readPodTrouble(kube, config, name, run)] as const;
+    });
+    return Object.fromEntries(await Promise.all(entries));
+  });
+}
+
+function nextPodView(text: string, set: KubeObject | undefined): NextPodView {
+  const path = ifUnderstood(() => sourceStorage(text).path);
+  const place = set && path !== undefined ? ifUnderstood(() => storePlace(set, path)) : undefined;
+  const tls = ifUnderstood(() => listenerTls(text));
+  const seal = ifUnderstood(() => autoUnsealOf(text));
+  return {
+    ...(place?.mount && place.on !== "pod" && { storeVolume: place.mount.name }),
+    ...(set && { hasFurtherConfig: hasFurtherConfig(set) }),
+    ...(tls && { hasTls: tls.enabled }),
+    ...(tls?.certFile !== undefined && { certFile: clean(tls.certFile) }),
+    ...(seal !== undefined && { autoUnseal: clean(seal) }),
+  };
+}
+
+function autoUnsealOf(text: string): string | undefined {
+  return configBlocks(text, "seal")
+    .filter(({ fields }) => String(field(fields, "disabled")) !== "true")
+    .map(({ labels }) => labels[0])
+    .find((type) => type !== "shamir");
+}
+
+/**
+ * Returns the result of `read`, or undefined if it throws. Check server-config reports a config that cannot
+ * be parsed.
+ */
+function ifUnderstood<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}

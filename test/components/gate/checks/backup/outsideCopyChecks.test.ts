@@ -1,0 +1,81 @@
+import assert from "node:assert/strict";
+import type { JournalEntry } from "../../../../../components/cluster/journal";
+import { checks } from "../../../../../components/gate/checks/checks";
+import { known } from "../../../../../components/gate/read/observed";
+import { parseConfig } from "../../../../../config";
+import { configOf, raftFixture, standaloneFixture } from "../../../../support/fixtures/gateFixture";
+import { PERMISSIONS } from "../planted/tokenHazards";
+
+const SNAPSHOT = { backup: { snapshotFile: "a.snap" } };
+const CLEANUP = { stage: "land", cleanup: { fileData: "data-openbao-0" } };
+
+async function judged(
+  id: string,
+  values: Record<string, unknown>,
+  state: object = {},
+  fixture = standaloneFixture(),
+) {
+  const config = configOf(values);
+  return checks
+    .find((one) => one.id === id)!
+    .judge({ ...(await fixture.snapshot(config)), ...state }, config);
+}
+
+function journal(...steps: string[]) {
+  const entries = steps.map((step): JournalEntry => ({
+    step,
+    beat: "done",
+    time: "",
+    holder: "",
+    observed: {},
+  }));
+  return { journal: known(entries) };
+}
+
+describe("the warning that no backup outlives the volume (hazard F38)", () => {
+  for (const [verdict, title, values, state] of [
+    ["fail", "with neither a file nor Velero", {}, {}],
+    ["pass", "with a file", { backup: { file: "a.tar.gz" } }, {}],
+    ["pass", "with Velero", {}, { velero: known({ newest: undefined }) }],
+  ] as const)
+    it(`${title}: ${verdict}`, async () =>
+      assert.equal((await judged("backup-off-volume", values, state)).verdict, verdict));
+});
+
+describe("the warning that no snapshot is proved (hazard F38)", () => {
+  for (const [verdict, title, values, steps] of [
+    ["not-applicable", "before stage land", { stage: "verify" }, []],
+    ["not-applicable", "once the move has landed", { stage: "land" }, ["zero-drift"]],
+    ["fail", "before the clean-up", CLEANUP, ["zero-drift"]],
+    ["pass", "where stage verify is going to save one", { ...CLEANUP, ...SNAPSHOT }, []],
+    ["pass", "after the command", CLEANUP, ["unseal-0", "snapshot-command"]],
+    ["fail", "where the command saved the source", CLEANUP, ["snapshot-command", "unseal-0"]],
+  ] as const)
+    it(`${title}: ${verdict}`, async () =>
+      assert.equal(
+        (await judged("snapshot-proved", values, journal(...steps), raftFixture())).verdict,
+        verdict,
+      ));
+});
+
+describe("config key backup", () => {
+  it("asks the token for the right to take a snapshot, and only with snapshotFile (hazard F27)", async () => {
+    const fixture = standaloneFixture();
+    fixture.servers["openbao-0"]!.capabilities = { ...PERMISSIONS, "sys/storage/raft/snapshot": ["deny"] };
+    assert.equal((await judged("token-rights", {}, {}, fixture)).verdict, "pass");
+    assert.match(
+      (await judged("token-rights", SNAPSHOT, {}, fixture)).found,
+      /^sys\/storage\/raft\/snapshot needs read/,
+    );
+  });
+
+  for (const [key, values] of [
+    ["backup.snapshotFile", { backup: { file: "a", snapshotFile: "./a" } }],
+    ["backup.snapshotFile", { carry: "none", snapshot: { file: "a.snap" }, ...SNAPSHOT }],
+    ["backup.file", { carry: "none", snapshot: { file: "a.snap" }, backup: { file: "a" } }],
+  ] as const)
+    it(`is refused as ${JSON.stringify(values)}`, () => {
+      const result = parseConfig({ stage: "network", ...values });
+      assert.deepEqual(result.ok ? [] : result.findings.map((one) => one.key), [`openbao-migration:${key}`]);
+    });
+});

@@ -1,0 +1,277 @@
+import assert from "node:assert/strict";
+import { planPartsOf } from "../../../../../components/gate/planParts";
+import type { RehearsalView } from "../../../../../components/gate/read/backup/readRehearsal";
+import { blocks } from "../../../../../components/gate/report";
+import type { PlanParts } from "../../../../../components/run/evidence/planDigest";
+import { evidence, PLAN } from "../../../../support/fixtures/evidenceBuilder";
+import {
+  configOf,
+  inProduction,
+  helmFixture,
+  journalled,
+  NS,
+  openPolicy,
+  raftFixture,
+  RELEASE,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { STAGES } from "../../../../../components/config/configSchema";
+import { rehearsedStages } from "../../../../../components/gate/checks/backup/rehearsalChecks";
+import { runPhases } from "../../../../../components/steps/runStep";
+import { passed } from "../../../../../components/steps/passed";
+import { StepFixture } from "../../../../support/fixtures/stepContext";
+
+const JOURNAL = `${NS}/configmaps/openbao-raft-migration-journal`;
+/** The snapshots' time is 2026-11-24T09:00:00Z. */
+const RECENT = "2026-11-24T08:30:00.000Z";
+const STACK = { rehearsal: { stack: "organization/openbao-migration/dev" } };
+
+/** Evidence of a rehearsal with the very plan of `world`, changed by `part`. */
+async function rehearsed(
+  fixture: GateFixture,
+  passedAt = RECENT,
+  part: Partial<PlanParts> = {},
+  runId?: string,
+) {
+  const config = configOf();
+  const plan = { ...planPartsOf(await fixture.snapshot(config), config), ...part };
+  return (stages?: Parameters<typeof evidence>[2]): RehearsalView => ({
+    stack: "dev",
+    evidence: evidence(passedAt, plan, stages, runId),
+  });
+}
+
+async function ask(
+  fixture: GateFixture,
+  view: RehearsalView | undefined,
+  values: Record<string, unknown> = {},
+) {
+  if (view !== undefined) inProduction(fixture, view);
+  const { report } = await fixture.gate(configOf({ stage: "cutover", ...STACK, ...values }));
+  const row = report.rows.find((one) => one.check.id === "rehearsal-evidence")!;
+  return { outcome: row.outcome, found: row.judgement.found, blocked: blocks(report) };
+}
+
+describe("the rehearsal's evidence", () => {
+  it("lets the plan through that was rehearsed", async () => {
+    const fixture = standaloneFixture();
+    const answer = await ask(fixture, (await rehearsed(fixture))());
+    assert.equal(answer.outcome, "PASS", answer.found);
+    assert.match(answer.found, /network, backup, cutover/);
+  });
+
+  it("is not asked of the rehearsal itself", async () => {
+    assert.equal((await ask(standaloneFixture(), undefined)).outcome, "NONE");
+  });
+
+  it("is asked of a stack that calls itself the rehearsal on a cluster that does not say so (F64)", async () => {
+    for (const label of [null, "false", ""]) {
+      const labels = { "openbao-raft-migration/rehearsal": label };
+      const answer = await ask(
+        standaloneFixture().patch("/api/v1/namespaces/openbao", { metadata: { labels } }),
+        undefined,
+      );
+      assert.deepEqual([answer.outcome, answer.blocked], ["FAIL", true]);
+      assert.match(
+        answer.found,
+        /^rehearsal.throwAway is true, but namespace "openbao" is not labelled as disposable/,
+      );
+    }
+    const gone = standaloneFixture();
+    gone.kube.drop("/api/v1/namespaces/openbao");
+    assert.equal((await ask(gone, undefined)).outcome, "UNKNOWN");
+  });
+
+  it("is asked on a cluster that can be thrown away, of a stack that does not call itself the rehearsal", async () => {
+    assert.equal((await ask(standaloneFixture(), { fault: "no rehearsal is named" })).blocked, true);
+  });
+
+  it("stops a stack that names no rehearsal, unless that is waived with a reason", async () => {
+    const view = { fault: "no rehearsal is named" };
+    assert.equal((await ask(standaloneFixture(), view)).blocked, true);
+    const waivers = [{ check: "rehearsal-evidence", reason: "one cluster only", expires: "2026-12-01" }];
+    const waived = await ask(standaloneFixture(), view, { waivers });
+    assert.deepEqual([waived.outcome, waived.blocked], ["WAIVED", false]);
+  });
+
+  it("stops a stage that was not passed, though the ones before were (F64)", async () => {
+    const fixture = standaloneFixture();
+    const answer = await ask(fixture, (await rehearsed(fixture))(["network", "backup"]));
+    assert.equal(answer.outcome, "FAIL");
+    assert.match(answer.found, /^stage cutover was not passed in run run-a$/);
+  });
+
+  it("stops evidence that is too old, by the age of the config (F64)", async () => {
+    const fixture = standaloneFixture();
+    const week = (await rehearsed(fixture, "2026-11-17T08:30:00.000Z"))();
+    const answer = await ask(fixture, week);
+    assert.match(answer.found, /stage network was passed 168 h ago/);
+    assert.equal(answer.blocked, true);
+    const longer = await ask(fixture, week, { rehearsal: { ...STACK.rehearsal, maxAgeHours: 169 } });
+    assert.equal(longer.outcome, "PASS");
+  });
+
+  it("stops evidence of the future (F60, F64)", async () => {
+    const fixture = standaloneFixture();
+    const answer = await ask(fixture, (await rehearsed(fixture, "2026-11-24T09:30:00.000Z"))());
+    assert.match(answer.found, /passed in the future/);
+  });
+
+  for (const part of Object.keys(PLAN) as (keyof PlanParts)[]) {
+    it(`stops another ${part} than was rehearsed, and says both (F64, F66)`, async () => {
+      const fixture = standaloneFixture();
+      const answer = await ask(fixture, (await rehearsed(fixture, RECENT, { [part]: "other" }))());
+      assert.equal(answer.outcome, "FAIL");
+      assert.match(answer.found, new RegExp(`^${part}: rehearsed other, here `));
+    });
+  }
+
+  describe("of a chart that is asked for by a range", () => {
+    const asks = (version: string | null, ...history: readonly [chartVersion: string, status: string][]) =>
+      standaloneFixture().patch(RELEASE, {
+        spec: { chart: { spec: { version } } },
+        status: { history: history.map(([chartVersion, status]) => ({ chartVersion, status })) },
+      });
+
+    it("lets the same version of the same range through", async () => {
+      const fixture = () => asks("0.x", ["0.29.2", "deployed"]);
+      assert.equal((await ask(fixture(), (await rehearsed(fixture()))())).outcome, "PASS");
+    });
+
+    it("lets a rehearsal through that has pinned the version which the range means here", async () => {
+      const view = (await rehearsed(standaloneFixture()))();
+      assert.equal((await ask(asks("0.x", ["0.29.2", "deployed"]), view)).outcome, "PASS");
+      assert.equal((await ask(asks("0.x", ["0.29.1", "deployed"]), view)).outcome, "FAIL");
+      assert.equal((await ask(asks("0.30.0", ["0.29.2", "deployed"]), view)).outcome, "FAIL");
+    });
+
+    it("stops a range that means another chart here than in the rehearsal (F64)", async () => {
+      for (const range of ["0.x", ">=0.29.0", null]) {
+        const view = (await rehearsed(asks(range, ["0.29.1", "deployed"])))();
+        const answer = await ask(asks(range, ["0.29.2", "deployed"], ["0.29.1", "superseded"]), view);
+        assert.deepEqual([answer.outcome, answer.blocked], ["FAIL", true]);
+        assert.match(answer.found, /^chart: rehearsed .*running 0\.29\.1, here .*running 0\.29\.2$/);
+      }
+    });
+
+    it("stops one of which nobody says what runs, though both say the same (F64)", async () => {
+      const answer = await ask(asks("0.x"), (await rehearsed(asks("0.x")))());
+      assert.equal(answer.found, "chart: openbao 0.x, which version runs is not known");
+    });
+
+    it("takes what is deployed for what runs, and not an upgrade that failed", async () => {
+      const view = (await rehearsed(asks("0.x", ["0.29.1", "deployed"])))();
+      const failed = asks("0.x", ["0.29.2", "failed"], ["0.29.1", "deployed"]);
+      assert.equal((await ask(failed, view)).outcome, "PASS");
+    });
+
+    it("says one version once: Flux adds the build of a chart from an OCI registry", async () => {
+      const view = (await rehearsed(standaloneFixture()))();
+      assert.equal((await ask(asks("v0.29.2", ["0.29.2+1a2b3c", "deployed"]), view)).outcome, "PASS");
+      assert.equal((await ask(asks("0.29.2", ["0.29.2+1a2b3c", "deployed"]), view)).outcome, "PASS");
+      assert.equal((await ask(asks("0.29.2", ["0.29.1", "deployed"]), view)).outcome, "FAIL");
+    });
+
+    it("is the chart that runs where spec.chartRef names an OCIRepository, without the artifact's digest", async () => {
+      const fixture = standaloneFixture().patch(RELEASE, {
+        spec: { chart: null, chartRef: { kind: "OCIRepository", name: "bao-chart" } },
+        status: {
+          history: [{ chartName: "openbao", chartVersion: "0.29.2+1a2b3c4d5e6f", status: "deployed" }],
+        },
+      });
+      const config = configOf();
+      assert.equal(planPartsOf(await fixture.snapshot(config), config).chart, "openbao 0.29.2");
+    });
+
+    it("is the recorded chart where Helm itself delivers: it knows no range", async () => {
+      const config = configOf({ delivery: "helm" });
+      const fixture = helmFixture();
+      assert.match(planPartsOf(await fixture.snapshot(config), config).chart, /^openbao \d+\.\d+\.\d+$/);
+    });
+  });
+
+  it("sees a world whose chart or version is another one (F64)", async () => {
+    const view = (await rehearsed(standaloneFixture()))();
+    const chart = standaloneFixture().patch(RELEASE, { spec: { chart: { spec: { version: "0.30.0" } } } });
+    assert.match((await ask(chart, view)).found, /chart: rehearsed openbao 0.29.2, here openbao 0.30.0/);
+    const image = standaloneFixture().patch(STATEFUL_SET, {
+      spec: {
+        template: { spec: { containers: [{ name: "openbao", image: "quay.io/openbao/openbao:2.6.0" }] } },
+      },
+    });
+    assert.match((await ask(image, view)).found, /openbao: rehearsed .*, here 2.6.0/);
+  });
+
+  it("does not come from made on this same cluster (F64)", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.put(JOURNAL, { metadata: { uid: "run-a" } });
+    assert.match((await ask(fixture, (await rehearsed(fixture))())).found, /made on this same cluster/);
+  });
+
+  it("is not asked again of a stage that is done, nor in the middle of a cutover", async () => {
+    const nothing = { fault: "no rehearsal is named" };
+    assert.equal((await ask(raftFixture(), nothing, { stage: "replicas" })).outcome, "NONE");
+    assert.equal((await ask(raftFixture(), nothing, { stage: "verify" })).outcome, "FAIL");
+    const under = openPolicy(standaloneFixture()).patch(RELEASE, {
+      metadata: { annotations: { "openbao-raft-migration/paused": "me" } },
+      spec: { suspend: true },
+    });
+    assert.equal((await ask(under, nothing)).outcome, "NONE");
+  });
+
+  it("is not asked again of a landing that waits for its merge, however long the review takes (F64, F69)", async () => {
+    const [fixture, late] = [raftFixture(), { stage: "land" }];
+    const old = (await rehearsed(fixture, "2026-11-15T08:30:00.000Z"))();
+    assert.match((await ask(fixture, old, late)).found, /stage land was passed 216 h ago/);
+    assert.equal((await ask(journalled(fixture, "land-git", {}), old, late)).outcome, "NONE");
+  });
+
+  describe("that an earlier run has recorded in the journal", () => {
+    /** Returns the outcome for a colleague without evidence, after the first operator has passed stage network. */
+    async function outcome(fixture: GateFixture, view: RehearsalView, values: Record<string, unknown>) {
+      const state = await inProduction(standaloneFixture(), view).snapshot();
+      const input = {
+        plan: planPartsOf(state, configOf()),
+        rehearsed: rehearsedStages(state, configOf()),
+        stageSteps: [],
+      };
+      const { observed } = await runPhases(passed, new StepFixture("passed-network").with(input));
+      return (await ask(journalled(fixture, "passed-network", observed), { fault: "no file" }, values))
+        .outcome;
+    }
+
+    it("lets a colleague reach stage land", async () =>
+      assert.equal(
+        await outcome(raftFixture(), (await rehearsed(standaloneFixture()))(STAGES), { stage: "land" }),
+        "PASS",
+      ));
+
+    it("does not cover the stop, stage harden, another plan, or what was not rehearsed", async () => {
+      const view = await rehearsed(standaloneFixture());
+      const outcomes = [
+        await outcome(standaloneFixture(), view(STAGES), { stage: "cutover" }),
+        await outcome(raftFixture(), view(STAGES), { stage: "harden" }),
+        await outcome(raftFixture(), view(STAGES), { stage: "land", performanceMultiplier: 7 }),
+        await outcome(raftFixture(), view(STAGES.slice(0, 5)), { stage: "land" }),
+      ];
+      assert.deepEqual(outcomes, ["FAIL", "FAIL", "FAIL", "FAIL"]);
+    });
+  });
+
+  it("compares what no move changes: the plan is the same before, in and after it", async () => {
+    const config = configOf();
+    const parts = async (fixture: GateFixture) => planPartsOf(await fixture.snapshot(config), config);
+    assert.deepEqual(await parts(raftFixture()), await parts(standaloneFixture()));
+    const down = standaloneFixture().patch(STATEFUL_SET, { spec: { replicas: 0 } });
+    down.kube.drop(`${NS}/pods/openbao-0`);
+    assert.deepEqual(await parts(down), await parts(standaloneFixture()));
+  });
+
+  it("leaves names of release and namespace out of the plan", async () => {
+    const snapshot = await standaloneFixture().snapshot();
+    const other = configOf({ release: "vault", namespace: "vault" });
+    assert.deepEqual(planPartsOf(snapshot, other), planPartsOf(snapshot, configOf()));
+  });
+});

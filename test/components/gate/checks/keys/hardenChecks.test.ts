@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { checks } from "../../../../../components/gate/checks/checks";
+import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao";
+import type { MigrationConfig } from "../../../../../components/config/configSchema";
+import { planSteps } from "../../../../../components/run/plan";
+import {
+  configOf,
+  journalOf,
+  JOURNAL,
+  raftFixture,
+  RELEASE,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { tempFolder } from "../../../../support/tempFolder";
+
+const STANZA = 'seal "static" {\n  current_key_id = "1"\n  current_key = "file:///openbao/seal/key"\n}\n';
+const HARDEN = { stage: "harden", harden: { seal: { stanza: STANZA }, keepKeyIn: "key" } };
+
+/** All has landed, and a run was killed while it changed the seal. */
+function changing(): GateFixture {
+  const fixture = raftFixture();
+  fixture.patch(RELEASE, {
+    metadata: { annotations: { "openbao-raft-migration/paused": null } },
+    spec: { suspend: false },
+  });
+  const before = planSteps("openbao", 3).filter(({ stage }) =>
+    ["backup", "cutover", "replicas", "verify", "land"].includes(stage),
+  );
+  const landed = before.map(({ id }) => [id, "done"] as const);
+  fixture.kube.put(JOURNAL, journalOf(...landed, ["seal-values", "done"], ["seal-migration", "act"]));
+  return fixture;
+}
+
+async function blocking(fixture: GateFixture, more: object = {}): Promise<string[]> {
+  const { report } = await fixture.gate(configOf({ ...HARDEN, harden: { ...HARDEN.harden, ...more } }));
+  return report.rows
+    .filter(({ outcome }) => ["FAIL", "UNKNOWN"].includes(outcome))
+    .map(({ check, judgement }) => `${check.id}: ${judgement.found}`);
+}
+
+describe("the gate lets a killed run of stage harden go on (I45)", () => {
+  it("with all servers open", async () => assert.deepEqual(await blocking(changing()), []));
+
+  it("with the first server restarted, sealed, and waiting for the old key", async () => {
+    const fixture = changing();
+    const first = fixture.servers["openbao-0"]!;
+    Object.assign(first, { health: 503, isLeader: false });
+    Object.assign(first.seal, { type: "static", sealed: true, migration: true, recovery_seal: true });
+    Object.assign(fixture.servers["openbao-1"]!, { health: 200, isLeader: true });
+    assert.deepEqual(await blocking(fixture), []);
+  });
+
+  it("with a literal token in the seal's values, which an earlier release accepted", async () => {
+    const values = join(tempFolder("seal"), "values.yaml");
+    writeFileSync(values, "server: { extraEnvironmentVars: { BAO_TOKEN: a } }");
+    assert.deepEqual(await blocking(changing(), { seal: { stanza: STANZA, values } }), []);
+  });
+
+  it("with leases, which only the last step minds", async () => {
+    const fixture = changing();
+    fixture.servers["openbao-0"]!.leases = 1;
+    assert.deepEqual(await blocking(fixture, { rootToken: "revoke" }), []);
+  });
+
+  it("with the first server out of reach of its new key", async () => {
+    const fixture = changing();
+    Object.assign(fixture.servers["openbao-0"]!, { up: false, isLeader: false });
+    Object.assign(fixture.servers["openbao-1"]!, { health: 200, isLeader: true });
+    assert.deepEqual(await blocking(fixture), []);
+  });
+});
+
+describe("the token for the key shares of people (F27)", () => {
+  const shares = { pgpKeys: ["ada.gpg", "bo.gpg"], needed: 2, file: "shares" };
+  const asked = { ...configOf({ stage: "land" }), stage: "harden" as const, harden: { shares } };
+  const permissions = Object.fromEntries(
+    Object.entries(TOKEN_PATHS).map(([path, wanted]) => [path, [...wanted]]),
+  );
+
+  async function found(config: MigrationConfig): Promise<string> {
+    const fixture = changing();
+    for (const server of Object.values(fixture.servers)) server.capabilities = permissions;
+    const check = checks.find(({ id }) => id === "token-rights")!;
+    return check.judge(await fixture.snapshot(asked), config).found;
+  }
+
+  it("must be a root token, which the first preview asks for", async () =>
+    assert.equal(await found(asked), "sys/policies/acl/check-key-share needs root, has nothing"));
+
+  it("is not asked for with a new seal, or where the key Secret has another one than the program", async () => {
+    assert.equal(await found({ ...asked, harden: {} }), "the token has all required capabilities");
+    assert.equal(
+      await found({ ...asked, tokenFile: "/home/me/.vault-token" }),
+      "the token has all required capabilities",
+    );
+  });
+});

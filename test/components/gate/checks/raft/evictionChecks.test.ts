@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { vpa, VPAS } from "../planted/evictionHazards";
+import { gateRow } from "../../../../support/gateRow";
+import {
+  raftFixture,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+
+const rowOf = (fixture: GateFixture, stage: string, id = "autoscalers") => gateRow(fixture, id, { stage });
+
+describe("no evictor in the cutover (I41)", () => {
+  const evicting = (fixture = standaloneFixture()) => {
+    fixture.kube.put(`${VPAS}/bao`, vpa("Recreate"));
+    return fixture;
+  };
+
+  it("tells of a VerticalPodAutoscaler before, and stops from cutover on", async () => {
+    for (const stage of ["network", "backup"]) {
+      const early = await rowOf(evicting(), stage);
+      assert.equal(early.outcome, "PASS");
+      assert.match(early.found, /^stage cutover will refuse VerticalPodAutoscaler bao/);
+    }
+    for (const stage of ["cutover", "replicas", "verify"])
+      assert.equal((await rowOf(evicting(), stage)).outcome, "FAIL", stage);
+  });
+
+  it("stops while followers are to join, though the cutover is done", async () => {
+    const fixture = evicting(raftFixture());
+    for (const server of Object.values(fixture.servers)) server.peers = server.peers!.slice(0, 1);
+    assert.equal((await rowOf(fixture, "replicas")).outcome, "FAIL");
+  });
+
+  it("lets those pass that touch no running pod, and those of others", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube
+      .put(`${VPAS}/off`, vpa("Off"))
+      .put(`${VPAS}/initial`, vpa("Initial"))
+      .put(`${VPAS}/agent`, vpa("Auto", { kind: "Deployment", name: "openbao" }))
+      .put(`${VPAS}/other`, vpa("Auto", { kind: "StatefulSet", name: "postgres" }));
+    assert.deepEqual(await rowOf(fixture, "cutover"), {
+      outcome: "PASS",
+      found: "the autoscalers only make recommendations",
+      blocked: false,
+    });
+  });
+
+  it("passes where the kinds are not served, and not where they may not be listed", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("get", /verticalpodautoscalers$/, 404, "NotFound");
+    assert.equal((await rowOf(fixture, "cutover")).outcome, "PASS");
+    fixture.kube.fail("get", /verticalpodautoscalers$/, 403, "Forbidden");
+    assert.equal((await rowOf(fixture, "cutover")).outcome, "UNKNOWN");
+  });
+
+  it("lets pods be that ask Karpenter for peace, and autoscalers to leave them", async () => {
+    const fixture = standaloneFixture();
+    fixture.patch("/api/v1/nodes/node-0", { metadata: { labels: { "karpenter.sh/nodepool": "default" } } });
+    const annotations = {
+      "karpenter.sh/do-not-disrupt": "true",
+      "cluster-autoscaler.kubernetes.io/safe-to-evict": "false",
+    };
+    fixture.patch(STATEFUL_SET, { spec: { template: { metadata: { annotations } } } });
+    assert.equal((await rowOf(fixture, "cutover", "evictable-pods")).outcome, "PASS");
+  });
+});

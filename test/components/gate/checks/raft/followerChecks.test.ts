@@ -1,0 +1,307 @@
+import assert from "node:assert/strict";
+import { blocks, formatReport } from "../../../../../components/gate/report";
+import { followerHazards, variables, withHook, withListener, withServer } from "../planted/followerHazards";
+import { template } from "../planted/hazardParts";
+import { byHand, freeVolume } from "../planted/storageHazards";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  NS,
+  raftFixture,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { printed } from "../../../../support/printed";
+
+async function reportOn(fixture: GateFixture, values: Record<string, unknown> = {}) {
+  return (await fixture.gate(configOf({ stage: "network", backup: { file: "a.tar.gz" }, ...values }))).report;
+}
+
+async function complaints(fixture: GateFixture, values?: Record<string, unknown>): Promise<string[]> {
+  const { rows } = await reportOn(fixture, values);
+  return rows
+    .filter(({ outcome }) => ["FAIL", "UNKNOWN", "WARN", "LATER"].includes(outcome))
+    .map(({ check, judgement }) => `${check.id}: ${judgement.found}`);
+}
+
+function planted(plant: (fixture: GateFixture) => unknown): GateFixture {
+  const fixture = standaloneFixture();
+  plant(fixture);
+  return fixture;
+}
+
+/** After the cutover: openbao-0 leads alone. */
+function afterCutover(): GateFixture {
+  const fixture = raftFixture().patch(STATEFUL_SET, { spec: { replicas: 1 } });
+  fixture.servers["openbao-0"]!.peers!.length = 1;
+  for (const n of [1, 2]) fixture.kube.drop(`${NS}/pods/openbao-${n}`);
+  return fixture;
+}
+
+const WARNINGS = ["vote-rights", "sealed-traffic"];
+const waiver = (check: string) => ({ waivers: [{ check, reason: "known", expires: "2026-12-24" }] });
+
+describe("what keeps a follower from joining", () => {
+  for (const { check, title, plant } of followerHazards.filter((one) => !WARNINGS.includes(one.check)))
+    it(`stops the first preview, but not a move to one node: ${title}`, async () => {
+      const stops = async (replicas: number) =>
+        (await reportOn(planted(plant), { replicas })).rows.filter(({ outcome }) => outcome === "FAIL");
+      assert.deepEqual([(await stops(3)).map((row) => row.check.id), await stops(1)], [[check], []]);
+    });
+
+  it("does not stop a move whose followers are there", async () => {
+    const fixture = withHook(raftFixture(), "bao operator init");
+    assert.equal(blocks(await reportOn(fixture, { stage: "verify" })), false);
+  });
+
+  it("leaves no proxy's password in the look", async () => {
+    const { plant } = followerHazards.find(({ check }) => check === "join-proxy")!;
+    assert.doesNotMatch(JSON.stringify(await planted(plant).snapshot()), /canary@/);
+  });
+});
+
+describe("what does no harm to a follower is not reported", () => {
+  const harmless: Record<string, (fixture: GateFixture) => unknown> = {
+    "the chart's own readiness probe (I5)": (fixture) =>
+      withServer(fixture, { readinessProbe: { exec: {} } }),
+    "a hook that only asks whether the server is initialised": (fixture) =>
+      withHook(fixture, "bao operator init -status"),
+    "a hook that initialises the first pod only": (fixture) =>
+      withHook(fixture, '[ "$HOSTNAME" != openbao-0 ] || bao operator init'),
+    "a hook that unseals from a Secret, and logs to the data volume": (fixture) =>
+      withHook(
+        fixture,
+        "# after bao operator init\nbao operator unseal $(cat /keys/key) > /openbao/data/out",
+      ),
+    "a proxy with the usual exceptions (F49)": (fixture) =>
+      withServer(
+        fixture,
+        variables({ HTTP_PROXY: "http://proxy:3128", NO_PROXY: "localhost,.svc,.cluster.local" }),
+      ),
+    "a proxy for TLS only, where the listener has none": (fixture) =>
+      withServer(fixture, variables({ HTTPS_PROXY: "http://proxy:3128" })),
+    "a listener on the pod's own address": (fixture) => withListener(fixture, 'address = "POD_IP:8200"'),
+    "a cluster_address on loopback, which the Raft config replaces": (fixture) =>
+      withListener(fixture, 'address = "0.0.0.0:8200"\n cluster_address = "127.0.0.1:8201"'),
+    "the chart's cluster address": (fixture) =>
+      withServer(fixture, variables({ BAO_CLUSTER_ADDR: "https://$(HOSTNAME).openbao-internal:8201" })),
+    "certificates of the node": (fixture) =>
+      withServer(
+        fixture,
+        { volumeMounts: [{ name: "ca", mountPath: "/ca" }], ...variables({ SSL_CERT_FILE: "/ca/all.pem" }) },
+        { volumes: [{ name: "ca", hostPath: { path: "/etc/ssl/certs" } }] },
+      ),
+  };
+  for (const [title, plant] of Object.entries(harmless))
+    it(title, async () => assert.deepEqual(await complaints(planted(plant)), []));
+
+  it("a waiver for the chart's own readiness probe stays valid", async () => {
+    const fixture = withServer(standaloneFixture(), { readinessProbe: { exec: {} } });
+    assert.equal(
+      blocks(await reportOn(fixture, { stage: "replicas", ...waiver("ordered-ready-probe") })),
+      false,
+    );
+  });
+});
+
+describe("files that only the first server has (I52)", () => {
+  it("are found by a variable, such as the credentials of a seal", async () => {
+    const fixture = withServer(
+      standaloneFixture(),
+      variables({ GOOGLE_APPLICATION_CREDENTIALS: "/openbao/data/kms.json" }),
+    );
+    assert.deepEqual(await complaints(fixture), [
+      "files-on-volume: GOOGLE_APPLICATION_CREDENTIALS /openbao/data/kms.json on the data volume",
+    ]);
+  });
+
+  it("are found in a folder of the node", async () => {
+    const fixture = withListener(
+      standaloneFixture(),
+      'address = "[::]:8200"\n}\nseal "static" {\n current_key = "file:///seal/key"',
+    );
+    withServer(
+      fixture,
+      { volumeMounts: [{ name: "s", mountPath: "/seal" }] },
+      { volumes: [{ name: "s", hostPath: { path: "/srv/seal" } }] },
+    );
+    assert.deepEqual(await complaints(fixture), [
+      "files-on-volume: current_key /seal/key on the hostPath volume",
+    ]);
+  });
+
+  it("are found where an init container makes up a seal's key", async () => {
+    const fixture = withListener(
+      standaloneFixture(),
+      'address = "[::]:8200"\n}\nseal "static" {\n current_key = "file:///openbao/data/key"',
+    );
+    const init = {
+      args: ["[ -s /d/key ] || head -c 32 /dev/urandom > /d/key"],
+      volumeMounts: [{ name: "data" }],
+    };
+    withServer(fixture, {}, { initContainers: [init] });
+    assert.deepEqual(await complaints(fixture), [
+      "files-on-volume: current_key /openbao/data/key on the data volume",
+    ]);
+  });
+});
+
+describe("nodes for the followers (I42)", () => {
+  const pinned = {
+    "a fixed nodeName": { nodeName: "node-0" },
+    "an affinity to one node's name": {
+      affinity: {
+        nodeAffinity: {
+          requiredDuringSchedulingIgnoredDuringExecution: {
+            nodeSelectorTerms: [
+              { matchFields: [{ key: "metadata.name", operator: "In", values: ["node-0"] }] },
+            ],
+          },
+        },
+      },
+    },
+  };
+  for (const [title, spec] of Object.entries(pinned))
+    it(`${title} stops the first preview`, async () => {
+      const fixture = standaloneFixture().patch(STATEFUL_SET, template(spec));
+      assert.deepEqual(await complaints(fixture), ["nodes-for-replicas: 1 of 3 nodes can run a server"]);
+      assert.equal(blocks(await reportOn(fixture)), true);
+    });
+
+  it("servers may share a node after a warning, unless they take a port of it", async () => {
+    const fixture = standaloneFixture().patch(STATEFUL_SET, template({ affinity: null, nodeName: "node-0" }));
+    assert.deepEqual(await complaints(fixture), [
+      "servers-apart: all 3 servers would run on the same node, node-0",
+    ]);
+    assert.equal(blocks(await reportOn(fixture)), false);
+    withServer(fixture, { ports: [{ containerPort: 8200, hostPort: 8200 }] });
+    assert.deepEqual(await complaints(fixture), ["nodes-for-replicas: 1 of 3 nodes can run a server"]);
+  });
+
+  it("a preference for different nodes is enough, if there are enough nodes", async () => {
+    const topologySpreadConstraints = [{ topologyKey: "kubernetes.io/hostname", labelSelector: {} }];
+    const fixture = standaloneFixture().patch(
+      STATEFUL_SET,
+      template({ affinity: null, topologySpreadConstraints }),
+    );
+    assert.deepEqual(await complaints(fixture), []);
+  });
+
+  it("too few nodes: the remedy offers a single server, and a whole waiver", async () => {
+    const fixture = standaloneFixture().patch(STATEFUL_SET, template({ nodeName: "node-0" }));
+    const { rows } = await reportOn(fixture);
+    const remedy = printed(rows.find(({ check }) => check.id === "nodes-for-replicas")?.remedy);
+    assert.match(remedy, /openbao-migration:replicas 1$/m);
+    assert.match(remedy, /waivers\[0\]\.check=nodes-for-replicas.*waivers\[0\]\.expires=2026-12-24/);
+  });
+
+  it("a pool that grows on demand can be waived", async () => {
+    const fixture = standaloneFixture().patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } });
+    assert.equal(blocks(await reportOn(fixture, waiver("nodes-for-replicas"))), false);
+  });
+});
+
+describe("volumes that are made by hand (F37)", () => {
+  const lack = (claims: string) => [
+    `free-volumes: no provisioner creates volumes of storage class "local", and there is no free volume for ${claims}`,
+  ];
+  /** Free volumes for the audit claims anywhere, and for the data claims on these nodes. */
+  const withVolumes = (...data: [node: string, more?: object][]) =>
+    planted((fixture) => {
+      byHand(fixture);
+      for (const name of ["a", "b"]) freeVolume(fixture, name, { capacity: { storage: "1Gi" } });
+      for (const [at, [node, more]] of data.entries()) {
+        const matchExpressions = [{ key: "kubernetes.io/hostname", operator: "In", values: [node] }];
+        freeVolume(fixture, `d${at}`, {
+          nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } },
+          ...more,
+        });
+      }
+    });
+
+  it("will do, one on each of the other nodes", async () =>
+    assert.deepEqual(await complaints(withVolumes(["node-2"], ["node-1"])), []));
+
+  it("will do with a class that is a mere name", async () => {
+    const fixture = withVolumes(["node-1"], ["node-2"]);
+    fixture.kube.drop("/apis/storage.k8s.io/v1/storageclasses/local");
+    const volumeClaimTemplates = [{ metadata: { name: "data" }, spec: { storageClassName: "local" } }];
+    assert.deepEqual(
+      (await complaints(fixture.patch(STATEFUL_SET, { spec: { volumeClaimTemplates } }))).filter((line) =>
+        /^(storage-class|free-volumes)/.test(line),
+      ),
+      [],
+    );
+  });
+
+  const useless: Record<string, [string, object?]> = {
+    "lies on the first server's node": ["node-0"],
+    "shares a node with the other": ["node-1"],
+    "is too small": ["node-2", { capacity: { storage: "500Mi" } }],
+    "has another class": ["node-2", { storageClassName: "slow" }],
+    "is kept for another claim": ["node-2", { claimRef: { namespace: "openbao", name: "other" } }],
+  };
+  for (const [title, volume] of Object.entries(useless))
+    it(`one that ${title} does not count`, async () =>
+      assert.deepEqual(await complaints(withVolumes(["node-1"], volume)), lack("data-openbao-2")));
+
+  it("a user who may not list them is told of that right, and can finish a move that is under way", async () => {
+    const [before, after] = [standaloneFixture(), afterCutover()].map((fixture) => {
+      byHand(fixture).kube.fail("*", "/api/v1/persistentvolumes", 403);
+      for (const name of ["data", "audit"])
+        for (const n of [1, 2]) fixture.kube.drop(`${NS}/persistentvolumeclaims/${name}-openbao-${n}`);
+      return fixture;
+    });
+    assert.match(
+      formatReport(await reportOn(before!)),
+      /not read: \S+persistentvolumes: HTTP 403.*could not run: free-volumes.*Ask your cluster administrator for that permission/s,
+    );
+    assert.equal(blocks(await reportOn(after!, { stage: "replicas" })), false);
+  });
+});
+
+describe("the preview after a follower was taken out (I33)", () => {
+  for (const [title, peers] of [
+    ["of Raft", []],
+    [
+      "but is still a member without a vote",
+      [{ node_id: "openbao-1", address: "openbao-1:8201", leader: false, voter: false }],
+    ],
+  ] as const)
+    it(`lets the next run go on: ${title}`, async () => {
+      const fixture = afterCutover();
+      fixture.servers["openbao-0"]!.peers!.push(...peers);
+      fixture.kube.put(
+        JOURNAL,
+        journalOf(["follower-1", "done"], ["follower-1", "act"], ["follower-2", "act"]),
+      );
+      const { rows } = await reportOn(fixture, { stage: "verify" });
+      assert.deepEqual(
+        rows.filter(({ outcome }) => ["FAIL", "UNKNOWN"].includes(outcome)).map(({ check }) => check.id),
+        [],
+      );
+    });
+});
+
+describe("a StatefulSet that somebody has scaled down", () => {
+  const done = (step: string) => [[step, "act"] as const, [step, "done"] as const];
+  const moved = ["stop", "carry", "flip", "roll", "follower-1", "follower-2"];
+
+  for (const [when, steps, stage] of [
+    ["after stage replicas", moved, "verify"],
+    ["by a rollback that is called off", [...moved, "rollback-begin", "rollback-stop"], "replicas"],
+  ] as const)
+    it(`${when}: the gate sends nobody to delete the voters' volumes (hazards I32 and I33)`, async () => {
+      const fixture = raftFixture();
+      fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
+      for (const n of [0, 1, 2]) fixture.kube.drop(`${NS}/pods/openbao-${n}`);
+      fixture.kube.put(JOURNAL, journalOf(...steps.flatMap(done)));
+      const { report } = await fixture.gate(configOf({ stage }));
+      assert.match(
+        formatReport(report),
+        /raft-leftovers.*: data-openbao-1, data-openbao-2: these\s+claims\s+belong\s+to\s+nodes\s+of\s+this\s+Raft/,
+      );
+    });
+});

@@ -1,0 +1,104 @@
+import assert from "node:assert/strict";
+import { formatReport } from "../../../../../../components/gate/report";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  raftFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../../support/fixtures/gateFixture";
+
+describe("the gate of the way forward while a rollback is under way (hazards F67 and F68)", () => {
+  const forward = configOf({ stage: "replicas" });
+  const begun = [
+    ["stop", "done"],
+    ["roll", "act"],
+    ["rollback-begin", "act", { flipped: true }],
+    ["rollback-inventory", "act"],
+  ] as const;
+  const stopped = [...begun, ["rollback-stop", "act"]] as const;
+  const refused = [
+    ["rollback-swap", "act"],
+    ["rollback-swap", "refused", { moved: 0 }],
+  ] as const;
+  type Entry = readonly [step: string, beat: string, observed?: Record<string, unknown>];
+  const found = async (
+    entries: readonly Entry[],
+    change: (fixture: GateFixture) => unknown = () => undefined,
+  ) => {
+    const fixture = raftFixture();
+    fixture.kube.put(JOURNAL, journalOf(...entries));
+    change(fixture);
+    const { report } = await fixture.gate(forward);
+    const row = report.rows.find(({ check }) => check.id === "rollback-finished")!;
+    return `${row.outcome} ${row.judgement.found}`;
+  };
+  const down = (fixture: GateFixture) => {
+    fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
+  };
+
+  it("lets a rollback that has only begun be called off", async () =>
+    assert.match(await found(begun), /^PASS.*changed nothing, so it is cancelled/));
+
+  it("holds once the server was stopped, until Raft serves again", async () => {
+    assert.match(await found(stopped, down), /^FAIL.*stopped the server; Raft's files are untouched/);
+    assert.match(await found([...stopped, ...refused], down), /^FAIL.*Raft's files are untouched/);
+    assert.match(await found([...stopped, ...refused]), /^PASS.*OpenBao is available on Raft again/);
+  });
+
+  for (const way of ["keep-writes", "one-node"])
+    it(`never advises to discard writes after a ${way} rollback has died, at any of its steps`, async () => {
+      const moved = [
+        ["pause", "done"],
+        ["stop", "done"],
+        ["roll", "done"],
+        ["follower-1", "done"],
+      ] as const;
+      const steps: readonly Entry[] = [
+        ["rollback-begin", "act", { flipped: true, way }],
+        ["rollback-stop", "act"],
+        ["rollback-swap", "act", { keepsWrites: true }],
+      ];
+      for (const count of [2, 3]) {
+        const fixture = raftFixture();
+        fixture.kube.put(JOURNAL, journalOf(...moved, ...steps.slice(0, count)));
+        down(fixture);
+        const text = formatReport((await fixture.gate(forward)).report);
+        assert.doesNotMatch(text, /rollback (?:to )?true|--discard-writes/);
+        assert.match(text, way === "one-node" ? /run rollback -- \w+ --one-node$/m : /run rollback -- \w+$/m);
+      }
+    });
+
+  it("holds while every node is sealed after the stop", async () => {
+    const sealed = ({ servers }: GateFixture) => {
+      for (const server of Object.values(servers)) Object.assign(server, { health: 503, isLeader: false });
+    };
+    assert.match(await found(stopped, sealed), /^FAIL/);
+  });
+
+  it("lets it go after a run that was killed before one that refused: its Job has moved no file either", async () => {
+    const entries = [...stopped, ["rollback-swap", "act"], ...refused] as const;
+    assert.match(await found(entries, down), /^FAIL.*Raft's files are untouched/);
+    assert.match(await found(entries), /^PASS.*OpenBao is available on Raft again/);
+  });
+
+  it("holds for good where files may have been moved", async () => {
+    assert.match(await found([...stopped, ["rollback-swap", "act"]]), /^FAIL.*too much to be cancelled/);
+    assert.match(
+      await found([...stopped, ...refused, ["rollback-swap", "act"]]),
+      /^FAIL.*too much to be cancelled/,
+    );
+    assert.match(await found([...begun, ["rollback-values", "act"]]), /^FAIL.*too much to be cancelled/);
+    // The next try's Job finds all moved by the one that died.
+    const again = ["rollback-swap", "act"] as const;
+    const found0 = ["rollback-swap", "done", { moved: 0 }] as const;
+    assert.match(await found([...stopped, again, again, found0]), /^FAIL.*too much to be cancelled/);
+  });
+
+  it("holds where the rollback paused Flux itself before the cutover: only its end resumes it (hazard I1)", async () =>
+    assert.match(await found([["rollback-begin", "act", { before: {}, flipped: false }]]), /^FAIL/));
+
+  it("has nothing to say of one that was called off, once the move has landed", async () =>
+    assert.match(await found([...stopped, ["resume", "act"]], down), /^PASS none/));
+});

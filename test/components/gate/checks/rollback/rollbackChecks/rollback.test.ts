@@ -1,0 +1,359 @@
+import assert from "node:assert/strict";
+import { parseConfig } from "../../../../../../config";
+import { checks } from "../../../../../../components/gate/checks/checks";
+import { findingLines } from "../../../../../../components/gate/findingLines";
+import { blocks, formatReport, type GateReport } from "../../../../../../components/gate/report";
+import { keyFingerprint } from "../../../../../../components/openbao/keys/proveKey";
+import { VALUES_ANNOTATION } from "../../../../../../components/release/values/originalValues";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  LEASE,
+  NS,
+  raftFixture,
+  RELEASE,
+  SECRET,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../../support/fixtures/gateFixture";
+
+const config = configOf({ stage: "replicas", rollback: true });
+const MOVED = [
+  ["stop", "done"],
+  ["carry", "done"],
+  ["roll", "act"],
+] as const;
+
+async function judge(fixture: GateFixture, settings = config, among = checks): Promise<GateReport> {
+  return (await fixture.gate(settings, among)).report;
+}
+
+/** On Raft, not landed, with the record of the old values. */
+function moved(): GateFixture {
+  const fixture = raftFixture();
+  fixture.kube.put(JOURNAL, journalOf(...MOVED));
+  return fixture.patch(RELEASE, { metadata: { annotations: { [VALUES_ANNOTATION]: "{}" } } });
+}
+
+/** Stage backup has proved another key than the Secret's. */
+const ANOTHER_KEY = { store: "store", fingerprint: keyFingerprint("aa".repeat(32), "store") };
+
+const tagged = (tag: string) => ({ spec: { values: { server: { image: { tag } } } } });
+
+const outcomes = (report: GateReport, ...which: string[]) =>
+  report.rows.filter((row) => which.includes(row.outcome)).map((row) => row.check.id);
+
+describe("the gate of a rollback (hazard F67)", () => {
+  it("lets a move that has not landed be taken back, and says what is lost", async () => {
+    const report = await judge(moved());
+    assert.equal(blocks(report), false);
+    assert.deepEqual(outcomes(report, "WARN"), ["rollback-loss"]);
+    assert.match(formatReport(report), /^Nothing stops the rollback\./);
+    assert.match(
+      findingLines(report).join("\n"),
+      /last current at 2026-11-24T08:00:00\.000Z, 60 minutes ago, and everything written since then is lost/,
+    );
+  });
+
+  it("says nothing of what is lost without rollback-loss", async () => {
+    const report = await judge(
+      moved(),
+      config,
+      checks.filter((one) => one.id !== "rollback-loss"),
+    );
+    assert.deepEqual(outcomes(report, "WARN"), []);
+    assert.doesNotMatch(formatReport(report), /is lost/);
+  });
+
+  it("stops a rollback after a restore or a reseed, and takes no store for gone that is still there (F67)", async () => {
+    const fixture = moved();
+    fixture.kube.put(JOURNAL, journalOf(...MOVED, ["set-aside", "act"]));
+    const report = await judge(fixture);
+    assert.deepEqual(outcomes(report, "FAIL"), ["rollback-file-data"]);
+    assert.match(
+      findingLines(report).join("\n"),
+      /docs\/data-paths\.md#rolling-back\. The old store is still complete .* do not delete/,
+    );
+  });
+
+  it("lets a reseed of a source on file storage be taken back, whatever key the Secret holds (F67)", async () => {
+    const reseed = configOf({
+      stage: "replicas",
+      rollback: true,
+      carry: "reseed",
+      reseed: { discard: ["secret/"] },
+    });
+    const found = async (storage: string) => {
+      const fixture = moved();
+      const proved = ["key-proof", "done", ANOTHER_KEY] as const;
+      fixture.kube.put(JOURNAL, journalOf(proved, ["set-aside", "act", { storage }], ["init", "done"]));
+      return outcomes(await judge(fixture, reseed), "FAIL", "UNKNOWN");
+    };
+    assert.deepEqual(await found("file"), []);
+    assert.deepEqual(await found("raft"), ["rollback-file-data"]);
+  });
+
+  it("has nothing to say where nothing was moved", async () => {
+    const report = await judge(standaloneFixture());
+    assert.deepEqual(outcomes(report, "FAIL", "UNKNOWN", "WARN"), []);
+  });
+
+  it("is not stopped by what stands in the way forward: a sealed node, two of three nodes gone, closed ports", async () => {
+    const fixture = moved();
+    for (const n of [1, 2]) {
+      fixture.kube.drop(`${NS}/pods/openbao-${n}`);
+      delete fixture.servers[`openbao-${n}`];
+    }
+    Object.assign(fixture.servers["openbao-0"]!, { isLeader: false, health: 503 });
+    fixture.servers["openbao-0"]!.seal["sealed"] = true;
+    fixture.kube.drop("/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft");
+    assert.deepEqual(outcomes(await judge(fixture), "FAIL", "UNKNOWN"), []);
+    const forward = await judge(fixture, configOf({ stage: "replicas" }));
+    assert.equal(blocks(forward), true);
+  });
+
+  it("takes a version that is told: by an exact chart or the image's tag (I12)", async () => {
+    const found = async (fixture: GateFixture) => {
+      const row = (await judge(fixture)).rows.find(({ check }) => check.id === "rollback-version")!;
+      return `${row.outcome} ${row.judgement.found}`;
+    };
+    const range = { spec: { chart: { spec: { version: "0.x" } } } };
+    assert.equal(await found(moved()), "PASS chart openbao 0.29.2, image tag 2.4.0");
+    assert.equal(
+      await found(moved().patch(RELEASE, range).patch(RELEASE, tagged("2.6.1"))),
+      "PASS server.image.tag 2.6.1",
+    );
+    // A newer chart has come already, and the one of before is asked for.
+    const newer = moved().patch(RELEASE, {
+      status: { history: [{ status: "deployed", chartVersion: "0.40.0" }] },
+    });
+    newer.patch(STATEFUL_SET, {
+      spec: { template: { spec: { containers: [{ name: "openbao", image: "openbao:2.7.0" }] } } },
+    });
+    assert.equal(await found(newer), "PASS chart openbao 0.29.2");
+    assert.match(await found(standaloneFixture().patch(RELEASE, range)), /^NONE/);
+  });
+
+  it("is not stopped by a waiver for the way forward that has expired", async () => {
+    const waivers = [{ check: "source-unsealed", reason: "r", expires: "2026-01-01" }];
+    const back = configOf({ stage: "replicas", rollback: true, waivers });
+    assert.equal(blocks(await judge(moved(), back)), false);
+    assert.equal(blocks(await judge(moved(), configOf({ stage: "replicas", waivers }))), true);
+  });
+
+  const hazards: readonly [
+    check: string,
+    title: string,
+    found: RegExp,
+    plant: (fixture: GateFixture) => unknown,
+    settings?: typeof config,
+  ][] = [
+    [
+      "rollback-shares",
+      "key holders who may only have the shares of a rekey on Raft (F24)",
+      /shares were not/,
+      ({ kube }) =>
+        kube.put(JOURNAL, journalOf(["key-proof", "done", ANOTHER_KEY], ...MOVED, ["unseal-0", "done"])),
+      configOf({ stage: "replicas", rollback: true, unseal: "people" }),
+    ],
+    [
+      "rollback-not-landed",
+      "a move that has landed",
+      /made permanent by stage land at 2026-11-24T08:03.*60 minutes ago, and every write since then would be lost/,
+      ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["resume", "act"])),
+    ],
+    [
+      "rollback-not-landed",
+      "a release on Raft that is not paused, whatever the journal says",
+      /made permanent by stage land/,
+      (fixture) =>
+        fixture.patch(RELEASE, { metadata: { annotations: { "openbao-raft-migration/paused": null } } }),
+    ],
+    [
+      "rollback-old-values",
+      "old values that nobody recorded (I1)",
+      /raft, and the old values are not recorded/,
+      (fixture) => fixture.patch(RELEASE, { metadata: { annotations: { [VALUES_ANNOTATION]: null } } }),
+    ],
+    [
+      "rollback-key",
+      "a key that was written after a rekey on Raft: the file storage has its old one (F24, F26)",
+      /is not the key that unseals the file storage/,
+      ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["key-proof", "done", ANOTHER_KEY])),
+    ],
+    [
+      "rollback-version",
+      "a range of charts, of which the newest may have no file storage (I12)",
+      /chart openbao 0\.x may bring a newer OpenBao, and server\.image\.tag is not set/,
+      (fixture) => fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } } } }),
+    ],
+    [
+      "rollback-version",
+      "an image that has none any more (I12)",
+      /server\.image\.tag 2\.7\.0/,
+      (fixture) => fixture.patch(RELEASE, tagged("2.7.0")),
+    ],
+    [
+      "rollback-file-data",
+      "a volume that is gone (F38)",
+      /no claim data-openbao-0/,
+      ({ kube }) => kube.drop(`${NS}/persistentvolumeclaims/data-openbao-0`),
+    ],
+    [
+      "rollback-file-data",
+      "a file storage that cleanup has removed",
+      /cleanup has deleted the file storage/,
+      ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["cleanup-file-data", "act"])),
+    ],
+    [
+      "key-secret-present",
+      "a key Secret that is gone (F25)",
+      /no such Secret/,
+      ({ kube }) => kube.drop(SECRET),
+    ],
+    [
+      "no-other-run",
+      "another run at work (F8)",
+      /other/,
+      ({ kube }) =>
+        kube.put(LEASE, {
+          spec: { holderIdentity: "other", renewTime: "2026-11-24T09:00:00Z", leaseDurationSeconds: 30 },
+        }),
+    ],
+    [
+      "stateful-set-exists",
+      "a StatefulSet that is gone (F41)",
+      /no such StatefulSet/,
+      ({ kube }) => kube.drop(STATEFUL_SET),
+    ],
+  ];
+  it("has a planted hazard for each check of a rollback, rollback-loss above apart, which warns", () => {
+    const planted = hazards.map(([check]) => check);
+    // Those of the other ways have their own tests, below.
+    const own = checks.filter(
+      ({ stage, severity, rollbackModes: ways }) =>
+        stage === "rollback" && severity === "block" && ways?.includes("discard-writes") !== false,
+    );
+    assert.deepEqual(
+      own.map(({ id }) => id).filter((id) => !planted.includes(id)),
+      [],
+    );
+    const warn = checks.filter(({ stage, severity }) => stage === "rollback" && severity === "warn");
+    assert.deepEqual(
+      warn.map(({ id }) => id),
+      ["rollback-loss"],
+    );
+  });
+
+  for (const [check, title, found, plant, settings = config] of hazards) {
+    it(`${check} finds ${title}, and without it the rollback goes ahead`, async () => {
+      const fixture = moved();
+      plant(fixture);
+      const row = (await judge(fixture, settings)).rows.find((one) => one.check.id === check)!;
+      assert.match(row.judgement.found, found);
+      assert.equal(blocks(await judge(fixture, settings)), true);
+      const without = checks.filter((one) => one.id !== check && one.id !== "unseal-key-shape");
+      assert.equal(blocks(await judge(fixture, settings, without)), false);
+    });
+  }
+});
+
+describe("the gate after a rollback (hazard F68)", () => {
+  const after = [...MOVED, ["rollback-begin", "act"], ["rollback-resume", "done"]] as const;
+
+  it("lets the way forward begin anew, and takes nothing of before for done", async () => {
+    const fixture = standaloneFixture();
+    const backup = [
+      ["inventory-backup", "done"],
+      ["file-copy", "done"],
+    ] as const;
+    fixture.kube.put(JOURNAL, journalOf(...backup, ...after));
+    const report = await judge(fixture, configOf({ stage: "replicas" }));
+    assert.equal(blocks(report), false);
+    assert.equal(report.observed, "none");
+  });
+
+  it("takes a follower's volume whose Raft state was put aside, and no other (hazard I33)", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube
+      .put(`${NS}/persistentvolumeclaims/data-openbao-1`, {
+        metadata: { uid: "u1" },
+        status: { phase: "Bound" },
+      })
+      .put(JOURNAL, journalOf(...after, ["rollback-set-aside-1", "done", { claimUid: "u1" }]));
+    const forward = configOf({ stage: "replicas" });
+    assert.equal(blocks(await judge(fixture, forward)), false);
+    fixture.kube.put(JOURNAL, journalOf(...after, ["rollback-set-aside-1", "done", { claimUid: "u2" }]));
+    assert.deepEqual(outcomes(await judge(fixture, forward), "FAIL"), ["raft-leftovers"]);
+  });
+});
+
+describe("config of rollback and cleanup", () => {
+  const keys = (raw: Record<string, unknown>) => {
+    const result = parseConfig(raw);
+    return result.ok ? [] : result.findings.map((finding) => finding.key);
+  };
+  const git = { checkout: "x", helmRelease: "y" };
+
+  it("asks for no Git checkout on the way back", () =>
+    assert.deepEqual(keys({ stage: "land", rollback: true }), []));
+
+  it("takes cleanup with the one right name, at stage land", () =>
+    assert.deepEqual(keys({ stage: "land", git, cleanup: { fileData: "data-openbao-0" } }), []));
+
+  it("refuses cleanup by another name, before land, or together with rollback, all at once", () => {
+    const cleanup = { fileData: "data-openbao-1" };
+    assert.deepEqual(keys({ stage: "land", git, cleanup }), ["openbao-migration:cleanup.fileData"]);
+    assert.deepEqual(keys({ stage: "verify", rollback: true, cleanup }), [
+      "openbao-migration:cleanup",
+      "openbao-migration:cleanup",
+      "openbao-migration:cleanup.fileData",
+    ]);
+  });
+});
+
+describe("the gate of a way back that keeps the writes (hazard F67)", () => {
+  const by = (rollback: string) => configOf({ stage: "replicas", rollback });
+  const wrote = (fixture: GateFixture, ...more: [step: string, beat: string][]) => {
+    fixture.kube.put(JOURNAL, journalOf(["pause", "done"], ...MOVED, ...more));
+    return fixture;
+  };
+  const leaderless = (fixture: GateFixture) => {
+    for (const server of Object.values(fixture.servers))
+      Object.assign(server, { health: 429, isLeader: false });
+    return fixture;
+  };
+
+  for (const way of ["keep-writes", "one-node"]) {
+    it(`lets ${way} through while a server leads, and warns of no loss`, async () =>
+      assert.deepEqual(outcomes(await judge(moved(), by(way)), "FAIL", "UNKNOWN", "WARN"), []));
+
+    it(`stops ${way} where followers have voted and none leads`, async () => {
+      const report = await judge(leaderless(wrote(moved(), ["follower-1", "act"])), by(way));
+      assert.deepEqual(outcomes(report, "FAIL"), ["rollback-every-write"]);
+      assert.match(formatReport(report), /exec -it openbao-2 -- bao operator unseal/);
+      assert.doesNotMatch(formatReport(report), /--discard-writes/);
+    });
+
+    it(`stops ${way} once a rollback that discards the writes has moved files`, async () => {
+      const report = await judge(
+        wrote(moved(), ["rollback-begin", "act"], ["rollback-swap", "act"]),
+        by(way),
+      );
+      assert.deepEqual(outcomes(report, "FAIL"), ["rollback-every-write"]);
+    });
+
+    it(`names the rights that the token lacks for ${way} (hazard F27)`, async () => {
+      const fixture = moved();
+      for (const server of Object.values(fixture.servers)) server.capabilities = ["read"];
+      const report = await judge(fixture, by(way));
+      assert.deepEqual(outcomes(report, "FAIL"), ["rollback-vote-rights"]);
+      assert.match(formatReport(report), /sys\/storage\/raft\/demote needs update/);
+    });
+  }
+
+  it("needs no leader for keep-writes where the first server has been the only voter", async () =>
+    assert.deepEqual(outcomes(await judge(leaderless(wrote(moved())), by("keep-writes")), "FAIL"), []));
+});

@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { versionChecks } from "../../../../../components/gate/checks/server/versionChecks";
+import { gateRow } from "../../../../support/gateRow";
+import { configOf, raftFixture, RELEASE, standaloneFixture } from "../../../../support/fixtures/gateFixture";
+
+const check = (name: string) => versionChecks.find(({ id }) => id === name)!;
+const WITH_TLS = { tls: { caSecret: "bao-ca", caFile: "/openbao/tls/ca.crt" } };
+
+async function verdict(
+  listener: string,
+  values: object,
+  { judge } = check("listener-tls"),
+  fixture = standaloneFixture(),
+) {
+  const config = `listener "tcp" {\n address = "[::]:8200"\n${listener}}\nstorage "file" {\n path = "/d"\n}\n`;
+  fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config } } } } });
+  const settings = configOf({ ...values });
+  const snapshot = await fixture.snapshot(settings);
+  return { ...judge(snapshot, settings), server: snapshot.serverConfig };
+}
+
+const CERTIFICATE = ' tls_cert_file = "/c"\n tls_key_file = "/k"\n';
+
+describe("gate check listener-tls (F61)", () => {
+  it("lets a listener with TLS pass when the config says how it is trusted, and the config can be converted", async () => {
+    const { verdict: said, server } = await verdict(CERTIFICATE, WITH_TLS);
+    assert.equal(said, "pass");
+    assert.equal(server.known && server.value?.fault, undefined);
+  });
+
+  it("stops for TLS on one side only", async () => {
+    assert.equal((await verdict(CERTIFICATE, {})).verdict, "fail");
+    assert.equal((await verdict(" tls_disable = 1\n", WITH_TLS)).verdict, "fail");
+    assert.equal((await verdict(" tls_disable = 1\n", {})).verdict, "pass");
+  });
+
+  it("is told by the first preview: the checks that ask the server know only that it gives no answer", async () => {
+    const fixture = standaloneFixture();
+    const config = `listener "tcp" {\n${CERTIFICATE}}\nstorage "file" {\n path = "/d"\n}\n`;
+    fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config } } } } });
+    const { outcome, found } = await gateRow(fixture, "listener-tls", { stage: "network" });
+    assert.deepEqual([outcome, found], ["FAIL", "TLS is on, openbao-migration:tls is not set"]);
+  });
+
+  it("stops for a listener that asks the program for a certificate", async () => {
+    const mutual = `${CERTIFICATE} tls_client_ca_file = "/ca"\n tls_require_and_verify_client_cert = true\n`;
+    const { verdict: said, found } = await verdict(mutual, WITH_TLS);
+    assert.equal(said, "fail");
+    assert.match(found, /no client certificate/);
+  });
+});
+
+describe("gate check plaintext-listener (F61)", () => {
+  const told = async (listener: string, fixture = raftFixture()) =>
+    (await verdict(listener, {}, check("plaintext-listener"), fixture)).verdict;
+
+  it("warns of a listener without TLS, once the move is made", async () => {
+    assert.equal(await told(" tls_disable = 1\n"), "fail");
+    assert.equal(await told(CERTIFICATE), "pass");
+    assert.equal(await told(" tls_disable = 1\n", standaloneFixture()), "not-applicable");
+  });
+});

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { COPY_FACTOR, RAFT_FLOOR } from "../../../../../components/gate/checks/storage/storageChecks";
+import { NONE, RESEED, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import {
+  configOf,
+  journalled,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+
+const USED = 1024 ** 3;
+const NEEDED = COPY_FACTOR * USED + RAFT_FLOOR;
+
+function fixtureWith(availableBytes: number, fixture = standaloneFixture()): GateFixture {
+  fixture.kube.answer("get", "/api/v1/nodes/node-0/proxy/stats/summary", () => ({
+    pods: [
+      {
+        volume: [
+          {
+            pvcRef: { name: "data-openbao-0", namespace: "openbao" },
+            capacityBytes: 10 * 1024 ** 3,
+            availableBytes,
+            usedBytes: USED,
+          },
+        ],
+      },
+    ],
+  }));
+  return fixture;
+}
+
+async function rowOf(fixture: GateFixture, values: Record<string, unknown> = {}) {
+  const { report } = await fixture.gate(configOf({ stage: "backup", ...values }));
+  return report.rows.find((one) => one.check.id === "data-room")!;
+}
+
+describe("gate: room for the copy (F33)", () => {
+  it("asks for exactly what step file-copy asks for", () => {
+    const script = readFileSync("components/jobs/fileCopy.sh", "utf8");
+    const [, times, over, marginKiB] = /used \* (\d+) \/ (\d+) \+ (\d+)/.exec(script)!.map(Number);
+    assert.equal(times! / over!, COPY_FACTOR);
+    assert.equal(marginKiB! * 1024, RAFT_FLOOR);
+  });
+
+  it("lets the exact amount through, and stops at one byte less", async () => {
+    assert.equal((await rowOf(fixtureWith(NEEDED))).outcome, "PASS");
+    assert.equal((await rowOf(fixtureWith(NEEDED - 1))).outcome, "FAIL");
+  });
+
+  it("takes no half-made copy for data: a backup that was killed can go on", async () => {
+    const row = await rowOf(journalled(fixtureWith(NEEDED - 1), "file-copy", {}));
+    assert.equal(row.outcome, "NONE");
+    assert.match(row.judgement.found, /the backup copy has begun/);
+  });
+
+  it("asks nothing of a carry that makes no file copy", async () => {
+    const row = await rowOf(fixtureWith(0), { carry: "none" });
+    assert.equal(row.judgement.found, "this migration method does not copy the store");
+  });
+
+  it("asks for the Raft store once more where the old one is set aside on the same volume", async () => {
+    for (const values of [{ ...NONE, carry: "restore" }, RESEED]) {
+      const room = USED + RAFT_FLOOR;
+      const config = { ...values, stage: "backup" };
+      assert.equal((await rowOf(fixtureWith(room, soleRaftFixture()), config)).outcome, "PASS");
+      assert.equal((await rowOf(fixtureWith(room - 1, soleRaftFixture()), config)).outcome, "FAIL");
+    }
+    const row = await rowOf(fixtureWith(0), { ...RESEED, stage: "backup" });
+    assert.equal(row.judgement.found, "no old Raft store is kept next to the new one");
+  });
+
+  it("stops nobody who may not ask the kubelets: the step measures before it copies", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("get", /stats\/summary$/, 403, "Forbidden");
+    assert.match((await rowOf(fixture)).judgement.found, /Forbidden; step file-copy measures/);
+  });
+});

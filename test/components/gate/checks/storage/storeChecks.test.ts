@@ -1,0 +1,325 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { parse } from "yaml";
+import { listAt } from "../../../../../components/cluster/fields";
+import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { managedBy } from "../../../../support/fakes/fakeFields";
+import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { server, template } from "../planted/hazardParts";
+import { revisionPath } from "../../../../support/fixtures/helmRelease";
+import {
+  BATCH,
+  helmFixture,
+  journalled,
+  NS,
+  RELEASE,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import {
+  cronJobOf,
+  DATA_MOUNT,
+  NO_JOIN,
+  onDataVolume,
+  onOwnVolume,
+  standaloneOnRaft,
+  storeAt,
+} from "../../../../support/fixtures/storeFixtures";
+import { tempFolder } from "../../../../support/tempFolder";
+
+const idsOf = (findings: string) => findings.match(/(?<=^- )[\w-]+/gm) ?? [];
+const OWN_CLAIM = { name: "store", persistentVolumeClaim: { claimName: "bao-store" } };
+
+describe("a store that is not at the top of the chart's data volume (F37)", () => {
+  const cases: [title: string, make: (fixture: GateFixture) => GateFixture, ...words: RegExp[]][] = [
+    [
+      "on a claim of the user's",
+      (fixture) => onOwnVolume(fixture, OWN_CLAIM),
+      /is on claim bao-store, which server\.volumes names/,
+      /Copy the store to the claim data-openbao-0, and leave claim bao-store as it is/,
+      /Point every tool that backs it up at the claim data-openbao-0/,
+      /kubectl -n \w+ delete statefulset openbao --cascade=orphan/,
+    ],
+    [
+      "on a hostPath volume with the name of the chart's",
+      (fixture) => onOwnVolume(fixture, { name: "data", hostPath: { path: "/srv/bao" } }),
+      /rename "data" to "old-store"/,
+      /name: "old-store", mountPath: \/old/,
+    ],
+    [
+      "on a claim of the user's with the name of the chart's",
+      (fixture) =>
+        onOwnVolume(fixture, { name: "store", persistentVolumeClaim: { claimName: "data-openbao-0" } }),
+      /1\. Remove "store" from server\.volumes/,
+      /^(?![^]*move-store)/,
+    ],
+    ["on an emptyDir", (fixture) => onOwnVolume(fixture, { name: "store", emptyDir: {} }), /DO NOT RESTART/],
+    [
+      "in the container's own file system",
+      (fixture) => storeAt(fixture, "/openbao/my file's"),
+      /DO NOT RESTART/,
+      /cp -c openbao "openbao-0:\/openbao\/my file's" store-copy/,
+      /^(?![^]*--cascade)/,
+    ],
+    [
+      "beside the mount, under a longer name",
+      (fixture) => storeAt(fixture, "/openbao/data2"),
+      /own file system/,
+    ],
+    [
+      "in a folder that a subPath mounts",
+      (fixture) =>
+        storeAt(fixture, "/store", [DATA_MOUNT, { name: "data", mountPath: "/store", subPath: "bao" }]),
+      /in the folder "bao" of claim data-openbao-0/,
+      /Remove the entry for \/store from/,
+    ],
+    [
+      "in a folder with the pod's name",
+      (fixture) => storeAt(fixture, "/openbao/data/HOSTNAME"),
+      /value: "\/new\/openbao-0"/,
+    ],
+  ];
+  for (const [title, make, ...words] of cases)
+    it(`gives one finding in the first preview, with its steps: ${title}`, async () => {
+      const found = await gateFindings(make(standaloneFixture()));
+      assert.deepEqual(idsOf(found), ["store-place"]);
+      for (const one of [/^\nFix these first:/, ...words]) assert.match(found, one);
+    });
+
+  it("is none where the chart mounts that volume elsewhere, or the path has a slash at its end", async () => {
+    const fixture = storeAt(standaloneFixture(), "/vault/data/", [
+      { name: "data", mountPath: "/vault/data" },
+    ]);
+    assert.equal(await gateFindings(fixture), "");
+  });
+
+  it("may stay on Raft where no follower lacks its folder", async () => {
+    const fixture = rendered(soleRaftFixture(), RAFT_CONFIG.replace("/openbao/data", "/openbao/data/raft"));
+    assert.equal((await gateRow(fixture, "store-place", NONE)).outcome, "FAIL");
+    assert.equal((await gateRow(fixture, "store-place", { ...NONE, replicas: 1 })).outcome, "PASS");
+    const initContainers = [{ command: ["mkdir", "-p", "/d/raft"], volumeMounts: [{ name: "data" }] }];
+    fixture.patch(STATEFUL_SET, template({ initContainers, containers: [{ volumeMounts: [DATA_MOUNT] }] }));
+    assert.equal((await gateRow(fixture, "store-place", NONE)).outcome, "PASS");
+  });
+
+  describe("is brought there by the init container that the finding prints", () => {
+    let folder: string;
+    beforeEach(() => (folder = tempFolder("volumes")));
+
+    /** @returns what runs its script on folders of this machine */
+    async function moverOf(fixture: GateFixture, files: string[]): Promise<() => void> {
+      const lines = (await gateFindings(fixture)).split("\n");
+      const yaml = lines.slice(lines.findIndex((line) => line.trim() === "server:"));
+      const values = parse(
+        yaml
+          .slice(
+            0,
+            yaml.findIndex((line) => !line.startsWith("      ")),
+          )
+          .join("\n"),
+      ) as {
+        server: { extraInitContainers: [{ args: [string]; env: [{ value: string }] }] };
+      };
+      const [{ args, env }] = values.server.extraInitContainers;
+      for (const file of ["new/.keep", ...files]) {
+        mkdirSync(dirname(join(folder, file)), { recursive: true });
+        writeFileSync(join(folder, file), file);
+      }
+      const options = { env: { ...process.env, FROM: join(folder, env[0].value) }, stdio: "pipe" } as const;
+      return () => void execFileSync("sh", ["-ec", args[0].replace("cd /new", `cd ${folder}/new`)], options);
+    }
+    const top = (volume: string) => readdirSync(join(folder, volume)).filter((name) => !name.startsWith("."));
+
+    it("from a folder, also one that has the name of an entry; a second start changes nothing", async () => {
+      const files = ["new/sys/core/_keyring", "new/sys/sys/_policy"];
+      const start = await moverOf(storeAt(standaloneFixture(), "/openbao/data/sys"), files);
+      start();
+      start();
+      assert.deepEqual([top("new"), top("new/sys")], [["core", "sys"], ["_policy"]]);
+    });
+
+    it("with the server's resources, without which a quota would reject the restarted pod", async () => {
+      const fixture = storeAt(standaloneFixture(), "/openbao/data/sys");
+      const [own] = listAt(fixture.kube.peek(STATEFUL_SET), "spec", "template", "spec", "containers");
+      const containers = [{ ...(own as object), resources: { limits: { cpu: "1" } } }];
+      fixture.patch(STATEFUL_SET, template({ containers }));
+      assert.match(await gateFindings(fixture), /resources: \{"limits":\{"cpu":"1"\}\}/);
+    });
+
+    it("from another volume, which stays as it is", async () => {
+      const files = ["old/core/_keyring", "old/lost+found/x", "new/.part/half"];
+      (await moverOf(onOwnVolume(standaloneFixture(), OWN_CLAIM), files))();
+      assert.deepEqual([top("new"), top("old")], [["core"], ["core", "lost+found"]]);
+    });
+
+    it("never over another store, which the server would then serve", async () => {
+      const start = await moverOf(onOwnVolume(standaloneFixture(), OWN_CLAIM), [
+        "old/core/_new",
+        "new/core/_stale",
+      ]);
+      assert.throws(start, ({ stdout }: { stdout: Buffer }) => stdout.includes("holds another store"));
+      assert.equal(existsSync(join(folder, "new/core/_new")), false);
+    });
+  });
+});
+
+describe("a server on Raft in mode standalone (I29)", () => {
+  it("gives one finding, with the config that mode ha lacks", async () => {
+    const found = await gateFindings(standaloneOnRaft(NO_JOIN), NONE);
+    assert.deepEqual(idsOf(found), ["standalone-on-raft"]);
+    assert.match(found, /leader_api_addr = "http:\/\/openbao-2\.openbao-internal[^]*service_registration/);
+    assert.doesNotMatch(found, /flipped|carry none/);
+  });
+
+  it("names the migration method, too, where the config has the default", async () => {
+    const found = await gateFindings(standaloneOnRaft());
+    assert.deepEqual(idsOf(found), ["standalone-on-raft"]);
+    assert.match(found, /pulumi config set-all .* openbao-migration:carry=none/);
+    assert.doesNotMatch(found, /retry_join/);
+  });
+
+  it("is told by the Services where another tool applies the chart", async () => {
+    const fixture = standaloneOnRaft();
+    fixture.kube.drop(RELEASE);
+    const outcome = async () =>
+      (await gateRow(fixture, "standalone-on-raft", { ...NONE, delivery: "external" })).outcome;
+    assert.equal(await outcome(), "FAIL");
+    fixture.kube.put(`${NS}/services/openbao-active`, {});
+    assert.equal(await outcome(), "PASS");
+  });
+});
+
+describe("a finding about the server config", () => {
+  it("keeps the words that it quotes", async () => {
+    const config =
+      'listener "tcp" { tls_disable = 1 }\nstorage "file" {\n path = "/openbao/data"\n pth = "canary"\n}';
+    const { found } = await gateRow(
+      standaloneFixture().patch(RELEASE, server({ standalone: { config } })),
+      "server-config",
+    );
+    assert.match(found, /has "pth", but only/);
+    assert.doesNotMatch(found, /canary/);
+  });
+});
+
+describe("whatever else accesses the files of the data volume (F30)", () => {
+  const usersIn = async (fixture: GateFixture) =>
+    (await gateRow(fixture, "volume-users")).found.match(/(?<=^|, ).*?(?= accesses)/g);
+
+  it("is named: CronJobs, also those that reach in with kubectl, pods and sidecars", async () => {
+    const fixture = standaloneFixture();
+    const reaching = { containers: [{ args: ["kubectl exec openbao-0 -- tar -c /openbao/data"] }] };
+    fixture.kube
+      .put(`${BATCH}/cronjobs/a-tar`, cronJobOf(onDataVolume(false)))
+      .put(`${BATCH}/cronjobs/b-exec`, cronJobOf(reaching))
+      .put(`${NS}/pods/restic`, { spec: onDataVolume(true) });
+    const initContainers = [
+      { name: "chown", volumeMounts: [DATA_MOUNT] },
+      { name: "rclone", restartPolicy: "Always", volumeMounts: [DATA_MOUNT] },
+    ];
+    fixture.patch(STATEFUL_SET, template({ initContainers }));
+    assert.deepEqual(await usersIn(fixture), [
+      "pod restic",
+      "CronJob a-tar",
+      "CronJob b-exec",
+      "container rclone of the server's pod",
+    ]);
+  });
+
+  it("is named while this program has paused it, and not where its user has, or it takes snapshots", async () => {
+    const fixture = standaloneFixture();
+    const metadata = { annotations: { "openbao-raft-migration/paused": "me" } };
+    fixture.kube
+      .put(`${BATCH}/cronjobs/paused`, { metadata, ...cronJobOf(onDataVolume(true), { suspend: true }) })
+      .put(`${BATCH}/cronjobs/retired`, cronJobOf(onDataVolume(true), { suspend: true }))
+      .put(
+        `${BATCH}/cronjobs/snap`,
+        cronJobOf(onDataVolume(false, "bao operator raft snapshot save /store/s")),
+      );
+    assert.deepEqual(await usersIn(fixture), ["CronJob paused"]);
+  });
+
+  it("gives one finding in the first preview where it can write all the time", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.put(`${NS}/pods/browser`, { spec: onDataVolume(false) });
+    assert.deepEqual(idsOf(await gateFindings(fixture)), ["volume-writers"]);
+  });
+});
+
+describe("mutating webhooks that cannot touch the server's labels (I9)", () => {
+  const rules = [{ operations: ["CREATE", "UPDATE"], apiGroups: [""], resources: ["pods"] }];
+  const other = { matchLabels: { team: "other" } };
+  const hooks = {
+    "the chart's own injector": { name: "vault.hashicorp.com", rules },
+    "one for other namespaces": { name: "a", rules, namespaceSelector: other },
+    "one for other pods": { name: "a", rules, objectSelector: other },
+    "one for another API group": {
+      name: "a",
+      rules: [{ ...rules[0], apiGroups: ["x.io"], resources: ["*"] }],
+    },
+  };
+  for (const [title, hook] of Object.entries(hooks))
+    it(`are not named: ${title}`, async () => {
+      const fixture = standaloneFixture();
+      fixture.kube.put("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/x", {
+        webhooks: [hook],
+      });
+      assert.equal((await gateRow(fixture, "pod-webhooks")).outcome, "PASS");
+    });
+});
+
+describe("delivery helm, where another tool owns the release and Helm has its record (I1)", () => {
+  const fit = (fixture: GateFixture, more = {}) =>
+    gateRow(fixture, "delivery-fits", { delivery: "helm", ...more });
+  const written = (manager: string, ...path: string[]) => ({
+    metadata: { managedFields: [managedBy(manager, "Update", "2026-11-24T08:00:00Z", [path])] },
+  });
+  const onSet = (patch: object) => (fixture: GateFixture) => fixture.patch(STATEFUL_SET, patch);
+  const recordedBy = (manager: string) => (fixture: GateFixture) =>
+    fixture.patch(revisionPath(3), written(manager, "data", "release"));
+  const byK3s = (fixture: GateFixture) => {
+    const annotations = {
+      "meta.helm.sh/release-name": "openbao",
+      "meta.helm.sh/release-namespace": "openbao",
+    };
+    fixture.kube.put("/apis/helm.cattle.io/v1/namespaces/kube-system/helmcharts/openbao", {
+      metadata: { namespace: "kube-system" },
+      spec: { targetNamespace: "openbao" },
+    });
+    return fixture.patch(STATEFUL_SET, { metadata: { annotations } });
+  };
+  const tools: [tool: string, mark: (fixture: GateFixture) => GateFixture][] = [
+    ["HelmChart kube-system/openbao of k3s or RKE2", byK3s],
+    ["Terraform", onSet(written("terraform-provider-helm_v2.17.0_x5", "spec"))],
+    ["Pulumi", recordedBy("pulumi-resource-kubernetes")],
+    ["Fleet", onSet({ metadata: { annotations: { "objectset.rio.cattle.io/id": "default-openbao" } } })],
+    [
+      "Argo CD in another cluster",
+      onSet({ metadata: { annotations: { "argocd.argoproj.io/tracking-id": "a" } } }),
+    ],
+    ["the operator of Bao one", onSet({ metadata: { ownerReferences: [{ kind: "Bao", name: "one" }] } })],
+    ['the program "addon-controller"', recordedBy("addon-controller")],
+  ];
+  for (const [tool, mark] of tools)
+    it(`is refused, and delivery external is taken: ${tool}`, async () => {
+      const fixture = mark(helmFixture());
+      const { outcome, found } = await fit(fixture);
+      assert.deepEqual([outcome, found], ["FAIL", `${tool} applies the chart`]);
+      assert.equal((await fit(fixture, { delivery: "external" })).outcome, "PASS");
+    });
+
+  it("passes where Helm's own command, or a restored backup, wrote the record", async () => {
+    for (const manager of ["Helm", "helm", "velero-server"])
+      assert.equal((await fit(recordedBy(manager)(helmFixture()))).outcome, "PASS", manager);
+  });
+
+  it("lets a move that has begun end, or go back", async () => {
+    const fixture = byK3s(helmFixture());
+    assert.equal((await fit(fixture, { rollback: true })).outcome, "PASS");
+    journalled(fixture, "pause", {});
+    assert.equal((await fit(fixture)).outcome, "PASS");
+  });
+});

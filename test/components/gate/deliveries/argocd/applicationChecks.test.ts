@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+import { briefingOf } from "../../../../../components/gate/briefing";
+import { partsOf } from "../../../../../components/config/remedy";
+import { APPLICATION, helmApplication } from "../../../../support/fakes/fakeArgoCd";
+import { argocdSource } from "../../../../support/fixtures/argocdFixture";
+import { configOf } from "../../../../support/fixtures/gateFixture";
+import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gitTemplate } from "../../../../support/fixtures/gitTemplate";
+
+const ROOT = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/root";
+const FIRST_PREVIEW = { stage: "network", delivery: "argocd" };
+
+/** @param enabled the field of the child's automatic sync, as Git has it */
+function withParent(spec: object = {}, enabled: true | null = true) {
+  const fixture = argocdSource().patch(APPLICATION, { spec: { syncPolicy: { automated: { enabled } } } });
+  fixture.kube.put(ROOT, {
+    metadata: { name: "root", namespace: "argocd" },
+    spec: { syncPolicy: { automated: { selfHeal: true } } },
+    status: { resources: [{ kind: "Application", name: "openbao", namespace: "argocd" }] },
+  });
+  return fixture.patch(ROOT, { spec });
+}
+
+describe("the gate with delivery argocd", () => {
+  it("lets an Application with automatic sync pass", async () => {
+    assert.equal((await gateRow(argocdSource(), "delivery-fits", { delivery: "argocd" })).blocked, false);
+  });
+
+  it("accepts an ordinary parent Application, but not one that replaces its children", async () => {
+    const outcome = async (syncOptions: string[]) =>
+      (await gateRow(withParent({ syncPolicy: { syncOptions } }, null), "application-parent", FIRST_PREVIEW))
+        .outcome;
+    assert.deepEqual([await outcome([]), await outcome(["Replace=true"])], ["PASS", "FAIL"]);
+  });
+
+  it("accepts a StatefulSet that stays OutOfSync only if the compared revision was synced", async () => {
+    const { spec, status } = helmApplication();
+    const outcome = async (revision: string) => {
+      const fixture = argocdSource().patch(APPLICATION, {
+        status: {
+          resources: [{ ...status.resources[0], status: "OutOfSync" }],
+          sync: { comparedTo: { source: spec.source } },
+          history: [{ revision, source: spec.source }],
+        },
+      });
+      return (await gateRow(fixture, "application-synced", FIRST_PREVIEW)).outcome;
+    };
+    assert.deepEqual([await outcome("commit-0"), await outcome("older")], ["PASS", "FAIL"]);
+  });
+
+  it("refuses a parent that sets automated.enabled in the first preview, and accepts it with the lines of the remedy", async () => {
+    const { report } = await withParent().gate(configOf(FIRST_PREVIEW));
+    const { outcome, remedy } = report.rows.find(({ check }) => check.id === "application-parent")!;
+    assert.equal(outcome, "FAIL");
+    const lines = partsOf(remedy).flatMap((part) =>
+      typeof part !== "string" && "snippet" in part ? part.snippet : [],
+    );
+    const { spec } = parse(lines.join("\n")) as { spec: object };
+    assert.equal((await gateRow(withParent(spec), "application-parent", FIRST_PREVIEW)).outcome, "PASS");
+  });
+
+  it("refuses a parent that ignores only the sync policy of another Application", async () => {
+    const rule = {
+      group: "argoproj.io",
+      kind: "Application",
+      name: "other",
+      jsonPointers: ["/spec/syncPolicy"],
+    };
+    const spec = {
+      ignoreDifferences: [rule],
+      syncPolicy: { syncOptions: ["RespectIgnoreDifferences=true"] },
+    };
+    assert.equal((await gateRow(withParent(spec), "application-parent", FIRST_PREVIEW)).outcome, "FAIL");
+  });
+
+  it("accepts any parent if the Application has no automatic sync", async () => {
+    const fixture = withParent().patch(APPLICATION, { spec: { syncPolicy: null } });
+    assert.equal((await gateRow(fixture, "application-parent", FIRST_PREVIEW)).outcome, "PASS");
+  });
+
+  it("advises delivery external for a Kustomize source", async () => {
+    const fixture = argocdSource().patch(APPLICATION, { status: { sourceType: "Kustomize" } });
+    assert.match(await gateFindings(fixture, FIRST_PREVIEW), /has no Helm\s+source[^]*delivery external/);
+  });
+
+  it("advises delivery argocd to a config that has the default delivery", async () => {
+    assert.match(await gateFindings(argocdSource()), /openbao-migration:delivery argocd/);
+  });
+
+  it("tries the edit of stage land on the Application's manifest", async () => {
+    const checkout = gitTemplate("application", (folder, git) => {
+      writeFileSync(join(folder, "app.yaml"), stringify({ kind: "Application", ...helmApplication() }));
+      writeFileSync(join(folder, "other.yaml"), "kind: ConfigMap\n");
+      git("add", ".");
+      git("commit", "-qm", "start");
+    })();
+    after(() => rmSync(checkout, { recursive: true }));
+    const row = (application: string) =>
+      gateRow(argocdSource(), "git-landing", { ...FIRST_PREVIEW, git: { checkout, application } });
+    assert.equal((await row("app.yaml")).outcome, "PASS");
+    assert.match((await row("other.yaml")).found, /has no Application openbao/);
+  });
+
+  it("says before the cutover that syncs are blocked", async () => {
+    const config = configOf({ stage: "cutover", delivery: "argocd" });
+    const { lines } = briefingOf(await argocdSource().snapshot(config), config);
+    assert.match(lines.join(" ").replace(/ +/g, " "), /Argo CD.* syncs are blocked.* until stage land/);
+  });
+});

@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { argoChecks } from "../../../../../components/gate/deliveries/argocd/argoChecks";
+import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture";
+import { configOf, standaloneFixture } from "../../../../support/fixtures/gateFixture";
+
+const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
+
+async function verdict(syncPolicy: object | undefined, namespace = "openbao") {
+  const fixture = standaloneFixture();
+  fixture.kube.put(`${ARGO}/bao`, {
+    metadata: { namespace: "argocd" },
+    spec: { destination: { namespace }, ...(syncPolicy && { syncPolicy }) },
+  });
+  return argoChecks[0]!.judge(await fixture.snapshot(), configOf());
+}
+
+describe("gate check argo-applications (I1, I38, F53)", () => {
+  for (const [title, policy] of [
+    ["no sync policy", undefined],
+    ["a policy without automated", { syncOptions: ["CreateNamespace=true"] }],
+    ["automated: null", { automated: null }],
+    ["automated.enabled: false", { automated: { enabled: false, prune: true } }],
+  ] as const) {
+    it(`lets a paused one pass and names it: ${title}`, async () => {
+      const { verdict: said, found } = await verdict(policy);
+      assert.deepEqual([said, found], ["pass", "paused: argocd/bao"]);
+    });
+  }
+
+  it("stops for an empty automated, which is on", async () => {
+    assert.equal((await verdict({ automated: {} })).verdict, "fail");
+  });
+
+  it("leaves Applications of other namespaces alone", async () => {
+    assert.deepEqual(await verdict({ automated: {} }, "apps").then(({ found }) => found), "none");
+  });
+
+  it("does not apply without Argo CD", async () => {
+    const judgement = argoChecks[0]!.judge(await standaloneFixture().snapshot(), configOf());
+    assert.equal(judgement.verdict, "not-applicable");
+  });
+
+  it("is not known, and so stops, when Applications may not be listed", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("get", "/apis/argoproj.io/v1alpha1/applications", 403, "Forbidden");
+    assert.equal(argoChecks[0]!.judge(await fixture.snapshot(), configOf()).verdict, "unknown");
+  });
+});
+
+describe("gate check argo-sync, where another Application makes that of the server (F53)", () => {
+  /** As Argo CD 3.5 writes it, with the sync options and the ignored differences of the parent. */
+  async function found(spec: object, metadata: object = {}): Promise<string> {
+    const fixture = externalSource();
+    fixture.kube.put(APPLICATION, application({ automated: {} }, metadata));
+    fixture.kube.put(`${ARGO}/root`, {
+      metadata: { name: "root", namespace: "argocd" },
+      spec: { destination: { namespace: "argocd" }, ...spec },
+      status: {
+        resources: [{ kind: "Application", name: "openbao", namespace: "argocd", status: "Synced" }],
+      },
+    });
+    const config = configOf({ delivery: "external" });
+    return argoChecks[1]!.judge(await fixture.snapshot(config), config).found;
+  }
+  const automated = { prune: true, selfHeal: true };
+  const ignoreDifferences = [
+    { group: "argoproj.io", kind: "Application", jsonPointers: ["/spec/syncPolicy/automated"] },
+  ];
+
+  it("stops for one that syncs by itself, whatever label or annotation Argo CD marks its objects with", async () => {
+    assert.match(
+      await found({ syncPolicy: { automated } }),
+      /Application argocd\/root would turn the automated sync of/,
+    );
+  });
+
+  it("lets one pass that leaves the sync policy alone", async () => {
+    const syncPolicy = { automated, syncOptions: ["RespectIgnoreDifferences=true"] };
+    assert.equal(await found({ syncPolicy, ignoreDifferences }), "argocd/openbao");
+    assert.match(
+      await found({ syncPolicy: { automated }, ignoreDifferences }),
+      /would turn the automated sync/,
+    );
+  });
+
+  it("does not take an Application for its own parent that has its name as a label", async () => {
+    const labels = { "app.kubernetes.io/instance": "openbao" };
+    assert.equal(await found({}, { labels }), "argocd/openbao");
+  });
+});

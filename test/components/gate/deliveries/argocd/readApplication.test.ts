@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { PIN_KEY, secretData } from "../../../../../components/release/argocd/pinnedRelease";
+import { ownOperation } from "../../../../../components/release/argocd/syncOperation";
+import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
+import { APPLICATION } from "../../../../support/fakes/fakeArgoCd";
+import { argocdSource } from "../../../../support/fixtures/argocdFixture";
+import { withRaftValues } from "../../../../support/fixtures/externalFixture";
+import { gateFindings } from "../../../../support/gateRow";
+
+const findings = async (fixture: ReturnType<typeof argocdSource>) =>
+  (await gateFindings(fixture, { delivery: "argocd" })).replace(/\s+/g, " ");
+
+describe("a server config that selects another storage, with delivery argocd", () => {
+  it("is reverted in Git if the Application is not paused", async () => {
+    assert.match(await findings(withRaftValues(argocdSource())), /Revert the change in Git/);
+  });
+
+  const OWN = ownOperation({ resources: [], syncOptions: [], dryRun: true }, "id");
+  const ended = (operation: object) => ({ status: { operationState: { startedAt: "now", operation } } });
+  for (const [title, change, cause] of [
+    [
+      "somebody syncs the paused Application",
+      { operation: { initiatedBy: { username: "colleague" }, sync: {} } },
+      'the user "colleague" synced',
+    ],
+    [
+      "a sync by kubectl has kept fields of this program's",
+      ended({ ...OWN, initiatedBy: { username: "colleague" } }),
+      'the user "colleague" synced',
+    ],
+    ["the paused Application shows no other sync", ended(OWN), "has edited the server's objects"],
+  ] as const)
+    it(`is undone by the command repair if ${title}`, async () => {
+      const fixture = withRaftValues(argocdSource());
+      fixture.kube.put(pauseSecretPath("openbao"), {
+        data: secretData(PIN_KEY, {
+          path: APPLICATION,
+          values: {},
+          sources: [{}],
+          chartSource: 0,
+          valuePaths: [[]],
+        }),
+      });
+      fixture.kube.patch(APPLICATION, { spec: { syncPolicy: { automated: null } }, ...change });
+      const shown = await findings(fixture);
+      assert.match(shown, new RegExp(`- server: .*${cause}.*Pause the Application again.* repair`));
+      assert.doesNotMatch(shown, /Revert the change in Git/);
+    });
+});
