@@ -48,29 +48,26 @@ function listSources(folder) {
     .sort();
 }
 
-let sourcesDigest;
-
-/** Returns the digest of the project's sources and lock file. They are read once per process. */
+/** Returns the digest of the project's sources and lock file. */
 function digestSources() {
-  if (sourcesDigest !== undefined) return sourcesDigest;
   const hash = createHash("sha256");
   const top = ["package-lock.json", "package.json", "index.ts", "config.ts"].map((file) => join(root, file));
   for (const source of [...top, ...listSources("components")]) {
     hash.update(`${source}\0`).update(readFileSync(source)).update("\0");
   }
-  return (sourcesDigest = hash.digest("hex"));
+  return hash.digest("hex");
 }
 
 /**
- * Returns the path of a file in the cache, and writes it with the text of `makeText` if it is missing. The file's name contains
- * a digest of the sources and of `settings`, so a file that was made from other sources is never used.
+ * Returns the path of the bundle of the module text `contents`, and builds it if it is not in the cache. The file's
+ * name contains a digest of the sources, so a bundle that was made from other sources is never used.
  */
-function cachedFile(name, ending, settings, makeText) {
-  const file = `${name}-${sha256(`${root}\0${JSON.stringify(settings)}\0${digestSources()}`)}.${ending}`;
+function cachedBundle(name, contents) {
+  const file = `${name}-${sha256(`${root}\0${contents}\0${digestSources()}`)}.cjs`;
   const [first, second] = cacheFolders();
   const cached = [first, second].map((folder) => join(folder, file)).find((path) => existsSync(path));
   if (cached !== undefined) return cached;
-  const text = makeText();
+  const text = buildBundleText(contents);
   try {
     return writeCacheFile(first, file, text);
   } catch {
@@ -123,43 +120,6 @@ function writeCacheFile(folder, file, content) {
 }
 
 /**
- * Returns the files that each file of the steps imports, according to esbuild's metafile. Imports of types and of packages
- * are left out. All paths are relative to `project`.
- */
-function readStepImports(project) {
-  const { inputs } = require("esbuild").buildSync({
-    // This file reaches every file below components/steps.
-    entryPoints: ["components/steps/loadStep.ts"],
-    absWorkingDir: project,
-    bundle: true,
-    platform: "node",
-    packages: "external",
-    metafile: true,
-    write: false,
-    logLevel: "silent",
-  }).metafile;
-  const isSource = ({ kind, external }) => kind === "import-statement" && !external;
-  return Object.fromEntries(
-    Object.entries(inputs).map(([file, { imports }]) => [
-      file,
-      imports.filter(isSource).map(({ path }) => path),
-    ]),
-  );
-}
-
-/** Like `readStepImports`, but keeps the result for this project in the cache, so that a preview need not start esbuild. */
-function stepImports(project) {
-  if (project !== root) return readStepImports(project);
-  try {
-    const file = cachedFile("imports", "json", {}, () => JSON.stringify(readStepImports(root)));
-    return JSON.parse(readFileSync(file, "utf8"));
-  } catch {
-    // No cache folder can be written, or the file is damaged.
-    return readStepImports(root);
-  }
-}
-
-/**
  * Returns the compiled V8 code in a cache file, or undefined if the code does not match the SHA-256 at the
  * start of the file. Node crashes on damaged code.
  */
@@ -199,7 +159,7 @@ function loadBundle(name, path) {
   const contents = `module.exports = require(${JSON.stringify(path)});`;
   let file;
   try {
-    file = cachedFile(name, "cjs", contents, () => buildBundleText(contents));
+    file = cachedBundle(name, contents);
   } catch (error) {
     process.stderr.write(
       `the program could not be bundled, so it runs from its source files, which is slower: ${error.message}\n`,
@@ -210,4 +170,4 @@ function loadBundle(name, path) {
   return run(file);
 }
 
-module.exports = { ALIASES, loadBundle, stepImports };
+module.exports = { ALIASES, loadBundle };

@@ -33,9 +33,4 @@ function loadPart(part) {
   return require("./bundle.cjs").loadBundle(part, `./${PARTS[part]}`);
 }
 
-/** Returns the files that each file of the steps imports. All paths are relative to `project`. */
-function stepImports(project) {
-  return isInstalled ? loadBuiltFile("stepImports.json") : require("./bundle.cjs").stepImports(project);
-}
-
-module.exports = { isInstalled, loadPart, PARTS, stepImports };
+module.exports = { isInstalled, loadPart, PARTS };

@@ -333,12 +333,6 @@ function stepsInStop(stage: PlanStage, path: MigrationMethod, when: InStop): Ste
   return lines.map(([id, script]) => ({ id, script }));
 }
 
-/** Returns the file names of the other steps that the process of `script` may run, on any migration method. */
-export function scriptsRunInside(script: string): string[] {
-  const lines = script === "stop" ? PLAN.cutover : script === "rollbackStop" ? PLAN.rollback : [];
-  return lines.filter(([, , , , , , options]) => options?.inStop !== undefined).map(([, file]) => file);
-}
-
 /**
  * Returns the extra step that runs after the last step of a stage, and records in the journal that the stage
  * was passed. It is not listed in `PLAN`.

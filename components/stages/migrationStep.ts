@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { existsSync } from "node:fs";
 import type { StepRecord } from "../run/stepRecord";
 import { SNAPSHOT_DRILL, STEP_INPUT, type WrittenInput } from "../run/stepInput";
-import { stepDigest } from "./stepDigest";
+import { programDigest } from "../run/evidence/programDigest";
 import { STEP_STACK } from "../run/stepOutput";
 
 const TYPE = "openbao-migration:steps:MigrationStep";
@@ -64,8 +64,8 @@ export class MigrationStep extends pulumi.ComponentResource {
           [STEP_INPUT]: JSON.stringify(args.input),
           [STEP_STACK]: pulumi.getStack(),
           ...(args.hasSnapshotDrill === true && { [SNAPSHOT_DRILL]: "1" }),
-          // This digest makes the preview show when the step's code, or code that it loads, has changed.
-          OPENBAO_MIGRATION_SCRIPT_SHA256: stepDigest(args.record.script),
+          // This digest makes the preview show when the program has changed since the step ran.
+          OPENBAO_MIGRATION_SCRIPT_SHA256: programDigest(),
         },
         addPreviousOutputInEnv: false,
         logging: args.record.touchesKey

@@ -1,10 +1,11 @@
 // Generates docs/steps.md. The order of the steps comes from the plan, and each description from the header
 // comment of the step's file.
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { MIGRATION_STAGES } from "../../components/config/configSchema";
 import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { StepSources } from "../../components/stages/stepDigest";
+import { findStepFile } from "../../components/steps/loadStep";
 import { passedStep, planSteps } from "../../components/run/plan";
 import type { StepRecord } from "../../components/run/stepRecord";
 import { toMarkdown, pageHeader, links, type Page } from "./markdown";
@@ -13,10 +14,12 @@ import { stepTitle } from "../../components/run/stepTitles";
 export const STEPS_PAGE: Page = {
   name: "steps.md",
   lines() {
-    const sources = new StepSources(PROJECT_ROOT);
     const steps = everyStep();
     const section = (step: StepRecord) =>
-      stepSection(step, readFileSync(sources.fileOf(step.script), "utf8"));
+      stepSection(
+        step,
+        readFileSync(join(PROJECT_ROOT, "components/steps", findStepFile(step.script)!), "utf8"),
+      );
     return [
       ...pageHeader("Steps", "components/run/plan.ts and the header comment of each step's file"),
       "The [stages](concepts.md) consist of these steps, in this order. Each step first checks whether its work is already done, and",

@@ -11,9 +11,8 @@ import { licenseText } from "./licenses";
 
 const DIST = join(PROJECT_ROOT, "dist");
 const load = createRequire(join(PROJECT_ROOT, "package.json"));
-const { PARTS, stepImports } = load("./components/run/loadPart.cjs") as {
+const { PARTS } = load("./components/run/loadPart.cjs") as {
   readonly PARTS: Readonly<Record<string, string>>;
-  readonly stepImports: (project: string) => unknown;
 };
 const { ALIASES } = load("./components/run/bundle.cjs") as { readonly ALIASES: Record<string, string> };
 
@@ -126,7 +125,6 @@ runCommand(async () => {
   for (const name of libraries) await buildLibrary(name);
   const withLibraries = [...[...libraries].map(libraryFile), ...SCRIPTS.map(builtFileOf)];
   writeBuiltFile(join(DIST, "LICENSES.txt"), licenseText(withLibraries));
-  writeBuiltFile(join(DIST, "stepImports.json"), JSON.stringify(stepImports(PROJECT_ROOT), undefined, 2));
   // npm leaves the lock file at the top of a package out. Scanners and reviewers can read this copy.
   copyFileSync(join(PROJECT_ROOT, "package-lock.json"), join(DIST, "package-lock.json"));
 });

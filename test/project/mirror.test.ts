@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { passedStep, planSteps } from "../../components/run/plan";
-import { StepSources } from "../../components/stages/stepDigest";
+import { findStepFile } from "../../components/steps/loadStep";
 
 // A path here is relative to the project's root and has no ending: components/steps/cutover/stop.
 const exists = (path: string) => existsSync(join(PROJECT_ROOT, path));
@@ -37,13 +37,12 @@ describe("test/ mirrors the source (docs/contributing.md)", () => {
     });
 
   it("each step has tests at its own path or its factory's, or in test/contract", () => {
-    const sources = new StepSources(PROJECT_ROOT);
     const records = [
       ...Object.values(MIGRATION_METHODS).flatMap((path) => planSteps("openbao", 3, path)),
       passedStep("land"),
     ];
     const steps = new Set(
-      records.map(({ script }) => relative(PROJECT_ROOT, sources.fileOf(script)).slice(0, -3)),
+      records.map(({ script }) => join("components/steps", findStepFile(script)!).slice(0, -3)),
     );
     const contract = testFiles("contract")
       .map((file) => textOf(`test/${file}`))

@@ -6,8 +6,7 @@ import { coverage, covers } from "../../../components/openbao/inventory/coverage
 import { loopbackConfig } from "../../../components/openbao/config/loopbackConfig";
 import { planSteps, stepsForConfig } from "../../../components/run/plan";
 import { RESOURCES } from "../../../components/run/stepRecord";
-import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { StepSources } from "../../../components/stages/stepDigest";
+import { findStepFile } from "../../../components/steps/loadStep";
 import { reusableSpec } from "../../../components/steps/backup/reseedTemplates";
 import { planPartsOf } from "../../../components/gate/planParts";
 import { parseOptions } from "../../../rehearsal/options/options";
@@ -148,11 +147,10 @@ describe("the plan of each migration method", () => {
   });
 
   it("names for each step only what was made before it, inside its stage", () => {
-    const sources = new StepSources(PROJECT_ROOT);
     for (const path of METHOD_NAMES) {
       const made = new Set<string>(Object.values(RESOURCES));
       for (const step of planSteps("openbao", 3, MIGRATION_METHODS[path])) {
-        assert.doesNotThrow(() => sources.fileOf(step.script));
+        assert.ok(findStepFile(step.script), step.script);
         for (const id of step.after) assert.ok(made.has(id), `${path}: ${step.id} after ${id}`);
         made.add(step.id);
       }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { programDigest } from "../../../components/run/evidence/programDigest";
 import * as pulumi from "@pulumi/pulumi";
 import { configSchema, STAGES } from "../../../components/config/configSchema";
 import { stepsForConfig } from "../../../components/run/plan";
@@ -151,7 +152,8 @@ for (const preview of [true, false]) {
           STEP_STACK,
           STEP_INPUT,
         ]);
-        assert.match(environment["OPENBAO_MIGRATION_SCRIPT_SHA256"] ?? "", /^[0-9a-f]{64}$/);
+        // A changed program shows in the preview (hazard F66).
+        assert.equal(environment["OPENBAO_MIGRATION_SCRIPT_SHA256"], programDigest());
       }
     });
 
