@@ -4,13 +4,10 @@ import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../con
 import { raftTiming } from "../config/raftClusterConfig";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode";
 import { comparingInput, NEXT_POD_CHECK, type WrittenInput } from "./stepInput";
-import { type StepRecord, type PlanStage, RESOURCES } from "./stepRecord";
+import type { StepRecord, PlanStage } from "./stepRecord";
 import { usesDelivery } from "../config/deliveryConfig";
 
-/**
- * One step in the table of all steps (the plan). The step runs after the step above it in its stage, unless
- * `after` names other steps.
- */
+/** One step in the table of all steps (the plan). The step runs after the step above it in its stage. */
 type Line<Id = string, File = string> = readonly [
   /** An id that ends with `N` stands for one step per follower. */
   id: Id,
@@ -28,7 +25,6 @@ type Line<Id = string, File = string> = readonly [
 type RegisteredLine = { [Id in keyof StepRegistry]: Line<Id, StepRegistry[Id]["file"]> }[keyof StepRegistry];
 
 interface Options extends Pick<StepRecord, "ways"> {
-  readonly after?: readonly (keyof StepRegistry | (typeof RESOURCES)[keyof typeof RESOURCES])[];
   /** Makes the step optional. `label` names the condition in the manual. */
   readonly needs?: { readonly label: string; readonly isMet: (config: MigrationConfig) => boolean };
   /** The values that this step gets in addition to those of its stage. */
@@ -63,7 +59,6 @@ const FINAL: Where = (path) => path.finalSnapshot;
  */
 const SAME: Where = (path) => path.fromFileStorage || path.finalSnapshot;
 
-const POLICIES = [RESOURCES.networkPolicy, RESOURCES.ciliumPolicy];
 const REPEATED = { inStop: "repeated" } as const;
 const OUTAGE = { inStop: "outage" } as const;
 const TO_FILES = { ways: TO_FILE_STORAGE };
@@ -108,8 +103,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   network: [
     ["talos-firewall",       "talosFirewall",     "",    "",     EVERY,    "H4 F44",
       { ...onlyIf("talos.nodes", ({ talos }) => (talos?.nodes.length ?? 0) > 0), input: ({ talos }) => ({ talos }) }],
-    ["network-probe",        "networkProbe",      "0",   "",     EVERY,    "H4 F44 F45 F46 F49 I10 I42",
-      { after: [...POLICIES, "talos-firewall"] }],
+    ["network-probe",        "networkProbe",      "0",   "",     EVERY,    "H4 F44 F45 F46 F49 I10 I42"],
   ],
   backup: [
     ["inventory-backup",     "backupInventory",   "0",   "keys", SOURCE,   "H2 I48"],
@@ -153,7 +147,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["service-values",       "applyServiceValues", "all", "",    EVERY,    "H2 F54"],
     ["ask-replicas",         "askReplicas",       "0",   "keys", EVERY,    "F26 F53 H5 I33 I35", ASKS],
     ["follower-N",           "follower",          "N",   "keys", EVERY,    "I5 I27 I28 I31 I33 F42 F51 F52"],
-    ["apply-replicas",       "applyReplicas",     "all", "keys", EVERY,    "I35 I36 I37", { after: [RESOURCES.replicas] }],
+    ["apply-replicas",       "applyReplicas",     "all", "keys", EVERY,    "I35 I36 I37"],
   ],
   verify: [
     ["compare-verify",       "compareVerify",     "all", "keys", EVERY,    "F23"],
@@ -163,8 +157,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["external-secrets",     "externalSecrets",   "",    "",     EVERY,    "I7 I9",
       { ...onlyIf("externalSecrets", ({ externalSecrets }) => externalSecrets.length > 0),
         input: ({ externalSecrets }) => ({ externalSecrets }) }],
-    ["services",             "services",          "all", "keys", EVERY,    "I9 I34 F34 F35 F36",
-      { after: ["compare-restarted", "external-secrets"] }],
+    ["services",             "services",          "all", "keys", EVERY,    "I9 I34 F34 F35 F36"],
     ["snapshot-drill",       "snapshotDrill",     "all", "keys", EVERY,    "F28 F29 F65 I23",
       { ...onlyIf("backup.snapshotFile", ({ backup }) => backup?.snapshotFile !== undefined),
         input: ({ backup }) => ({ file: backup?.snapshotFile }) }],
@@ -240,8 +233,8 @@ function expandPlan(
     const stageLines = lines
       .filter(([, , , , where]) => where(path))
       .flatMap((line) => forFollowers(line, replicas));
-    return stageLines.map((line, at) => ({
-      record: buildRecord(stage, line, stageLines[at - 1]?.[0], pods),
+    return stageLines.map((line) => ({
+      record: buildRecord(stage, line, pods),
       options: line[6] ?? {},
     }));
   });
@@ -257,17 +250,11 @@ function forFollowers(line: Line, replicas: number): Line[] {
   });
 }
 
-function buildRecord(
-  stage: PlanStage,
-  line: Line,
-  before: string | undefined,
-  all: readonly string[],
-): StepRecord {
-  const [id, script, pods, touches, , hazards, { after, needs, ways } = {}] = line;
+function buildRecord(stage: PlanStage, line: Line, all: readonly string[]): StepRecord {
+  const [id, script, pods, touches, , hazards, { needs, ways } = {}] = line;
   return {
     id,
     stage,
-    after: after ?? (before === undefined ? [] : [before]),
     script,
     targets: pods === "all" ? all : all.filter((_, ordinal) => pods === String(ordinal)),
     hazards: hazards.split(" "),
@@ -283,19 +270,10 @@ function buildRecord(
  */
 export function stepsForConfig(config: MigrationConfig): StepRecord[] {
   const expanded = expandPlan(config.release, config.replicas, migrationMethod(config));
-  const all = expanded.map(({ record }) => record);
   const way = requestedRollbackMode(config) ?? "discard-writes";
   const isOmitted = ({ needs, ways }: Options) =>
     needs?.isMet(config) === false || ways?.includes(way) === false;
-  const omitted = new Set(
-    expanded.filter(({ options }) => isOmitted(options)).map(({ record }) => record.id),
-  );
-  // If a step is left out, the steps that waited for it wait for its predecessors instead.
-  const replaceOmitted = (id: string): readonly string[] =>
-    omitted.has(id) ? stepRecord(all, id).after.flatMap(replaceOmitted) : [id];
-  return all
-    .filter(({ id }) => !omitted.has(id))
-    .map((record) => ({ ...record, after: [...new Set(record.after.flatMap(replaceOmitted))] }));
+  return expanded.filter(({ options }) => !isOmitted(options)).map(({ record }) => record);
 }
 
 /** Returns the values that a step's line in the table of all steps adds to its input. */
@@ -342,20 +320,9 @@ export function passedStep(stage: Stage): StepRecord {
   return {
     id: `passed-${stage}`,
     stage,
-    after: [],
     script: "passed",
     targets: [],
     hazards,
     touchesKey: false,
   };
-}
-
-/**
- * Returns the record of the step with this id.
- * @throws Error if the id is not in the plan, which is a bug
- */
-function stepRecord(plan: readonly StepRecord[], id: string): StepRecord {
-  const found = plan.find((record) => record.id === id);
-  if (found === undefined) throw new Error(`step "${id}" is not in the plan; this is a bug`);
-  return found;
 }

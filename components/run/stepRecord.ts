@@ -4,13 +4,11 @@ import type { RollbackMode } from "../config/rollbackMode";
 /** A stage of the config key `stage`, or `rollback` or `cleanup`, which have their own keys. */
 export type PlanStage = Stage | "cleanup" | "rollback";
 
-/** Describes one step of the plan. Only the field `after` determines the order of the steps. */
+/** Describes one step of the plan. */
 export interface StepRecord {
   /** The step's id, in kebab-case. An id is never reused for another step. */
   readonly id: string;
   readonly stage: PlanStage;
-  /** The ids of the steps, and of the stage's other resources, that must finish before this step. */
-  readonly after: readonly string[];
   /**
    * The name of the step's file below components/steps, without the extension. Stacks store it, so it must
    * never change.
@@ -33,10 +31,3 @@ export interface StepRecord {
   /** For a step of stage rollback, the rollback modes in which it runs. Absent means all modes. */
   readonly ways?: readonly RollbackMode[];
 }
-
-/** The ids of the Pulumi resources that are not steps, but that steps wait for. */
-export const RESOURCES = {
-  networkPolicy: "raft-network-policy",
-  ciliumPolicy: "raft-cilium-policy",
-  replicas: "replica-change",
-} as const;

@@ -1,6 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
 import { textsAt } from "../cluster/fields";
-import type { MigrationStep } from "./migrationStep";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface LandStageArgs extends StageArgs {
@@ -22,11 +21,14 @@ export class LandStage extends MigrationStage {
     super("land", "openbao-migration:components:LandStage", name, args.config, opts);
     // Step zero-drift checks the state at one moment, so a later change of the chart must not make it run
     // again.
-    this.remainingSteps({ inputs: { "zero-drift": { chart: args.chart } }, keepsInput: ["zero-drift"] });
+    this.stepsBefore("ending", {
+      inputs: { "zero-drift": { chart: args.chart } },
+      keepsInput: ["zero-drift"],
+    });
+    const [ending] = this.remainingSteps();
     // In a terminal, Pulumi shows a step's output only while the step runs, so the final summary is logged
     // again here.
-    if (args.hasEnded !== true)
-      (this.resource("ending") as MigrationStep).finished.apply((json) => this.logSummary(json));
+    if (args.hasEnded !== true) ending?.finished.apply((json) => this.logSummary(json));
     this.registerOutputs({});
   }
 

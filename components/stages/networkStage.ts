@@ -2,7 +2,6 @@ import * as pulumi from "@pulumi/pulumi";
 import { RaftCiliumPolicy } from "./resources/raftCiliumPolicy";
 import { RaftNetworkPolicy } from "./resources/raftNetworkPolicy";
 import type { RestrictedDirections } from "./restrictedDirections";
-import { RESOURCES } from "../run/stepRecord";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface NetworkStageArgs extends StageArgs {
@@ -24,11 +23,14 @@ export class NetworkStage extends MigrationStage {
     super("network", "openbao-migration:components:NetworkStage", name, args.config, opts);
     const { namespace, release } = args.config;
     const podLabels = args.podLabels && { podLabels: args.podLabels };
-    const policy = { namespace, release, ...podLabels, directions: args.restricted.kubernetes };
-    this.register(RESOURCES.networkPolicy, new RaftNetworkPolicy(`${name}-policy`, policy, { parent: this }));
-    const cilium = { namespace, release, ...podLabels, directions: args.restricted.cilium };
-    this.register(RESOURCES.ciliumPolicy, new RaftCiliumPolicy(`${name}-cilium`, cilium, { parent: this }));
-    this.remainingSteps();
+    const pods = { namespace, release, ...podLabels };
+    const { kubernetes, cilium } = args.restricted;
+    const policies = [
+      new RaftNetworkPolicy(`${name}-policy`, { ...pods, directions: kubernetes }, { parent: this }),
+      new RaftCiliumPolicy(`${name}-cilium`, { ...pods, directions: cilium }, { parent: this }),
+    ];
+    this.stepsBefore("network-probe");
+    this.remainingSteps({ dependsOn: policies });
     this.registerOutputs({});
   }
 }

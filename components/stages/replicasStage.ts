@@ -1,7 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { ReplicaChange } from "./resources/replicaChange";
 import { deliveryOf } from "../release/deliveryOf";
-import { RESOURCES } from "../run/stepRecord";
 import { MigrationStage, type StageArgs } from "./stage";
 import type { ServiceValue } from "../release/values/serviceValues";
 
@@ -19,26 +18,26 @@ export class ReplicasStage extends MigrationStage {
     super("replicas", "openbao-migration:components:ReplicasStage", name, args.config, opts);
     const { namespace, release, delivery, helmRelease, replicas } = args.config;
     const { serviceValues = [] } = args;
-    this.stepsBefore("apply-replicas", { inputs: { "service-values": { serviceValues } } });
-    const followers = replicas > 1 ? [this.resource(`follower-${replicas - 1}`)] : [];
-    const change = () =>
-      new ReplicaChange(
-        `${name}-count`,
-        {
-          namespace,
-          release,
-          delivery,
-          helmRelease,
-          replicas,
-          ...(serviceValues.length > 0 && { serviceValues }),
-        },
-        { parent: this, dependsOn: followers },
-      );
-    // If the user's own tool applies the chart, step ask-replicas has already had the replica count applied,
-    // before the first follower started.
-    const isApplied = deliveryOf(args.config).userAppliesValues;
-    this.register(RESOURCES.replicas, isApplied ? (followers[0] ?? this.resource("ask-replicas")) : change());
-    this.remainingSteps();
+
+    // 1. Change the Services, and start the followers.
+    const started = this.stepsBefore("apply-replicas", { inputs: { "service-values": { serviceValues } } });
+
+    // 2. Set the replica count in the Helm values. If the user's own tool applies the chart, step ask-replicas has
+    // already had it applied, before the first follower started.
+    const values = {
+      namespace,
+      release,
+      delivery,
+      helmRelease,
+      replicas,
+      ...(serviceValues.length > 0 && { serviceValues }),
+    };
+    const count = deliveryOf(args.config).userAppliesValues
+      ? []
+      : [new ReplicaChange(`${name}-count`, values, { parent: this, dependsOn: started.at(-1) })];
+
+    // 3. Have the release applied with that count.
+    this.remainingSteps({ dependsOn: count });
     this.registerOutputs({});
   }
 }

@@ -15,16 +15,16 @@ interface StepOptions {
   readonly inputs?: Readonly<Record<string, Partial<WrittenInput>>>;
   /** The ids of the steps that must not run again when their input changes. */
   readonly keepsInput?: readonly string[];
-  /** What the first of the steps waits for, besides its predecessor in the plan. */
+  /** What the first of the steps waits for, besides the step before it. */
   readonly dependsOn?: readonly pulumi.Resource[];
 }
 
 /**
- * The base class of the stages. It turns each step's `after` in the plan into Pulumi's `dependsOn`, which
- * alone determines the order within a stage.
+ * The base class of the stages. It creates the stage's steps in the order of run/plan.ts, each with `dependsOn` on
+ * the step before it. A stage declares its other resources between those steps.
  */
 export abstract class MigrationStage extends pulumi.ComponentResource {
-  private readonly resources = new Map<string, pulumi.Resource>();
+  private readonly steps: MigrationStep[] = [];
   private readonly plan: StepRecord[];
 
   constructor(
@@ -38,11 +38,6 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
     this.plan = stepsForConfig(config).filter((record) => record.stage === stage);
   }
 
-  /** Registers a resource that steps can wait for, by naming it in their field `after` (run/plan.ts). */
-  protected register(id: string, resource: pulumi.Resource): void {
-    this.resources.set(id, resource);
-  }
-
   /** Creates, in the plan's order, all steps that have not been created yet. */
   protected remainingSteps(options: StepOptions = {}): MigrationStep[] {
     return this.stepsBefore(undefined, options);
@@ -53,36 +48,20 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
     until: string | undefined,
     { inputs = {}, keepsInput = [], dependsOn = [] }: StepOptions = {},
   ): MigrationStep[] {
-    const steps: MigrationStep[] = [];
+    const first = this.steps.length;
     const hasSnapshotDrill =
       this.config.unseal === "people" && this.config.backup?.snapshotFile !== undefined;
-    for (const record of this.plan) {
+    for (const record of this.plan.slice(first)) {
       if (record.id === until) break;
-      if (this.resources.has(record.id)) continue;
       const input = { ...stepInput(record.id, this.config, this.stage), ...inputs[record.id] };
-      const after = [
-        ...record.after.map((id) => this.resource(id)),
-        ...(steps.length === 0 ? dependsOn : []),
-      ];
+      const after = [...this.steps.slice(-1), ...(this.steps.length === first ? dependsOn : [])];
       const step = new MigrationStep(
         `${this.stageName}-${record.id}`,
         { record, input, hasSnapshotDrill, ...(keepsInput.includes(record.id) && { keepsInput: true }) },
         { parent: this, dependsOn: after },
       );
-      this.resources.set(record.id, step);
-      steps.push(step);
+      this.steps.push(step);
     }
-    return steps;
-  }
-
-  /**
-   * Returns the resource of a step, or one that was passed to `register`.
-   * @throws Error if it has not been created yet, which is a bug in the plan
-   */
-  protected resource(id: string): pulumi.Resource {
-    const resource = this.resources.get(id);
-    if (resource === undefined)
-      throw new Error(`"${id}" is referred to before it is created in stage ${this.stage}; this is a bug`);
-    return resource;
+    return this.steps.slice(first);
   }
 }

@@ -29,9 +29,9 @@ function stagesOf(steps: readonly StepRecord[]): [string, string[]][] {
   return stages;
 }
 
-function lineOf({ id, after, script, targets, hazards, touchesKey, needs, ways }: StepRecord): string {
+function lineOf({ id, script, targets, hazards, touchesKey, needs, ways }: StepRecord): string {
   const parts = [
-    `${id} after ${after.join(" ") || "nothing"}`,
+    id,
     `${script} on ${targets.join(" ") || "no pod"}`,
     ...(touchesKey ? ["touches keys"] : []),
     hazards.join(" "),

@@ -5,7 +5,6 @@ import { MIGRATION_METHODS, METHOD_NAMES, type MethodName } from "../../../compo
 import { coverage, covers } from "../../../components/openbao/inventory/coverage";
 import { loopbackConfig } from "../../../components/openbao/config/loopbackConfig";
 import { planSteps, stepsForConfig } from "../../../components/run/plan";
-import { RESOURCES } from "../../../components/run/stepRecord";
 import { findStepFile } from "../../../components/steps/loadStep";
 import { reusableSpec } from "../../../components/steps/backup/reseedTemplates";
 import { planPartsOf } from "../../../components/gate/planParts";
@@ -146,15 +145,10 @@ describe("the plan of each migration method", () => {
     assert.ok(plan.indexOf("stop") < plan.indexOf("init"));
   });
 
-  it("names for each step only what was made before it, inside its stage", () => {
-    for (const path of METHOD_NAMES) {
-      const made = new Set<string>(Object.values(RESOURCES));
-      for (const step of planSteps("openbao", 3, MIGRATION_METHODS[path])) {
+  it("has a file for each step", () => {
+    for (const path of METHOD_NAMES)
+      for (const step of planSteps("openbao", 3, MIGRATION_METHODS[path]))
         assert.ok(findStepFile(step.script), step.script);
-        for (const id of step.after) assert.ok(made.has(id), `${path}: ${step.id} after ${id}`);
-        made.add(step.id);
-      }
-    }
   });
 });
 

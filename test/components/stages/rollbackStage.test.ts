@@ -91,9 +91,8 @@ describe("the stages of the way back and of cleanup", () => {
     assert.equal(stageName("cutover", [...once, ...once]), "cutover-try-3");
   });
 
-  it("each step of a rollback comes after the one before it, the stop before any file is moved", () => {
+  it("a rollback stops the server before any file is moved", () => {
     const plan = stepsForConfig(configOf({ rollback: true })).filter((step) => step.stage === "rollback");
-    plan.forEach((step, n) => assert.deepEqual(step.after, n === 0 ? [] : [plan[n - 1]?.id]));
     const ids = plan.map((step) => step.id);
     assert.ok(ids.indexOf("rollback-stop") < ids.indexOf("rollback-swap"));
     assert.ok(ids.indexOf("rollback-swap") < ids.indexOf("rollback-values"));

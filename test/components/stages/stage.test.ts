@@ -7,6 +7,7 @@ import { NetworkStage } from "../../../components/stages/networkStage";
 import { BackupStage } from "../../../components/stages/backupStage";
 import { CutoverStage } from "../../../components/stages/cutoverStage";
 import { ReplicasStage } from "../../../components/stages/replicasStage";
+import { RollbackStage } from "../../../components/stages/rollbackStage";
 import { VerifyStage } from "../../../components/stages/verifyStage";
 import { LandStage } from "../../../components/stages/landStage";
 import { readStepInput, STEP_INPUT } from "../../../components/run/stepInput";
@@ -135,6 +136,11 @@ for (const preview of [true, false]) {
       }
     });
 
+    it("let the network probe wait for the policy", async () => {
+      const at = (name: string) => seen.find((one) => one.name === name && !one.type.startsWith("openbao-"))!;
+      assert.equal(waitsFor(seen, at("network-network-probe")).has(at("network-policy").urn), true);
+    });
+
     it("give each Command exactly the inputs of a one-time step: no triggers, no update, no delete", async () => {
       for (const { name, inputs, ignoreChanges } of commands(seen)) {
         // Where a step's file lies is no reason to run it again.
@@ -205,6 +211,30 @@ for (const preview of [true, false]) {
     });
   });
 }
+
+describe("the order within a stage (F52)", () => {
+  async function assertChain(make: () => unknown, first: string): Promise<void> {
+    const seen = await recordResources(true, () => void make());
+    const chain = seen.filter(({ type }) => type === COMMAND || type.startsWith("kubernetes:"));
+    const urns = chain.map(({ urn }) => urn);
+    const waited = (one: Recorded) => urns.filter((urn) => waitsFor(seen, one).has(urn)).length;
+    chain.sort((a, b) => waited(a) - waited(b));
+    assert.equal(chain[0]?.name, first);
+    assert.deepEqual(chain.map(waited), [...chain.keys()]);
+  }
+
+  it("is one chain in a rollback", () =>
+    assertChain(
+      () => new RollbackStage("rollback", { config: { ...config, rollback: true } }),
+      "rollback-rollback-begin",
+    ));
+
+  it("is one chain in stage replicas if there is no follower", () =>
+    assertChain(
+      () => new ReplicasStage("replicas", { config: { ...config, replicas: 1 } }),
+      "replicas-service-values",
+    ));
+});
 
 describe("the values layer of the cutover", () => {
   const layer = async (applied: boolean) =>

@@ -11,8 +11,10 @@ import { configOf } from "../../../support/fixtures/gateFixture";
 const TALOS = { talos: { nodeSubnets: ["10.0.0.0/24"], nodes: ["10.0.0.1"] } };
 const SAMPLE = { externalSecrets: [{ namespace: "apps", name: "db" }] };
 
+/** Returns the id of the step that runs before this one as a list, or undefined if the config has no such step. */
 function afterOf(values: object, id: string): readonly string[] | undefined {
-  return stepsForConfig(configOf({ ...values })).find((step) => step.id === id)?.after;
+  const ids = stepsForConfig(configOf({ ...values })).map((step) => step.id);
+  return ids.includes(id) ? ids.slice(0, ids.indexOf(id)).slice(-1) : undefined;
 }
 
 describe("steps that only some configs ask for", () => {
