@@ -1,6 +1,7 @@
 import { createDecipheriv, createHash, createHmac } from "node:crypto";
 import { combineShares, keyBytes } from "./shamir";
 import { reveal, type Credential } from "./concealed";
+import { firstField } from "../protobuf";
 
 /** The two storage entries that OpenBao decrypts when it unseals, in their encrypted form. */
 export interface SealedEntries {
@@ -102,7 +103,8 @@ function combine(shares: readonly Buffer[]): Buffer {
  * ciphertext and the tag. The plaintext is a JSON list with one base64 key.
  */
 function decryptRootKey(unsealKey: Buffer, entry: Buffer, wipeLater: (buffer: Buffer) => Buffer): Buffer {
-  const blob = firstBytesField(entry);
+  const blob = firstField(entry);
+  if (blob === undefined) throw new UnknownFormat("the stored keys are not in the known format");
   const plain = wipeLater(
     decrypt(unsealKey, blob.subarray(0, NONCE), blob.subarray(NONCE), undefined, "the root key"),
   );
@@ -147,23 +149,6 @@ function decrypt(key: Buffer, nonce: Buffer, sealed: Buffer, aad: Buffer | undef
     throw new WrongKey(`the key does not decrypt ${what} (message authentication failed)`);
   }
   return plain;
-}
-
-/** Returns field 1 of a protobuf message. The field must come first and be of type bytes. */
-function firstBytesField(message: Buffer): Buffer {
-  let length = 0;
-  let at = 1;
-  for (let shift = 0; shift <= 21; shift += 7) {
-    const byte = message[at++];
-    if (byte === undefined) break;
-    length |= (byte & 0x7f) << shift;
-    if (byte < 0x80) {
-      const field = message.subarray(at, at + length);
-      if (message[0] === 0x0a && field.length === length) return field;
-      break;
-    }
-  }
-  throw new UnknownFormat("the stored keys are not in the known format");
 }
 
 /**

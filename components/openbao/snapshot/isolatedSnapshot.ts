@@ -8,8 +8,7 @@ import { pipeline, Readable } from "node:stream";
 import { createGzip } from "node:zlib";
 import { pack } from "tar-stream";
 import { tarEntries } from "../../cluster/tarFile";
-import { SnapshotProblem } from "./readSnapshot";
-import { KEY_TAG, varint } from "./snapshotEntries";
+import { StateReader } from "./snapshotEntries";
 
 /** Matches the entries for the audit devices and for the real cluster's leader. */
 const AUDIT_OR_LEADER = /^core\/(?:audit|local-audit|lock|leader)(?:\/|$)/;
@@ -71,44 +70,15 @@ export async function isolatedSnapshot(file: string, quiet: readonly string[]): 
   return pipeline(Readable.from(tar as AsyncIterable<unknown>), createGzip({ level: 0 }), () => undefined);
 }
 
-/**
- * Yields the records of state.bin whose key `isKept` accepts. state.bin is a sequence of length-prefixed
- * protobuf messages, in which field 1 is the entry's key.
- */
+/** Yields the records of state.bin whose key `isKept` accepts. */
 async function* filterRecords(
   state: AsyncIterable<Buffer>,
   isKept: (key: string) => boolean,
 ): AsyncGenerator<Buffer> {
-  let pieces: Buffer[] = [];
-  let bytes = 0;
-  let needed = 1;
+  const reader = new StateReader();
   for await (const piece of state) {
-    pieces.push(piece);
-    bytes += piece.length;
-    if (bytes < needed) continue;
-    let rest = Buffer.concat(pieces);
-    const kept: Buffer[] = [];
-    for (;;) {
-      const record = fieldAt(rest, 0);
-      needed = record?.end ?? rest.length + 1;
-      if (record === undefined || needed > rest.length) break;
-      const key = rest[record.start] === KEY_TAG ? fieldAt(rest, record.start + 1) : undefined;
-      if (key === undefined)
-        throw new SnapshotProblem("the snapshot has a storage entry without a name", "F28");
-      if (isKept(rest.toString("latin1", key.start, key.end))) kept.push(rest.subarray(0, needed));
-      rest = rest.subarray(needed);
-    }
-    [pieces, bytes] = [[rest], rest.length];
-    if (kept.length > 0) yield Buffer.concat(kept);
+    const kept = reader.write(piece).filter(({ key }) => isKept(key.toString("latin1")));
+    if (kept.length > 0) yield Buffer.concat(kept.map(({ record }) => record));
   }
-  if (bytes > 0) throw new SnapshotProblem("the snapshot's last entry is cut off", "F28");
-}
-
-/**
- * Returns the start and end of the length-prefixed field at offset `at`, or undefined if the buffer ends
- * inside the length prefix.
- */
-function fieldAt(buffer: Buffer, at: number): { start: number; end: number } | undefined {
-  const length = varint(buffer, at);
-  return length && { start: length.end, end: length.end + length.value };
+  reader.end();
 }

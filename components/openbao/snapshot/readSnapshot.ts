@@ -1,6 +1,6 @@
 import { createHash, type Hash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { Transform, Writable } from "node:stream";
+import { Transform } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { TarProblem, TarReader, type TarMember } from "./tarMembers";
@@ -68,18 +68,8 @@ export async function readSnapshot(file: string): Promise<SnapshotFacts> {
       done(null, chunk);
     },
   });
-  const untar = new Writable({
-    write(chunk: Buffer, _encoding, done) {
-      try {
-        tar.write(chunk);
-        done();
-      } catch (error) {
-        done(error as Error);
-      }
-    },
-  });
   try {
-    await pipeline(createReadStream(file), hashed, createGunzip(), untar);
+    await pipeline(createReadStream(file), hashed, createGunzip(), tar.sink());
     tar.end();
   } catch (error) {
     throw toSnapshotProblem(error);

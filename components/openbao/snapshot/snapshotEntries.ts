@@ -1,4 +1,3 @@
-import { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import type { OpenBao } from "../openBaoClient";
@@ -6,6 +5,7 @@ import { SnapshotProblem } from "./readSnapshot";
 import { streamSnapshot } from "./snapshotTransfer";
 import { TarReader } from "./tarMembers";
 import type { Credential } from "../keys/concealed";
+import { firstField, prefixedRange } from "../protobuf";
 
 /** The keys of a Raft store, and the total size of its entries in bytes. */
 export interface StoredEntries {
@@ -23,80 +23,71 @@ export async function storedEntries(
   timeoutMs: number,
 ): Promise<StoredEntries> {
   const state = new StateReader();
+  const keys: string[] = [];
+  let bytes = 0;
   let isState = false;
   const tar = new TarReader({
     member: ({ name }) => void (isState = name === "state.bin"),
-    content: (piece) => void (isState && state.write(piece)),
-  });
-  const untar = new Writable({
-    write(piece: Buffer, _encoding, done) {
-      try {
-        tar.write(piece);
-        done();
-      } catch (error) {
-        done(error as Error);
+    content(piece) {
+      for (const entry of isState ? state.write(piece) : []) {
+        keys.push(entry.key.toString("utf8"));
+        bytes += entry.bytes;
       }
     },
   });
   const gunzip = createGunzip();
-  await Promise.all([streamSnapshot(bao, token, gunzip, timeoutMs), pipeline(gunzip, untar)]);
+  await Promise.all([streamSnapshot(bao, token, gunzip, timeoutMs), pipeline(gunzip, tar.sink())]);
   tar.end();
-  return state.end();
+  state.end();
+  return { keys, bytes };
 }
 
-/** The protobuf tag of a length-prefixed field 1, which is the key in a snapshot entry. */
-export const KEY_TAG = 0x0a;
+/** One storage entry of a snapshot. Its value is encrypted. */
+export interface StateEntry {
+  readonly key: Buffer;
+  /** The size of the entry, without its length prefix. */
+  readonly bytes: number;
+  /** The entry as state.bin has it, with its length prefix. */
+  readonly record: Buffer;
+}
 
 /**
  * Parses state.bin incrementally. The file is a sequence of length-prefixed protobuf messages, each with the
- * entry's key as its first field.
+ * entry's key as its first field. Memory use depends on the largest entry.
  */
 export class StateReader {
-  private readonly keys: string[] = [];
-  private bytes = 0;
-  /** The buffered start of an entry whose key has not been received completely. */
-  private head: Buffer = Buffer.alloc(0);
-  /** The number of bytes of the current entry that have not arrived yet and will be skipped. */
-  private skip = 0;
+  /** The pieces of the entry that has not arrived completely. */
+  private pieces: Buffer[] = [];
+  /** How many more bytes must arrive before that entry can be complete. */
+  private missing = 0;
+  private isEmpty = true;
 
-  /** @throws SnapshotProblem */
-  write(piece: Buffer): void {
-    const data = this.head.length === 0 ? piece : Buffer.concat([this.head, piece]);
-    let at = this.skip;
-    while (at < data.length) {
-      const size = varint(data, at);
-      const length = size && varint(data, size.end + 1);
-      if (size === undefined || length === undefined) break;
-      if (data[size.end] !== KEY_TAG || length.value > size.value)
-        throw new SnapshotProblem("an entry of state.bin does not begin with its key", "F28");
-      if (length.end + length.value > data.length) break;
-      this.keys.push(data.toString("utf8", length.end, length.end + length.value));
-      this.bytes += size.value;
-      at = size.end + size.value;
+  /**
+   * Returns the entries that this piece completes.
+   * @throws SnapshotProblem
+   */
+  write(piece: Buffer): StateEntry[] {
+    this.pieces.push(piece);
+    this.missing -= piece.length;
+    if (this.missing > 0) return [];
+    const entries: StateEntry[] = [];
+    let rest = Buffer.concat(this.pieces);
+    for (let next; (next = prefixedRange(rest, 0)) !== undefined; rest = rest.subarray(next.end)) {
+      this.missing = next.end - rest.length;
+      if (this.missing > 0) break;
+      const key = firstField(rest.subarray(next.start, next.end));
+      if (key === undefined)
+        throw new SnapshotProblem("the snapshot has a storage entry without a name", "F28");
+      entries.push({ key, bytes: next.end - next.start, record: rest.subarray(0, next.end) });
+      this.isEmpty = false;
     }
-    this.skip = Math.max(0, at - data.length);
-    this.head = Buffer.from(data.subarray(at));
+    this.pieces = rest.length === 0 ? [] : [rest];
+    return entries;
   }
 
   /** @throws SnapshotProblem */
-  end(): StoredEntries {
-    if (this.skip > 0 || this.head.length > 0 || this.keys.length === 0)
-      throw new SnapshotProblem("state.bin is empty, or ends inside an entry", "F28");
-    return { keys: this.keys, bytes: this.bytes };
+  end(): void {
+    if (this.pieces.length > 0) throw new SnapshotProblem("the snapshot's last entry is cut off", "F28");
+    if (this.isEmpty) throw new SnapshotProblem("the snapshot has no storage entry", "F28");
   }
-}
-
-/**
- * Decodes the protobuf varint at offset `start`. Returns undefined if the buffer ends before the varint does.
- */
-export function varint(
-  data: Buffer,
-  start: number,
-): { readonly value: number; readonly end: number } | undefined {
-  let value = 0;
-  for (let at = start; at < data.length; at++) {
-    value += (data[at]! & 0x7f) * 128 ** (at - start);
-    if (data[at]! < 0x80) return { value, end: at + 1 };
-  }
-  return undefined;
 }

@@ -2,10 +2,10 @@ import { createDecipheriv } from "node:crypto";
 import { keyBytes } from "../keys/shamir";
 import { SnapshotProblem, type SnapshotFacts } from "./readSnapshot";
 import { reveal, type Credential } from "../keys/concealed";
+import { firstField } from "../protobuf";
 
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-const CIPHERTEXT_FIELD = 1;
 
 /**
  * Verifies offline that the unseal key can unseal a snapshot. SHA256SUMS.sealed is SHA256SUMS encrypted with
@@ -19,7 +19,8 @@ export function assertKeyDecryptsSnapshot(
   facts: Pick<SnapshotFacts, "sums" | "sealedSums">,
   key: Credential,
 ): void {
-  const sealed = ciphertextOf(facts.sealedSums);
+  // The seal writes a protobuf message whose field 1 is the ciphertext.
+  const sealed = firstField(facts.sealedSums);
   const raw = keyBytes(reveal(key));
   if (sealed === undefined || sealed.length <= NONCE_BYTES + TAG_BYTES) {
     throw new SnapshotProblem(
@@ -52,29 +53,4 @@ function decryptsToSums(sealed: Buffer, key: Buffer, sums: Buffer): boolean {
  */
 function sortLines(text: Buffer): string {
   return text.toString("latin1").split("\n").sort().join("\n");
-}
-
-/**
- * Returns the ciphertext, which is field 1 of the protobuf message that the seal writes. Returns undefined if
- * the message has another format.
- */
-function ciphertextOf(message: Buffer): Buffer | undefined {
-  let at = 0;
-  const varint = (): number => {
-    let value = 0;
-    for (let shift = 0; shift < 35 && at < message.length; shift += 7) {
-      const byte = message[at++]!;
-      value += (byte & 0x7f) * 2 ** shift;
-      if (byte < 0x80) return value;
-    }
-    return NaN;
-  };
-  while (at < message.length) {
-    const tag = varint();
-    const length = (tag & 7) === 2 ? varint() : NaN;
-    if (Number.isNaN(length) || at + length > message.length) return undefined;
-    if (tag >> 3 === CIPHERTEXT_FIELD) return message.subarray(at, at + length);
-    at += length;
-  }
-  return undefined;
 }

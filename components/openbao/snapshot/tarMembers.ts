@@ -1,3 +1,5 @@
+import { Writable } from "node:stream";
+
 const BLOCK = 512;
 /**
  * The size limit for one file in the archive: 1 TiB, which is enough for the snapshot of the largest store.
@@ -43,8 +45,22 @@ export class TarReader {
 
   constructor(private readonly visitor: TarVisitor) {}
 
+  /** Returns a stream that passes the archive to this reader, and fails with the reader's first error. */
+  sink(): Writable {
+    return new Writable({
+      write: (piece: Buffer, _encoding, done) => {
+        try {
+          this.write(piece);
+          done();
+        } catch (error) {
+          done(error as Error);
+        }
+      },
+    });
+  }
+
   /** @throws TarProblem */
-  write(piece: Buffer): void {
+  private write(piece: Buffer): void {
     let rest = piece;
     while (rest.length > 0) {
       if (this.content > 0) {

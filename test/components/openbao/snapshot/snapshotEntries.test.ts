@@ -16,8 +16,11 @@ const entry = (key: string, bytes: number) =>
 
 function read(state: Buffer, piece: number) {
   const reader = new StateReader();
-  for (let at = 0; at < state.length; at += piece) reader.write(state.subarray(at, at + piece));
-  return reader.end();
+  const keys: string[] = [];
+  for (let at = 0; at < state.length; at += piece)
+    for (const { key } of reader.write(state.subarray(at, at + piece))) keys.push(key.toString());
+  reader.end();
+  return { keys };
 }
 
 describe("the keys in a snapshot's state", () => {
