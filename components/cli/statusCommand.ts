@@ -11,7 +11,7 @@ import { rehearsalAdvice } from "./rehearsalAdvice";
 import { stackConfig, stackName } from "./stackFile";
 import { paintFor, parseArguments, print, type Command } from "./terminal";
 
-export const STATUS_EXIT = { served: 0, unknown: 1, notServed: 12 } as const;
+const STATUS_EXIT = { served: 0, unknown: 1, notServed: 12 } as const;
 
 const USAGE = `npm run status -- STACK [--json]
   (with the installed package: npx openbao-raft-migration status STACK)

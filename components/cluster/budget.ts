@@ -1,4 +1,4 @@
-import { nameOf, at, numberAt } from "./fields";
+import { nameOf, at } from "./fields";
 import { selectorMatchesLabels } from "./selector";
 
 /** The fields of a PodDisruptionBudget that the checks read. */
@@ -6,7 +6,6 @@ export interface BudgetView {
   readonly name: string;
   readonly maxUnavailable?: string;
   readonly minAvailable?: string;
-  readonly disruptionsAllowed: number;
   /** True if the budget's selector matches the OpenBao server pods. */
   readonly selectsServer: boolean;
 }
@@ -16,7 +15,6 @@ export function budgetView(object: unknown, podLabels: Readonly<Record<string, s
     name: nameOf(object),
     maxUnavailable: intOrStringText(at(object, "spec", "maxUnavailable")),
     minAvailable: intOrStringText(at(object, "spec", "minAvailable")),
-    disruptionsAllowed: numberAt(object, "status", "disruptionsAllowed") ?? 0,
     selectsServer: selectorMatchesLabels(at(object, "spec", "selector"), podLabels),
   };
 }

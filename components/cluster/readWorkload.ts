@@ -40,14 +40,12 @@ export interface StatefulSetView {
   readonly lastWriter?: string;
   readonly replicas: number;
   readonly readyReplicas: number;
-  readonly currentRevision: string;
   readonly updateRevision: string;
   readonly updateStrategy: string;
   /** Controllers such as Reloader, which change the pod template when a ConfigMap or Secret changes. */
   readonly restartControllers: readonly string[];
   readonly podManagementPolicy: string;
   readonly serviceName: string;
-  readonly selector: Readonly<Record<string, string>>;
   readonly podLabels: Readonly<Record<string, string>>;
   readonly claimTemplates: readonly ClaimTemplateView[];
   /** persistentVolumeClaimRetentionPolicy; "Retain" when not set. */
@@ -144,13 +142,11 @@ export function statefulSetView(live: unknown): StatefulSetView {
     ),
     replicas: numberAt(spec, "replicas") ?? 1,
     readyReplicas: numberAt(object, "status", "readyReplicas") ?? 0,
-    currentRevision: textAt(object, "status", "currentRevision") ?? "",
     updateRevision: textAt(object, "status", "updateRevision") ?? "",
     updateStrategy: textAt(spec, "updateStrategy", "type") ?? "RollingUpdate",
     restartControllers: restartControllers(object),
     podManagementPolicy: textAt(spec, "podManagementPolicy") ?? "OrderedReady",
     serviceName: textAt(spec, "serviceName") ?? "",
-    selector: labelsAt(spec, "selector", "matchLabels"),
     podLabels: labels,
     claimTemplates: listAt(spec, "volumeClaimTemplates").map((template) => ({
       name: nameOf(template),

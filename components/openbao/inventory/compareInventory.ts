@@ -24,7 +24,6 @@ export interface Difference {
   /** The first 8 characters of the entry's id, which is an HMAC of its kind and name. */
   readonly id: string;
   readonly kind: InventoryEntry["kind"];
-  readonly mount: string;
   readonly why: string;
   /** True if clients write this kind of entry during normal operation. */
   readonly byClients: boolean;
@@ -107,7 +106,6 @@ export interface Comparison {
     readonly entries: BeforeAfter;
     readonly tokens: BeforeAfter;
     readonly leases: BeforeAfter;
-    readonly vanished: BeforeAfter;
   };
   /**
    * A digest of the earlier content inventory's entries, without the excused ones. Neither digest includes
@@ -154,7 +152,6 @@ export function compareInventory(before: Inventory, after: Inventory, requested:
     entries: { before: before.entries.length, after: after.entries.length },
     tokens: { before: before.counts.tokens, after: after.counts.tokens },
     leases: { before: countLeases(before), after: countLeases(after) },
-    vanished: { before: before.vanished, after: after.vanished },
   };
   const tokensLost = areTokensLost(counts.tokens, options);
   const failed = groups.lost.length + groups.regressed.length > 0 || tokensLost;
@@ -267,7 +264,6 @@ function difference({ entry, why, cause }: Finding): Difference {
   return {
     id: shownId(entry),
     kind: entry.kind,
-    mount: entry.mount,
     why,
     byClients: isByClients(entry),
     ...(cause !== undefined && { cause }),

@@ -44,8 +44,6 @@ export interface Inventory {
   readonly notCompared: readonly string[];
   /** The folders that the server failed to list. `notCompared` names only their mounts, because messages show it. */
   readonly unlisted?: readonly string[];
-  /** The number of entries that were listed, but no longer existed when they were read. */
-  readonly vanished: number;
 }
 
 export type EntryKind =

@@ -12,7 +12,6 @@ export class EntryCollector {
   private readonly unlisted = new Set<string>();
   private readonly leases = new Map<string, number>();
   private tokens = 0;
-  private vanished = 0;
 
   constructor(
     private readonly digester: Digester,
@@ -43,10 +42,6 @@ export class EntryCollector {
     this.leases.set(mount, (this.leases.get(mount) ?? 0) + count);
   }
 
-  addVanished(): void {
-    this.vanished++;
-  }
-
   inventory(): Inventory {
     const entries = [...this.byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
     this.progress(entries.length);
@@ -58,7 +53,6 @@ export class EntryCollector {
       counts: { tokens: this.tokens, leases: Object.fromEntries([...this.leases].sort()) },
       notCompared: [...this.notCompared].sort(),
       ...(this.unlisted.size > 0 && { unlisted: [...this.unlisted].sort() }),
-      vanished: this.vanished,
     };
   }
 }

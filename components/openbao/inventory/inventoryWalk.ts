@@ -126,9 +126,8 @@ export class InventoryWalk {
    */
   async noteRead(place: Place, keep: (data: JsonObject) => JsonObject = (data) => data): Promise<void> {
     const { status, data } = await this.read(place.mount + place.path);
-    if (status === 404) this.vanished();
-    else if (status === 200) this.noteContent(place, keep(data), data["expiration"]);
-    else this.noteUnreadable(place);
+    if (status === 200) this.noteContent(place, keep(data), data["expiration"]);
+    else if (status !== 404) this.noteUnreadable(place);
   }
 
   leaveOut(what: string): void {
@@ -151,10 +150,6 @@ export class InventoryWalk {
 
   leases(mount: string, count: number): void {
     this.collector.addLeases(this.namespace + mount, count);
-  }
-
-  vanished(): void {
-    this.collector.addVanished();
   }
 
   private nameOf(place: Place): string {

@@ -118,7 +118,7 @@ export function readTransit(walk: InventoryWalk, mount: string): void {
 async function readTransitKey(walk: InventoryWalk, mount: string, key: string): Promise<void> {
   const place: Place = { kind: "transit-key", mount, path: `keys/${key}` };
   const { status, data } = await walk.read(place.mount + place.path);
-  if (status === 404) return walk.vanished();
+  if (status === 404) return;
   if (status !== 200) return walk.noteUnreadable(place);
   const versions = objectIn(data, "keys");
   const settings: JsonObject = without(data, ["keys", "latest_version"]);

@@ -102,7 +102,7 @@ async function readVersions(
   let metadata = listed;
   if (typeof metadata["current_version"] !== "number") {
     const reading = await walk.read(`${place.mount}metadata/${place.path}`);
-    if (reading.status === 404) return walk.vanished();
+    if (reading.status === 404) return;
     if (reading.status !== 200) return walk.noteUnreadable(place);
     metadata = reading.data;
   }

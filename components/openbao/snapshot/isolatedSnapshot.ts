@@ -25,7 +25,7 @@ const MOUNT = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/[^/]+/;
  * Returns true if an isolated copy may contain the storage entry with this key.
  * @param quiet the storage paths of the mounts whose data the copy may contain
  */
-export function isQuietEntry(key: string, quiet: ReadonlySet<string>): boolean {
+function isQuietEntry(key: string, quiet: ReadonlySet<string>): boolean {
   const mount = MOUNT.exec(key)?.[0];
   return mount === undefined
     ? ![AUDIT_OR_LEADER, LEASE, QUOTA].some((one) => one.test(key))

@@ -34,7 +34,6 @@ function inventoryOf(count: number): Inventory {
     entries,
     counts: { tokens: 1, leases: {} },
     notCompared: [],
-    vanished: 0,
   };
 }
 
