@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
 import { parse, YAMLParseError } from "yaml";
-import { findHomeDir, type KubeConfig, type WrittenCluster } from "./kubernetesLibrary";
+import type { KubeConfig, WrittenCluster } from "./kubernetesLibrary";
 import { readTextFile } from "./textFile";
 
 type Fields = Record<string, unknown>;
@@ -39,7 +39,7 @@ export function readKubeConfigFiles(config: KubeConfig): void {
 
 function readFiles(config: KubeConfig): void {
   const named = process.env["KUBECONFIG"];
-  const files = named ? named.split(delimiter) : [defaultKubeConfigPath()];
+  const files = named ? named.split(delimiter) : [join(process.env["HOME"] ?? "", ".kube", "config")];
   const found = [...new Set(files)].flatMap((file) => (file === "" ? [] : readOne(file)));
   if (found.length > 0) return load(config, mergeFiles(found));
   if (named) throw new Error(`KUBECONFIG is "${named}", and no such file exists; correct it, or unset it`);
@@ -48,14 +48,6 @@ function readFiles(config: KubeConfig): void {
       `there is no file at "${files[0]}"; put the kubeconfig there, or set KUBECONFIG to its path`,
     );
   config.loadFromCluster();
-}
-
-/**
- * Returns the path of the default kubeconfig. On Windows there may be several home folders, often including
- * one on a network drive. `findHomeDir` chooses the same one as kubectl.
- */
-export function defaultKubeConfigPath(platform = process.platform): string {
-  return join(findHomeDir(platform) ?? "", ".kube", "config");
 }
 
 function load(config: KubeConfig, written: KubeConfigFile): void {

@@ -71,4 +71,4 @@ export class KubeConfig extends library.KubeConfig {
   }
 }
 
-export { findHomeDir, PortForward } from "./kubernetesExports";
+export { PortForward } from "./kubernetesExports";

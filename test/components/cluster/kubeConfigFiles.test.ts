@@ -4,7 +4,6 @@ import type { RequestOptions } from "node:https";
 import { delimiter, join } from "node:path";
 import { inspect } from "node:util";
 import { loadKubeConfig } from "../../../components/cluster/kubeClient";
-import { defaultKubeConfigPath } from "../../../components/cluster/kubeConfigFiles";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 
@@ -115,35 +114,12 @@ ${current}
 });
 
 describe("the kubeconfig in the home folder", () => {
-  const names = ["KUBECONFIG", "HOME", "HOMEDRIVE", "HOMEPATH", "USERPROFILE"] as const;
-  let folder: string;
-  keepEnvironment(...names);
-  beforeEach(() => {
-    folder = tempFolder("homes");
-    for (const name of names) delete process.env[name];
-  });
+  keepEnvironment("KUBECONFIG", "HOME");
 
-  const home = (name: string, hasConfig: boolean) => {
-    mkdirSync(join(folder, name, ".kube"), { recursive: true });
-    if (hasConfig) writeFileSync(join(folder, name, ".kube/config"), "");
-    return join(folder, name);
-  };
-
-  it("is on Windows that of HOME, HOMEDRIVE with HOMEPATH, or USERPROFILE: the first that is there (I3)", () => {
-    process.env["USERPROFILE"] = home("profile", true);
-    assert.equal(defaultKubeConfigPath("win32"), join(folder, "profile/.kube/config"));
-    home("drive", true);
-    Object.assign(process.env, { HOMEDRIVE: folder, HOMEPATH: "/drive" });
-    assert.equal(defaultKubeConfigPath("win32"), join(folder, "drive/.kube/config"));
-    process.env["HOME"] = home("home", false);
-    assert.equal(defaultKubeConfigPath("win32"), join(folder, "drive/.kube/config"));
-    home("home", true);
-    assert.equal(defaultKubeConfigPath("win32"), join(folder, "home/.kube/config"));
-  });
-
-  it("is that of HOME elsewhere, and its absence is told with the path", () => {
-    process.env["HOME"] = home("home", false);
-    Object.assign(process.env, { USERPROFILE: home("profile", true) });
+  it("is that of HOME, and its absence is told with the path", () => {
+    delete process.env["KUBECONFIG"];
+    process.env["HOME"] = join(tempFolder("homes"), "home");
+    mkdirSync(join(process.env["HOME"], ".kube"), { recursive: true });
     assert.throws(
       () => loadKubeConfig(),
       /there is no file at ".*home\/\.kube\/config"; put the kubeconfig there, or set KUBECONFIG/,
