@@ -1,4 +1,4 @@
-import { isMap } from "./fields";
+import { listAt, isMap } from "./fields";
 
 /**
  * The Kubernetes field manager names that this program uses: one for its direct API calls, and one for each
@@ -46,8 +46,7 @@ const MAX_ENTRIES = 200;
  * any input and never throws.
  */
 export function managersOf(object: unknown): readonly ManagedFields[] {
-  const list = asMap(asMap(object)["metadata"])["managedFields"];
-  if (!Array.isArray(list)) return [];
+  const list = listAt(object, "metadata", "managedFields");
   return list
     .slice(0, MAX_ENTRIES)
     .map((one) => asMap(one) as ManagedFields)

@@ -3,6 +3,7 @@ import { retryTransient, KubeError, type KubeClient } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import type { Facts, StepId } from "./stepFacts";
 import { OUR_LABELS } from "./fieldOwners";
+import { configMapsPath } from "./paths";
 
 /**
  * The name of the journal: a ConfigMap that records who ran which step and when. It is in the cluster so that
@@ -138,7 +139,6 @@ export class Journal {
   }
 
   private async writeOnce(data: Record<string, string | null>): Promise<void> {
-    const collection = `/api/v1/namespaces/${this.namespace}/configmaps`;
     const patch = () => this.remember(this.kube.mergePatch<ConfigMap>(journalPath(this.namespace), { data }));
     try {
       return void (await patch());
@@ -146,7 +146,7 @@ export class Journal {
       if (!(error instanceof KubeError) || error.status !== 404) throw error;
     }
     try {
-      await this.kube.create<ConfigMap>(collection, {
+      await this.kube.create<ConfigMap>(configMapsPath(this.namespace), {
         apiVersion: "v1",
         kind: "ConfigMap",
         metadata: {
@@ -286,7 +286,7 @@ export async function readJournalRun(kube: KubeClient, namespace: string): Promi
 }
 
 function journalPath(namespace: string): string {
-  return `/api/v1/namespaces/${namespace}/configmaps/${JOURNAL_NAME}`;
+  return configMapsPath(namespace, JOURNAL_NAME);
 }
 
 function parseJournal(map: ConfigMap | undefined): JournalRun | undefined {

@@ -9,6 +9,11 @@ export function secretsPath(namespace: string, name?: string): string {
   return `/api/v1/namespaces/${namespace}/secrets${name === undefined ? "" : `/${name}`}`;
 }
 
+/** Returns the API path of a namespace's ConfigMaps, or of one ConfigMap if `name` is given. */
+export function configMapsPath(namespace: string, name?: string): string {
+  return `/api/v1/namespaces/${namespace}/configmaps${name === undefined ? "" : `/${name}`}`;
+}
+
 export function statefulSetsPath(namespace: string): string {
   return `/apis/apps/v1/namespaces/${namespace}/statefulsets`;
 }

@@ -1,6 +1,6 @@
 // Detects mounts whose plugin is missing. The server still starts and lists such a mount, so only a request
 // to the mount reveals the problem.
-import type { OpenBao } from "./openBaoClient";
+import { encodePath, type OpenBao } from "./openBaoClient";
 import type { Mount } from "./passiveEngines";
 import type { Credential } from "./keys/concealed";
 
@@ -14,7 +14,7 @@ export async function deadMounts(
   for (const mount of mounts) {
     // Probe with a help request: every token may send one, and every plugin answers it without reading its
     // data or calling other systems.
-    const path = `/v1/${mount.path.split("/").map(encodeURIComponent).join("/")}?help=1`;
+    const path = `/v1/${encodePath(mount.path)}?help=1`;
     if ((await bao.request("GET", path, { token })).status !== 200) dead.push(mount);
   }
   return dead;

@@ -3,7 +3,7 @@
 import { textsAt } from "../cluster/fields";
 import { clean } from "../cluster/text";
 import { listNamespaces } from "./namespaces";
-import type { OpenBao } from "./openBaoClient";
+import { encodePath, type OpenBao } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
 import { setConfig, docsPath, bao as baoCommand } from "../config/commands";
 import type { Remedy, RemedyPart } from "../config/remedy";
@@ -115,8 +115,7 @@ async function countLeases(
   let count = 0;
   for (const [listed, folder] of folders.entries()) {
     if (listed === MAX_FOLDERS) return count === 0 ? "many" : `${count} or more`;
-    const path = folder.split("/").map(encodeURIComponent).join("/");
-    const reply = await bao.request("LIST", `/v1/sys/leases/lookup/${path}`, call);
+    const reply = await bao.request("LIST", `/v1/sys/leases/lookup/${encodePath(folder)}`, call);
     if (reply.status === 404) continue;
     if (reply.status !== 200) throw unexpected(bao, "the list of leases", reply);
     const keys = record(record(reply.body)["data"])["keys"];

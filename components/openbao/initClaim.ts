@@ -1,6 +1,7 @@
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { OUR_LABELS } from "../cluster/fieldOwners";
+import { configMapsPath } from "../cluster/paths";
 
 /**
  * The name of the ConfigMap (the "claim") that records which run may initialise the store, and how far the
@@ -47,7 +48,7 @@ interface ClaimObject extends KubeObject {
  * @throws Error if the ConfigMap's content is invalid
  */
 export async function readClaim(kube: KubeClient, namespace: string): Promise<InitClaim | undefined> {
-  const object = await kube.find<ClaimObject>(configMapPath(namespace, CLAIM_NAME));
+  const object = await kube.find<ClaimObject>(configMapsPath(namespace, CLAIM_NAME));
   return object === undefined ? undefined : parseClaim(object);
 }
 
@@ -76,8 +77,8 @@ export async function takeClaim(
   try {
     return parseClaim(
       existing === undefined
-        ? await kube.create(configMapPath(namespace), configMap)
-        : await kube.mergePatch(configMapPath(namespace, CLAIM_NAME), {
+        ? await kube.create(configMapsPath(namespace), configMap)
+        : await kube.mergePatch(configMapsPath(namespace, CLAIM_NAME), {
             metadata: { resourceVersion: existing.resourceVersion },
             // Clear the recorded cluster id, because it identifies the store that the run that previously
             // owned this ConfigMap initialised.
@@ -107,7 +108,7 @@ export async function updateClaim(
   };
   try {
     return parseClaim(
-      await kube.mergePatch<ClaimObject>(configMapPath(namespace, CLAIM_NAME), {
+      await kube.mergePatch<ClaimObject>(configMapsPath(namespace, CLAIM_NAME), {
         metadata: { resourceVersion: claim.resourceVersion },
         data,
       }),
@@ -139,8 +140,4 @@ function conflictToClaimLost(error: unknown): unknown {
   return new ClaimLost(`another run is initialising the store (ConfigMap "${CLAIM_NAME}")`, {
     cause: error,
   });
-}
-
-function configMapPath(namespace: string, name?: string): string {
-  return `/api/v1/namespaces/${namespace}/configmaps${name === undefined ? "" : `/${name}`}`;
 }

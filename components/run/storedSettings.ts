@@ -7,6 +7,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import { snapshotSchema } from "../config/carryConfig";
 import { configSchema, type MigrationConfig } from "../config/configSchema";
 import { sanitizeLengths } from "../config/configValue";
+import { configMapsPath } from "../cluster/paths";
 
 export const SETTINGS_NAME = "openbao-raft-migration-settings";
 const DATA_KEY = "settings.json";
@@ -75,7 +76,7 @@ export type StoredSettings =
  * @throws KubeError if the request fails
  */
 export async function readSettings(kube: KubeClient, namespace: string): Promise<StoredSettings | undefined> {
-  const map = await kube.find<KubeObject>(`${configMapsPath(namespace)}/${SETTINGS_NAME}`);
+  const map = await kube.find<KubeObject>(configMapsPath(namespace, SETTINGS_NAME));
   if (map === undefined) return undefined;
   const text = at(map, "data", DATA_KEY);
   if (typeof text !== "string") return { fault: `their ConfigMap has no key ${DATA_KEY}` };
@@ -119,8 +120,4 @@ export async function storeSettings(
   if (stored === undefined)
     await kube.create(collection, { apiVersion: "v1", kind: "ConfigMap", metadata, data });
   else await kube.mergePatch(`${collection}/${SETTINGS_NAME}`, { data });
-}
-
-function configMapsPath(namespace: string): string {
-  return `/api/v1/namespaces/${namespace}/configmaps`;
 }

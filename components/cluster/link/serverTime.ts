@@ -1,6 +1,7 @@
 import { textAt } from "../fields";
 import type { KubeClient } from "../kubeClient";
 import type { KubeObject } from "../kubeObject";
+import { configMapsPath } from "../paths";
 
 /**
  * Returns the API server's time. It creates a ConfigMap in a dry run, which stores nothing, and reads the
@@ -8,7 +9,7 @@ import type { KubeObject } from "../kubeObject";
  */
 export async function serverTime(kube: KubeClient, namespace: string): Promise<string> {
   const made = await kube.create<KubeObject>(
-    `/api/v1/namespaces/${namespace}/configmaps`,
+    configMapsPath(namespace),
     {
       apiVersion: "v1",
       kind: "ConfigMap",

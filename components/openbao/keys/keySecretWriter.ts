@@ -224,14 +224,12 @@ export async function removeToken(kube: KubeClient, namespace: string, ref: KeyS
  * Checks with a dry run that the key Secret can be written, and returns a function that saves new keys in it.
  * That function creates the Secret, or fills an empty Secret that has not changed since the check. It never
  * overwrites an existing key (hazard I2).
- * @param seconds how long the write is retried while the API server is unavailable
  * @throws SinkTaken if the Secret already has a key; KubeError if the Secret cannot be written
  */
 export async function prepareKeyWriter(
   kube: KubeClient,
   namespace: string,
   ref: KeySecretRef,
-  seconds = KEEP_TRYING_SECONDS,
 ): Promise<(keys: InitKeys) => Promise<void>> {
   const existing = await kube.find<SecretObject>(secretsPath(namespace, ref.name));
   if (existing !== undefined && !hasNoKeys(existing, ref)) {
@@ -248,7 +246,7 @@ export async function prepareKeyWriter(
     return kube.mergePatch(secretsPath(namespace, ref.name), { metadata, data }, query);
   };
   await write({ unsealKey: conceal(PLACEHOLDER), rootToken: conceal(PLACEHOLDER) }, true);
-  return (keys) => saveKeysOrFallBack(kube, namespace, ref, keys, seconds, () => write(keys, false));
+  return (keys) => saveKeysOrFallBack(kube, namespace, ref, keys, () => write(keys, false));
 }
 
 /**
@@ -260,14 +258,13 @@ async function saveKeysOrFallBack(
   namespace: string,
   ref: KeySecretRef,
   keys: InitKeys,
-  seconds: number,
   write: () => Promise<unknown>,
 ): Promise<void> {
-  if (await writeAndConfirm(write, () => containsKeys(kube, namespace, ref.name, ref, keys), seconds)) return;
+  if (await writeAndConfirm(write, () => containsKeys(kube, namespace, ref.name, ref, keys))) return;
   const name = `${ref.name}-init-${Date.now().toString(36)}`;
   const fallback = secret(name, encodeKeys(ref, keys));
   const create = () => kube.create(secretsPath(namespace), fallback);
-  if (!(await writeAndConfirm(create, () => containsKeys(kube, namespace, name, ref, keys), seconds))) {
+  if (!(await writeAndConfirm(create, () => containsKeys(kube, namespace, name, ref, keys)))) {
     throw new SinkTaken(
       `the new keys are lost, because neither Secret "${ref.name}" nor another one could be written after the new store was initialised. The next run moves that empty store out of the way, and creates a new one`,
     );
@@ -281,14 +278,13 @@ async function saveKeysOrFallBack(
  * Retries a write until reading back confirms it. Reading back is necessary because the response to a
  * successful write can be lost (hazard F13).
  * @returns false if the API server rejects the write, if the Secret has other content, or if the API server
- * is unavailable for longer than `seconds`
+ * is unavailable for longer than KEEP_TRYING_SECONDS
  */
 async function writeAndConfirm(
   write: () => Promise<unknown>,
   isThere: () => Promise<boolean>,
-  seconds: number,
 ): Promise<boolean> {
-  const end = performance.now() + seconds * 1000;
+  const end = performance.now() + KEEP_TRYING_SECONDS * 1000;
   for (let pause = 500; ; pause = Math.min(2 * pause, 5_000)) {
     try {
       const failure = await write().then(
