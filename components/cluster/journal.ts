@@ -262,8 +262,8 @@ export function currentEntries(entries: readonly JournalEntry[]): readonly Journ
 }
 
 /**
- * Returns true for an entry of the migration itself, and false for an entry of a rollback or of the
- * `snapshot` command.
+ * Returns true for an entry of the migration itself, and false for an entry of a rollback or of a
+ * snapshot that a command has saved.
  */
 export function isForward({ step }: JournalEntry): boolean {
   return !step.startsWith("rollback-") && step !== "snapshot-command";

@@ -164,12 +164,12 @@ export class KubeTransport {
     const url = new URL(this.server.replace(/\/$/, "") + call.path);
     for (const [key, value] of Object.entries(call.query ?? {})) url.searchParams.set(key, value);
     const timeout = call.timeoutMs ?? REQUEST_TIMEOUT_MS;
-    // The Kubernetes client library uses `options.timeout` as the timeout for connecting to a proxy.
     const ownAgents = changesNothing(call) ? this.readAgents : this.writeAgents;
     const options: https.RequestOptions = {
       method: call.method,
       agent: ownAgents.https,
       headers: {},
+      // The Kubernetes client library passes this on to the agent with which it connects to a proxy.
       timeout,
     };
     await this.applyCredentials(options);

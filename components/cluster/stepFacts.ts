@@ -10,10 +10,9 @@
  */
 export interface StepRegistry {
   /**
-   * The command `snapshot` writes this journal entry. It has no step file, so the list of steps (run/plan.ts)
-   * cannot name it.
+   * The commands `snapshot` and `restart` write this journal entry. It has no step file, so the list of steps
+   * (run/plan.ts) cannot name it. `oldPods` has the uids of the pods that `restart` was about to upgrade.
    */
-  /** `oldPods` has the uids of the pods that the command `restart` was about to upgrade. */
   "snapshot-command": { file: never; facts: Drill & { oldPods: readonly string[] } };
 }
 

@@ -89,8 +89,8 @@ function actsWithEffect(entries: readonly JournalEntry[]): JournalEntry[] {
 }
 
 function changedNothing(act: JournalEntry, later: readonly JournalEntry[]): boolean {
-  // Step rollback-begin suspends Flux itself if the cutover has not done so yet. That counts as a change,
-  // because only step rollback-resume resumes Flux. Finishing such a rollback loses no write.
+  // Step rollback-begin pauses the release itself if the cutover has not done so yet. That counts as a change,
+  // because only step rollback-resume resumes it. Finishing such a rollback loses no write.
   if (isEntryOf("rollback-begin")(act))
     return act.observed.before === undefined || act.observed.flipped === true;
   // The Job of this step refuses only if no earlier attempt has moved a file. A successful Job proves no such
@@ -147,7 +147,7 @@ export function isRolledBack(
   const last = entries.findLastIndex(
     isEntryOf([rollback === "one-node" ? lastOneNodeStep : "rollback-flux"], "done", "found"),
   );
-  return rollback !== false && last > entries.findLastIndex(isForward) && !rollbackState(entries).underWay;
+  return rollback !== false && last > entries.findLastIndex(isForward) && !phaseOf(entries).isRollingBack;
 }
 
 /**
