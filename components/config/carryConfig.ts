@@ -98,7 +98,7 @@ export const inventorySchema = z.strictObject({
     .max(1000)
     .default([])
     .describe(
-      "ids of items that clients removed or changed on purpose after the program listed OpenBao's content, as printed by a failed comparison; the comparison accepts these differences",
+      "ids of differences that somebody made on purpose after the program listed OpenBao's content, as printed by a failed comparison; an id stands for one item, or for a whole mount that was removed or emptied",
     ),
   namesFile: localPath
     .optional()

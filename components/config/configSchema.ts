@@ -83,7 +83,9 @@ const git = z.strictObject({
       "a Git branch name",
     )
     .default("openbao-raft")
-    .describe("branch to which stage land commits"),
+    .describe(
+      "branch to which stage land commits; stage harden commits to the same name with the suffix -harden",
+    ),
   helmRelease: relativePath
     .optional()
     .describe("file in the checkout that contains OpenBao's HelmRelease; required with delivery flux"),
@@ -125,7 +127,7 @@ const git = z.strictObject({
   push: z
     .boolean()
     .default(false)
-    .describe("whether stage land pushes the branch to the remote origin; it never force-pushes"),
+    .describe("whether the program pushes its commits to the remote origin; it never force-pushes"),
 });
 
 const rehearsal = z
@@ -265,12 +267,12 @@ export const configSchema = z.strictObject({
     .regex(/^[a-zA-Z0-9][-\w.:/@]*$/, "an image, such as quay.io/openbao/openbao:2.5.5")
     .optional()
     .describe(
-      "container image for the program's Jobs; needed only if the server's image lacks a shell, awk, grep or sed. The bao binary always comes from the server's image",
+      "container image for the program's Jobs, and for the init container that copies the data in stage cutover; needed only if the server's image lacks a shell, or a tool such as awk, grep or sed. The bao binary always comes from the server's image",
     ),
   jobResources: jobResourcesSchema
     .optional()
     .describe(
-      "resource requests and limits for the containers of the program's Jobs, and the most that its probe pods get; if a ResourceQuota requires limits, the default is the server's",
+      "resource requests and limits for the program's Jobs and for the init container that copies the data, and the most that its probe pods get; if a ResourceQuota requires limits, the default is the server's",
     ),
   trial: trialSchema
     .optional()
@@ -284,7 +286,7 @@ export const configSchema = z.strictObject({
     .max(MAX_READ_TIMEOUT_SECONDS)
     .default(30)
     .describe(
-      "how long the checks wait for an answer from OpenBao or Kubernetes, in seconds; the status command waits a third as long",
+      "how long the checks wait for an answer from OpenBao or Kubernetes, in seconds; the commands that read the status wait a third as long",
     ),
   podTimeoutSeconds: z
     .number()
@@ -292,7 +294,7 @@ export const configSchema = z.strictObject({
     .min(10)
     .max(3600)
     .default(300)
-    .describe("timeout of each wait for a pod, in seconds"),
+    .describe("timeout of each wait for a pod, for Raft, or for the tool that deploys the chart, in seconds"),
   copyTimeoutSeconds: z
     .number()
     .int()
@@ -300,7 +302,7 @@ export const configSchema = z.strictObject({
     .max(86400)
     .default(3600)
     .describe(
-      "timeout of each Job that copies the data, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds",
+      "timeout of each copy of the data by a Job or in the server's pod, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds",
     ),
   waivers: z
     .array(waiver)

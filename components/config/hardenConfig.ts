@@ -39,7 +39,7 @@ export const hardenSchema = z.strictObject({
   seal: z
     .strictObject({
       stanza: stanza.describe(
-        'the seal block for the server config, with its plugin block if it has one (docs/day-after.md); either the path of an HCL file, or the text itself: seal "TYPE" {...}',
+        'the seal block for the server config, with its plugin block if it has one (docs/seals.md); either the path of an HCL file, or the text itself: seal "TYPE" {...}',
       ),
       values: localPath
         .optional()

@@ -63,7 +63,7 @@ export const unsealConfigKeys = {
     .enum(UNSEALS)
     .default("secret")
     .describe(
-      "who unseals the servers: secret (this program, with the keys in the key Secret or in keyFile) or people (key holders type their key shares while a step waits)",
+      "who unseals the servers: secret (this program, with the keys in the key Secret or in keyFile) or people (key holders type their key shares while the program waits)",
     ),
   unsealTimeoutSeconds: z
     .number()
@@ -71,7 +71,7 @@ export const unsealConfigKeys = {
     .min(60)
     .max(86400)
     .default(DEFAULT_UNSEAL_TIMEOUT_SECONDS)
-    .describe("how long a step waits for the key holders to unseal one server, in seconds"),
+    .describe("how long a step or a command waits for the key holders to unseal one server, in seconds"),
   keyFile: keyFilePath
     .optional()
     .describe(
