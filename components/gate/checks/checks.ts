@@ -10,7 +10,7 @@ import type { Check } from "./check";
 import { configChecks } from "./server/configChecks";
 import { deliveryChecks } from "./deliveryChecks";
 import { evictionChecks } from "./raft/evictionChecks";
-import { fieldChecks } from "./cluster/fieldChecks";
+import { fieldChecks } from "../deliveries/flux/fieldChecks";
 import { fluxChecks } from "../deliveries/flux/fluxChecks";
 import { fluxUpgradeChecks } from "../deliveries/flux/fluxUpgradeChecks";
 import { followerChecks } from "./raft/followerChecks";

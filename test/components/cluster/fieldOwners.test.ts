@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { FIELD_MANAGER } from "../../../components/cluster/kubeClient";
 import { OUR_MANAGERS, ownersOf } from "../../../components/cluster/fieldOwners";
-import { fieldChecks } from "../../../components/gate/checks/cluster/fieldChecks";
+import { fieldChecks } from "../../../components/gate/deliveries/flux/fieldChecks";
 import { OWNED_VALUES } from "../../../components/openbao/config/targetValues";
 import { OpenBaoRelease } from "../../../components/stages/resources/openBaoRelease";
 import { ReplicaChange } from "../../../components/stages/resources/replicaChange";

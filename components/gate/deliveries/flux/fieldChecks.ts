@@ -1,4 +1,4 @@
-import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../check";
+import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../../checks/check";
 import { isDone, isPastOldServer, observedStage } from "../../progress";
 import type { ReleaseView } from "../../read/readRelease";
 import { kubectl } from "../../../config/commands";
