@@ -34,6 +34,8 @@ import { tokenChecks } from "./keys/tokenChecks";
 import { versionChecks } from "./server/versionChecks";
 import { applicationChecks } from "../deliveries/argocd/applicationChecks";
 import { unsealerChecks } from "./workloads/unsealerChecks";
+import { workloadChecks } from "./workloads/workloadChecks";
+import { helmChecks } from "../deliveries/helm/helmChecks";
 
 /** All checks. docs/checks.md is generated from this list. */
 export const checks: readonly Check[] = [
@@ -56,7 +58,9 @@ export const checks: readonly Check[] = [
   ...raftStartChecks,
   ...followerChecks,
   ...unsealerChecks,
+  ...workloadChecks,
   ...deliveryChecks,
+  ...helmChecks,
   ...fluxChecks,
   ...fluxUpgradeChecks,
   ...budgetChecks,

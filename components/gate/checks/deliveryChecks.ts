@@ -1,15 +1,12 @@
 import { deliveryOf } from "../../release/deliveryOf";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "./check";
+import { fail, notApplicable, pass, judgeObserved, unclear, judgeExisting, type Check } from "./check";
 import { valueOr } from "../read/observed";
-import { isRecent } from "../deliveries/helm/readHelm";
-import { reviewRevision } from "../../release/helm/plainHelmRelease";
-import { isDone, migrationHasBegun, observedStage } from "../progress";
-import { docsPath, helm } from "../../config/commands";
-import { helmReleaseOf } from "../../release/release";
+import { migrationHasBegun, cutoverIsUnderWay, isDataMigrated } from "../progress";
+import { docsPath } from "../../config/commands";
 
 /**
- * Checks that the config names the tool that really applies the chart, and that Helm can safely upgrade the
- * release.
+ * Checks that the config names the tool that really applies the chart, and that this program knows where
+ * the chart expects OpenBao's values.
  */
 export const deliveryChecks: readonly Check[] = [
   {
@@ -39,73 +36,40 @@ export const deliveryChecks: readonly Check[] = [
     source: "docs/adr/0009",
   },
   {
-    id: "no-other-upgrade",
+    id: "chart-around-openbao",
     stage: "every",
     hazard: {
-      ids: ["F53"],
-      loss: "the stage stops at its first step, or continues with Helm values that nobody has reviewed",
-    },
-    severity: "block",
-    waivable: false,
-    observe:
-      "the Helm revisions of the release since this program paused it for the cutover, and who created them",
-    judge: (state, config) => {
-      const expected = "no Helm upgrade by anyone else until stage land";
-      // An unreadable Helm history does not fail this check, because the steps check the history again.
-      const foreign = valueOr(state.helm, undefined)?.foreign;
-      return foreign === undefined || isDone(observedStage(state), "verify")
-        ? notApplicable("no Helm upgrade by anyone else was found")
-        : fail(
-            `somebody else upgraded the Helm release: revision ${foreign}`,
-            expected,
-            reviewRevision(config, foreign),
-          );
-    },
-    remedy: `Review the values of that revision, and accept it (${docsPath("troubleshooting.md#somebody-changed-the-release")}).`,
-  },
-  {
-    id: "helm-renders-same",
-    stage: "cutover",
-    hazard: {
-      ids: ["F102", "F54"],
-      loss: "the upgrade to Raft changes more than the storage, for example because a post-renderer or a subchart is missing",
+      ids: ["I4", "F54"],
+      loss: "the program writes values that the chart does not read, and OpenBao stays down after the cutover stops it",
     },
     severity: "block",
     waivable: true,
     observe:
-      "the output of `helm upgrade --dry-run=server` with the recorded chart and values, compared with the recorded manifest",
-    judge: ({ helm: helmView, release }, config) => {
-      if (deliveryOf(config).upgradedRelease === undefined)
-        return notApplicable("the config key delivery is not helm");
+      "the values of the HelmRelease, and whether the StatefulSet's label helm.sh/chart names the chart that Flux installed",
+    judge: (state, { helmRelease }) => {
       const expected =
-        "Helm 3.13 or newer, and an upgrade with the recorded chart and values that changes nothing";
-      return judgeObserved(helmView, expected, (view) => {
-        if (view === undefined) return notApplicable("the config key delivery is not helm");
-        if (view.subcharts.length > 0)
-          return fail(
-            `the chart has subcharts (${view.subcharts.join(", ")}), which Helm does not record`,
-            expected,
-          );
-        if (view.version !== undefined && !isRecent(view.version))
-          return fail(`Helm ${view.version} is on the PATH`, expected);
-        if (view.changed !== undefined)
-          return failIfAny(
-            view.changed.map((one) => `${one} would change`),
-            `Helm ${view.version} changes nothing`,
-            expected,
-          );
-        // Helm refuses a dry run while a revision is pending, for example one that a killed run of this
-        // program left behind.
-        const isPausedByUs = valueOr(release, undefined)?.pausedByUs === true;
-        return isPausedByUs
-          ? notApplicable("this program has paused the release")
-          : unclear(view.why ?? "the dry run of the upgrade was not made", expected);
+        "the official OpenBao chart, or a parent chart whose key for OpenBao's values is known";
+      if (cutoverIsUnderWay(state) || isDataMigrated(state)) return notApplicable("the cutover has begun");
+      if (helmRelease?.dependency !== undefined)
+        return pass(`OpenBao's values are under spec.values.${helmRelease.dependency}`, expected);
+      const rendered = valueOr(state.statefulSet, undefined)?.podLabels["helm.sh/chart"];
+      return judgeExisting(state.release, "the release", expected, (release) => {
+        const { valuesBelow, runningName, runningChart, ready } = release;
+        if (valuesBelow !== undefined)
+          return fail(`the server's values are at spec.values.${valuesBelow}.server`, expected);
+        if (rendered === undefined || runningName === undefined || runningChart === undefined)
+          return pass("there is no parent chart", expected);
+        // Builds the value of the label helm.sh/chart in the same way as Helm's standard chart helper.
+        const installed = `${runningName}-${runningChart}`
+          .replaceAll("+", "_")
+          .slice(0, 63)
+          .replace(/-$/, "");
+        return rendered === installed || ready !== "True"
+          ? pass(rendered, expected)
+          : fail(`the installed chart is ${installed}, which contains ${rendered} as a dependency`, expected);
       });
     },
-    remedy: (config) => [
-      "Install Helm 3.13 or newer. Run your usual Helm upgrade once, so that the recorded manifest is the one that you want. This shows it:",
-      helm(["get", "manifest", helmReleaseOf(config).name]),
-    ],
-    source: "docs/adr/0009",
+    remedy: (config) => deliveryOf(config).advice.parentChart,
+    source: "helm.sh, values of dependencies; fluxcd.io, HelmRelease, chart",
   },
 ];

@@ -15,6 +15,7 @@ import { revertChange } from "./revertChange";
 import { secondStore } from "./secondStore";
 import { phaseOf } from "../../run/phase";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart";
+import { unblockedEvidence } from "../deliveries/argocd/pausedApplication";
 
 export type { Diagnosis };
 
@@ -126,11 +127,4 @@ function isStarting({ pods, servers }: StatusFacts): boolean {
       (!ready && (answer.requestFailure?.kind ?? "no-connection") === "no-connection")
     );
   });
-}
-
-function unblockedEvidence(facts: StatusFacts): string[] {
-  const application = valueOr(facts.application, undefined);
-  return application?.isPaused === true && application.acceptsSync && application.otherSync === undefined
-    ? ["Nothing blocks a sync of the paused Argo CD Application. The command repair sets that block again."]
-    : [];
 }

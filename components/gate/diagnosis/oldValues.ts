@@ -96,9 +96,7 @@ function lastChange(facts: StatusFacts, config: MigrationConfig): string {
 /** Returns true if the change has also brought another version of OpenBao, which the command repair would keep. */
 export function keepsOtherVersion(facts: StatusFacts, config: MigrationConfig): boolean {
   const [running, next] = [pod0(facts)?.image, valueOr(facts.statefulSet, undefined)?.image];
-  const { override, userAppliesValues } = deliveryOf(config);
-  if (override !== undefined || userAppliesValues || running === undefined || next === undefined)
-    return false;
+  if (!deliveryOf(config).readsValues || running === undefined || next === undefined) return false;
   return tagOf(running) !== tagOf(next);
 }
 

@@ -3,15 +3,15 @@
 import { clean } from "../../cluster/text";
 import { helm, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
-import { partsOf, type RemedyPart } from "../../config/remedy";
+import type { RemedyPart } from "../../config/remedy";
 import { hasFileStorage } from "../../openbao/lacksFileStorage";
 import { tagOf } from "../imageTag";
 import { valueOr } from "../read/observed";
 import type { ServerRevision } from "../read/server/readRevisions";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { nextStartOf } from "./nextStart";
-import { REPAIR_PAUSE } from "../../release/argocd/brokenPause";
 import { deliveryOf } from "../../release/deliveryOf";
+import { undoWhilePaused } from "../deliveries/argocd/pausedApplication";
 
 /**
  * Returns the remedy that reverts the change. The remedy restarts no pod: the next diagnosis decides on that,
@@ -32,16 +32,6 @@ export function revertChange(facts: StatusFacts | undefined, config: MigrationCo
     "Then check again. The status says whether the pod has to be replaced and unsealed:",
     own("status"),
   ];
-}
-
-/** While the Argo CD Application is paused, a revert in Git has no effect. */
-function undoWhilePaused(facts: StatusFacts | undefined): readonly RemedyPart[] | undefined {
-  const application = facts && valueOr(facts.application, undefined);
-  if (application?.isPaused !== true) return undefined;
-  const { broken } = application;
-  const cause =
-    broken?.why ?? "somebody has synced the paused Argo CD Application, or has edited the server's objects";
-  return [`The cause: ${cause}.`, ...partsOf(broken?.remedy ?? REPAIR_PAUSE)];
 }
 
 function revertTo(

@@ -17,8 +17,6 @@ import type { DetectedDelivery } from "../../release/deliveryFacts";
 import type { StorePlace, VolumeUser } from "./storage/readDataVolume";
 import type { HelmView } from "../deliveries/helm/readHelm";
 import { readRelatedObjects, type WantedSealView } from "./readRelatedObjects";
-import type { FluxNeed } from "../../release/flux/fluxNeeds";
-import type { FluxAccountView } from "../deliveries/flux/readFluxAccount";
 import { readFollowers, type FollowerStart } from "./raft/readFollowers";
 import type { GitKeyView } from "./keys/readGitKey";
 import type { PgpProblem } from "../../openbao/keys/pgpKeys";
@@ -35,7 +33,7 @@ import type { PodTrouble } from "../../server/podTrouble";
 import type { TokenView } from "./server/readOpenBao";
 import type { PolicyView } from "./raft/readPolicies";
 import type { JobView } from "./workloads/readJobs";
-import type { ReleaseView, WriterView, OwnerInChain } from "./readRelease";
+import type { ReleaseView, WriterView } from "./readRelease";
 import type { ServerConfigView } from "./server/readServerConfig";
 import type { VeleroView } from "./backup/readVelero";
 import type { ClaimView, FreeVolume, StorageClassView, VolumeUse, VolumeView } from "./storage/readStorage";
@@ -47,12 +45,13 @@ import type { ApplicationView } from "../deliveries/argocd/readApplication";
 import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
 import { readBackupTools } from "./workloads/readBackupTools";
 import type { BackupKey } from "../../steps/localBackupFile";
+import type { FluxState } from "../deliveries/flux/readFlux";
 
 /**
  * The state of the cluster, read once without changing anything. The object is immutable and contains no
  * secrets.
  */
-export interface ClusterState {
+export interface ClusterState extends FluxState {
   /** The time at which reading began, by this machine's clock (RFC 3339). */
   readonly takenAt: string;
   /** The migration method that the config selects, which is the method by which the data gets to Raft. */
@@ -161,28 +160,10 @@ export interface ClusterState {
    */
   readonly helm: Observed<HelmView | undefined>;
   /**
-   * The objects that must be ready before Flux upgrades the HelmRelease. Undefined if there is no
-   * HelmRelease.
-   */
-  readonly fluxNeeds: Observed<readonly FluxNeed[] | undefined>;
-  /**
    * The objects of an umbrella chart's release that do not belong to OpenBao, as Kind/name. Undefined if the
    * OpenBao chart is installed on its own.
    */
   readonly otherParts: Observed<readonly string[] | undefined>;
-  /**
-   * The ServiceAccount that Flux impersonates to apply the release. Undefined if Flux uses its own account.
-   */
-  readonly fluxAccount: Observed<FluxAccountView | undefined>;
-  /**
-   * The chain of Kustomizations that apply the HelmRelease, starting with the one that applies it directly.
-   */
-  readonly owners: Observed<readonly OwnerInChain[]>;
-  /**
-   * The names of the Kustomizations that cannot apply new commits while the HelmRelease's Kustomization is
-   * suspended.
-   */
-  readonly dependents: Observed<readonly string[]>;
   readonly cronJobs: Observed<
     readonly (JobView & { readonly suspended: boolean; readonly schedule: string })[]
   >;

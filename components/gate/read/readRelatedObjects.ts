@@ -1,26 +1,24 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { nameOf, textAt, at, listAt } from "../../cluster/fields";
+import { textAt } from "../../cluster/fields";
 import { shareNames, type KeySecretObject } from "../../openbao/keys/keySecret";
 import { readPgpKeys } from "../../openbao/keys/pgpKeys";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { readSeal } from "../../steps/harden/wantedSeal";
 import { LandRefusal } from "../../run/landRefusal";
-import { fluxNeeds } from "../../release/flux/fluxNeeds";
 import { effectiveValues, helmReleaseOf, type ReleaseName, type Release } from "../../release/release";
 import { livePolicies } from "../../checkout/livePolicies";
-import { known, notKnown, observe, valueOr, type Observed } from "./observed";
+import { known, observe, valueOr, type Observed } from "./observed";
 import { readAccess } from "./cluster/readAccess";
 import { readArgo } from "../deliveries/argocd/readArgo";
 import { readAutoscalers } from "./raft/readAutoscalers";
 import { readCheckout, type CheckoutView, type LiveServer } from "./readCheckout";
 import { readHelm } from "../deliveries/helm/readHelm";
 import { readDelivery } from "../../release/detectDelivery";
-import { readFluxAccount } from "../deliveries/flux/readFluxAccount";
 import { readGitKey } from "./keys/readGitKey";
 import { readKeyCopies } from "./keys/readKeyCopies";
-import { ownerOf, writerView, type OwnerView, type WriterView, type OwnerInChain } from "./readRelease";
+import { writerView, type WriterView } from "./readRelease";
 import { readVelero } from "./backup/readVelero";
 import { HELM_TIMEOUT_FACTOR, type Reader } from "./reader";
 import { clean } from "../../cluster/text";
@@ -28,15 +26,12 @@ import { appliedByHelm } from "../../release/helm/appliedByHelm";
 import { objectsOf } from "../../release/helm/manifestDrift";
 import { manifestParts } from "../../release/helm/manifestParts";
 import { remedyOf } from "../../config/remedy";
-import { kustomizationPath, applierOf, type Applier } from "../../release/flux/fluxOwner";
 import { type HelmRelease, helmReleaseIn, fluxRelease } from "../../release/flux/helmRelease";
 import { readApplication } from "../deliveries/argocd/readApplication";
 import { deliveryOf } from "../../release/deliveryOf";
-import { isDisabled } from "../../release/flux/resourceSet";
-import { isMarked, pauseStateOf } from "../../release/pause/pauseRecord";
 import { sealCredentialProblem } from "../../openbao/config/literalCredentials";
+import { readFlux, readFromHelmRelease } from "../deliveries/flux/readFlux";
 
-const MAX_OWNERS = 6;
 /**
  * The timeout for the permission checks, as a multiple of the normal read timeout. If this program runs Helm
  * itself, there are about 65 requests, which can exceed the normal timeout on a busy machine.
@@ -58,32 +53,9 @@ interface Raw {
 export function readRelatedObjects(reader: Reader, { releaseObject, secretObject, configMap }: Raw) {
   const helmMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
   const helmRelease = releaseObject.then((seen) => helmReleaseIn(valueOr(seen, undefined)));
-  const owner = helmRelease.then(ownerOf);
   const storage = releaseObject.then((seen) => valueOr(seen, undefined)?.helmRecord?.namespace);
   return {
-    owners: releaseObject.then((seen) =>
-      seen.known
-        ? reader.read("the Kustomizations that apply the HelmRelease", async (kube) =>
-            ownersOf(kube, applierOf(await helmRelease)),
-          )
-        : notKnown(`the HelmRelease is not known (${seen.why})`),
-    ),
-    dependents: reader.read(
-      "the Kustomizations that depend on the HelmRelease's Kustomization",
-      async (kube) => readDependents(kube, await owner),
-    ),
-    fluxNeeds: readFromHelmRelease(
-      reader,
-      releaseObject,
-      "the objects that Flux needs for the HelmRelease",
-      (kube, release) => fluxNeeds(kube, release, helmReleaseOf(reader.config).namespace),
-    ),
-    fluxAccount: readFromHelmRelease(
-      reader,
-      releaseObject,
-      "the permissions of Flux's ServiceAccount",
-      async (kube, release) => readFluxAccount(kube, release, reader.config, await owner),
-    ),
+    ...readFlux(reader, releaseObject),
     otherParts: readParts(reader, releaseObject),
     delivery: reader.read("the tool that applies the chart", (kube) => readDelivery(kube, reader.config)),
     helm: reader.read(
@@ -120,20 +92,6 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     keyCopies: secretObject.then((secret) => (secret.known ? readCopies(reader, secret.value) : secret)),
     velero: reader.read("Velero's Backups", (kube) => readVelero(kube, reader.config.namespace)),
   };
-}
-
-/** Runs `read` on the Flux HelmRelease. The result is undefined if there is no HelmRelease. */
-async function readFromHelmRelease<T>(
-  reader: Reader,
-  release: Raw["releaseObject"],
-  what: string,
-  read: (kube: KubeClient, release: HelmRelease) => Promise<T>,
-): Promise<Observed<T | undefined>> {
-  const seen = await release;
-  if (!seen.known) return seen;
-  const value = helmReleaseIn(seen.value);
-  if (value === undefined) return known(undefined);
-  return reader.read(what, (kube) => read(kube, value));
 }
 
 async function readParts(reader: Reader, release: Raw["releaseObject"]) {
@@ -225,36 +183,6 @@ async function readKeyInGit(reader: Reader, secret: Promise<Observed<KeySecretOb
   );
 }
 
-/**
- * Returns the chain of Kustomizations and ResourceSets that starts with `first`, each applied by the next. It
- * ends before a ResourceSet that is too far up to be paused, because the user need not be allowed to read it.
- */
-async function ownersOf(kube: KubeClient, first: Applier | undefined): Promise<readonly OwnerInChain[]> {
-  const found: OwnerInChain[] = [];
-  let next = first;
-  while (next !== undefined && found.length < MAX_OWNERS) {
-    const { kind, namespace, name, path } = next;
-    if (found.some((one) => one.kind === kind && one.namespace === namespace && one.name === name)) break;
-    const willPause = found.length === 0 || (kind === "ResourceSet" && found.every((one) => one.willPause));
-    if (kind === "ResourceSet" && !willPause) break;
-    const object = await kube.find<KubeObject>(path);
-    if (object === undefined) {
-      found.push({ kind, namespace, name, willPause, suspended: false, detail: "not found" });
-      break;
-    }
-    const view = {
-      ...writerView(kind, object),
-      namespace,
-      name,
-      willPause,
-      pausedByUs: isMarked(pauseStateOf(object)),
-    };
-    found.push(kind === "ResourceSet" ? { ...view, suspended: isDisabled(object) } : view);
-    next = applierOf(object);
-  }
-  return found;
-}
-
 async function servesRules(kube: KubeClient, namespace: string): Promise<boolean> {
   const path = `/apis/monitoring.coreos.com/v1/namespaces/${namespace}/prometheusrules`;
   return (await kube.find<KubeObject>(path, { limit: "1" })) !== undefined;
@@ -294,38 +222,4 @@ async function readOtherParts(
   if (applied === undefined) return [];
   const { others } = manifestParts(applied.recorded.manifest, dependency);
   return objectsOf(others).map(({ kind, metadata }) => clean(`${kind}/${metadata?.name}`));
-}
-
-/**
- * Returns the Kustomizations in the owner's namespace that cannot apply new commits while `owner` is
- * suspended. Flux makes a Kustomization wait until its dependencies have applied the newest revision of their
- * common source.
- */
-async function readDependents(kube: KubeClient, owner: OwnerView | undefined): Promise<readonly string[]> {
-  if (owner === undefined) return [];
-  const collection = kustomizationPath(owner.namespace, "x").replace(/\/x$/, "");
-  const answer = await kube.find<KubeObject>(collection);
-  const all = itemsOf<KubeObject>(collection, answer);
-  const first = all.find((one) => nameOf(one) === owner.name);
-  const waiting = new Set([owner.name]);
-  const waits = (one: KubeObject): boolean =>
-    listAt(one, "spec", "dependsOn").some((on) => {
-      const name = textAt(on, "name") ?? "";
-      if ((textAt(on, "namespace") ?? owner.namespace) !== owner.namespace || !waiting.has(name))
-        return false;
-      // A direct dependent waits only if it shares the owner's source. An indirect dependent always waits,
-      // because a waiting Kustomization is not ready.
-      return name !== owner.name || sourceIn(one) === sourceIn(first);
-    });
-  for (let size = 0; size < waiting.size;) {
-    size = waiting.size;
-    for (const one of all.filter(waits)) waiting.add(nameOf(one));
-  }
-  waiting.delete(owner.name);
-  return [...waiting].map((name) => clean(name)).sort();
-}
-
-function sourceIn(kustomization: unknown): string {
-  const ref = at(kustomization, "spec", "sourceRef");
-  return JSON.stringify(["kind", "namespace", "name"].map((key) => textAt(ref, key) ?? ""));
 }

@@ -1,14 +1,10 @@
-import { describeConflict, fieldConflicts, isFromGit, takenFrom } from "../../release/flux/fieldConflicts";
-import { installedName, type InstalledName, installedBy } from "../../release/flux/installedName";
 import { hasValuesRecord } from "../../release/values/originalValues";
 import { effectiveValues, type Release } from "../../release/release";
-import { referenceName } from "../../release/flux/valuesFrom";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { clean } from "../../cluster/text";
-import { at, booleanAt, labelsAt, listAt, nameOf, numberAt, textAt } from "../../cluster/fields";
-import { type HelmRelease, helmReleaseIn } from "../../release/flux/helmRelease";
+import { at, booleanAt, nameOf, textAt } from "../../cluster/fields";
 import { isMarked } from "../../release/pause/pauseRecord";
 import { serviceValuesIn } from "../../release/values/serviceValues";
+import { helmReleaseView, type HelmReleaseView } from "../deliveries/flux/helmReleaseView";
 
 /**
  * A Helm value together with its YAML type. The type matters, because the chart renders 3 replicas if the
@@ -22,25 +18,14 @@ export interface ScalarView {
   readonly text?: string;
 }
 
-/** The Flux Kustomization that applies an object. */
-export interface OwnerView {
-  readonly namespace: string;
-  readonly name: string;
-}
-
 /**
  * The facts that the gate needs about the release. Other Helm values are not kept, because they can
  * contain a secret.
  */
-export interface ReleaseView {
+export interface ReleaseView extends HelmReleaseView {
   readonly suspended: boolean;
   /** True if this program has suspended the release and has not resumed it yet. */
   readonly pausedByUs: boolean;
-  /**
-   * True if the Kustomization that applies the HelmRelease sets `spec.suspend: false`, which would resume the
-   * release after this program has suspended it.
-   */
-  readonly resumedByGit: boolean;
   /** True if the Helm values from before the cutover are saved in an annotation of the HelmRelease. */
   readonly keepsOriginalValues: boolean;
   readonly generation?: number;
@@ -73,60 +58,20 @@ export interface ReleaseView {
      */
     readonly active: boolean;
   };
-  /**
-   * The objects that the HelmRelease's spec.valuesFrom refers to, each in a form such as `ConfigMap/extra`.
-   */
-  readonly valuesFrom: readonly string[];
-  /** The objects of spec.valuesFrom that could not be read, each with the reason. */
-  readonly unread: readonly string[];
-  /** The Helm values from spec.valuesFrom that the migration changes, such as `server.standalone`. */
-  readonly referred: readonly string[];
-  /**
-   * The Helm values that this program writes, but that an entry of spec.valuesFrom overrides through its
-   * targetPath.
-   */
-  readonly overridden: readonly string[];
-  readonly upgradeRetries?: number;
-  readonly upgradeStrategy?: string;
-  readonly installRetries?: number;
-  /**
-   * True if spec.upgrade.preserveValues is set. Helm then merges new values into the previous ones, so no
-   * value is ever removed.
-   */
-  readonly preservesValues: boolean;
   readonly chart: string;
-  /** True if the HelmRelease selects its chart with spec.chartRef. */
-  readonly byChartRef: boolean;
   /** The requested chart version or version range. Empty if spec.chartRef selects the chart. */
   readonly chartVersion: string;
-  /** Name of the chart that was installed last. */
-  readonly runningName?: string;
   /**
    * The top-level key under which the server's values are nested, if the chart has OpenBao as a dependency.
    */
   readonly valuesBelow?: string;
-  /** The version of the chart that was installed last. Absent if the HelmRelease does not record it. */
-  readonly runningChart?: string;
-  /** The name and namespace under which the HelmRelease installs the server. */
-  readonly installed: InstalledName;
-  readonly owner?: OwnerView;
-  /**
-   * The field managers that are expected to own Helm values which this program will overwrite, each with the
-   * values concerned.
-   */
-  readonly takenFrom: readonly { readonly manager: string; readonly values: readonly string[] }[];
-  /**
-   * Descriptions of unexpected field managers of the fields that this program writes, each with the field,
-   * the manager and the time.
-   */
-  readonly fieldConflicts: readonly string[];
 }
 
 /** @param namespace the server's namespace */
 export function releaseView(release: Release, namespace: string): ReleaseView {
   const values = effectiveValues(release);
   const server = at(values, "server");
-  const helmRelease = helmReleaseIn(release);
+
   const { generation, observedGeneration, ready, reason } = release.lastApply;
   return {
     suspended: release.suspended,
@@ -150,47 +95,11 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
     pdbOff: !["undefined", "true"].includes(String(at(server, "ha", "disruptionBudget", "enabled"))),
     serviceValues: serviceValuesIn(values),
     addedServices: addedServices(server),
-    ...referredView(release),
+
     chart: release.chart.name,
     chartVersion: release.chart.version,
     valuesBelow: valuesBelow(values),
-    installed: helmRelease
-      ? installedName(helmRelease)
-      : installedBy(release.name, namespace, release.values),
-    ...helmReleaseView(helmRelease ?? {}),
-  };
-}
-
-/** Returns the facts that only a HelmRelease has. For an empty object, each has its default. */
-function helmReleaseView(object: HelmRelease) {
-  const { spec } = object;
-  return {
-    resumedByGit: spec?.suspend === false && isFromGit(object, ["spec", "suspend"]),
-    valuesFrom: listAt(spec, "valuesFrom").map(referenceName),
-    upgradeRetries: numberAt(spec, "upgrade", "remediation", "retries"),
-    upgradeStrategy: textAt(spec, "upgrade", "remediation", "strategy"),
-    installRetries: numberAt(spec, "install", "remediation", "retries"),
-    preservesValues: booleanAt(spec, "upgrade", "preserveValues") === true,
-    byChartRef: at(spec, "chartRef") !== undefined,
-    runningChart: textAt(runningChart(object), "chartVersion"),
-    runningName: textAt(runningChart(object), "chartName"),
-    owner: ownerOf(object),
-    takenFrom: [...takenFrom(object)].map(([manager, values]) => ({ manager, values })),
-    fieldConflicts: fieldConflicts(object).map(describeConflict),
-  } satisfies Partial<ReleaseView>;
-}
-
-function referredView({ merged }: Release): Pick<ReleaseView, "unread" | "referred" | "overridden"> {
-  if (merged === undefined) return { unread: [], referred: [], overridden: [] };
-  const modes = ["standalone", "ha"].filter((key) => at(merged.referred, "server", key) !== undefined);
-  const isWritten = (path: readonly (string | number)[]) =>
-    OWNED_VALUES.some((own) => own.every((key, depth) => depth >= path.length || path[depth] === key));
-  return {
-    unread: merged.unread,
-    referred: modes.map((key) => `server.${key}`),
-    overridden: merged.placed
-      .filter(({ path }) => isWritten(path))
-      .map(({ by, path }) => clean(`${by} at ${path.join(".")}`)),
+    ...helmReleaseView(release, namespace),
   };
 }
 
@@ -209,15 +118,6 @@ function addedServices(server: unknown): ReleaseView["addedServices"] {
       each.includes("active") && booleanAt(server, "serviceAccount", "serviceDiscovery", "enabled") !== false,
     clusterIp: (textAt(service, "clusterIP") ?? "") !== "",
   };
-}
-
-/**
- * Returns the newest deployed entry of the HelmRelease's history, or else its newest entry. After a failed
- * upgrade, an earlier revision is still the one that runs.
- */
-function runningChart(object: unknown): unknown {
-  const history = listAt(object, "status", "history");
-  return history.find((one) => textAt(one, "status") === "deployed") ?? history[0];
 }
 
 /**
@@ -253,13 +153,6 @@ function scalar(value: unknown): ScalarView {
   return { kind: "other", shown: Array.isArray(value) ? "a list" : `a ${typeof value}` };
 }
 
-export function ownerOf(object: unknown): OwnerView | undefined {
-  const labels = labelsAt(object, "metadata", "labels");
-  const name = labels["kustomize.toolkit.fluxcd.io/name"];
-  const namespace = labels["kustomize.toolkit.fluxcd.io/namespace"];
-  return name === undefined || namespace === undefined ? undefined : { namespace, name };
-}
-
 /**
  * An object that writes to the cluster, such as a Kustomization or an ExternalSecret, and whether it is
  * suspended.
@@ -280,11 +173,4 @@ export function writerView(kind: string, object: unknown): WriterView {
     suspended: booleanAt(object, "spec", "suspend") === true,
     detail: textAt(object, "spec", "schedule") ?? textAt(object, "spec", "refreshInterval") ?? "",
   };
-}
-
-/** A Kustomization or ResourceSet that applies the HelmRelease, directly or through others. */
-export interface OwnerInChain extends WriterView {
-  /** True if step pause suspends it. The others keep running, and are told to leave the paused ones alone. */
-  readonly willPause: boolean;
-  readonly pausedByUs?: boolean;
 }

@@ -1,6 +1,5 @@
 import { isEntryOf } from "../../../cluster/journal";
 import type { MigrationConfig } from "../../../config/configSchema";
-import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause";
 import {
   fail,
   failIfAny,
@@ -21,7 +20,6 @@ import { amount } from "../../../cluster/text";
 import { kubectl, setConfig } from "../../../config/commands";
 import type { RemedyPart } from "../../../config/remedy";
 import { stayWithOneNode, showQuotas } from "../remedyParts";
-import { withFlux } from "../../withDelivery";
 import { wholeSecurityContext } from "../../valuesRemedy";
 
 const JOB_REMEDY: readonly RemedyPart[] = [
@@ -97,27 +95,6 @@ export const admissionChecks: readonly Check[] = [
         : judgeJobDryRuns(state, ["backup-job", "cutover-job"]),
     remedy: JOB_REMEDY,
     source: "docs/codes.md F59",
-  },
-  {
-    id: "pause-admitted",
-    stage: "cutover",
-    hazard: {
-      ids: ["F54"],
-      loss: "if the upgrade to Raft fails, Flux rolls it back and starts the old server on file storage",
-    },
-    severity: "block",
-    waivable: true,
-    observe:
-      "a dry run of the patch that suspends the HelmRelease and turns off Flux's remediation, and whether the API server alters that patch",
-    judge: withFlux((state) => {
-      const expected = "the patch that suspends the HelmRelease is admitted unchanged";
-      if (isDataMigrated(state)) return notApplicable("the server is already on Raft");
-      return judgeDryRuns(state, ["pause"], expected, (views) =>
-        views.length === 0 ? notApplicable("there is no HelmRelease") : pass("admitted", expected),
-      );
-    }),
-    remedy: EXEMPT_RELEASE,
-    source: "docs/codes.md F54; devantler-tech/platform cluster-policies/flux",
   },
   {
     id: "followers-admitted",
@@ -234,7 +211,7 @@ function isStepDone({ journal }: ClusterState, step: string): boolean {
  * Fails if a dry run with one of the given `uses` was rejected, and returns "unknown" if one has no result.
  * Otherwise `judge` decides.
  */
-function judgeDryRuns(
+export function judgeDryRuns(
   { admission }: ClusterState,
   uses: readonly AdmissionView["use"][],
   expected: string,

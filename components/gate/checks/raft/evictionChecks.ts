@@ -6,9 +6,10 @@ import {
   judgeObserved,
   judgeExisting,
   shortList,
+  fail,
   type Check,
 } from "../check";
-import { isDone, observedStage } from "../../progress";
+import { isDone, observedStage, isPastOldServer } from "../../progress";
 import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
 import { kubectl } from "../../../config/commands";
@@ -32,8 +33,32 @@ const REMOVAL_TAINTS: readonly string[] = [
   "karpenter.sh/disruption",
 ];
 
-/** Checks for controllers that could evict or add a server's pod during the cutover. */
+/** Checks for controllers that could restart, evict or add a server's pod during the cutover. */
 export const evictionChecks: readonly Check[] = [
+  {
+    id: "restart-controller",
+    stage: "cutover",
+    hazard: {
+      ids: ["I4", "F40"],
+      loss: "the controller reacts to the new server config or key Secret, and Kubernetes restarts the server at a moment that the program does not choose, for example just after it was unsealed",
+    },
+    severity: "block",
+    waivable: true,
+    explains: ["update-on-delete"],
+    observe: "the annotations and variables of Reloader and Wave on the StatefulSet, and its update strategy",
+    judge: (state) => {
+      const expected = "updateStrategy OnDelete, with which a changed pod template restarts no pod";
+      if (isPastOldServer(state)) return notApplicable("the cutover has begun");
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) => {
+        if (set.restartControllers.length === 0) return pass("no such controller", expected);
+        const found = `the StatefulSet is watched by ${set.restartControllers.join(" and ")}, and has updateStrategy ${set.updateStrategy}`;
+        return set.updateStrategy === "OnDelete" ? pass(found, expected) : fail(found, expected);
+      });
+    },
+    remedy:
+      "Set the Helm value server.updateStrategyType to OnDelete, which is the chart's default, and apply it. That change restarts no pod, and you can undo it after stage land.",
+    source: "github.com/stakater/Reloader; github.com/wave-k8s/wave",
+  },
   {
     id: "autoscalers",
     // This check applies to every stage, not only to stage cutover, because autoscalers are still a danger

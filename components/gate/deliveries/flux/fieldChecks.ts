@@ -1,14 +1,16 @@
 import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../../checks/check";
-import { isDone, isPastOldServer, observedStage } from "../../progress";
+import { isDone, observedStage, isDataMigrated } from "../../progress";
 import type { ReleaseView } from "../../read/readRelease";
 import { kubectl } from "../../../config/commands";
 import { waive } from "../../waivers";
 import { helmReleaseOf } from "../../../release/release";
 import { withFlux } from "../../withDelivery";
+import { judgeDryRuns } from "../../checks/cluster/admissionChecks";
+import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause";
 
 /**
- * Checks for other tools that write or react to the HelmRelease and StatefulSet fields that this program
- * changes. Most of these tools are detected from `metadata.managedFields`.
+ * Checks for other tools that write the HelmRelease fields that this program changes. Most of these tools are
+ * detected from `metadata.managedFields`.
  */
 export const fieldChecks: readonly Check[] = [
   {
@@ -66,28 +68,25 @@ export const fieldChecks: readonly Check[] = [
     source: "fluxcd.io helmreleases, suspend; kubernetes.io, server-side apply",
   },
   {
-    id: "restart-controller",
+    id: "pause-admitted",
     stage: "cutover",
     hazard: {
-      ids: ["I4", "F40"],
-      loss: "the controller reacts to the new server config or key Secret, and Kubernetes restarts the server at a moment that the program does not choose, for example just after it was unsealed",
+      ids: ["F54"],
+      loss: "if the upgrade to Raft fails, Flux rolls it back and starts the old server on file storage",
     },
     severity: "block",
     waivable: true,
-    explains: ["update-on-delete"],
-    observe: "the annotations and variables of Reloader and Wave on the StatefulSet, and its update strategy",
-    judge: (state) => {
-      const expected = "updateStrategy OnDelete, with which a changed pod template restarts no pod";
-      if (isPastOldServer(state)) return notApplicable("the cutover has begun");
-      return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) => {
-        if (set.restartControllers.length === 0) return pass("no such controller", expected);
-        const found = `the StatefulSet is watched by ${set.restartControllers.join(" and ")}, and has updateStrategy ${set.updateStrategy}`;
-        return set.updateStrategy === "OnDelete" ? pass(found, expected) : fail(found, expected);
-      });
-    },
-    remedy:
-      "Set the Helm value server.updateStrategyType to OnDelete, which is the chart's default, and apply it. That change restarts no pod, and you can undo it after stage land.",
-    source: "github.com/stakater/Reloader; github.com/wave-k8s/wave",
+    observe:
+      "a dry run of the patch that suspends the HelmRelease and turns off Flux's remediation, and whether the API server alters that patch",
+    judge: withFlux((state) => {
+      const expected = "the patch that suspends the HelmRelease is admitted unchanged";
+      if (isDataMigrated(state)) return notApplicable("the server is already on Raft");
+      return judgeDryRuns(state, ["pause"], expected, (views) =>
+        views.length === 0 ? notApplicable("there is no HelmRelease") : pass("admitted", expected),
+      );
+    }),
+    remedy: EXEMPT_RELEASE,
+    source: "docs/codes.md F54; devantler-tech/platform cluster-policies/flux",
   },
 ];
 

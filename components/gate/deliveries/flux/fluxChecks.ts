@@ -7,17 +7,15 @@ import {
   judgeExisting,
   type Check,
 } from "../../checks/check";
-import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
 import { kubectl, removeConfig, docsPath } from "../../../config/commands";
-import { showQuotas } from "../../checks/remedyParts";
 import { helmReleaseOf } from "../../../release/release";
 import { valueOr } from "../../read/observed";
 import { withFlux } from "../../withDelivery";
 import { APPLIER_LABELS } from "../../../release/flux/fluxOwner";
 import { OPERATOR_GROUP } from "../../../release/flux/resourceSet";
-import type { OwnerInChain } from "../../read/readRelease";
+import type { OwnerInChain } from "./readFlux";
 
-/** Checks for Flux objects, Jobs, webhooks and quotas that could undo or disturb the cutover. */
+/** Checks for Flux objects and settings that could undo or disturb the cutover. */
 export const fluxChecks: readonly Check[] = [
   {
     id: "owners-known",
@@ -170,127 +168,5 @@ export const fluxChecks: readonly Check[] = [
     remedy:
       "Write the values that Helm preserves into spec.values of the HelmRelease, and remove spec.upgrade.preserveValues.",
     source: "fluxcd.io helmreleases, upgrade configuration",
-  },
-  {
-    id: "active-jobs",
-    stage: "cutover",
-    hazard: {
-      ids: ["F23", "F22", "I41"],
-      loss: "anything that the Job writes to OpenBao after the last comparison is not verified",
-    },
-    severity: "block",
-    waivable: true,
-    observe: "running Jobs in the namespace that this program did not create",
-    judge: (state, { namespace }) => {
-      const expected = "no running Job other than this program's";
-      if (isDataMigrated(state) || cutoverIsUnderWay(state)) return notApplicable("the cutover has begun");
-      // An unsealer's CronJob often runs every minute. Step pause suspends it, and waits for its last Job.
-      const unsealing = (valueOr(state.unsealers, undefined)?.found ?? [])
-        .filter((one) => one.unseals && one.isRunOfCronJob && one.namespace === namespace)
-        .map(({ name }) => name);
-      return judgeObserved(state.jobs, expected, (jobs) =>
-        failIfAny(
-          jobs
-            .filter((job) => job.active && !job.ours && !unsealing.includes(job.name))
-            .map((job) => job.name),
-          "none",
-          expected,
-        ),
-      );
-    },
-    remedy: [
-      "Wait until the Job has ended, or delete it if it never will. This shows its progress:",
-      kubectl(["get", "jobs"]),
-    ],
-  },
-  {
-    id: "cron-jobs",
-    stage: "cutover",
-    hazard: { ids: ["F22", "I24"], loss: "a CronJob starts during the outage" },
-    severity: "warn",
-    waivable: true,
-    observe: "CronJobs in the namespace",
-    judge: ({ cronJobs }) => {
-      const expected = "any CronJobs, because stage cutover suspends them and stage land resumes them";
-      return judgeObserved(cronJobs, expected, (list) => {
-        const live = list.filter((job) => !job.suspended).map((job) => `${job.name} (${job.schedule})`);
-        return pass(live.length === 0 ? "none" : `will be paused: ${live.join(", ")}`, expected);
-      });
-    },
-    remedy: "There is nothing to do.",
-  },
-  {
-    id: "push-secrets",
-    stage: "cutover",
-    hazard: {
-      ids: ["F23", "I48"],
-      loss: "the PushSecret writes new random values into the store during the migration",
-    },
-    severity: "warn",
-    waivable: true,
-    observe: "PushSecrets of External Secrets",
-    judge: ({ externalWriters }) => {
-      const expected = "no PushSecret with a refresh interval";
-      return judgeObserved(externalWriters, expected, (all) => {
-        const live = all.filter((one) => one.kind === "PushSecret" && !/^0[a-z]*$/.test(one.detail || "1h"));
-        return failIfAny(
-          live.map((one) => `${one.namespace}/${one.name}`),
-          "none",
-          expected,
-        );
-      });
-    },
-    remedy:
-      'Set its refreshInterval to "0" until stage land has ended. If it comes from Git, make the change there.',
-  },
-  {
-    id: "pod-webhooks",
-    stage: "replicas",
-    hazard: {
-      ids: ["I9"],
-      loss: "if the webhook keeps OpenBao from changing the labels of its pods, the leader's Service has no endpoint",
-    },
-    severity: "warn",
-    waivable: true,
-    observe: "mutating webhooks that intercept pod updates",
-    judge: ({ podWebhooks }) => {
-      const expected = "no mutating webhook on UPDATE of pods";
-      return judgeObserved(podWebhooks, expected, (hooks) =>
-        failIfAny(
-          hooks
-            .filter((hook) => hook.operations.some((one) => one === "UPDATE" || one === "*"))
-            .map((hook) => hook.name),
-          "none",
-          expected,
-        ),
-      );
-    },
-    remedy:
-      "Make sure that the webhook lets OpenBao change the labels openbao-* of its pods. Stage verify checks the endpoints of the leader's Service.",
-  },
-  {
-    id: "quota-room",
-    stage: "backup",
-    hazard: {
-      ids: ["F59"],
-      loss: "Kubernetes may reject the Job that copies the data, after the server has been stopped",
-    },
-    severity: "block",
-    waivable: true,
-    observe: "ResourceQuotas of the namespace that are used up",
-    judge: ({ quotas }) => {
-      const expected = "no quota of the namespace is used up";
-      return judgeObserved(quotas, expected, (all) =>
-        failIfAny(
-          all
-            .filter((quota) => quota.full.length > 0)
-            .map((quota) => `${quota.name}: ${quota.full.join(", ")}`),
-          all.length === 0 ? "no quota" : "every quota has enough capacity",
-          expected,
-        ),
-      );
-    },
-    remedy: ["Raise the quota until stage land has ended. This shows it:", showQuotas()],
-    source: "docs/codes.md F59",
   },
 ];

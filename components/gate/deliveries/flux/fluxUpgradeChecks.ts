@@ -8,12 +8,10 @@ import {
   shortList,
   type Check,
 } from "../../checks/check";
-import { valueOr } from "../../read/observed";
 import { missingNeeds } from "../../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
 import { kubectl } from "../../../config/commands";
 import { withFlux } from "../../withDelivery";
-import { deliveryOf } from "../../../release/deliveryOf";
 
 /**
  * Checks that Flux will be able to upgrade the release to Raft. That upgrade happens after the server is
@@ -134,43 +132,6 @@ export const fluxUpgradeChecks: readonly Check[] = [
     }),
     remedy: "Write that value into spec.values in Git, and remove the object from spec.valuesFrom.",
     source: "fluxcd/pkg chartutil, ChartValuesFromReferences",
-  },
-  {
-    id: "chart-around-openbao",
-    stage: "every",
-    hazard: {
-      ids: ["I4", "F54"],
-      loss: "the program writes values that the chart does not read, and OpenBao stays down after the cutover stops it",
-    },
-    severity: "block",
-    waivable: true,
-    observe:
-      "the values of the HelmRelease, and whether the StatefulSet's label helm.sh/chart names the chart that Flux installed",
-    judge: (state, { helmRelease }) => {
-      const expected =
-        "the official OpenBao chart, or a parent chart whose key for OpenBao's values is known";
-      if (cutoverIsUnderWay(state) || isDataMigrated(state)) return notApplicable("the cutover has begun");
-      if (helmRelease?.dependency !== undefined)
-        return pass(`OpenBao's values are under spec.values.${helmRelease.dependency}`, expected);
-      const rendered = valueOr(state.statefulSet, undefined)?.podLabels["helm.sh/chart"];
-      return judgeExisting(state.release, "the release", expected, (release) => {
-        const { valuesBelow, runningName, runningChart, ready } = release;
-        if (valuesBelow !== undefined)
-          return fail(`the server's values are at spec.values.${valuesBelow}.server`, expected);
-        if (rendered === undefined || runningName === undefined || runningChart === undefined)
-          return pass("there is no parent chart", expected);
-        // Builds the value of the label helm.sh/chart in the same way as Helm's standard chart helper.
-        const installed = `${runningName}-${runningChart}`
-          .replaceAll("+", "_")
-          .slice(0, 63)
-          .replace(/-$/, "");
-        return rendered === installed || ready !== "True"
-          ? pass(rendered, expected)
-          : fail(`the installed chart is ${installed}, which contains ${rendered} as a dependency`, expected);
-      });
-    },
-    remedy: (config) => deliveryOf(config).advice.parentChart,
-    source: "helm.sh, values of dependencies; fluxcd.io, HelmRelease, chart",
   },
   {
     id: "chart-other-parts",

@@ -4,8 +4,8 @@ import type { KubeObject } from "../../../cluster/kubeObject";
 import { clean } from "../../../cluster/text";
 import { permissionName, type KubePermission, kubePermissions } from "../../../cluster/permission";
 import { helmReleaseOf, type ReleaseName } from "../../../release/release";
-import type { OwnerView } from "../../read/readRelease";
 import { HELM_PERMISSIONS } from "../../../release/helm/helmPermissions";
+import type { OwnerView } from "./helmReleaseView";
 
 /** The resource types of which the chart creates additional objects when the server runs on Raft. */
 const RAFT_KINDS = ["services", "poddisruptionbudgets", "roles", "rolebindings"];

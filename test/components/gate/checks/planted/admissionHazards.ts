@@ -1,5 +1,5 @@
 import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { NS, raftFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
 
 type Made = { metadata: { name?: string; generateName?: string; labels?: Record<string, string> } };
@@ -62,26 +62,6 @@ export const admissionHazards: readonly PlantedHazard[] = [
         reason: "BadRequest",
       }),
     found: /^Pod openbao-raft-carry-: .*does not support dry run$/,
-  },
-  {
-    check: "pause-admitted",
-    title: "a policy that turns Flux's remediation on at every write (F54)",
-    plant: ({ kube }) =>
-      kube.answer("mergePatch", RELEASE, () => ({
-        spec: { suspend: true, upgrade: { remediation: { retries: 3, remediateLastFailure: true } } },
-      })),
-    found:
-      /^HelmRelease openbao: .*spec\.upgrade\.remediation of the HelmRelease stays {"retries":3,"remediateLastFailure":true}/,
-  },
-  {
-    check: "pause-admitted",
-    title: "a policy that refuses a HelmRelease without remediation (F54)",
-    plant: ({ kube }) =>
-      kube.answer("mergePatch", RELEASE, (path) => {
-        const words = 'admission webhook "validate.kyverno.svc-fail" denied the request';
-        throw new KubeError(`PATCH ${path}: HTTP 400  ${words}`, 400, "");
-      }),
-    found: /^HelmRelease openbao: HTTP 400 +admission webhook "validate\.kyverno/,
   },
   {
     check: "followers-admitted",

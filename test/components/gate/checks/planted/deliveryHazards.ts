@@ -1,8 +1,6 @@
-import { REVISION_ANNOTATION } from "../../../../../components/release/helm/plainHelmRelease";
-import { helmFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { helmFixture, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
 import { OF_THE_RELEASE } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
-import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
 
 export const deliveryHazards: readonly PlantedHazard[] = [
   {
@@ -46,22 +44,24 @@ export const deliveryHazards: readonly PlantedHazard[] = [
     found: /HelmRelease flux-system\/vault installs the server, and not openbao\/openbao/,
   },
   {
-    check: "no-other-upgrade",
-    title: "somebody's helm upgrade since the pause (F53)",
-    config: { delivery: "helm" },
-    fixture: helmFixture,
-    plant: ({ kube }) =>
-      kube.put(pauseSecretPath("openbao"), { metadata: { annotations: { [REVISION_ANNOTATION]: "2" } } }),
-    found: /somebody else upgraded the Helm release: revision 3 \(deployed\)/,
-    // No Helm runs in a unit test.
-    beside: ["helm-renders-same"],
+    check: "chart-around-openbao",
+    title: "values of a server below a dependency's name (I4)",
+    plant: (fixture) => {
+      const { server } = fixture.kube.peek<{ spec: { values: { server: object } } }>(RELEASE)!.spec.values;
+      fixture.patch(RELEASE, { spec: { values: { server: null, openbao: { server } } } });
+    },
+    found: /^the server's values are at spec\.values\.openbao\.server$/,
+    beside: ["server-config"],
   },
   {
-    check: "helm-renders-same",
-    title: "a chart with subcharts, which Helm does not record (F54)",
-    config: { delivery: "helm" },
-    fixture: () => helmFixture({ dependencies: ["common"] }),
-    plant: () => undefined,
-    found: /subcharts \(common\)/,
+    check: "chart-around-openbao",
+    title: "a chart of one's own around the official one, with its values from elsewhere (I4)",
+    plant: (fixture) => {
+      const history = [{ chartName: "platform-bao", chartVersion: "1.2.0", status: "deployed" }];
+      fixture.patch(RELEASE, { status: { history } });
+      const labels = { "helm.sh/chart": "openbao-0.29.2" };
+      fixture.patch(STATEFUL_SET, { spec: { template: { metadata: { labels } } } });
+    },
+    found: /^the installed chart is platform-bao-1\.2\.0, which contains openbao-0\.29\.2 as a dependency$/,
   },
 ];

@@ -62,4 +62,15 @@ export const evictionHazards: readonly PlantedHazard[] = [
     plant: (fixture) => fixture.patch(NODE, { metadata: { labels: { "karpenter.sh/nodepool": "default" } } }),
     found: /^node node-0 is managed by Karpenter/,
   },
+  {
+    check: "restart-controller",
+    title: "Reloader on a StatefulSet with rolling updates (I4)",
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, {
+        metadata: { annotations: { "reloader.stakater.com/auto": "true" } },
+        spec: { updateStrategy: { type: "RollingUpdate" } },
+      }),
+    found: /watched by Reloader, and has updateStrategy RollingUpdate$/,
+    beside: ["update-on-delete"],
+  },
 ];

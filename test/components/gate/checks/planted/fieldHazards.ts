@@ -1,6 +1,7 @@
 import { managedBy } from "../../../../support/fakes/fakeFields";
-import { RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { RELEASE } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
+import { KubeError } from "../../../../../components/cluster/kubeTransport";
 
 export const fieldHazards: readonly PlantedHazard[] = [
   {
@@ -25,14 +26,23 @@ export const fieldHazards: readonly PlantedHazard[] = [
     found: /^Git sets spec\.suspend: false on the HelmRelease$/,
   },
   {
-    check: "restart-controller",
-    title: "Reloader on a StatefulSet with rolling updates (I4)",
-    plant: (fixture) =>
-      fixture.patch(STATEFUL_SET, {
-        metadata: { annotations: { "reloader.stakater.com/auto": "true" } },
-        spec: { updateStrategy: { type: "RollingUpdate" } },
+    check: "pause-admitted",
+    title: "a policy that turns Flux's remediation on at every write (F54)",
+    plant: ({ kube }) =>
+      kube.answer("mergePatch", RELEASE, () => ({
+        spec: { suspend: true, upgrade: { remediation: { retries: 3, remediateLastFailure: true } } },
+      })),
+    found:
+      /^HelmRelease openbao: .*spec\.upgrade\.remediation of the HelmRelease stays {"retries":3,"remediateLastFailure":true}/,
+  },
+  {
+    check: "pause-admitted",
+    title: "a policy that refuses a HelmRelease without remediation (F54)",
+    plant: ({ kube }) =>
+      kube.answer("mergePatch", RELEASE, (path) => {
+        const words = 'admission webhook "validate.kyverno.svc-fail" denied the request';
+        throw new KubeError(`PATCH ${path}: HTTP 400  ${words}`, 400, "");
       }),
-    found: /watched by Reloader, and has updateStrategy RollingUpdate$/,
-    beside: ["update-on-delete"],
+    found: /^HelmRelease openbao: HTTP 400 +admission webhook "validate\.kyverno/,
   },
 ];

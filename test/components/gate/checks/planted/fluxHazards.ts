@@ -1,4 +1,4 @@
-import { BATCH, NS, OWNER, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { OWNER, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
 import { RESOURCE_SET, SET_LABELS, SET_RECONCILE } from "../../../../support/fakes/fakeOperator";
 
@@ -66,62 +66,5 @@ export const fluxHazards: readonly PlantedHazard[] = [
     title: "values that stay after a rollback took them out (F54)",
     plant: (fixture) => fixture.patch(RELEASE, { spec: { upgrade: { preserveValues: true } } }),
     found: /preserveValues: true/,
-  },
-  {
-    check: "active-jobs",
-    title: "a Job that still runs (F22)",
-    plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-seed`, { spec: {} }),
-    found: /vault-seed/,
-  },
-  {
-    check: "cron-jobs",
-    title: "CronJobs that cannot be listed",
-    plant: ({ kube }) => kube.fail("get", `${BATCH}/cronjobs`, 403, "Forbidden"),
-    found: /Forbidden/,
-    beside: ["init-jobs", "snapshot-jobs", "unsealers"],
-  },
-  {
-    check: "push-secrets",
-    title: "a PushSecret that refreshes (I48)",
-    plant: ({ kube }) =>
-      kube.put("/apis/external-secrets.io/v1alpha1/namespaces/flux-system/pushsecrets/seed", {
-        metadata: { namespace: "flux-system" },
-        spec: { refreshInterval: "1h" },
-      }),
-    found: /flux-system\/seed/,
-  },
-  {
-    check: "pod-webhooks",
-    title: "a webhook on updates of pods (I9)",
-    plant: ({ kube }) =>
-      kube.put("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/kyverno", {
-        webhooks: [{ name: "freeze", rules: [{ operations: ["UPDATE"], resources: ["pods"] }] }],
-      }),
-    found: /kyverno\/freeze/,
-  },
-  {
-    check: "quota-room",
-    title: "a quota that is used up (F59)",
-    plant: ({ kube }) =>
-      kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "5" } } }),
-    found: /pods: pods/,
-    beside: ["followers-quota", "probe-pods-admitted", "verify-jobs-admitted"],
-  },
-  {
-    check: "quota-room",
-    title: "a quota that is used beyond its bound (F59)",
-    plant: ({ kube }) =>
-      kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "6" } } }),
-    found: /pods: pods/,
-    beside: ["followers-quota", "probe-pods-admitted", "server-pod-admitted", "verify-jobs-admitted"],
-  },
-  {
-    check: "quota-room",
-    title: "a quota that is used up in another unit (F59)",
-    plant: ({ kube }) =>
-      kube.put(`${NS}/resourcequotas/memory`, {
-        status: { hard: { "limits.memory": "4Gi" }, used: { "limits.memory": "4096Mi" } },
-      }),
-    found: /memory: limits\.memory/,
   },
 ];

@@ -1,11 +1,5 @@
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
-import {
-  base64,
-  NS,
-  RELEASE,
-  STATEFUL_SET,
-  type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
+import { base64, NS, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
 
 const OTHER = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/infra/helmreleases/storage";
@@ -125,26 +119,5 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
       fixture.kube.put(revisionPath(1), releaseSecret({ revision: 1, manifest }));
     },
     found: /^StatefulSet\/set-1$/,
-  },
-  {
-    check: "chart-around-openbao",
-    title: "values of a server below a dependency's name (I4)",
-    plant: (fixture) => {
-      const { server } = fixture.kube.peek<{ spec: { values: { server: object } } }>(RELEASE)!.spec.values;
-      fixture.patch(RELEASE, { spec: { values: { server: null, openbao: { server } } } });
-    },
-    found: /^the server's values are at spec\.values\.openbao\.server$/,
-    beside: ["server-config"],
-  },
-  {
-    check: "chart-around-openbao",
-    title: "a chart of one's own around the official one, with its values from elsewhere (I4)",
-    plant: (fixture) => {
-      const history = [{ chartName: "platform-bao", chartVersion: "1.2.0", status: "deployed" }];
-      fixture.patch(RELEASE, { status: { history } });
-      const labels = { "helm.sh/chart": "openbao-0.29.2" };
-      fixture.patch(STATEFUL_SET, { spec: { template: { metadata: { labels } } } });
-    },
-    found: /^the installed chart is platform-bao-1\.2\.0, which contains openbao-0\.29\.2 as a dependency$/,
   },
 ];

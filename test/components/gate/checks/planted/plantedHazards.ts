@@ -15,6 +15,7 @@ import { fluxHazards } from "./fluxHazards";
 import { fluxUpgradeHazards } from "./fluxUpgradeHazards";
 import { followerHazards } from "./followerHazards";
 import { hardenHazards } from "./hardenHazards";
+import { helmHazards } from "./helmHazards";
 import { keyHazards } from "./keyHazards";
 import { networkHazards } from "./networkHazards";
 import { outsideCopyHazards } from "./outsideCopyHazards";
@@ -32,9 +33,10 @@ import { targetHazards } from "./targetHazards";
 import { tokenHazards } from "./tokenHazards";
 import { unsealerHazards } from "./unsealerHazards";
 import { versionHazards } from "./versionHazards";
+import { workloadHazards } from "./workloadHazards";
 import type { PlantedHazard } from "./plantedHazard";
 
-/** At least one for each check; those for `components/gate/checks/xChecks.ts` are in `xHazards.ts`. */
+/** At least one for each check; those for `xChecks.ts` are in `xHazards.ts`. */
 export const plantedHazards: readonly PlantedHazard[] = [
   ...baseHazards,
   ...sourceHazards,
@@ -53,7 +55,9 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...raftStartHazards,
   ...followerHazards,
   ...unsealerHazards,
+  ...workloadHazards,
   ...deliveryHazards,
+  ...helmHazards,
   ...fluxHazards,
   ...fluxUpgradeHazards,
   ...budgetHazards,

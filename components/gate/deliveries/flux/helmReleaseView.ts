@@ -1,0 +1,118 @@
+import { installedName, installedBy, type InstalledName } from "../../../release/flux/installedName";
+import type { Release } from "../../../release/release";
+import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease";
+import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../../release/flux/fieldConflicts";
+import { listAt, numberAt, textAt, booleanAt, at, labelsAt } from "../../../cluster/fields";
+import { referenceName } from "../../../release/flux/valuesFrom";
+import { OWNED_VALUES } from "../../../openbao/config/targetValues";
+import { clean } from "../../../cluster/text";
+
+/** The facts about a release that only a Flux HelmRelease has. With another delivery, each has its default. */
+export interface HelmReleaseView {
+  /**
+   * True if the Kustomization that applies the HelmRelease sets `spec.suspend: false`, which would resume the
+   * release after this program has suspended it.
+   */
+  readonly resumedByGit: boolean;
+  /**
+   * The objects that the HelmRelease's spec.valuesFrom refers to, each in a form such as `ConfigMap/extra`.
+   */
+  readonly valuesFrom: readonly string[];
+  /** The objects of spec.valuesFrom that could not be read, each with the reason. */
+  readonly unread: readonly string[];
+  /** The Helm values from spec.valuesFrom that the migration changes, such as `server.standalone`. */
+  readonly referred: readonly string[];
+  /**
+   * The Helm values that this program writes, but that an entry of spec.valuesFrom overrides through its
+   * targetPath.
+   */
+  readonly overridden: readonly string[];
+  readonly upgradeRetries?: number;
+  readonly upgradeStrategy?: string;
+  readonly installRetries?: number;
+  /**
+   * True if spec.upgrade.preserveValues is set. Helm then merges new values into the previous ones, so no
+   * value is ever removed.
+   */
+  readonly preservesValues: boolean;
+  /** True if the HelmRelease selects its chart with spec.chartRef. */
+  readonly byChartRef: boolean;
+  /** Name of the chart that was installed last. */
+  readonly runningName?: string;
+  /** The version of the chart that was installed last. Absent if the HelmRelease does not record it. */
+  readonly runningChart?: string;
+  /** The name and namespace under which the HelmRelease installs the server. */
+  readonly installed: InstalledName;
+  readonly owner?: OwnerView;
+  /**
+   * The field managers that are expected to own Helm values which this program will overwrite, each with the
+   * values concerned.
+   */
+  readonly takenFrom: readonly { readonly manager: string; readonly values: readonly string[] }[];
+  /**
+   * Descriptions of unexpected field managers of the fields that this program writes, each with the field,
+   * the manager and the time.
+   */
+  readonly fieldConflicts: readonly string[];
+}
+
+/** The Flux Kustomization that applies an object. */
+export interface OwnerView {
+  readonly namespace: string;
+  readonly name: string;
+}
+
+/** @param namespace the server's namespace */
+export function helmReleaseView(release: Release, namespace: string): HelmReleaseView {
+  const helmRelease = helmReleaseIn(release);
+  const object: HelmRelease = helmRelease ?? {};
+  const { spec } = object;
+  return {
+    resumedByGit: spec?.suspend === false && isFromGit(object, ["spec", "suspend"]),
+    valuesFrom: listAt(spec, "valuesFrom").map(referenceName),
+    upgradeRetries: numberAt(spec, "upgrade", "remediation", "retries"),
+    upgradeStrategy: textAt(spec, "upgrade", "remediation", "strategy"),
+    installRetries: numberAt(spec, "install", "remediation", "retries"),
+    preservesValues: booleanAt(spec, "upgrade", "preserveValues") === true,
+    byChartRef: at(spec, "chartRef") !== undefined,
+    runningChart: textAt(runningChart(object), "chartVersion"),
+    runningName: textAt(runningChart(object), "chartName"),
+    owner: ownerOf(object),
+    takenFrom: [...takenFrom(object)].map(([manager, values]) => ({ manager, values })),
+    fieldConflicts: fieldConflicts(object).map(describeConflict),
+    installed: helmRelease
+      ? installedName(helmRelease)
+      : installedBy(release.name, namespace, release.values),
+    ...referredView(release),
+  };
+}
+
+function referredView({ merged }: Release): Pick<HelmReleaseView, "unread" | "referred" | "overridden"> {
+  if (merged === undefined) return { unread: [], referred: [], overridden: [] };
+  const modes = ["standalone", "ha"].filter((key) => at(merged.referred, "server", key) !== undefined);
+  const isWritten = (path: readonly (string | number)[]) =>
+    OWNED_VALUES.some((own) => own.every((key, depth) => depth >= path.length || path[depth] === key));
+  return {
+    unread: merged.unread,
+    referred: modes.map((key) => `server.${key}`),
+    overridden: merged.placed
+      .filter(({ path }) => isWritten(path))
+      .map(({ by, path }) => clean(`${by} at ${path.join(".")}`)),
+  };
+}
+
+/**
+ * Returns the newest deployed entry of the HelmRelease's history, or else its newest entry. After a failed
+ * upgrade, an earlier revision is still the one that runs.
+ */
+function runningChart(object: unknown): unknown {
+  const history = listAt(object, "status", "history");
+  return history.find((one) => textAt(one, "status") === "deployed") ?? history[0];
+}
+
+export function ownerOf(object: unknown): OwnerView | undefined {
+  const labels = labelsAt(object, "metadata", "labels");
+  const name = labels["kustomize.toolkit.fluxcd.io/name"];
+  const namespace = labels["kustomize.toolkit.fluxcd.io/namespace"];
+  return name === undefined || namespace === undefined ? undefined : { namespace, name };
+}

@@ -1,0 +1,158 @@
+// Reads the Flux objects around the HelmRelease: those that apply it, and those that it depends on.
+import { valueOr, notKnown, known, type Observed } from "../../read/observed";
+import { fluxNeeds, type FluxNeed } from "../../../release/flux/fluxNeeds";
+import { readFluxAccount, type FluxAccountView } from "./readFluxAccount";
+import { writerView, type WriterView } from "../../read/readRelease";
+import { helmReleaseOf, type Release } from "../../../release/release";
+import type { Reader } from "../../read/reader";
+import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease";
+import { ownerOf, type OwnerView } from "./helmReleaseView";
+import { applierOf, kustomizationPath, type Applier } from "../../../release/flux/fluxOwner";
+import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord";
+import { isDisabled } from "../../../release/flux/resourceSet";
+import { nameOf, listAt, textAt, at } from "../../../cluster/fields";
+import { clean } from "../../../cluster/text";
+
+const MAX_OWNERS = 6;
+
+/** The parts of the cluster state that are about Flux. They are empty if there is no HelmRelease. */
+export interface FluxState {
+  /**
+   * The objects that must be ready before Flux upgrades the HelmRelease. Undefined if there is no
+   * HelmRelease.
+   */
+  readonly fluxNeeds: Observed<readonly FluxNeed[] | undefined>;
+  /**
+   * The ServiceAccount that Flux impersonates to apply the release. Undefined if Flux uses its own account.
+   */
+  readonly fluxAccount: Observed<FluxAccountView | undefined>;
+  /**
+   * The chain of Kustomizations that apply the HelmRelease, starting with the one that applies it directly.
+   */
+  readonly owners: Observed<readonly OwnerInChain[]>;
+  /**
+   * The names of the Kustomizations that cannot apply new commits while the HelmRelease's Kustomization is
+   * suspended.
+   */
+  readonly dependents: Observed<readonly string[]>;
+}
+
+/** A Kustomization or ResourceSet that applies the HelmRelease, directly or through others. */
+export interface OwnerInChain extends WriterView {
+  /** True if step pause suspends it. The others keep running, and are told to leave the paused ones alone. */
+  readonly willPause: boolean;
+  readonly pausedByUs?: boolean;
+}
+
+type PendingRelease = Promise<Observed<Release | undefined>>;
+
+/** Starts reading the parts of `FluxState`. */
+export function readFlux(reader: Reader, releaseObject: PendingRelease) {
+  const helmRelease = releaseObject.then((seen) => helmReleaseIn(valueOr(seen, undefined)));
+  const owner = helmRelease.then(ownerOf);
+  return {
+    owners: releaseObject.then((seen) =>
+      seen.known
+        ? reader.read("the Kustomizations that apply the HelmRelease", async (kube) =>
+            ownersOf(kube, applierOf(await helmRelease)),
+          )
+        : notKnown(`the HelmRelease is not known (${seen.why})`),
+    ),
+    dependents: reader.read(
+      "the Kustomizations that depend on the HelmRelease's Kustomization",
+      async (kube) => readDependents(kube, await owner),
+    ),
+    fluxNeeds: readFromHelmRelease(
+      reader,
+      releaseObject,
+      "the objects that Flux needs for the HelmRelease",
+      (kube, release) => fluxNeeds(kube, release, helmReleaseOf(reader.config).namespace),
+    ),
+    fluxAccount: readFromHelmRelease(
+      reader,
+      releaseObject,
+      "the permissions of Flux's ServiceAccount",
+      async (kube, release) => readFluxAccount(kube, release, reader.config, await owner),
+    ),
+  };
+}
+
+/** Runs `read` on the Flux HelmRelease. The result is undefined if there is no HelmRelease. */
+export async function readFromHelmRelease<T>(
+  reader: Reader,
+  release: PendingRelease,
+  what: string,
+  read: (kube: KubeClient, release: HelmRelease) => Promise<T>,
+): Promise<Observed<T | undefined>> {
+  const seen = await release;
+  if (!seen.known) return seen;
+  const value = helmReleaseIn(seen.value);
+  if (value === undefined) return known(undefined);
+  return reader.read(what, (kube) => read(kube, value));
+}
+
+/**
+ * Returns the chain of Kustomizations and ResourceSets that starts with `first`, each applied by the next. It
+ * ends before a ResourceSet that is too far up to be paused, because the user need not be allowed to read it.
+ */
+async function ownersOf(kube: KubeClient, first: Applier | undefined): Promise<readonly OwnerInChain[]> {
+  const found: OwnerInChain[] = [];
+  let next = first;
+  while (next !== undefined && found.length < MAX_OWNERS) {
+    const { kind, namespace, name, path } = next;
+    if (found.some((one) => one.kind === kind && one.namespace === namespace && one.name === name)) break;
+    const willPause = found.length === 0 || (kind === "ResourceSet" && found.every((one) => one.willPause));
+    if (kind === "ResourceSet" && !willPause) break;
+    const object = await kube.find<KubeObject>(path);
+    if (object === undefined) {
+      found.push({ kind, namespace, name, willPause, suspended: false, detail: "not found" });
+      break;
+    }
+    const view = {
+      ...writerView(kind, object),
+      namespace,
+      name,
+      willPause,
+      pausedByUs: isMarked(pauseStateOf(object)),
+    };
+    found.push(kind === "ResourceSet" ? { ...view, suspended: isDisabled(object) } : view);
+    next = applierOf(object);
+  }
+  return found;
+}
+
+/**
+ * Returns the Kustomizations in the owner's namespace that cannot apply new commits while `owner` is
+ * suspended. Flux makes a Kustomization wait until its dependencies have applied the newest revision of their
+ * common source.
+ */
+async function readDependents(kube: KubeClient, owner: OwnerView | undefined): Promise<readonly string[]> {
+  if (owner === undefined) return [];
+  const collection = kustomizationPath(owner.namespace, "x").replace(/\/x$/, "");
+  const answer = await kube.find<KubeObject>(collection);
+  const all = itemsOf<KubeObject>(collection, answer);
+  const first = all.find((one) => nameOf(one) === owner.name);
+  const waiting = new Set([owner.name]);
+  const waits = (one: KubeObject): boolean =>
+    listAt(one, "spec", "dependsOn").some((on) => {
+      const name = textAt(on, "name") ?? "";
+      if ((textAt(on, "namespace") ?? owner.namespace) !== owner.namespace || !waiting.has(name))
+        return false;
+      // A direct dependent waits only if it shares the owner's source. An indirect dependent always waits,
+      // because a waiting Kustomization is not ready.
+      return name !== owner.name || sourceIn(one) === sourceIn(first);
+    });
+  for (let size = 0; size < waiting.size;) {
+    size = waiting.size;
+    for (const one of all.filter(waits)) waiting.add(nameOf(one));
+  }
+  waiting.delete(owner.name);
+  return [...waiting].map((name) => clean(name)).sort();
+}
+
+function sourceIn(kustomization: unknown): string {
+  const ref = at(kustomization, "spec", "sourceRef");
+  return JSON.stringify(["kind", "namespace", "name"].map((key) => textAt(ref, key) ?? ""));
+}

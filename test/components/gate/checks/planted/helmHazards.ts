@@ -1,0 +1,26 @@
+import { REVISION_ANNOTATION } from "../../../../../components/release/helm/plainHelmRelease";
+import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
+import { helmFixture } from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const helmHazards: readonly PlantedHazard[] = [
+  {
+    check: "no-other-upgrade",
+    title: "somebody's helm upgrade since the pause (F53)",
+    config: { delivery: "helm" },
+    fixture: helmFixture,
+    plant: ({ kube }) =>
+      kube.put(pauseSecretPath("openbao"), { metadata: { annotations: { [REVISION_ANNOTATION]: "2" } } }),
+    found: /somebody else upgraded the Helm release: revision 3 \(deployed\)/,
+    // No Helm runs in a unit test.
+    beside: ["helm-renders-same"],
+  },
+  {
+    check: "helm-renders-same",
+    title: "a chart with subcharts, which Helm does not record (F54)",
+    config: { delivery: "helm" },
+    fixture: () => helmFixture({ dependencies: ["common"] }),
+    plant: () => undefined,
+    found: /subcharts \(common\)/,
+  },
+];
