@@ -3,7 +3,7 @@ import { readJoinRoute } from "../openbao/config/joinRoute";
 import type { RaftTuning } from "../openbao/config/retryJoin";
 import { sourceStorage } from "../openbao/config/serverConfig";
 import { containsCredential, standaloneConfig } from "../openbao/config/targetValues";
-import { isVariableName } from "../release/flux/fluxSubstitute";
+import { isVariableName } from "./fluxSubstitute";
 import { record } from "../openbao/openBaoStatus";
 import { refusal } from "../run/landRefusal";
 import {

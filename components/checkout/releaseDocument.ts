@@ -1,6 +1,6 @@
-import { fluxSubstitute, UNKNOWN } from "../release/flux/fluxSubstitute";
+import { fluxSubstitute } from "./fluxSubstitute";
 import { helmReleaseOf, type ReleaseName } from "../release/release";
-import { valueDifferences } from "../release/values/valueDifferences";
+import { UNKNOWN, valueDifferences } from "../release/values/valueDifferences";
 import { refusal } from "../run/landRefusal";
 import { lineOf } from "./yamlEdit";
 import { documentIndex, valueAt, type YamlFile } from "./yamlFile";

@@ -11,7 +11,7 @@ import { configSchema } from "../../config/configSchema";
 import { prose } from "../../gate/statusText";
 import { sourcesOf, type ServerApplication } from "../../release/argocd/serverApplication";
 import { inlineValues, overrideFor } from "../../release/argocd/syncOperation";
-import { chartName } from "../../release/external/wrapperChart";
+import { chartName } from "../../release/values/wrapperChart";
 import { raftLayer } from "../../release/values/raftLayer";
 import { LandRefusal } from "../../run/landRefusal";
 import { DIALOGUE } from "../terminal";

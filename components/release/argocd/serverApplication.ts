@@ -4,7 +4,7 @@ import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { applicationsOf, describeApplication, TRACKING } from "./argoApplications";
-import { chartName, detectWrapper, helmSources } from "../external/wrapperChart";
+import { chartName, detectWrapper, helmSources } from "../values/wrapperChart";
 import type { ReleaseName } from "../release";
 import { Refused } from "../../run/step";
 

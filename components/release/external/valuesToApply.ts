@@ -8,7 +8,7 @@ import type { StepContext } from "../../run/step";
 import { releaseStatefulSetFields } from "../pause/pauseSecret";
 import { applicationsOf, hasAutoSync } from "../argocd/argoApplications";
 import { detectDeploymentTool, emptyIfForbidden } from "./detectTool";
-import { detectWrapper, type Wrapper } from "./wrapperChart";
+import { detectWrapper, type Wrapper } from "../values/wrapperChart";
 import { appliedByHelm } from "../helm/appliedByHelm";
 import { dependencyWith } from "../helm/manifestParts";
 import { helmReleaseOf } from "../release";

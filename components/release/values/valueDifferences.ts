@@ -1,6 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { UNKNOWN } from "../flux/fluxSubstitute";
 import { isMap } from "../../cluster/fields";
+
+/**
+ * The placeholder for a Flux variable whose value this program cannot know, such as one from a Secret. It
+ * is a private-use Unicode character, so it does not occur in real text.
+ */
+export const UNKNOWN = "\uE000";
 
 /**
  * A path at which two sets of Helm values differ. The values themselves are not included, because they may be

@@ -1,10 +1,5 @@
-import { LandRefusal } from "../../run/landRefusal";
-
-/**
- * The placeholder for a variable whose value this program cannot know, such as a variable from a Secret. It
- * is a private-use Unicode character, so it does not occur in real text.
- */
-export const UNKNOWN = "\uE000";
+import { LandRefusal } from "../run/landRefusal";
+import { UNKNOWN } from "../release/values/valueDifferences";
 
 /** Text after substitution, and the variables that had no value. */
 export interface Substituted {
