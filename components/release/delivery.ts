@@ -7,12 +7,18 @@ import type { Landing, OverrideLanding } from "./landing";
 
 /**
  * The operations that steps perform on the release. There is one implementation for each way to deploy the
- * chart: Flux, Helm, or an external tool.
+ * chart: Flux, Helm, Argo CD, or an external tool that this program does not control.
  */
 export interface Delivery extends DeliveryFacts {
-  /** Absent if this program cannot read the user's values, and so cannot compare them with Git. */
+  /**
+   * How the values get into Git if this program can read the user's values, and compares them with Git itself. A
+   * delivery has either this or `override`, or neither if the user gives the values to the tool.
+   */
   readonly landing?: Landing;
-  /** Takes the place of `landing` if this program applies its values on top of values that it cannot read. */
+  /**
+   * How the values get into Git if this program applies them on top of values that it cannot read. This member
+   * stands for that ability, and must not be used to find out which tool applies the chart.
+   */
   readonly override?: OverrideLanding;
   /** Given a release that is already annotated as paused, returns true if `pause` has nothing left to do. */
   isPauseComplete(release: Release): boolean;
@@ -56,6 +62,14 @@ export interface Delivery extends DeliveryFacts {
    * The caller waits until the live objects have them.
    */
   repair(ctx: StepContext, hasOtherValues: boolean): Promise<void>;
+  /**
+   * Keeps the tool from starting the server while its data is copied. Only a delivery whose tool keeps running
+   * during the pause implements this.
+   * @throws Refused if something would switch the tool's automatic sync on again (F53)
+   */
+  pauseAutoSync?(ctx: StepContext): Promise<void>;
+  /** Undoes `pauseAutoSync`, also that of a run that was killed. */
+  resumeAutoSync?(ctx: StepContext): Promise<void>;
   /**
    * Keeps the tool from reverting this program's change of a Service. Only a delivery whose tool keeps running
    * during the pause implements this.

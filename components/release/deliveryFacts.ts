@@ -11,7 +11,7 @@ import type { PlannedWrite } from "../cluster/dryRun";
 
 /**
  * The properties and read-only queries of a delivery, which is the way in which the chart is deployed (Flux,
- * Helm or an external tool). They need no running step. The operations that change the release are in
+ * Helm, Argo CD or an external tool). They need no running step. The operations that change the release are in
  * `Delivery`.
  */
 export interface DeliveryFacts {
@@ -51,7 +51,7 @@ export interface DeliveryFacts {
   readonly permissions: readonly KubePermission[];
   /** The additional permissions that the preflight checks use. */
   readonly reads: readonly KubePermission[];
-  /** Permissions that the Role grants because many releases need them. Only `extraRights` requires them. */
+  /** Permissions that the Role grants because many releases need them. Only `extraPermissions` requires them. */
   readonly usualPermissions?: readonly KubePermission[];
   /** Returns the permissions that depend on the objects in the cluster. */
   extraPermissions?(kube: KubeClient, name: ReleaseName): Promise<KubePermission[]>;

@@ -4,6 +4,7 @@ import { fluxFacts } from "./flux/fluxFacts";
 import { helmFacts } from "./helm/helmFacts";
 import type { ReleaseName } from "./release";
 import { argocdFacts } from "./argocd/argocdFacts";
+import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
 
 const FACTS: Readonly<Record<NonNullable<ReleaseName["delivery"]>, DeliveryFacts>> = {
   flux: fluxFacts,
@@ -13,9 +14,9 @@ const FACTS: Readonly<Record<NonNullable<ReleaseName["delivery"]>, DeliveryFacts
 };
 
 /**
- * Returns the read-only part of the configured delivery. It is meant for the modules that implement a
- * `Delivery`, and for the rehearsal. Steps and checks use `deliveryOf`.
+ * Returns the read-only part of the configured delivery. It exists for the modules that implement a
+ * `Delivery`, which would form a circle of imports with `deliveryOf`.
  */
-export function deliveryInfo({ delivery = "flux" }: Pick<ReleaseName, "delivery">): DeliveryFacts {
+export function deliveryInfo({ delivery = DEFAULT_DELIVERY }: Pick<ReleaseName, "delivery">): DeliveryFacts {
   return FACTS[delivery];
 }

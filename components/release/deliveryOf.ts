@@ -4,6 +4,7 @@ import { fluxDelivery } from "./flux/fluxDelivery";
 import { helmDelivery } from "./helm/helmDelivery";
 import type { ReleaseName } from "./release";
 import { argocdDelivery } from "./argocd/argocdDelivery";
+import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
 
 const DELIVERIES: Readonly<Record<NonNullable<ReleaseName["delivery"]>, Delivery>> = {
   flux: fluxDelivery,
@@ -12,10 +13,7 @@ const DELIVERIES: Readonly<Record<NonNullable<ReleaseName["delivery"]>, Delivery
   external: externalDelivery,
 };
 
-/**
- * Returns the implementation of the delivery (Flux, Helm or an external tool) that the config or a step's
- * input names.
- */
-export function deliveryOf({ delivery = "flux" }: Pick<ReleaseName, "delivery">): Delivery {
+/** Returns the implementation of the delivery that the config or a step's input names. */
+export function deliveryOf({ delivery = DEFAULT_DELIVERY }: Pick<ReleaseName, "delivery">): Delivery {
   return DELIVERIES[delivery];
 }

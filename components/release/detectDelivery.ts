@@ -37,6 +37,14 @@ export async function readDelivery(kube: KubeClient, name: ReleaseName): Promise
   };
 }
 
+/** Returns the delivery that `init` proposes, or undefined if no tool was detected. */
+export function likelyDelivery({ flux, application, tool, helm }: DetectedDelivery): Delivery | undefined {
+  if (flux !== undefined) return "flux";
+  if (application !== undefined) return "argocd";
+  if (tool !== undefined) return "external";
+  return helm === undefined ? undefined : "helm";
+}
+
 /**
  * Returns the delivery with which the release was paused. An Argo CD Application can be migrated with delivery
  * argocd or external, and only the record of the pause shows which of them was used.

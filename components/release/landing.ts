@@ -3,6 +3,7 @@ import type { Obstacle, StepContext } from "../run/step";
 import type { Release, ReleaseName } from "./release";
 import type { ValueDifference } from "./values/valueDifferences";
 import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeObject } from "../cluster/kubeObject";
 
 /**
  * How the Helm values get from Git into the release. Stage land, stage harden and the end of a rollback use
@@ -63,6 +64,9 @@ export interface Landing {
 
 /** How this program's values get into Git if the delivery itself compares the live objects with Git. */
 export interface OverrideLanding {
+  /** Reads where the user keeps the Helm values. The command `init` derives the config key `git` from it. */
+  source(kube: KubeClient, name: ReleaseName): Promise<ValuesSource>;
+  /** Reads the values that this program applies, together with their place. */
   read(kube: KubeClient, name: ReleaseName): Promise<ValuesOverride>;
   /** Like `Landing.whyGitIsOutdated`. */
   whyGitIsOutdated(ctx: StepContext): Promise<string | undefined>;
@@ -80,6 +84,21 @@ export interface ValuesOverride {
   readonly application: string;
   /** The path of the chart's source in the Application's manifest. */
   readonly sourcePath: readonly (string | number)[];
+}
+
+/** Where the tool takes the user's Helm values from. */
+export interface ValuesSource {
+  /** The tool's object that deploys the chart. */
+  readonly application: KubeObject;
+  /** Returns these values with the place that they would have among the user's. */
+  overrideFor(values: Record<string, unknown>): ValuesOverride;
+  /** Returns the values in that object itself, which override those of every file. */
+  inlineValues(): Record<string, unknown>;
+  /**
+   * Lists the chart's values files that are in Git. A later one overrides an earlier one.
+   * @throws Error if a file outside Git could override them
+   */
+  files(): { readonly repoUrl: string; readonly path: string; readonly isOptional: boolean }[];
 }
 
 /**

@@ -102,7 +102,7 @@ export async function locateRelease(
 
 /**
  * Turns a 403 error into undefined, and rethrows other errors. The search can continue without that object,
- * and the check "rights" reports the missing permission later.
+ * and the permission check reports the missing permission later.
  */
 function undefinedIfForbidden(error: unknown): undefined {
   if (error instanceof KubeError && error.status === 403) return undefined;

@@ -129,3 +129,12 @@ export interface HelmReleaseRef {
 export function helmReleaseOf({ namespace, release, helmRelease }: ReleaseName): HelmReleaseRef {
   return { namespace, name: release, ...helmRelease };
 }
+
+/**
+ * Converts values for OpenBao's chart, or a patch of them, into values for the installed chart. If OpenBao's
+ * chart is a subchart, they are nested below its key.
+ */
+export function ownValues<T>(name: ReleaseName, values: T): object {
+  const { dependency } = helmReleaseOf(name);
+  return dependency === undefined ? (values as object) : { [dependency]: values };
+}

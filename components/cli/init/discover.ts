@@ -26,11 +26,10 @@ import { readStatusFacts } from "../../gate/read/readStatusFacts";
 import { listenerTls, sourceStorage } from "../../openbao/config/serverConfig";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { renderedConfig } from "../../release/external/liveRelease";
-import { serverApplication, type ServerApplication } from "../../release/argocd/serverApplication";
 import { deliveryOf } from "../../release/deliveryOf";
 import { helmOwnerOf } from "../../release/helm/helmName";
-import { readDelivery } from "../../release/detectDelivery";
-import type { DetectedDelivery } from "../../release/deliveryFacts";
+import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
+import type { ValuesSource } from "../../release/landing";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
 import { findMigration, type FoundMigration } from "./findMigration";
@@ -47,8 +46,8 @@ export interface Discovered extends FoundServer {
   readonly delivery?: Delivery;
   /** A description of the Argo CD Application that renders the chart with Helm. */
   readonly application?: string;
-  /** That Application itself, unless Flux deploys the chart. */
-  readonly argoCd?: ServerApplication;
+  /** Where the tool takes the Helm values from, if the delivery can tell. So far only Argo CD's can. */
+  readonly argoCd?: ValuesSource;
   readonly storage?: string;
   /** Present if the listener uses TLS. It is empty if no Secret with the listener's CA was found. */
   readonly tls?: Partial<TlsConfig>;
@@ -94,7 +93,7 @@ export async function discover(
   const hasTls = await read(() => listenerTls(serverConfig).enabled);
   const detected = {
     tls: hasTls === true ? guessCa(statefulSet, secrets) : undefined,
-    delivery: deliveryFacts && detectedDelivery(deliveryFacts),
+    delivery: deliveryFacts && likelyDelivery(deliveryFacts),
     raftConfig: configuredStorage === "raft" ? serverConfig : undefined,
   };
   const migration = await findMigration(kube, server, detected);
@@ -109,7 +108,7 @@ export async function discover(
   // If the server answers, its storage type is used, because the server config may select a storage other
   // than the one that contains the data. The diagnosis reports such a mismatch.
   const storage = seal === undefined ? configuredStorage : seal.initialized ? seal.storageType : undefined;
-  const argoCd = deliveryOf(config).override && (await read(() => serverApplication(kube, server)));
+  const argoCd = await read(() => deliveryOf(config).override?.source(kube, server));
   const helmRelease = helmOwnerOf(statefulSet);
   return {
     ...server,
@@ -145,13 +144,6 @@ function keySecretOf(
     unsealKeys: unseal === "secret" && keys.every(exists) ? keys : [],
     ...(exists(rootToken) && { rootToken }),
   };
-}
-
-function detectedDelivery({ flux, application, tool, helm }: DetectedDelivery): Delivery | undefined {
-  if (flux !== undefined) return "flux";
-  if (application !== undefined) return "argocd";
-  if (tool !== undefined) return "external";
-  return helm === undefined ? undefined : "helm";
 }
 
 type Examined = Pick<Discovered, "tls" | "seal" | "autoUnseal" | "diagnosis">;

@@ -1,17 +1,15 @@
 // Derives the config key `git` from an Argo CD Application and the user's clone. It changes nothing in the clone.
 import { realpathSync } from "node:fs";
-import { posix, sep } from "node:path";
+import { sep } from "node:path";
 import { readCommittedFile } from "../../checkout/changeSet";
 import { git, gitErrorText } from "../../checkout/git";
 import { applicationEdit, valuesFileEdit } from "../../checkout/overrideEdit";
 import { plain, yamlFile } from "../../checkout/yamlFile";
-import { at, nameOf, textAt, textsAt } from "../../cluster/fields";
+import { at, nameOf, textAt } from "../../cluster/fields";
 import { clean } from "../../cluster/text";
 import { configSchema } from "../../config/configSchema";
 import { prose } from "../../gate/statusText";
-import { sourcesOf, type ServerApplication } from "../../release/argocd/serverApplication";
-import { inlineValues, overrideFor } from "../../release/argocd/syncOperation";
-import { chartName } from "../../release/values/wrapperChart";
+import type { ValuesSource } from "../../release/landing";
 import { raftLayer } from "../../release/values/raftLayer";
 import { LandRefusal } from "../../run/landRefusal";
 import { DIALOGUE } from "../terminal";
@@ -27,7 +25,7 @@ const TRIAL_VALUES = raftLayer('storage "raft" {}\n');
  * @returns undefined if the user commits the values
  */
 export async function askForCheckout(
-  found: ServerApplication,
+  found: ValuesSource,
   project: string,
   { ask, show } = DIALOGUE,
 ): Promise<GitAnswer | undefined> {
@@ -53,7 +51,7 @@ export async function askForCheckout(
  * @throws Error that says why the clone cannot be used
  */
 export async function deriveGitConfig(
-  found: ServerApplication,
+  found: ValuesSource,
   folder: string,
   project: string,
 ): Promise<GitAnswer> {
@@ -64,7 +62,7 @@ export async function deriveGitConfig(
   const values = await findValuesFile(found, checkout);
   const file = values ?? (await findManifest(nameOf(found.application), checkout));
   const edit = values === undefined ? applicationEdit : valuesFileEdit;
-  edit((await readCommittedFile(checkout, "HEAD", file)) ?? "", file, overrideFor(found, TRIAL_VALUES));
+  edit((await readCommittedFile(checkout, "HEAD", file)) ?? "", file, found.overrideFor(TRIAL_VALUES));
   const answer = values === undefined ? { checkout, application: file } : { checkout, values };
   if (!configSchema.shape.git.safeParse(answer).success)
     throw new Error(`the config key git does not accept the path ${checkout}/${file}`);
@@ -82,18 +80,19 @@ async function assertProjectIsApart(checkout: string, project: string): Promise<
 }
 
 /** Returns the last values file that configures the server, or undefined if the values belong into the Application. */
-async function findValuesFile(found: ServerApplication, checkout: string): Promise<string | undefined> {
-  const { valuePaths } = overrideFor(found, {});
+async function findValuesFile(found: ValuesSource, checkout: string): Promise<string | undefined> {
+  const { valuePaths } = found.overrideFor({});
   const sets = (values: unknown, ...path: string[]): boolean =>
     valuePaths.some((above) => at(values, ...above, ...path) !== undefined);
-  const inline = inlineValues(sourcesOf(found.application)[found.chartSource]);
+  const inline = found.inlineValues();
   // Inline values override every file.
   if (sets(inline, "server", "standalone") || sets(inline, "server", "ha")) return undefined;
   const remotes = (await git(checkout, "remote", "--verbose"))
     .split("\n")
     .map((line) => repositoryName(line.replace(/ \(\w+\).*$/, "")));
   const present: string[] = [];
-  for (const { repository, path, isOptional } of valuesFilesOf(found).reverse()) {
+  for (const { repoUrl, path, isOptional } of found.files().reverse()) {
+    const repository = repositoryName(repoUrl);
     if (!remotes.includes(repository)) {
       if (isOptional) continue;
       throw new Error(
@@ -109,33 +108,6 @@ async function findValuesFile(found: ServerApplication, checkout: string): Promi
     present.push(path);
   }
   return sets(inline, "server") ? undefined : present[0];
-}
-
-interface ValuesFile {
-  readonly repository: string;
-  readonly path: string;
-  readonly isOptional: boolean;
-}
-
-/** Lists the chart's values files that are in Git. A later one overrides an earlier one. */
-function valuesFilesOf({ application, chartSource }: ServerApplication): ValuesFile[] {
-  const sources = sourcesOf(application);
-  const chart = sources[chartSource];
-  const mayBeMissing = at(chart, "helm", "ignoreMissingValueFiles") === true;
-  return ["values.yaml", ...textsAt(chart, "helm", "valueFiles")].flatMap((name, index) => {
-    if (name.includes("://"))
-      throw new Error(
-        "the Application reads a values file from a URL, which could override the committed values",
-      );
-    const [, ref, path = name] = /^\$([^/]+)(\/.*)$/.exec(name) ?? [];
-    const source = ref === undefined ? chart : sources.find((one) => textAt(one, "ref") === ref);
-    if (chartName(source) !== undefined) return [];
-    return {
-      repository: repositoryName(textAt(source, "repoURL") ?? ""),
-      path: posix.resolve("/", textAt(source, "path") ?? "", path).slice(1),
-      isOptional: index === 0 || mayBeMissing,
-    };
-  });
 }
 
 /** Only the last part of a URL is compared, because Argo CD often reaches a repository at another address than its user. */

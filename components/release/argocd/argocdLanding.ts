@@ -9,7 +9,7 @@ import { describeApplication } from "./argoApplications";
 import { overrideValues, readApplication } from "./pinnedRelease";
 import { serverApplication } from "./serverApplication";
 import { unsyncedObjects } from "./serverObjects";
-import { overrideFor } from "./syncOperation";
+import { valuesSource } from "./valuesSource";
 import { amount } from "../../cluster/text";
 import { liveRelease, noServer } from "../external/liveRelease";
 import { wantedReplicas, wantsRaft, type DesiredValues } from "../release";
@@ -19,8 +19,11 @@ import { isEntryOf } from "../../cluster/journal";
 import { docsPath } from "../../config/commands";
 
 export const argocdLanding: OverrideLanding = {
+  source: async (kube, name) => valuesSource(await serverApplication(kube, name)),
+
   async read(kube, name) {
-    return overrideFor(await serverApplication(kube, name), await overrideValues(kube, name));
+    const source = await argocdLanding.source(kube, name);
+    return source.overrideFor(await overrideValues(kube, name));
   },
 
   async whyGitIsOutdated(ctx) {

@@ -3,7 +3,6 @@
 import { parse } from "yaml";
 import { at, isMap, listAt, textAt, textsAt } from "../../cluster/fields";
 import { record } from "../../openbao/openBaoStatus";
-import type { ValuesOverride } from "../landing";
 import { GO_YAML } from "../values/goYaml";
 import { mergedChanges } from "../values/mergeValues";
 import { hasSeveralSources, sourcesOf, type ServerApplication } from "./serverApplication";
@@ -93,17 +92,6 @@ function withValues(
     .map((path) => path.reduceRight((inner, key) => ({ [key]: inner }), values))
     .reduce(mergedChanges, inlineValues(source));
   return { ...record(source), helm: { ...helm, values: JSON.stringify(all) } };
-}
-
-/** Returns these Helm values with the place that they have in the Application. */
-export function overrideFor(found: ServerApplication, values: Record<string, unknown>): ValuesOverride {
-  const { isList, chartSource, valuePaths } = pinSources(found);
-  return {
-    values,
-    valuePaths,
-    application: found.application.metadata?.name ?? "",
-    sourcePath: isList ? ["spec", "sources", chartSource] : ["spec", "source"],
-  };
 }
 
 /** Returns the Service values that the Application sets itself, inline or as Helm parameters. */

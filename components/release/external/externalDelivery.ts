@@ -1,5 +1,5 @@
 import { until } from "../../run/until";
-import { resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
+import { pauseSync, resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
 import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
 import { STANDALONE_VALUES } from "./liveRelease";
@@ -45,6 +45,8 @@ export const externalDelivery: Delivery = {
 
   waitIdle: (ctx) => readRelease(ctx.kube, ctx.input),
   waitSettled: untilSynced,
+  pauseAutoSync: pauseSync,
+  resumeAutoSync: resumeSync,
   pauseSelfHeal,
   resumeSelfHeal,
 

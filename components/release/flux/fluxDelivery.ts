@@ -2,7 +2,7 @@ import { ownersRecord } from "./fieldConflicts";
 import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
 import { isPaused } from "../pause/pauseRecord";
 import { Refused, type StepContext } from "../../run/step";
-import { APPLYING_ANNOTATION, PAUSED_ANNOTATION, type Release } from "../release";
+import { ownValues, APPLYING_ANNOTATION, PAUSED_ANNOTATION, type Release } from "../release";
 import type { Delivery } from "../delivery";
 import { fluxObstacle, reconcileOnce } from "./fluxProof";
 import { applyOnce } from "./fluxApply";
@@ -17,7 +17,6 @@ import {
 import { repairValues } from "./fluxRepair";
 import { resumeFromGit } from "./fluxResume";
 import { fluxFacts, releasePlace } from "./fluxFacts";
-import { ownValues } from "./ownChart";
 import { releasePath } from "../releaseReader";
 import { adviseOnTimeout } from "../../run/until";
 import { describeRelease } from "./fluxCommands";

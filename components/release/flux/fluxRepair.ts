@@ -4,7 +4,7 @@ import { joinedNodes } from "../../run/joinedNodes";
 import { Refused, type StepContext } from "../../run/step";
 import { recordedRelease } from "../helm/helmName";
 import { helmRecord, helmRevisions } from "../helm/helmRecord";
-import { helmReleaseOf, wantsRaft } from "../release";
+import { ownValues, helmReleaseOf, wantsRaft } from "../release";
 import { readRelease, releasePath } from "../releaseReader";
 import { mergedChanges } from "../values/mergeValues";
 import { raftLayer } from "../values/raftLayer";
@@ -12,7 +12,7 @@ import { addedServiceValues, replicasLayer } from "../values/serviceValues";
 import { ownersNow } from "./fieldConflicts";
 import { applyOnce } from "./fluxApply";
 import type { HelmRelease } from "./helmRelease";
-import { ownChart, ownValues } from "./ownChart";
+import { ownChart } from "./ownChart";
 
 export async function repairValues(ctx: StepContext, hasOtherValues: boolean): Promise<void> {
   if (!hasOtherValues) return;

@@ -14,8 +14,8 @@ import {
 } from "../pause/pauseRecord";
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
-import { APPLYING_ANNOTATION, helmReleaseOf, wantsRaft } from "../release";
-import { ownChart, ownValues } from "./ownChart";
+import { ownValues, APPLYING_ANNOTATION, helmReleaseOf, wantsRaft } from "../release";
+import { ownChart } from "./ownChart";
 import { isAsPaused, upgradeWithoutPause, PAUSED_SPEC, requestNow, restoreUpgradePatch } from "./fluxPause";
 import { readRelease, releasePath } from "../releaseReader";
 import { kubectl } from "../../config/commands";

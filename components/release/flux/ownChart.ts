@@ -21,14 +21,7 @@ export function ownChart(name: ReleaseName, release: HelmRelease): HelmRelease {
   };
 }
 
-/**
- * Converts values for OpenBao's chart, or a patch of them, into `spec.values`. If the chart is a subchart,
- * the values are nested below its key.
- */
-export function ownValues<T>(name: ReleaseName, values: T): object {
-  const { dependency } = helmReleaseOf(name);
-  return dependency === undefined ? (values as object) : { [dependency]: values };
-}
+export { ownValues } from "../release";
 
 function ownMerged(merged: MergedValues, dependency: string): MergedValues {
   return {

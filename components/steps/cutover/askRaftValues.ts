@@ -6,7 +6,7 @@
 // vault.db (the guard) makes every start on Raft fail. Argo CD's automatic sync is paused.
 import { isSameConfig } from "../../openbao/config/sameConfig";
 import { haRaftConfig } from "../../openbao/config/targetValues";
-import { pauseSync } from "../../release/argocd/argoSync";
+import { deliveryOf } from "../../release/deliveryOf";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
 import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
 import {
@@ -74,7 +74,7 @@ export const askRaftValues: Step<"ask-raft-values"> = {
     await labelActive(ctx, current, true);
     if (!moved) await setGuard(ctx, "raft", pod0?.spec?.nodeName);
     await untilApplied(ctx);
-    if (!moved) await pauseSync(ctx);
+    if (!moved) await deliveryOf(ctx.input).pauseAutoSync?.(ctx);
   },
 
   async verify(ctx): Promise<Facts<"ask-raft-values">> {

@@ -3,7 +3,7 @@ import { haRaftConfig, containsCredential } from "../../openbao/config/targetVal
 import { appliedValues } from "../../release/helm/appliedByHelm";
 import { deliveryOf } from "../../release/deliveryOf";
 import { valuesAsRecord } from "../../release/values/originalValues";
-import { ownValues } from "../../release/flux/ownChart";
+import { ownValues } from "../../release/release";
 import { readRelease } from "../../release/releaseReader";
 import type { Facts, StepContext } from "../../run/step";
 import { snippetOf } from "../../config/remedy";
@@ -22,14 +22,16 @@ const HIDDEN =
  */
 export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-git">> {
   const release = await readRelease(ctx.kube, ctx.input);
-  const override = await deliveryOf(ctx.input).override?.read(ctx.kube, ctx.input);
+  const delivery = deliveryOf(ctx.input);
+  const override = await delivery.override?.read(ctx.kube, ctx.input);
   const values = managedValues(
     override?.values ?? (await appliedValues(ctx, release)) ?? release.values,
     await ownedValues(ctx),
   );
+  // An override includes the key of a wrapper chart, which the config may not name.
   const helmRelease =
     override === undefined ? ctx.input.helmRelease : { dependency: override.valuePaths[0]?.[0] };
-  const { keepValues } = deliveryOf(ctx.input).advice;
+  const { keepValues } = delivery.advice;
   const { valuesFile } = ctx.input;
   const toYaml = (some: object) =>
     stringify(ownValues({ ...ctx.input, helmRelease }, some), { lineWidth: 0 });

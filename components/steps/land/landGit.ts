@@ -83,6 +83,7 @@ export const landGit: Step<"land-git", Facts<"land-git">> = {
       const plan = await buildLandPlan(ctx, checkout);
       const result = await land(plan);
       const { release } = await readServerState(ctx);
+      // An override is committed exactly as it was applied, and step resume has the delivery compare it with Git.
       const differences =
         plan.override !== undefined
           ? []

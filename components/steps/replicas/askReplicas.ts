@@ -2,7 +2,7 @@
 // After: that tool has applied the full replica count, and the pods are starting. The tool scales up first,
 // because it would otherwise find more pods than its values specify, remove them, and lose the quorum. Argo
 // CD's automatic sync is enabled again.
-import { resumeSync } from "../../release/argocd/argoSync";
+import { deliveryOf } from "../../release/deliveryOf";
 import { releaseStatefulSetFields } from "../../release/pause/pauseSecret";
 import { showValues } from "../../release/external/valuesToApply";
 import { assertProven } from "../../server/unseal/unseal";
@@ -50,7 +50,7 @@ export const askReplicas: Step<"ask-replicas"> = {
     // not running, and a hook or auto-unseal then unseals them.
     for (let ordinal = 1; ordinal < replicas; ordinal++) await withholdVote(ctx, `${release}-${ordinal}`);
     await releaseStatefulSetFields(ctx);
-    await resumeSync(ctx);
+    await deliveryOf(ctx.input).resumeAutoSync?.(ctx);
     if (before === replicas) return;
     const why = `OpenBao is available, and runs on Raft with ${amount(before, "node")}.`;
     const added = addedServiceValues(await ctx.journal.entries());

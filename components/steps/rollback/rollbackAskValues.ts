@@ -4,7 +4,6 @@
 // After: that tool has applied the Helm values from before the migration. A running server is not stopped.
 // The fence file makes every start on the old file storage fail until the Raft files are set aside. Argo CD's
 // automatic sync is paused.
-import { pauseSync, resumeSync } from "../../release/argocd/argoSync";
 import { deliveryOf } from "../../release/deliveryOf";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
@@ -38,17 +37,18 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
 
   async act(ctx) {
     const { moved, pod0, statefulSet } = await readServerState(ctx);
+    const delivery = deliveryOf(ctx.input);
     const node = pod0?.spec?.nodeName;
     if (moved) await setGuard(ctx, "file", node);
     // Self-heal would start a stopped server with the values for Raft, so the user then syncs by hand.
-    if (statefulSet.spec?.replicas !== 0) await resumeSync(ctx);
+    if (statefulSet.spec?.replicas !== 0) await delivery.resumeAutoSync?.(ctx);
     await untilValuesReverted(ctx);
     const { release, status0 } = await readServerState(ctx);
-    await deliveryOf(ctx.input).restoreValues(ctx, release);
+    await delivery.restoreValues(ctx, release);
     // A server that still runs on file storage was never stopped, and no later step touches its volume. So
     // remove the guard here, which is the placeholder for vault.db that blocks a start on Raft.
     if (status0?.storageType === "file") await setGuard(ctx, "none", node);
-    else await pauseSync(ctx);
+    else await delivery.pauseAutoSync?.(ctx);
   },
 
   async verify(ctx): Promise<Facts<"rollback-ask-values">> {

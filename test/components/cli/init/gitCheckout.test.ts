@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import { stringify } from "yaml";
 import { askForCheckout, deriveGitConfig } from "../../../../components/cli/init/gitCheckout";
 import type { ServerApplication } from "../../../../components/release/argocd/serverApplication";
+import { valuesSource } from "../../../../components/release/argocd/valuesSource";
 import { gitIn } from "../../../support/fixtures/gitTemplate";
 import { tempFolder } from "../../../support/tempFolder";
 
@@ -77,7 +78,10 @@ describe("the config key git that init derives for Argo CD", () => {
   ] as const)
     it(`names ${title}, from any folder of the clone`, async () => {
       const checkout = cloneWith(files);
-      assert.deepEqual(await deriveGitConfig(found, join(checkout, "bao"), "."), { checkout, ...expected });
+      assert.deepEqual(await deriveGitConfig(valuesSource(found), join(checkout, "bao"), "."), {
+        checkout,
+        ...expected,
+      });
       assert.equal(gitIn(checkout)("status", "--porcelain"), "");
     });
 
@@ -90,19 +94,25 @@ describe("the config key git that init derives for Argo CD", () => {
     [INLINE, { "eu.yaml": MANIFEST, "us.yaml": MANIFEST }, /both eu\.yaml and us\.yaml/],
   ] as const)
     it(`says why it cannot: ${why.source}`, () =>
-      assert.rejects(deriveGitConfig(found, cloneWith(files), "."), why));
+      assert.rejects(deriveGitConfig(valuesSource(found), cloneWith(files), "."), why));
 
   it("accepts a project inside the clone only if Git ignores it", async () => {
     const checkout = cloneWith({ ".gitignore": "ignored/\n", "ignored/file": "" });
-    await assert.rejects(deriveGitConfig(ONE_FILE, checkout, join(checkout, "bao")), /inside that clone/);
-    assert.equal((await deriveGitConfig(ONE_FILE, checkout, join(checkout, "ignored"))).checkout, checkout);
+    await assert.rejects(
+      deriveGitConfig(valuesSource(ONE_FILE), checkout, join(checkout, "bao")),
+      /inside that clone/,
+    );
+    assert.equal(
+      (await deriveGitConfig(valuesSource(ONE_FILE), checkout, join(checkout, "ignored"))).checkout,
+      checkout,
+    );
   });
 });
 
 describe("the question for the clone", () => {
   async function answering(...typed: string[]) {
     const screen: string[] = [];
-    const answer = await askForCheckout(ONE_FILE, ".", {
+    const answer = await askForCheckout(valuesSource(ONE_FILE), ".", {
       ask: (question) => (screen.push(question), Promise.resolve(typed.shift())),
       show: (text) => void screen.push(...text.split("\n")),
     });

@@ -1,0 +1,36 @@
+// Describes where an Application takes the server's Helm values from: its inline values, and its values files.
+import { posix } from "node:path";
+import { at, nameOf, textAt, textsAt } from "../../cluster/fields";
+import type { ValuesSource } from "../landing";
+import { chartName } from "../values/wrapperChart";
+import type { ServerApplication } from "./serverApplication";
+import { inlineValues, pinSources } from "./syncOperation";
+
+export function valuesSource(found: ServerApplication): ValuesSource {
+  const { sources, isList, chartSource, valuePaths } = pinSources(found);
+  const sourcePath = isList ? ["spec", "sources", chartSource] : ["spec", "source"];
+  return {
+    application: found.application,
+    overrideFor: (values) => ({ values, valuePaths, application: nameOf(found.application), sourcePath }),
+    inlineValues: () => inlineValues(sources[chartSource]),
+    files: () => valuesFiles(sources[chartSource], sources),
+  };
+}
+
+function valuesFiles(chart: unknown, sources: readonly unknown[]): ReturnType<ValuesSource["files"]> {
+  const mayBeMissing = at(chart, "helm", "ignoreMissingValueFiles") === true;
+  return ["values.yaml", ...textsAt(chart, "helm", "valueFiles")].flatMap((name, index) => {
+    if (name.includes("://"))
+      throw new Error(
+        "the Application reads a values file from a URL, which could override the committed values",
+      );
+    const [, ref, path = name] = /^\$([^/]+)(\/.*)$/.exec(name) ?? [];
+    const source = ref === undefined ? chart : sources.find((one) => textAt(one, "ref") === ref);
+    if (chartName(source) !== undefined) return [];
+    return {
+      repoUrl: textAt(source, "repoURL") ?? "",
+      path: posix.resolve("/", textAt(source, "path") ?? "", path).slice(1),
+      isOptional: index === 0 || mayBeMissing,
+    };
+  });
+}
