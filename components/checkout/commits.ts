@@ -99,9 +99,8 @@ function replicaCountCommit({ replicas, replicasVariable: variable }: LandPlan, 
 }
 
 function raftValuesCommit(plan: LandPlan): PlannedCommit {
-  const { helmRelease: file, release, namespace, replicas, variables, secretVariables, substitutes } = plan;
+  const { helmRelease: file, replicas, variables, substitutes, override } = plan;
   const subject = `feat(openbao): run on Raft with ${amount(replicas, "node")}`;
-  const { override } = plan;
   const edit = plan.plainValues === true ? valuesFileEdit : applicationEdit;
   if (override !== undefined) return commitOfFile(file, subject, (text) => edit(text, file, override));
   return {
@@ -109,20 +108,12 @@ function raftValuesCommit(plan: LandPlan): PlannedCommit {
     files: variables === undefined ? [file] : [file, variables],
     change: (texts) => {
       const edited = helmReleaseEdit(requireText(texts, file), {
-        file,
-        release,
-        namespace,
-        replicas,
-        ...(plan.plainValues === true && { plainValues: true }),
-        ...(plan.ref !== undefined && { ref: plan.ref }),
-        referred: plan.referred,
-        serviceValues: plan.serviceValues,
-        ...(variables !== undefined && substitutes !== false && { replicasVariable: plan.replicasVariable }),
+        ...plan,
         ...plan.raft,
-        runningConfig: plan.runningConfig,
+        file,
+        replicasVariable:
+          variables !== undefined && substitutes !== false ? plan.replicasVariable : undefined,
         variables: variablesIn(texts, plan),
-        ...(secretVariables !== undefined && { secretVariables }),
-        ...(substitutes !== undefined && { substitutes }),
       });
       return new Map([[file, edited]]);
     },

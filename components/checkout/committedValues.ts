@@ -1,7 +1,7 @@
 import { normalize, resolve } from "node:path";
 import { gitRaw as git } from "./git";
 import { refusal } from "../run/landRefusal";
-import { allVariables, renderValues, variablesOf, type ReleaseFiles } from "./renderedValues";
+import { renderedValues, type ReleaseFiles } from "./renderedValues";
 import { git as gitCommand } from "../config/commands";
 
 /** Matches the commit hash in a line of `git ls-remote`. */
@@ -11,13 +11,13 @@ export interface CommittedFiles extends ReleaseFiles {
   readonly checkout: string;
   /**
    * The branch that receives the migration's commits. In a checkout without a remote, it must not be mistaken
-   * for the branch that Flux applies.
+   * for the branch that is applied to the cluster.
    */
   readonly branch: string;
 }
 
 /**
- * Returns the Helm values in the commit that Flux reads, which is the newest commit of the remote's default
+ * Returns the Helm values that have been merged, which are those in the newest commit of the remote's default
  * branch. In a checkout without a remote, the checked-out commit is used.
  * @throws LandRefusal if that commit cannot be fetched or its files cannot be parsed; Error if git fails.
  */
@@ -25,7 +25,7 @@ export async function readCommittedValues(
   files: CommittedFiles,
 ): Promise<{ readonly values: Record<string, unknown>; readonly from: string }> {
   const checkout = resolve(files.checkout);
-  const { commit, from } = await findFluxCommit(checkout, files.branch);
+  const { commit, from } = await findMergedCommit(checkout, files.branch);
   return { values: await renderCommitValues(checkout, files, commit), from };
 }
 
@@ -60,7 +60,7 @@ export async function remoteWithUnmergedBranch(
   const output = await git(checkout, "ls-remote", "--", remote, `refs/heads/${files.branch}`);
   const commit = COMMIT.exec(output)?.[1];
   if (commit === undefined) return undefined;
-  const { commit: newest } = await findFluxCommit(checkout, files.branch);
+  const { commit: newest } = await findMergedCommit(checkout, files.branch);
   if (!(await ensureCommit(checkout, commit, remote))) return remote;
   const merged = git(checkout, "merge-base", "--is-ancestor", commit, newest);
   return merged.then(
@@ -69,15 +69,12 @@ export async function remoteWithUnmergedBranch(
   );
 }
 
-async function renderCommitValues(
+function renderCommitValues(
   checkout: string,
   files: CommittedFiles,
   commit: string,
 ): Promise<Record<string, unknown>> {
-  const read = (path: string) => git(checkout, "show", `${commit}:./${normalize(path)}`);
-  const variables =
-    files.variables === undefined ? {} : variablesOf(await read(files.variables), files.variables);
-  return renderValues(await read(files.helmRelease), files, allVariables(files, variables));
+  return renderedValues(files, (path) => git(checkout, "show", `${commit}:./${normalize(path)}`));
 }
 
 /**
@@ -105,7 +102,7 @@ export async function findRemote(checkout: string): Promise<string | undefined> 
   return remotes.includes("origin") ? "origin" : remotes[0];
 }
 
-async function findFluxCommit(checkout: string, branch: string): Promise<{ commit: string; from: string }> {
+async function findMergedCommit(checkout: string, branch: string): Promise<{ commit: string; from: string }> {
   const remote = await findRemote(checkout);
   if (remote === undefined) {
     const current = (await git(checkout, "branch", "--show-current")).trim();

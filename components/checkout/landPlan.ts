@@ -7,7 +7,7 @@ import type { RaftPolicyObject } from "../cluster/raftPolicyObjects";
 import { entryLimit } from "../run/entrySize";
 import type { ReleaseName } from "../release/release";
 import type { PolicyFile } from "./networkPolicyEdit";
-import type { ClusterVariables } from "../release/landing";
+import type { ReleaseFiles } from "./renderedValues";
 import type { ValuesOverride } from "../release/landing";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
@@ -92,30 +92,14 @@ export function landPlan(
 }
 
 /** Describes the changes to commit to the user's Git checkout, and the files that they go into. */
-export interface LandPlan extends ClusterVariables {
+export interface LandPlan extends ReleaseFiles {
   /** Folder of the checkout; relative to the working folder, or absolute. */
   readonly checkout: string;
   /** The branch that receives the commits. If it does not exist, it is created from the current commit. */
   readonly branch: string;
-  /** The file with the Helm values, inside the checkout: a HelmRelease, an Argo CD Application or a values file. */
-  readonly helmRelease: string;
-  /** True if `helmRelease` names a plain Helm values file and not a HelmRelease manifest. @default false */
-  readonly plainValues?: boolean;
-  /**
-   * Identifies the HelmRelease if its name or namespace differs from `release` and `namespace`. @default they
-   * are the same
-   */
-  readonly ref?: ReleaseName["helmRelease"];
   /** The values from the objects in `spec.valuesFrom`. The file's own values override them. @default none */
   readonly referred?: unknown;
-  /**
-   * The file with the ConfigMap of Flux variables, inside the checkout. @default none: the replica count is
-   * written as a number
-   */
-  readonly variables?: string;
   readonly replicasVariable: string;
-  readonly release: string;
-  readonly namespace: string;
   readonly replicas: number;
   /** The Talos patch file, and the subnets that its firewall rule allows. @default no rule is written */
   readonly talos?: { readonly file: string; readonly nodeSubnets: readonly string[] };

@@ -1,4 +1,5 @@
 import { lstatSync, readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { mutating } from "../cluster/failpoint";
 import { assertInside, filesToChange } from "./changeSet";
@@ -86,7 +87,8 @@ export async function land(plan: LandPlan): Promise<LandResult> {
     files: plannedCommits(plan).reduce<string[]>((all, commit) => addedFiles(checkout, all, commit), []),
     changed: [...changed],
     head: await git(checkout, "rev-parse", "HEAD"),
-    values: plan.override?.values ?? (await renderedValues(checkout, plan)),
+    values:
+      plan.override?.values ?? (await renderedValues(plan, (file) => readFile(join(checkout, file), "utf8"))),
   };
 }
 

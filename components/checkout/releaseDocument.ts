@@ -4,18 +4,12 @@ import { UNKNOWN, valueDifferences } from "../release/values/valueDifferences";
 import { refusal } from "../run/landRefusal";
 import { lineOf } from "./yamlEdit";
 import { documentIndex, valueAt, type YamlFile } from "./yamlFile";
+import type { ClusterVariables } from "../release/landing";
 
 /** What this program knows about the variables that Flux substitutes into the file. */
-export interface KnownVariables {
+export interface KnownVariables extends Pick<ClusterVariables, "secretVariables" | "substitutes"> {
   /** @default none */
   readonly variables?: Readonly<Record<string, string>>;
-  /**
-   * True if there may be further variables that this program cannot see, for example in a Secret. A default
-   * in `${name:=default}` may then not be the effective value. @default false
-   */
-  readonly secretVariables?: boolean;
-  /** False if Flux leaves `${...}` unchanged, because the Kustomization has no variables. @default true */
-  readonly substitutes?: boolean;
   /** The variable that contains the replica count. It is assumed never to come from a Secret. */
   readonly replicasVariable?: string;
 }

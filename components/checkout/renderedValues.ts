@@ -1,5 +1,3 @@
-import { readFile } from "node:fs/promises";
-import path from "node:path";
 import { parse, stringify } from "yaml";
 import { GO_YAML } from "../release/values/goYaml";
 import { isSubstituted, releaseIndex, substituted, valuesOf, type DescribedRelease } from "./releaseDocument";
@@ -8,23 +6,26 @@ import type { ClusterVariables } from "../release/landing";
 
 /** The files in the checkout that determine the release's Helm values. */
 export interface ReleaseFiles extends DescribedRelease, ClusterVariables {
-  /** File of the HelmRelease, inside the checkout. */
+  /** The file with the Helm values, inside the checkout: a HelmRelease, an Argo CD Application or a values file. */
   readonly helmRelease: string;
-  /** File of the variables ConfigMap, inside the checkout. */
+  /**
+   * The file with the ConfigMap of Flux variables, inside the checkout. @default none: the replica count is
+   * written as a number
+   */
   readonly variables?: string;
   /** The variable that contains the replica count. It is assumed never to come from a Secret. */
   readonly replicasVariable?: string;
 }
 
 /**
- * Returns the Helm values as Flux would apply them from the working tree: the HelmRelease is serialised, its
- * variables are substituted, and the result is parsed again. Patches from Kustomize overlays are not applied.
+ * Returns the Helm values as Flux would apply them: the HelmRelease is serialised, its variables are substituted,
+ * and the result is parsed again. Patches from Kustomize overlays are not applied.
+ * @param read returns the content of a file, from the working tree or from a commit
  */
 export async function renderedValues(
-  checkout: string,
   files: ReleaseFiles,
+  read: (file: string) => Promise<string>,
 ): Promise<Record<string, unknown>> {
-  const read = (file: string): Promise<string> => readFile(path.join(checkout, file), "utf8");
   const variables =
     files.variables === undefined ? {} : variablesOf(await read(files.variables), files.variables);
   return renderValues(await read(files.helmRelease), files, allVariables(files, variables));

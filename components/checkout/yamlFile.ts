@@ -1,6 +1,7 @@
 import { isAlias, isMap, isNode, isScalar, LineCounter, visit, type Document, type Scalar } from "yaml";
 import { refusal, type LandRefusal } from "../run/landRefusal";
 import { documentsOf, mistakeIn, yamlText } from "./yamlSource";
+import { at as fieldAt } from "../cluster/fields";
 
 /** A parsed YAML file, which can translate offsets into line numbers. */
 export interface YamlFile {
@@ -56,13 +57,7 @@ export function plain(document: Document.Parsed): unknown {
 
 /** Returns the value at a path in plain data, or undefined if the path does not exist. */
 export function valueAt(value: unknown, path: readonly (string | number)[]): unknown {
-  return path.reduce<unknown>(
-    (node, key) =>
-      typeof node === "object" && node !== null && Object.hasOwn(node, key)
-        ? (node as Record<string | number, unknown>)[key]
-        : undefined,
-    value,
-  );
+  return fieldAt(value, ...path);
 }
 
 /**

@@ -5,7 +5,7 @@ import { Refused, type StepContext } from "../run/step";
 import { APPLYING_ANNOTATION, type Release } from "./release";
 
 /**
- * Has the release's Helm values applied once, by Flux, Helm or the user's own tool, and waits until `missing`
+ * Has the release's Helm values applied once by the delivery's tool, and waits until `missing`
  * reports that the live objects are complete. The release is still paused afterwards.
  * @throws Refused if the values could not be applied; KubeError with reason Timeout.
  */

@@ -1,5 +1,5 @@
 import { labelsAt } from "../cluster/fields";
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import type { KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { DetectedDelivery } from "./deliveryFacts";
 import { fluxFacts } from "./flux/fluxFacts";
@@ -13,6 +13,7 @@ import { describeApplication } from "./argocd/argoApplications";
 import { findServerApplication } from "./argocd/serverApplication";
 import { SYNC_STATE } from "./argocd/pinnedRelease";
 import { pauseSecretPath } from "./pause/pauseSecret";
+import { ifForbidden } from "./ifForbidden";
 
 /**
  * Detects how the chart is deployed. It looks for a Flux HelmRelease first, and otherwise for Helm's release
@@ -61,15 +62,11 @@ export async function pausedDelivery(
 }
 
 async function detectApplication(kube: KubeClient, name: ReleaseName): Promise<DetectedDelivery> {
-  try {
-    const found = await findServerApplication(kube, name);
-    return "unsupported" in found
-      ? { noApplication: found.unsupported }
-      : { application: describeApplication(found.application) };
-  } catch (error) {
-    if (error instanceof KubeError && error.status === 403) return {};
-    throw error;
-  }
+  const found = await findServerApplication(kube, name).catch(ifForbidden(undefined));
+  if (found === undefined) return {};
+  return "unsupported" in found
+    ? { noApplication: found.unsupported }
+    : { application: describeApplication(found.application) };
 }
 
 /**
@@ -77,10 +74,6 @@ async function detectApplication(kube: KubeClient, name: ReleaseName): Promise<D
  * because the caller has already checked the StatefulSet for Flux's labels.
  */
 async function hasHelmRelease(kube: KubeClient, name: ReleaseName): Promise<boolean> {
-  try {
-    return (await fluxFacts.find(kube, name)) !== undefined;
-  } catch (error) {
-    if (!usesDelivery("flux", name) && error instanceof KubeError && error.status === 403) return false;
-    throw error;
-  }
+  const found = fluxFacts.find(kube, name);
+  return (await (usesDelivery("flux", name) ? found : found.catch(ifForbidden(undefined)))) !== undefined;
 }

@@ -1,5 +1,5 @@
 import { labelsAt, listAt, nameOf, textAt } from "../cluster/fields";
-import { itemsOf, KubeError, type KubeClient } from "../cluster/kubeClient";
+import { itemsOf, type KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { statefulSetsPath } from "../cluster/paths";
 import { releasePlace, fluxFacts } from "./flux/fluxFacts";
@@ -10,6 +10,7 @@ import { installedName, installedBy } from "./flux/installedName";
 import { helmReleaseOf, type HelmReleaseRef, type ReleaseName } from "./release";
 import { type HelmRelease, fluxRelease, helmReleaseIn } from "./flux/helmRelease";
 import { usesDelivery } from "../config/deliveryConfig";
+import { ifForbidden } from "./ifForbidden";
 
 /**
  * The API group of Flux's HelmRelease. It is also the prefix of the labels in which Flux records the
@@ -30,7 +31,7 @@ export async function renderedName<T extends ReleaseName>(kube: KubeClient, name
   const other = own === undefined ? await findInOtherNamespace(kube, name) : undefined;
   const object = own ?? other;
   // If Helm has no release record, as with Argo CD, only the release's name is known.
-  const plain = object ? undefined : await readPlainHelmRelease(kube, name).catch(undefinedIfForbidden);
+  const plain = object ? undefined : await readPlainHelmRelease(kube, name).catch(ifForbidden(undefined));
   const { namespace, statefulSet } = object
     ? installedName(object)
     : installedBy(plain?.name ?? name.release, name.namespace, plain?.values);
@@ -56,7 +57,7 @@ async function findInOtherNamespace(
   if (!usesDelivery("flux", name)) return undefined;
   const collection = `/apis/${FLUX_OWNER}/v2/helmreleases`;
   // Many users lack the permission to list across all namespaces.
-  const answer = await kube.find<KubeObject>(collection).catch(undefinedIfForbidden);
+  const answer = await kube.find<KubeObject>(collection).catch(ifForbidden(undefined));
   const all = itemsOf<KubeObject>(collection, answer);
   const [only, ...more] = all.filter((one) => {
     const names = [nameOf(one), textAt(one, "spec", "releaseName")];
@@ -94,19 +95,10 @@ export async function locateRelease(
   const found = helmReleaseOf({ ...name, helmRelease: { ...marked, ...name.helmRelease } });
   const dependency =
     found.dependency ??
-    (await dependencyIn(kube, { ...name, helmRelease: found }, set).catch(undefinedIfForbidden));
+    (await dependencyIn(kube, { ...name, helmRelease: found }, set).catch(ifForbidden(undefined)));
   const isPlain = found.namespace === name.namespace && found.name === name.release;
   if (isPlain && dependency === undefined) return undefined;
   return { namespace: found.namespace, name: found.name, ...(dependency !== undefined && { dependency }) };
-}
-
-/**
- * Turns a 403 error into undefined, and rethrows other errors. The search can continue without that object,
- * and the permission check reports the missing permission later.
- */
-function undefinedIfForbidden(error: unknown): undefined {
-  if (error instanceof KubeError && error.status === 403) return undefined;
-  throw error;
 }
 
 /**

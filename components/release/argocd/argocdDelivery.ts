@@ -1,14 +1,13 @@
 import { textAt } from "../../cluster/fields";
-import { KubeError, removeIfExists } from "../../cluster/kubeClient";
+import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { logProgress, Refused, type Obstacle, type StepContext } from "../../run/step";
 import { adviseOnTimeout, until } from "../../run/until";
 import type { Delivery } from "../delivery";
-import { pauseSecretPath, releaseStatefulSetFields, writePauseSecret } from "../pause/pauseSecret";
+import { pauseSecretPath, removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
 import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release";
 import { readRelease } from "../releaseReader";
-import { layerPath, overlayOf, overlayPatch } from "../values/layers";
-import { mergedChanges } from "../values/mergeValues";
+import { patchOverlay, removeLayers, writeOverlay } from "../values/layers";
 import { valuesRecord } from "../values/originalValues";
 import { raftLayer } from "../values/raftLayer";
 import { applicationError } from "./applicationProblems";
@@ -43,6 +42,7 @@ import { pinSources, syncWith, type Sync } from "./syncOperation";
 import { argocdLanding } from "./argocdLanding";
 import { remedyOf } from "../../config/remedy";
 import { NOTE } from "../../run/stepEvents";
+import { untilApplied } from "../untilApplied";
 
 /**
  * The delivery for a chart that Argo CD renders from a Helm source. During the pause, automatic sync is off and other
@@ -70,8 +70,7 @@ export const argocdDelivery: Delivery = {
     });
     await patchWhenIdle(ctx, await readApplication(ctx.kube, ctx.input), unblockPatch);
     await resumeSync(ctx);
-    await releaseStatefulSetFields(ctx);
-    await removeIfExists(ctx.kube, pauseSecretPath(ctx.input.namespace));
+    await removePauseSecret(ctx);
   },
 
   async waitIdle(ctx) {
@@ -89,19 +88,12 @@ export const argocdDelivery: Delivery = {
     }).catch(adviseOnTimeout("Open the diff of that Application in Argo CD to see what differs."));
   },
 
-  async patchValues({ kube, input }, values) {
-    const path = pauseSecretPath(input.namespace);
-    await kube.mergePatch(
-      path,
-      overlayPatch(mergedChanges(overlayOf(await kube.get<KubeObject>(path)), values)),
-    );
-  },
+  patchValues: patchOverlay,
 
-  async restoreValues({ kube, input, lease }) {
-    await lease.assertHeld();
-    for (const layer of ["replicas", "raft"] as const)
-      await removeIfExists(kube, layerPath(input.namespace, layer));
-    await kube.mergePatch(pauseSecretPath(input.namespace), overlayPatch({}));
+  async restoreValues(ctx) {
+    await ctx.lease.assertHeld();
+    await removeLayers(ctx);
+    await writeOverlay(ctx, {});
   },
 };
 
@@ -200,10 +192,7 @@ async function apply(ctx: StepContext, missing: () => Promise<string | undefined
   const pruned = Object.keys(values).length === 0 ? pin.added : [];
   const syncs = objectsByWave(application, input, pruned).map((objects) => syncWith(pin, values, objects));
   await runSyncs(ctx, application, syncs);
-  await until("Argo CD's changes to show in the cluster", input.podTimeoutSeconds, async () => {
-    const lack = await missing();
-    return lack === undefined ? { value: true } : { seen: lack };
-  });
+  await untilApplied(ctx, "Argo CD's changes to show in the cluster", missing);
   await ctx.lease.assertHeld();
   await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "done" } } });
 }

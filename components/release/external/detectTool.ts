@@ -1,11 +1,12 @@
 import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
 import { managersOf, ownersOf } from "../../cluster/fieldOwners";
-import { itemsOf, KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import { applicationsOf, describeApplication, isTracked } from "../argocd/argoApplications";
 import { helmOwnerOf } from "../helm/helmName";
 import type { ReleaseName } from "../release";
+import { ifForbidden } from "../ifForbidden";
 
 const HELM_CHARTS = "/apis/helm.cattle.io/v1/helmcharts";
 
@@ -47,10 +48,10 @@ export async function detectDeploymentTool(
   revision?: KubeObject,
 ): Promise<string | undefined> {
   if (set === undefined) return undefined;
-  const [application] = await emptyIfForbidden(() => applicationsOf(kube, name));
+  const [application] = await applicationsOf(kube, name).catch(ifForbidden([]));
   if (application !== undefined) return describeApplication(application);
   if (isTracked(set)) return "Argo CD in another cluster";
-  const chart = (await emptyIfForbidden(() => helmCharts(kube))).find((one) => installs(one, set));
+  const chart = (await helmCharts(kube).catch(ifForbidden([]))).find((one) => installs(one, set));
   if (chart !== undefined)
     return clean(`HelmChart ${textAt(chart, "metadata", "namespace")}/${nameOf(chart)} of k3s or RKE2`);
   return detectToolByMetadata(set, revision);
@@ -86,14 +87,4 @@ function installs(chart: KubeObject, set: KubeObject): boolean {
   const namespace = labelsAt(set, "metadata", "annotations")["meta.helm.sh/release-namespace"];
   const target = at(chart, "spec", "targetNamespace") ?? at(chart, "metadata", "namespace");
   return helmOwnerOf(set) === nameOf(chart) && namespace === target;
-}
-
-/** Runs the query, and returns an empty list if the user lacks the permission for it. */
-export async function emptyIfForbidden<T>(query: () => Promise<readonly T[]>): Promise<readonly T[]> {
-  try {
-    return await query();
-  } catch (error) {
-    if (error instanceof KubeError && error.status === 403) return [];
-    throw error;
-  }
 }

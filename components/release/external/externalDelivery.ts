@@ -1,15 +1,15 @@
-import { until } from "../../run/until";
 import { pauseSync, resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
 import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
 import { STANDALONE_VALUES } from "./liveRelease";
 import { pauseSelfHeal, resumeSelfHeal } from "./selfHeal";
 import { PAUSED_ANNOTATION } from "../release";
-import { releaseStatefulSetFields, writePauseSecret, pauseSecretPath } from "../pause/pauseSecret";
+import { removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
 import { valuesRecord } from "../values/originalValues";
 import { readRelease } from "../releaseReader";
 import { removeIfExists } from "../../cluster/kubeClient";
 import { layerPath } from "../values/layers";
+import { untilApplied } from "../untilApplied";
 
 /**
  * The delivery for a chart that is deployed by a tool that this program does not control. The user gives that
@@ -39,8 +39,7 @@ export const externalDelivery: Delivery = {
 
   async resume(ctx) {
     await resumeSync(ctx);
-    await releaseStatefulSetFields(ctx);
-    await removeIfExists(ctx.kube, pauseSecretPath(ctx.input.namespace));
+    await removePauseSecret(ctx);
   },
 
   waitIdle: (ctx) => readRelease(ctx.kube, ctx.input),
@@ -73,9 +72,6 @@ export const externalDelivery: Delivery = {
   async apply(ctx, missing) {
     const what =
       "your tool to apply the chart again: somebody has reverted the Helm values that the migration needs";
-    await until(what, ctx.input.podTimeoutSeconds, async () => {
-      const lack = await missing();
-      return lack === undefined ? { value: true } : { seen: lack };
-    });
+    await untilApplied(ctx, what, missing);
   },
 };

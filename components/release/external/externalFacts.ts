@@ -7,9 +7,9 @@ import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { argoPermissions } from "../argocd/argoPermissions";
 
 /**
- * The properties of delivery external, for a chart that is deployed by Argo CD, a k3s HelmChart, Terraform,
- * the user's own chart or `kubectl apply`. That tool keeps deploying the chart during and after the
- * migration.
+ * The properties of delivery external, for a chart that is deployed by a k3s HelmChart, Terraform, the user's
+ * own chart, `kubectl apply`, or an Argo CD Application for which delivery argocd is not used. That tool keeps
+ * deploying the chart during and after the migration.
  */
 export const externalFacts: DeliveryFacts = {
   who: "another tool",

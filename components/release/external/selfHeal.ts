@@ -9,7 +9,7 @@ import {
   describeApplication,
   hasAutoSync,
 } from "../argocd/argoApplications";
-import { emptyIfForbidden } from "./detectTool";
+import { ifForbidden } from "../ifForbidden";
 
 /**
  * An annotation on the Service, with the API paths of the Applications whose self-heal this program has
@@ -19,7 +19,7 @@ const SELF_HEAL_ANNOTATION = "openbao-raft-migration/self-heal-off";
 
 /** @param service the API path of the Service */
 export async function pauseSelfHeal(ctx: StepContext, service: string): Promise<void> {
-  const healing = (await emptyIfForbidden(() => applicationsOf(ctx.kube, ctx.input))).filter(heals);
+  const healing = (await applicationsOf(ctx.kube, ctx.input).catch(ifForbidden([]))).filter(heals);
   if (healing.length === 0) return;
   const paths = new Set([...recordOn(await ctx.kube.get(service)), ...healing.map(applicationPath)]);
   await ctx.lease.assertHeld();

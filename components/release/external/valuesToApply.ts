@@ -7,7 +7,7 @@ import { haRaftConfig, containsCredential } from "../../openbao/config/targetVal
 import type { StepContext } from "../../run/step";
 import { releaseStatefulSetFields } from "../pause/pauseSecret";
 import { applicationsOf, hasAutoSync } from "../argocd/argoApplications";
-import { detectDeploymentTool, emptyIfForbidden } from "./detectTool";
+import { detectDeploymentTool } from "./detectTool";
 import { detectWrapper, type Wrapper } from "../values/wrapperChart";
 import { appliedByHelm } from "../helm/appliedByHelm";
 import { dependencyWith } from "../helm/manifestParts";
@@ -18,6 +18,7 @@ import { writeValuesFile } from "../values/valuesFile";
 import { snippetOf, type RemedyPart } from "../../config/remedy";
 import { kubectl } from "../../config/commands";
 import { LAYER_KEY, layerOf, layerPath, LAYERS } from "../values/layers";
+import { ifForbidden } from "../ifForbidden";
 
 /** For each tool that `detectDeploymentTool` can name, the place where the user has to enter the Helm values. */
 const PLACES: readonly (readonly [tool: RegExp, place: string])[] = [
@@ -58,7 +59,7 @@ export async function showValues(
   await releaseStatefulSetFields(ctx);
   const verb =
     change === "set" ? "Set these" : "Remove these settings, to restore the state before the migration,";
-  const [application] = await emptyIfForbidden(() => applicationsOf(ctx.kube, ctx.input));
+  const [application] = await applicationsOf(ctx.kube, ctx.input).catch(ifForbidden([]));
   const wrapper = await findWrapper(ctx, set, application);
   ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:`, [
     ...shownValues(values, wrapper),

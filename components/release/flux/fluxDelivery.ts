@@ -77,7 +77,7 @@ export const fluxDelivery: Delivery = {
     const values = original && restorePatch(release.values, original, await ownedValues(ctx));
     if (values === undefined) return;
     await ctx.lease.assertHeld();
-    await ctx.kube.mergePatch(releasePath(ctx.input), { spec: { values: ownValues(ctx.input, values) } });
+    await fluxDelivery.patchValues(ctx, values);
   },
 };
 

@@ -7,7 +7,7 @@ import { ownChart } from "./ownChart";
 import { withValuesFrom } from "./valuesFrom";
 import { type HelmRelease, fluxRelease, type FluxRelease, requireHelmRelease } from "./helmRelease";
 import { fluxAdvice } from "./fluxAdvice";
-import { PAUSED_SPEC, remediationLeftOn } from "./fluxPause";
+import { forceNow, PAUSED_SPEC, remediationLeftOn } from "./fluxPause";
 import { describeConflict, fieldConflicts, OWNERS_ANNOTATION } from "./fieldConflicts";
 import type { Obstacle } from "../../run/step";
 
@@ -117,9 +117,7 @@ export const fluxFacts: DeliveryFacts = {
 
   reapply: (of) => {
     const { namespace, name } = helmReleaseOf(of);
-    // Flux upgrades an unchanged release when both annotations get the same new value.
-    const now = new Date().toISOString();
-    const annotations = ["requestedAt", "forceAt"].map((key) => `reconcile.fluxcd.io/${key}=${now}`);
+    const annotations = Object.entries(forceNow()).map(([key, value]) => `${key}=${value}`);
     return [
       "Have Flux apply the release once more:",
       kubectl(["annotate", "--overwrite", "helmrelease", name, ...annotations], { namespace }),

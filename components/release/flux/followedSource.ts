@@ -23,6 +23,7 @@ import type { ClusterVariables, GitValues, FollowedCommit } from "../landing";
 import { enableResourceSet } from "./resourceSetResume";
 import { NotMerged } from "../../run/awaitedMerge";
 import { isFromGit } from "./fieldConflicts";
+import { requestNow } from "./fluxPause";
 
 /** The timeout for Flux's source-controller to fetch from its remote. */
 const FETCH_SECONDS = 60;
@@ -133,15 +134,13 @@ export async function refreshSource(ctx: StepContext, ref: SourceRef): Promise<F
     );
   const { path, object } = found;
   if (ref.kind === "ExternalArtifact" || object.spec?.suspend === true) return object;
-  const requestedAt = new Date().toISOString();
-  await ctx.kube.mergePatch(path, {
-    metadata: { annotations: { "reconcile.fluxcd.io/requestedAt": requestedAt } },
-  });
+  const request = requestNow();
+  await ctx.kube.mergePatch(path, { metadata: { annotations: request } });
   try {
     const seconds = Math.min(FETCH_SECONDS, ctx.input.podTimeoutSeconds);
     return await until<FluxSource>(`${describeSource(ref)} to be reconciled`, seconds, async () => {
       const value = await ctx.kube.get<FluxSource>(path);
-      return value.status?.lastHandledReconcileAt === requestedAt
+      return Object.values(request).includes(value.status?.lastHandledReconcileAt ?? "")
         ? { value }
         : { seen: value.status?.artifact?.revision ?? "no revision" };
     });

@@ -1,4 +1,3 @@
-import type { KubeObject } from "../../cluster/kubeObject";
 import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
 import { logProgress, type StepContext } from "../../run/step";
 import { until, adviseOnTimeout } from "../../run/until";
@@ -7,18 +6,18 @@ import type { Delivery } from "../delivery";
 import { REVISION_ANNOTATION } from "./plainHelmRelease";
 import { plainRelease } from "./helmName";
 import { deployedOf, helmRecord, helmRevisions, isPending } from "./helmRecord";
-import { releaseStatefulSetFields, writePauseSecret, pauseSecretPath } from "../pause/pauseSecret";
+import { removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
 import { endPending, lostSubcharts, upgradeRelease } from "./helmUpgrade";
 import { helmFacts } from "./helmFacts";
 import { readRelease } from "../releaseReader";
-import { removeIfExists } from "../../cluster/kubeClient";
 import { helm } from "../../config/commands";
-import { layerPath, overlayOf, overlayPatch } from "../values/layers";
+import { patchOverlay, removeLayers, writeOverlay } from "../values/layers";
 import { mergedChanges } from "../values/mergeValues";
 import { helmLanding } from "./helmLanding";
 import { ownedValues } from "../values/serviceValues";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { standaloneConfig } from "../../openbao/config/targetValues";
+import { untilApplied } from "../untilApplied";
 
 /**
  * The delivery for a chart that is installed with the Helm CLI. No controller reconciles the release, so
@@ -52,10 +51,7 @@ export const helmDelivery: Delivery = {
     await writePauseSecret(ctx, annotations);
   },
 
-  async resume(ctx) {
-    await releaseStatefulSetFields(ctx);
-    await removeIfExists(ctx.kube, pauseSecretPath(ctx.input.namespace));
-  },
+  resume: removePauseSecret,
 
   async waitIdle(ctx) {
     // If a killed run of this program left a pending revision, nobody else will end it.
@@ -77,10 +73,7 @@ export const helmDelivery: Delivery = {
     );
   },
 
-  async patchValues(ctx, values) {
-    const pauseSecret = await ctx.kube.get<KubeObject>(pauseSecretPath(ctx.input.namespace));
-    await writeOverlay(ctx, mergedChanges(overlayOf(pauseSecret), values));
-  },
+  patchValues: patchOverlay,
 
   async changeValues(ctx, release, patch, missing) {
     await helmDelivery.pause(ctx, release);
@@ -95,9 +88,7 @@ export const helmDelivery: Delivery = {
     const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));
     const config = deployed === undefined ? {} : helmRecord(deployed).config;
     await ctx.lease.assertHeld();
-    for (const layer of ["replicas", "raft"] as const) {
-      await removeIfExists(ctx.kube, layerPath(ctx.input.namespace, layer));
-    }
+    await removeLayers(ctx);
     const patch = restorePatch(config, original, await ownedValues(ctx)) ?? {};
     const removed = standaloneConfig(config) === undefined ? await earlierStandaloneConfig(ctx) : undefined;
     await writeOverlay(
@@ -118,10 +109,7 @@ export const helmDelivery: Delivery = {
   async apply(ctx, missing) {
     logProgress(ctx, "waiting for Helm to upgrade the release");
     await upgradeRelease(ctx);
-    await until("Helm's changes to show in the cluster", ctx.input.podTimeoutSeconds, async () => {
-      const lack = await missing();
-      return lack === undefined ? { value: true } : { seen: lack };
-    });
+    await untilApplied(ctx, "Helm's changes to show in the cluster", missing);
   },
 };
 
@@ -137,8 +125,4 @@ async function earlierStandaloneConfig({ kube, input }: StepContext): Promise<Se
     if (config !== undefined || !wantsRaft({ values })) return config;
   }
   return undefined;
-}
-
-async function writeOverlay(ctx: StepContext, overlay: Record<string, unknown>): Promise<void> {
-  await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), overlayPatch(overlay));
 }

@@ -3,7 +3,6 @@
 // PodDisruptionBudget for one server would block every node drain, and the UI Service would still select a
 // leader.
 import { nameOf } from "../../cluster/fields";
-import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
 import { record } from "../../openbao/openBaoStatus";
@@ -14,6 +13,7 @@ import { wantsRaft, type Release, helmReleaseOf } from "../release";
 import { objectsOf } from "./manifestDrift";
 import { exactPatch } from "../values/originalValues";
 import { kubectl, type Command } from "../../config/commands";
+import { ifForbidden } from "../ifForbidden";
 
 /** These kinds are never cleaned up, because they contain data or changing them restarts the server. */
 const KEPT = ["PersistentVolumeClaim", "Secret", "StatefulSet"];
@@ -26,7 +26,7 @@ export async function removeStrayObjects(ctx: StepContext, release: Release): Pr
   if (release.helmRecord === undefined) return;
   const { dependency } = helmReleaseOf(ctx.input);
   const place = recordedRelease(ctx.input, release);
-  const revisions = await helmRevisions(ctx.kube, place).catch((error: unknown) => orForbidden(error, []));
+  const revisions = await helmRevisions(ctx.kube, place).catch(ifForbidden([]));
   const deployed = revisions.at(-1);
   if (deployed?.status !== "deployed") return;
   const wanted = byId(objectsOf(helmRecord(deployed).manifest));
@@ -49,7 +49,7 @@ export async function removeStrayObjects(ctx: StepContext, release: Release): Pr
         patch === undefined
           ? ["delete", "--ignore-not-found", id]
           : ["patch", id, "--type=merge", "-p", JSON.stringify(patch)];
-      commands.push(orForbidden(error, kubectl(args)));
+      commands.push(ifForbidden(kubectl(args))(error));
     }
   }
   if (commands.length > 0)
@@ -89,9 +89,4 @@ function removals(patch: object): object | undefined {
     return part === undefined ? [] : [[key, part] as const];
   });
   return kept.length === 0 ? undefined : Object.fromEntries(kept);
-}
-
-function orForbidden<T>(error: unknown, value: T): T {
-  if (error instanceof KubeError && error.status === 403) return value;
-  throw error;
 }

@@ -1,5 +1,5 @@
 import { disowningPatch, managersOf, OUR_MANAGERS } from "../../cluster/fieldOwners";
-import { KubeError } from "../../cluster/kubeClient";
+import { KubeError, removeIfExists } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath, secretsPath } from "../../cluster/paths";
 import type { StepContext } from "../../run/step";
@@ -49,6 +49,12 @@ export async function writePauseSecret(
     if (!(error instanceof KubeError) || error.status !== 409) throw error;
     await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), { metadata: { annotations } });
   }
+}
+
+/** Ends the pause that the Secret records, and leaves the StatefulSet to the tool that applies the chart. */
+export async function removePauseSecret(ctx: StepContext): Promise<void> {
+  await releaseStatefulSetFields(ctx);
+  await removeIfExists(ctx.kube, pauseSecretPath(ctx.input.namespace));
 }
 
 /**

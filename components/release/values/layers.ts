@@ -1,16 +1,17 @@
 // Without an object that Pulumi can patch, the Helm values that the migration sets are stored in layers: two
 // ConfigMaps that Pulumi creates, and the overlay that steps write into the pause Secret.
 import { parse, stringify } from "yaml";
-import type { KubeClient } from "../../cluster/kubeClient";
+import { removeIfExists, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
 import type { ReleaseName } from "../release";
-import { merged } from "./mergeValues";
+import { merged, mergedChanges } from "./mergeValues";
 import { pauseSecretPath } from "../pause/pauseSecret";
+import type { StepContext } from "../../run/step";
 
 /**
  * Pulumi stores each layer of Helm values in a ConfigMap, so that the user can read it in the preview. This
- * is the data key in those ConfigMaps.
+ * is the data key in those ConfigMaps, and also that of the overlay in the pause Secret.
  */
 export const LAYER_KEY = "values.yaml";
 
@@ -19,13 +20,8 @@ export const LAYERS = {
   replicas: "openbao-raft-migration-replicas",
 } as const;
 
-const OVERLAY_KEY = "values.yaml";
-
-interface PauseSecret extends KubeObject {
-  data?: Record<string, string>;
-}
-
-interface LayerMap extends KubeObject {
+/** A ConfigMap or a Secret. */
+interface WithData extends KubeObject {
   data?: Record<string, string>;
 }
 
@@ -35,7 +31,7 @@ export function layerPath(namespace: string, layer: keyof typeof LAYERS): string
 
 /** Returns the Helm values in one of the layer ConfigMaps that Pulumi creates. */
 export function layerOf(map: KubeObject | undefined): Record<string, unknown> {
-  return valuesOf((map as LayerMap | undefined)?.data?.[LAYER_KEY]);
+  return valuesOf((map as WithData | undefined)?.data?.[LAYER_KEY]);
 }
 
 /** Returns `config`, overridden by the Raft layer, the overlay and the replicas layer, in that order. */
@@ -43,22 +39,18 @@ export function applyLayers(
   config: object,
   [raft, pauseSecret = {}, replicas]: Layers,
 ): Record<string, unknown> {
-  const layers = [
-    valuesOf(raft?.data?.[LAYER_KEY]),
-    overlayOf(pauseSecret),
-    valuesOf(replicas?.data?.[LAYER_KEY]),
-  ];
+  const layers = [layerOf(raft), overlayOf(pauseSecret), layerOf(replicas)];
   return layers.reduce<Record<string, unknown>>(merged, { ...config });
 }
 
-type Layers = readonly [raft?: LayerMap, pauseSecret?: PauseSecret, replicas?: LayerMap];
+type Layers = readonly [raft?: WithData, pauseSecret?: WithData, replicas?: WithData];
 
 /** Reads the objects that contain this program's Helm values, in the order in which they are applied. */
 export function readLayers(kube: KubeClient, { namespace }: ReleaseName): Promise<Layers> {
   return Promise.all([
-    kube.find<LayerMap>(layerPath(namespace, "raft")),
-    kube.find<PauseSecret>(pauseSecretPath(namespace)),
-    kube.find<LayerMap>(layerPath(namespace, "replicas")),
+    kube.find<WithData>(layerPath(namespace, "raft")),
+    kube.find<WithData>(pauseSecretPath(namespace)),
+    kube.find<WithData>(layerPath(namespace, "replicas")),
   ]);
 }
 
@@ -66,14 +58,27 @@ export function readLayers(kube: KubeClient, { namespace }: ReleaseName): Promis
  * Returns the overlay, which is the Helm values that steps have stored in the pause Secret in addition to
  * Pulumi's layers.
  */
-export function overlayOf(pauseSecret: PauseSecret): Record<string, unknown> {
-  const text = pauseSecret.data?.[OVERLAY_KEY];
+function overlayOf(pauseSecret: WithData): Record<string, unknown> {
+  const text = pauseSecret.data?.[LAYER_KEY];
   return valuesOf(text === undefined ? undefined : Buffer.from(text, "base64").toString("utf8"));
 }
 
-/** Returns a merge patch that stores these Helm values as the overlay in the pause Secret. */
-export function overlayPatch(overlay: object): object {
-  return { data: { [OVERLAY_KEY]: Buffer.from(stringify(overlay)).toString("base64") } };
+/** Merges changes into the overlay. */
+export async function patchOverlay(ctx: StepContext, changes: Record<string, unknown>): Promise<void> {
+  const pauseSecret = await ctx.kube.get<WithData>(pauseSecretPath(ctx.input.namespace));
+  await writeOverlay(ctx, mergedChanges(overlayOf(pauseSecret), changes));
+}
+
+/** Replaces the overlay with these Helm values. */
+export async function writeOverlay({ kube, input }: StepContext, overlay: object): Promise<void> {
+  const data = { [LAYER_KEY]: Buffer.from(stringify(overlay)).toString("base64") };
+  await kube.mergePatch(pauseSecretPath(input.namespace), { data });
+}
+
+/** Deletes the ConfigMaps of both layers. */
+export async function removeLayers({ kube, input }: StepContext): Promise<void> {
+  for (const layer of ["replicas", "raft"] as const)
+    await removeIfExists(kube, layerPath(input.namespace, layer));
 }
 
 function valuesOf(text: string | undefined): Record<string, unknown> {

@@ -1,12 +1,12 @@
 import { record } from "../../openbao/openBaoStatus";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { APPLYING_ANNOTATION, wantsRaft, type Release } from "../release";
-import { isMap } from "../../cluster/fields";
+import { at, isMap } from "../../cluster/fields";
 
 /**
  * The annotation that stores the original settings of the Helm values that this program changes
- * (`OWNED_VALUES`). It is on the HelmRelease itself, so a credential in a server config is not exposed to
- * anyone who could not already read it.
+ * (`OWNED_VALUES`). It is on the HelmRelease itself, or else on the pause Secret, so a credential in a server
+ * config is not exposed to anyone who could not already read it.
  */
 export const VALUES_ANNOTATION = "openbao-raft-migration/original-values";
 
@@ -43,7 +43,7 @@ export function valuesAsRecord(
 ): OriginalValues {
   return Object.fromEntries(
     paths.flatMap((path) => {
-      const value = valueOf(values, path);
+      const value = at(values, ...path);
       return value === undefined ? [] : [[path.join("."), value] as const];
     }),
   );
@@ -112,8 +112,4 @@ export function exactPatch(
     } else if (JSON.stringify(a) !== JSON.stringify(b)) patch[key] = b;
   }
   return Object.keys(patch).length === 0 ? undefined : patch;
-}
-
-function valueOf(values: object, path: readonly string[]): unknown {
-  return path.reduce<unknown>((node, key) => record(node)[key], values);
 }

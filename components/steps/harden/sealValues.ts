@@ -11,11 +11,12 @@ import { exactPatch } from "../../release/values/originalValues";
 import { isMarked } from "../../release/pause/pauseRecord";
 import { showValues } from "../../release/external/valuesToApply";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { until, adviseOnTimeout, keepWaiting } from "../../run/until";
+import { adviseOnTimeout, keepWaiting } from "../../run/until";
 import { renderedText } from "../../server/renderedConfig";
 import { readServerState } from "../../server/serverState";
 import { sealInGit } from "./sealInGit";
 import { asRefusal, wantedSeal } from "./wantedSeal";
+import { untilApplied } from "../../release/untilApplied";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -64,15 +65,13 @@ export const sealValues: Step<"seal-values"> = {
         asRefusal(() => hardenedValues(values, wanted)),
       ),
     );
+    const missing = () => findMissingSetting(ctx, wanted);
     await ctx.lease.assertHeld();
-    await delivery.changeValues(ctx, release, patch, () => findMissingSetting(ctx, wanted));
+    await delivery.changeValues(ctx, release, patch, missing);
     if (!commits && patch !== undefined)
       await showValues(ctx, "The servers keep running as they are.", "set", patch);
     const what = `${delivery.who} to apply the values`;
-    await until(what, ctx.input.podTimeoutSeconds, async () => {
-      const lack = await findMissingSetting(ctx, wanted);
-      return lack === undefined ? { value: true } : { seen: lack };
-    }).catch(
+    await untilApplied(ctx, what, missing).catch(
       (delivery.userAppliesValues ? keepWaiting : adviseOnTimeout)(
         "The servers keep running, so there is no hurry. Make sure that the values with the new seal are applied.",
       ),

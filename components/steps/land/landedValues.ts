@@ -39,8 +39,8 @@ const HOW = { missing: "not in Git", extra: "only in Git", different: "differs f
 export async function compareLandedValues(ctx: StepContext, release: Release): Promise<ValuesComparison> {
   const delivery = deliveryOf(ctx.input);
   const { landing } = delivery;
-  // If the user's own tool applies the chart, this program knows no values file, so only the live objects can
-  // be checked.
+  // If this program cannot read the user's values, it cannot compare them with Git. Only the live objects are
+  // checked.
   if (landing === undefined) return { drift: [], compared: "owned", besides: [], commit: "none" };
   const git = gitValuesOf(ctx.input);
   if (git === undefined)

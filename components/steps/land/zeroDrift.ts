@@ -85,7 +85,6 @@ async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
     ...values.drift,
     ...newDrifts(applied.drift, earlierRefusals(entries)),
   ]);
-  const reportedDifferences = applied.drift.length;
   if (values.besides.length > 0) {
     ctx.log(
       `these Helm values differ from the committed values file, and are assumed to come from overlays, variables or other values files: ${values.besides.slice(0, 10).join(", ")}`,
@@ -102,7 +101,7 @@ async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
     objects: applied.compared,
     notCompared: applied.left,
     // The number of differences that an earlier run has reported, and that still exist.
-    differ: reportedDifferences,
+    differ: applied.drift.length,
     pods:
       before.pods === undefined
         ? "not known from before"

@@ -85,8 +85,8 @@ async function applyOneReplica(ctx: StepContext): Promise<void> {
   const current = await readServerState(ctx);
   const added = addedServiceValues(await ctx.journal.entries());
   if (added.length > 0 || wantedReplicas(current.release) !== 1 || !delivery.isApplied(current.release)) {
-    // Some delivery methods (config key `delivery`) keep the replica count in a separate object with
-    // additional Helm values. That object would override the value that is set below, so it is removed.
+    // If the layers of Helm values are ConfigMaps, the layer with the replica count would override the value
+    // that is set below, so it is removed.
     if (delivery.patched === undefined) await removeIfExists(ctx.kube, layerPath(namespace, "replicas"));
     await delivery.patchValues(ctx, mergedChanges(ONE_REPLICA, serviceLayer(added, null)));
     await applyRelease(ctx, () => Promise.resolve(undefined));
