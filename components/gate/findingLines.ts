@@ -141,7 +141,8 @@ export function shownRows({ rows, blind }: Findings): readonly Row[] {
   // hidden.
   const isDiagnosis = ({ check, judgement }: Row): boolean =>
     SERVER_CHECKS.includes(check.id) && judgement.unread === undefined;
-  return rows.filter((row) => !isDiagnosis(row) && !rows.some((cause) => explains(cause, row)));
+  const failed = rows.filter(({ judgement }) => judgement.verdict === "fail");
+  return rows.filter((row) => !isDiagnosis(row) && !failed.some((cause) => explains(cause, row)));
 }
 
 /**
@@ -150,7 +151,7 @@ export function shownRows({ rows, blind }: Findings): readonly Row[] {
  */
 function explains(cause: Row, row: Row): boolean {
   const { explains: ids = [] } = cause.check;
-  if (cause.judgement.verdict !== "fail" || !["FAIL", row.outcome].includes(cause.outcome)) return false;
+  if (!["FAIL", row.outcome].includes(cause.outcome)) return false;
   if (row.outcome === "WAIVED") return false;
   if (cause.check.blocksOtherChecks === true && row.judgement.verdict === "unknown") return true;
   return ids === "all" ? row.check.explains !== "all" : ids.includes(row.check.id);

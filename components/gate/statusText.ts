@@ -21,9 +21,16 @@ const PLAIN: Paint = (_, text) => text;
  * command.
  */
 export function prose(text: string, indent = "", columns = COLUMNS): string[] {
-  return wrapAnsi(text, columns - indent.length)
-    .split("\n")
-    .map((line) => indent + line);
+  return wrap(text, columns - indent.length).map((line) => indent + line);
+}
+
+/** Words of printable ASCII with single spaces between them. The width of such a text is its length. */
+const PLAIN_WORDS = /^[!-~]+(?: [!-~]+)*$/;
+
+/** wrap-ansi measures the whole line again for each word, so it only gets the texts that need measuring. */
+function wrap(text: string, width: number): string[] {
+  if (width < 1 || !PLAIN_WORDS.test(text)) return wrapAnsi(text, width).split("\n");
+  return text.length <= width ? [text] : text.match(new RegExp(`\\S.{0,${width - 1}}(?= |$)|\\S+`, "g"))!;
 }
 
 /** Returns the line that identifies the target: Kubernetes context, namespace and release. */

@@ -1,0 +1,22 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import wrapAnsi from "wrap-ansi";
+import { prose } from "../../../components/gate/statusText";
+import { propertyRuns } from "../../support/propertyRuns";
+
+describe("prose", () => {
+  it("breaks plain words into the same lines as wrap-ansi", () => {
+    const words = fc.array(fc.string({ unit: "grapheme-ascii", minLength: 1 }), { maxLength: 8 });
+    const columns = fc.oneof(
+      { weight: 9, arbitrary: fc.integer({ min: 0, max: 30 }) },
+      fc.constant(Infinity),
+    );
+    fc.assert(
+      fc.property(words, columns, (some, width) => {
+        const text = some.join(" ");
+        assert.deepEqual(prose(text, "", width), wrapAnsi(text, width).split("\n"));
+      }),
+      propertyRuns(500),
+    );
+  });
+});
