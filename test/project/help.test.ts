@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { bundledScript } from "../support/bundledScript";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
 
 const COMMANDS = {
   rehearse: "rehearsal/rehearse.ts",
@@ -14,7 +14,7 @@ const COMMANDS = {
 describe("--help", () => {
   for (const name of ["init", "status", "stage", "unseal", "restart", "repair", "snapshot", "report"])
     it(`of npm run ${name} says how it is used, and is no error`, () => {
-      const words = [join(__dirname, "../../package/cli.cjs"), name, "--help"];
+      const words = [join(PROJECT_ROOT, "package/cli.cjs"), name, "--help"];
       const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
       assert.equal(status, 0, stderr);
       assert.match(stdout, new RegExp(`npm run ${name}`));
@@ -22,10 +22,11 @@ describe("--help", () => {
 
   for (const [name, script] of Object.entries(COMMANDS))
     it(`of npm run ${name} says how it is used, and is no error`, () => {
-      // A bundle has one __dirname, and the rehearsal's files look for the project two folders up.
-      const folder = name === "rehearse" ? "rehearsal/pulumi" : script.slice(0, script.lastIndexOf("/"));
-      const file = bundledScript(join(__dirname, "../..", script), folder);
-      const { status, stdout, stderr } = spawnSync(process.execPath, [file, "--help"], { encoding: "utf8" });
+      const words = ["--require", "./test/support/loadTypeScript.cjs", script, "--help"];
+      const { status, stdout, stderr } = spawnSync(process.execPath, words, {
+        cwd: PROJECT_ROOT,
+        encoding: "utf8",
+      });
       assert.equal(status, 0, stderr);
       assert.match(stdout, new RegExp(`npm run ${name}`));
     });

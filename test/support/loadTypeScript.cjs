@@ -1,7 +1,7 @@
 // For mocha: a source file is compiled once for each of its states, and node_modules are left to Node. tsx looks at each
 // of their 1,100 files as well, in each worker: 6 s of a core instead of 2, and a larger process, which takes longer to fork.
 const { createHash } = require("node:crypto");
-const { mkdirSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
+const { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
 const Module = require("node:module");
 const { basename, join, relative } = require("node:path");
 
@@ -15,6 +15,13 @@ const compiler = sha256(`${version}\0${readFileSync(__filename, "utf8")}`);
 mkdirSync(folder, { recursive: true });
 process.setSourceMapsEnabled(true);
 Module._extensions[".ts"] = (module, filename) => module._compile(compiled(filename), filename);
+
+// The Kubernetes library consists of 800 modules. Node takes two seconds to load them, and a tenth of that for one file.
+const LIBRARY = "@kubernetes/client-node";
+const resolveFilename = Module._resolveFilename;
+let libraryFile;
+Module._resolveFilename = (request, ...rest) =>
+  request === LIBRARY ? (libraryFile ??= bundledLibrary()) : resolveFilename.call(Module, request, ...rest);
 
 /** Begins with what it was made of, on the line of the first statement: lines stay what they are in the source. */
 function compiled(filename) {
@@ -36,10 +43,36 @@ function compiled(filename) {
     sourcemap: "inline",
     sourcesContent: false,
   });
-  const partial = `${path}.${process.pid}`;
-  writeFileSync(partial, mark + code);
-  renameSync(partial, path);
+  write(path, mark + code);
   return mark + code;
+}
+
+/** Returns the path of the library's bundle, which is built once for each set of installed packages. */
+function bundledLibrary() {
+  const installed = [".package-lock.json", `${LIBRARY}/package.json`].map((file) =>
+    read(join(root, "node_modules", file)),
+  );
+  const path = join(folder, `library-${sha256([compiler, ...installed].join("\0"))}.cjs`);
+  if (existsSync(path)) return path;
+  const { outputFiles } = require("esbuild").buildSync({
+    entryPoints: [LIBRARY],
+    absWorkingDir: root,
+    bundle: true,
+    platform: "node",
+    target: "node20",
+    minifyWhitespace: true,
+    legalComments: "none",
+    write: false,
+  });
+  write(path, outputFiles[0].text);
+  return path;
+}
+
+/** Other processes read the cache at the same time, so they must never see half a file. */
+function write(path, text) {
+  const partial = `${path}.${process.pid}`;
+  writeFileSync(partial, text);
+  renameSync(partial, path);
 }
 
 function read(path) {

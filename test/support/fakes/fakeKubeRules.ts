@@ -48,7 +48,9 @@ export function copied<T>(value: T): T {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(copied) as T;
   if (Object.getPrototypeOf(value) !== Object.prototype) return structuredClone(value);
-  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, copied(one as unknown)])) as T;
+  const copy = { ...value } as Record<string, unknown>;
+  for (const key in copy) if (typeof copy[key] === "object") copy[key] = copied(copy[key]);
+  return copy as T;
 }
 
 const collections = new Map<string, readonly string[]>();

@@ -303,8 +303,8 @@ describe("the inventories of 100,000 entries (bounded memory)", () => {
   it("are taken, stored and compared in a heap of 256 MiB", async () => {
     const words = [
       `--max-old-space-size=${HEAP}`,
-      "--import",
-      "tsx",
+      "--require",
+      "./test/support/loadTypeScript.cjs",
       "test/components/openbao/inventory/largeInventory.ts",
     ];
     const { stdout } = await promisify(execFile)(process.execPath, words, { cwd: PROJECT_ROOT });
