@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { applyReplicas } from "../../../../../components/steps/replicas/applyReplicas";
 import { FollowerFixture, type FollowerFault } from "../../../../support/fixtures/followerFixture";
 import { rejection } from "../../../../support/refuses";
+import { simulateTime } from "../../../../support/simulatedTime";
 
 const ALL = ["openbao-0", "openbao-1", "openbao-2"];
 
@@ -19,6 +20,8 @@ async function assertGoesOn(raft: FollowerFixture, ...steps: string[]): Promise<
 }
 
 describe("a follower cannot cost the quorum (F42, I27)", () => {
+  simulateTime();
+
   it("the followers get their votes together, so there are never two voters", async () => {
     const raft = new FollowerFixture();
     await raft.run("follower-1");
@@ -108,6 +111,8 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
 });
 
 describe("a run that dies while it adds a follower (F1, F42)", () => {
+  simulateTime();
+
   for (const fault of [undefined, "ends after joining"] as const)
     it(`leaves a leader, and the next run ends with three voters and no hold: ${fault ?? "no fault"}`, async () => {
       const diedAt = async (fence: number): Promise<boolean> => {
@@ -133,6 +138,8 @@ describe("a run that dies while it adds a follower (F1, F42)", () => {
 });
 
 describe("a server that marks only members, as OpenBao 2.7 does", () => {
+  simulateTime();
+
   const newer = () => {
     const raft = Object.assign(new FollowerFixture(), { stabilisationMs: 1500 });
     raft.leader.marksOnlyMembers = true;
@@ -170,6 +177,8 @@ describe("a server that marks only members, as OpenBao 2.7 does", () => {
 });
 
 describe("a token without the rights to hold a vote back (F27)", () => {
+  simulateTime();
+
   const withOldToken = () => {
     const raft = new FollowerFixture(false);
     raft.leader.capabilities = ["read", "list", "sudo"];
