@@ -18,6 +18,7 @@ import { until } from "../run/until";
 import { nextPodDryRun } from "./nextPod";
 import { CONFIG_KEY, renderedText } from "./renderedConfig";
 import type { ServerState } from "./serverState";
+import { readStatefulSet } from "./serverPods";
 
 type StatefulSet = V1StatefulSet & KubeObject;
 
@@ -54,7 +55,7 @@ export async function copyInPodObstacle(
  */
 export async function addCopyContainer(ctx: StepContext, job: NodeJob): Promise<string | undefined> {
   const { kube, input } = ctx;
-  const [current, config] = await Promise.all([kube.get<StatefulSet>(pathOf(ctx)), renderedText(ctx)]);
+  const [current, config] = await Promise.all([readStatefulSet(ctx), renderedText(ctx)]);
   const settings = await withJobResources(kube, input, current);
   const obstacle = await copyInPodObstacle(kube, settings, current, job);
   if (obstacle !== undefined) return obstacle;
@@ -97,7 +98,7 @@ export async function addCopyContainer(ctx: StepContext, job: NodeJob): Promise<
 export async function removeCopyContainer(ctx: StepContext): Promise<void> {
   const { kube, input } = ctx;
   const [set, scripts] = await Promise.all([
-    kube.get<StatefulSet>(pathOf(ctx)),
+    readStatefulSet(ctx),
     kube.find(`${secretsPath(input.namespace)}/${SCRIPTS_SECRET}`),
   ]);
   const isInTemplate = hasCopyContainer(set.spec?.template);
@@ -134,13 +135,14 @@ async function changeTemplate(
   ctx: StepContext,
   derive: (set: StatefulSet) => Promise<V1PodTemplateSpec>,
 ): Promise<StatefulSet> {
+  const path = `${statefulSetsPath(ctx.input.namespace)}/${ctx.input.release}`;
   await until("the StatefulSet to accept a patch", ctx.input.podTimeoutSeconds, async () => {
     const set = await readSettled(ctx);
     const patch = templatePatch(await derive(withoutCopyContainer(set)));
     const metadata = { resourceVersion: set.metadata?.resourceVersion };
     await ctx.lease.assertHeld();
     try {
-      return { value: await ctx.kube.mergePatch(pathOf(ctx), { metadata, ...patch }) };
+      return { value: await ctx.kube.mergePatch(path, { metadata, ...patch }) };
     } catch (error) {
       if (error instanceof KubeError && error.status === 409) return { seen: "it keeps changing" };
       throw error;
@@ -151,7 +153,7 @@ async function changeTemplate(
 
 function readSettled(ctx: StepContext): Promise<StatefulSet> {
   const poll = async (): Promise<{ value: StatefulSet } | { seen: string }> => {
-    const set = await ctx.kube.get<StatefulSet>(pathOf(ctx));
+    const set = await readStatefulSet(ctx);
     const seen = set.status?.observedGeneration ?? 0;
     return seen >= (set.metadata?.generation ?? 0) ? { value: set } : { seen: `generation ${seen}` };
   };
@@ -162,8 +164,4 @@ function templatePatch({ metadata, spec }: V1PodTemplateSpec): object {
   const annotations = { [CHART_REVISION]: metadata?.annotations?.[CHART_REVISION] ?? null };
   const lists = { initContainers: spec?.initContainers ?? null, volumes: spec?.volumes ?? null };
   return { spec: { template: { metadata: { annotations }, spec: lists } } };
-}
-
-function pathOf({ input }: StepContext): string {
-  return `${statefulSetsPath(input.namespace)}/${input.release}`;
 }

@@ -1,12 +1,9 @@
-import type { V1Pod } from "@kubernetes/client-node";
 import { KubeError } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
-import { serverContainer } from "../cluster/serverContainer";
 import { describeWarnings, redactLine } from "../jobs/start/podWarnings";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { READ_LINES, readPodTrouble, type PodTrouble } from "./podTrouble";
+import { readServerLog } from "./serverPods";
 
 /** How often to check, during a wait, whether the awaited server pod has a problem. */
 const POLL_MS = 20_000;
@@ -90,31 +87,21 @@ function exitSentences(name: string, { exit, log }: PodTrouble): string[] {
 }
 
 /**
- * If `error` is a timeout, returns it with the newest line of the server's log that matches `pattern`
- * appended. Any other error is returned unchanged.
+ * A `catch` handler for a wait. It rethrows every error, and adds to a timeout the newest line of the server's log
+ * that matches `pattern`, with secrets removed.
  */
-export async function withLogLine(
+export function quoteLogOnTimeout(
   ctx: StepContext,
   pod: string,
-  error: unknown,
   pattern: RegExp,
-): Promise<unknown> {
-  if (!(error instanceof KubeError) || error.reason !== "Timeout") return error;
-  const logLine = await newestLine(ctx, pod, pattern).catch(() => undefined);
-  if (logLine === undefined) return error;
-  return new KubeError(`${error.message}. The server says: ${logLine}`, 0, "Timeout", { cause: error });
-}
-
-/**
- * Returns the newest line of the running server's log that matches `pattern`, with secrets removed, or
- * undefined if no line matches.
- */
-async function newestLine(ctx: StepContext, name: string, pattern: RegExp): Promise<string | undefined> {
-  const path = `${podsPath(ctx.input.namespace)}/${name}`;
-  const pod = await ctx.kube.find<V1Pod & KubeObject>(path);
-  const container = serverContainer(pod?.spec?.containers)?.name;
-  if (container === undefined) return undefined;
-  const log = await ctx.kube.text(`${path}/log`, { container, tailLines: READ_LINES });
-  const line = log.split("\n").findLast((one) => pattern.test(one));
-  return line === undefined ? undefined : redactLine(line, 600);
+): (error: unknown) => Promise<never> {
+  return async (error) => {
+    if (!(error instanceof KubeError) || error.reason !== "Timeout") throw error;
+    const log = await readServerLog(ctx, pod, { tailLines: READ_LINES }).catch(() => "");
+    const line = log.split("\n").findLast((one) => pattern.test(one));
+    if (line === undefined) throw error;
+    throw new KubeError(`${error.message}. The server says: ${redactLine(line, 600)}`, 0, "Timeout", {
+      cause: error,
+    });
+  };
 }

@@ -1,7 +1,4 @@
-import type { V1Pod } from "@kubernetes/client-node";
 import { isEntryOf } from "../cluster/journal";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
 import { clean } from "../cluster/text";
 import { drillJob } from "../jobs/stepJobs";
 import { drillConfigs } from "../openbao/config/loopbackConfig";
@@ -23,6 +20,7 @@ import {
   type RunningCopy,
 } from "./testServer";
 import { keyPlace, keyPlaceNoun } from "../openbao/keys/keySource";
+import { findPod } from "./serverPods";
 
 /**
  * How long to wait for a restore to take effect after the server has responded to it with an error, in
@@ -64,9 +62,7 @@ export async function runDrill<T>(
   const [restoring, opening] = drillConfigs(source, pod.port);
   // Stage backup has proved that a second pod can mount the first server's volume. Those of the followers may
   // refuse one, as OpenEBS does by default.
-  const first = await ctx.kube.find<V1Pod & KubeObject>(
-    `${podsPath(ctx.input.namespace)}/${ctx.input.release}-0`,
-  );
+  const first = await findPod(ctx, `${ctx.input.release}-0`);
   const job = drillJob(ctx.input, {
     unsealMethod: method,
     trial,

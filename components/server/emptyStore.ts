@@ -7,11 +7,11 @@ import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
 import { throwUnlessSucceeded } from "../jobs/jobResult";
 import { removeJob, runJob } from "../jobs/nodeJob";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../run/step";
-import { stopServer, waitUntilGone } from "./serverPods";
+import { waitUntilGone } from "./serverPods";
 import { SERVER_RUNS, timeName, VOLUME_FULL } from "../run/setAside";
 import { finalSnapshotJob } from "../jobs/stepJobs";
 import { untilServer } from "./crashLog";
-import { waitForSealStatus, readServerState, scale, waitForPod } from "./serverState";
+import { waitForSealStatus, readServerState, scale, waitForPod, stopServer } from "./serverState";
 import { kubectl, docsPath } from "../config/commands";
 import { remedyOf, type RemedyPart } from "../config/remedy";
 

@@ -1,11 +1,8 @@
-import type { V1Pod } from "@kubernetes/client-node";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
 import { runsOwnCode } from "../cluster/serverContainer";
 import { sealStatusIfUp, type SealStatus } from "../openbao/openBaoStatus";
 import { unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod";
 import { Refused, type StepContext } from "../run/step";
-import { untilServer, withLogLine } from "./crashLog";
+import { untilServer, quoteLogOnTimeout } from "./crashLog";
 import { isUnsealedByHook } from "./unseal/doubleUnseal";
 import { readUnsealMethod, ensureUnsealed } from "./unseal/unseal";
 import { JOINING_SECONDS } from "./unseal/giveKey";
@@ -15,6 +12,7 @@ import { kubectl } from "../config/commands";
 import { adviseOnTimeout } from "../run/until";
 import type { Remedy } from "../config/remedy";
 import { keyPlace } from "../openbao/keys/keySource";
+import { findPod } from "./serverPods";
 
 const NO_ANSWER = "no answer";
 
@@ -40,9 +38,7 @@ async function joinAndUnseal(ctx: StepContext, pod: string, hookSeconds?: number
   };
   const joined = await untilServer(ctx, pod, what, ctx.input.podTimeoutSeconds, poll)
     .catch((error: unknown) => adviseOnTimeout(isSilent ? wrongKeyRemedy(ctx, pod, unsealMethod) : [])(error))
-    .catch(async (error: unknown) => {
-      throw await withLogLine(ctx, pod, error, joinFailurePattern(ctx));
-    });
+    .catch(quoteLogOnTimeout(ctx, pod, joinFailurePattern(ctx)));
   if (!joined.sealed) return false;
   // This program sends the key only if the key Secret is the unseal method. With key holders or auto-unseal,
   // `ensureUnsealed` only waits.
@@ -55,15 +51,15 @@ async function joinAndUnseal(ctx: StepContext, pod: string, hookSeconds?: number
   }
   // A wrong key would hang a follower that has a pending Raft join challenge. This sends the tested key,
   // which has just unsealed the leader.
-  await ensureUnsealed(ctx, pod, joined, { againAfter: JOINING_SECONDS }).catch(async (error: unknown) => {
-    throw await withLogLine(ctx, pod, error, /failed to send answer to raft leader/);
-  });
+  await ensureUnsealed(ctx, pod, joined, { againAfter: JOINING_SECONDS }).catch(
+    quoteLogOnTimeout(ctx, pod, /failed to send answer to raft leader/),
+  );
   return isGivenKey;
 }
 
 /** Reads the pod itself and not its template, because a webhook may have injected a sidecar. */
-export async function mayUnsealItself({ kube, input }: StepContext, name: string): Promise<boolean> {
-  const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${name}`);
+export async function mayUnsealItself(ctx: StepContext, name: string): Promise<boolean> {
+  const pod = await findPod(ctx, name);
   return pod === undefined || runsOwnCode(pod.spec);
 }
 

@@ -1,9 +1,8 @@
-import type { V1ContainerStatus, V1Pod } from "@kubernetes/client-node";
-import type { KubeObject } from "../cluster/kubeObject";
+import type { V1ContainerStatus } from "@kubernetes/client-node";
 import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
-import { podsPath } from "../cluster/paths";
 import { withRemedy } from "../config/remedy";
+import { findPod } from "./serverPods";
 
 /** The message that a step logs before it reruns a Job that ran out of memory. */
 export const AGAIN_ON_DISK =
@@ -38,10 +37,10 @@ export async function explainingOutOfMemory<T>(
 }
 
 async function readServerContainer(
-  { kube, input }: StepContext,
+  ctx: StepContext,
   name: string,
 ): Promise<{ readonly status?: V1ContainerStatus | undefined; readonly limit?: string | undefined }> {
-  const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${name}`);
+  const pod = await findPod(ctx, name);
   const container = serverContainer(pod?.spec?.containers);
   return {
     status: pod?.status?.containerStatuses?.find((one) => one.name === container?.name),

@@ -1,9 +1,7 @@
-import type { V1StatefulSet } from "@kubernetes/client-node";
 import { revisionOf } from "../cluster/copyContainer";
 import type { KubeObject } from "../cluster/kubeObject";
-import { statefulSetsPath } from "../cluster/paths";
 import type { ServerAccess } from "../run/step";
-import { serverPods } from "./serverPods";
+import { serverPods, readStatefulSet } from "./serverPods";
 
 /**
  * Returns the server pods that would start with other settings if they were restarted: those of an older revision of the
@@ -14,7 +12,7 @@ export async function outdatedPods(ctx: ServerAccess): Promise<string[]> {
   const { namespace, release } = ctx.input;
   const [pods, set, config] = await Promise.all([
     serverPods(ctx),
-    ctx.kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(namespace)}/${release}`),
+    readStatefulSet(ctx),
     ctx.kube.find<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`),
   ]);
   // The API server sets all of these times, so the clocks of other machines do not matter.

@@ -1,12 +1,12 @@
 import type { V1ConfigMap } from "@kubernetes/client-node";
 import type { KubeObject } from "../cluster/kubeObject";
-import { statefulSetsPath } from "../cluster/paths";
 import { parsedConfig, type ServerConfig } from "../openbao/config/configBlocks";
 import { readAdditionalConfig } from "../openbao/config/configFiles";
 import { hasStorage, mergedConfig } from "../openbao/config/mergedConfig";
 import { withPodNameInAudit } from "../openbao/config/chartPlaceholders";
 import { sourceStorage } from "../openbao/config/serverConfig";
 import type { ServerAccess, StepContext } from "../run/step";
+import { readStatefulSet } from "./serverPods";
 
 export const CONFIG_KEY = "extraconfig-from-values.hcl";
 
@@ -26,7 +26,7 @@ export async function rendersRaft(ctx: StepContext): Promise<boolean> {
  */
 export async function serverConfig(ctx: ServerAccess): Promise<ServerConfig> {
   const { namespace, release } = ctx.input;
-  const set = await ctx.kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
+  const set = await readStatefulSet(ctx);
   const { files } = await readAdditionalConfig(ctx.kube, namespace, set);
   const text = withPodNameInAudit(parsedConfig(await renderedText(ctx)), `${release}-0`);
   return mergedConfig([text, ...files.flatMap((file) => file.text ?? [])]);

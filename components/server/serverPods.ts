@@ -1,16 +1,44 @@
-import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import type { V1Pod, V1StatefulSet, V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import { isEntryOf } from "../cluster/journal";
 import { KubeError } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { nodeView } from "../cluster/readWorkload";
 import type { ServerAccess, StepContext } from "../run/step";
-import { scale } from "./serverState";
-import { podsPath } from "../cluster/paths";
+import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { until, adviseOnTimeout } from "../run/until";
 import { kubectl } from "../config/commands";
 import type { RemedyPart } from "../config/remedy";
+import { serverContainer } from "../cluster/serverContainer";
+import type { Query } from "../cluster/kubeTransport";
 
 export type ServerPod = V1Pod & KubeObject;
+
+export function readStatefulSet({ kube, input }: ServerAccess): Promise<V1StatefulSet & KubeObject> {
+  return kube.get(`${statefulSetsPath(input.namespace)}/${input.release}`);
+}
+
+/** Reads a pod of the server's namespace. Returns undefined if it does not exist. */
+export function findPod({ kube, input }: ServerAccess, name: string): Promise<ServerPod | undefined> {
+  return kube.find(`${podsPath(input.namespace)}/${name}`);
+}
+
+/** Reads the PersistentVolumeClaim of a server pod's data volume. Returns undefined if it does not exist. */
+export function findDataClaim(
+  { kube, input }: ServerAccess,
+  pod: string,
+): Promise<(V1PersistentVolumeClaim & KubeObject) | undefined> {
+  return kube.find(`/api/v1/namespaces/${input.namespace}/persistentvolumeclaims/data-${pod}`);
+}
+
+/**
+ * Reads the log of a pod's server container. Kubernetes requires the container's name if the pod has a sidecar.
+ * @throws KubeError if the pod does not exist, or has no log yet
+ */
+export async function readServerLog(ctx: ServerAccess, pod: string, query: Query): Promise<string> {
+  const container = serverContainer((await findPod(ctx, pod))?.spec?.containers)?.name;
+  const log = `${podsPath(ctx.input.namespace)}/${pod}/log`;
+  return ctx.kube.text(log, { ...query, ...(container !== undefined && { container }) });
+}
 
 /**
  * Lists the server pods that currently exist, regardless of the desired replica count. It uses the
@@ -18,9 +46,7 @@ export type ServerPod = V1Pod & KubeObject;
  * differ from the name of the StatefulSet.
  */
 export async function serverPods({ kube, input }: ServerAccess): Promise<ServerPod[]> {
-  const { spec } = await kube.get<V1StatefulSet & KubeObject>(
-    `/apis/apps/v1/namespaces/${input.namespace}/statefulsets/${input.release}`,
-  );
+  const { spec } = await readStatefulSet({ kube, input });
   const labels = Object.entries(spec?.selector.matchLabels ?? {});
   if (labels.length === 0)
     throw new Error(
@@ -81,25 +107,16 @@ export async function waitUntilStopped(ctx: StepContext): Promise<void> {
  * precondition, so that a newer pod with the same name is not deleted.
  */
 export async function stopPods(ctx: StepContext, pods: readonly ServerPod[]): Promise<void> {
-  await Promise.all(
-    pods.map(async ({ metadata }) => {
-      try {
-        await ctx.kube.remove(`${podsPath(ctx.input.namespace)}/${metadata?.name}`, {
-          preconditions: { uid: metadata?.uid },
-        });
-      } catch (error) {
-        if (!(error instanceof KubeError) || (error.status !== 404 && error.status !== 409)) throw error;
-      }
-    }),
-  );
+  await Promise.all(pods.map(({ metadata }) => deletePod(ctx, metadata?.name ?? "", metadata?.uid)));
 }
 
-/** Stops the single running server by scaling the StatefulSet to 0, and waits until its pod is gone. */
-export async function stopServer(ctx: StepContext): Promise<void> {
-  const { namespace, release } = ctx.input;
-  await ctx.lease.assertHeld();
-  await scale(ctx.kube, namespace, release, 0);
-  await waitUntilGone(ctx, [`${release}-0`]);
+/** Deletes the pod with this uid. Nothing happens if that pod is gone, even if a newer one has its name. */
+export async function deletePod(ctx: StepContext, pod: string, uid: string | undefined): Promise<void> {
+  try {
+    await ctx.kube.remove(`${podsPath(ctx.input.namespace)}/${pod}`, { preconditions: { uid } });
+  } catch (error) {
+    if (!(error instanceof KubeError) || (error.status !== 404 && error.status !== 409)) throw error;
+  }
 }
 
 /** Returns the node that openbao-0 ran on when step stop began. The data volume may be tied to that node. */

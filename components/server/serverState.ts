@@ -1,6 +1,6 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import type { KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
@@ -16,6 +16,7 @@ import { statefulSetsPath, podsPath } from "../cluster/paths";
 import { kubectl, keyHolderKubectl } from "../config/commands";
 import { adviseOnTimeout } from "../run/until";
 import type { RemedyPart } from "../config/remedy";
+import { deletePod, findPod, readStatefulSet, waitUntilGone, type ServerPod } from "./serverPods";
 
 /** How long a busy openbao-0 may fail to respond before it is treated as down. */
 const BUSY_SECONDS = 60;
@@ -36,7 +37,7 @@ export const SILENT_WITHOUT_KEY =
 export interface ServerState {
   readonly release: Release;
   readonly statefulSet: V1StatefulSet & KubeObject;
-  readonly pod0: (V1Pod & KubeObject) | undefined;
+  readonly pod0: ServerPod | undefined;
   readonly status0: SealStatus | undefined;
   /**
    * True if openbao-0 runs on Raft with the migrated data. Steps that belong before the cutover must then no
@@ -49,11 +50,11 @@ export interface ServerState {
 
 /** @throws Error when the HelmRelease or the StatefulSet is missing. */
 export async function readServerState(ctx: StepContext): Promise<ServerState> {
-  const { namespace, release: name, path } = ctx.input;
-  const pod = ctx.kube.find<V1Pod & KubeObject>(`${podsPath(namespace)}/${name}-0`);
+  const { release: name, path } = ctx.input;
+  const pod = findPod(ctx, `${name}-0`);
   const [release, statefulSet, pod0, status0, record] = await Promise.all([
     readRelease(ctx.kube, ctx.input),
-    ctx.kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(namespace)}/${name}`),
+    readStatefulSet(ctx),
     pod,
     pod.then((seen) => (isScheduled(seen) ? busyStatus(ctx, `${name}-0`) : undefined)),
     path.movedBy && ctx.journal.done(path.movedBy),
@@ -160,11 +161,7 @@ export async function leaderPod(ctx: StepContext, pods: readonly string[]): Prom
  * leader.
  */
 export async function currentLeader(ctx: StepContext): Promise<string | undefined> {
-  const { namespace, release } = ctx.input;
-  const statefulSet = await ctx.kube.get<V1StatefulSet & KubeObject>(
-    `${statefulSetsPath(namespace)}/${release}`,
-  );
-  return leaderPod(ctx, podNames(statefulSet));
+  return leaderPod(ctx, podNames(await readStatefulSet(ctx)));
 }
 
 /**
@@ -201,13 +198,21 @@ export async function scale(
   await kube.mergePatch(`${statefulSetsPath(namespace)}/${name}/scale`, { spec: { replicas } });
 }
 
+/** Stops the single running server by scaling the StatefulSet to 0, and waits until its pod is gone. */
+export async function stopServer(ctx: StepContext): Promise<void> {
+  const { namespace, release } = ctx.input;
+  await ctx.lease.assertHeld();
+  await scale(ctx.kube, namespace, release, 0);
+  await waitUntilGone(ctx, [`${release}-0`]);
+}
+
 /**
  * Waits until the pod is scheduled on a node and is not terminating. It does not wait for the phase Running,
  * because a slow postStart hook keeps the pod Pending while a port-forward can already reach the server.
  */
-export function waitForPod(ctx: StepContext, pod: string): Promise<(V1Pod & KubeObject) | undefined> {
+export function waitForPod(ctx: StepContext, pod: string): Promise<ServerPod | undefined> {
   return withServerLog(ctx, pod, () =>
-    ctx.kube.waitFor<V1Pod & KubeObject>(podsPath(ctx.input.namespace), pod, isScheduled, {
+    ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, isScheduled, {
       what: `pod ${pod} to be placed on a node`,
       timeoutSeconds: ctx.input.podTimeoutSeconds,
     }),
@@ -225,11 +230,11 @@ export function waitForRunning(
   ctx: StepContext,
   pod: string,
   maxRestarts = Infinity,
-): Promise<(V1Pod & KubeObject) | undefined> {
-  const running = (seen: (V1Pod & KubeObject) | undefined) =>
+): Promise<ServerPod | undefined> {
+  const running = (seen: ServerPod | undefined) =>
     serverRuns(seen) || serverRestartCount(seen) >= maxRestarts;
   return withServerLog(ctx, pod, () =>
-    ctx.kube.waitFor<V1Pod & KubeObject>(podsPath(ctx.input.namespace), pod, running, {
+    ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, running, {
       what: `pod ${pod} to run`,
       timeoutSeconds: ctx.input.podTimeoutSeconds,
     }),
@@ -240,7 +245,7 @@ export function waitForRunning(
  * Returns true if the server container is running. The pod's phase is not enough: it stays Running between
  * the restarts of a container whose postStart hook fails.
  */
-export function serverRuns(pod: (V1Pod & KubeObject) | undefined): boolean {
+export function serverRuns(pod: ServerPod | undefined): boolean {
   const state = serverContainer(pod?.status?.containerStatuses)?.state;
   return (
     isScheduled(pod) &&
@@ -259,13 +264,9 @@ export function serverRestartCount(pod: V1Pod | undefined): number {
  * delete the replacement that the StatefulSet creates.
  */
 export async function replacePod(ctx: StepContext, pod: string, uid: string): Promise<void> {
-  try {
-    await ctx.kube.remove(`${podsPath(ctx.input.namespace)}/${pod}`, { preconditions: { uid } });
-  } catch (error) {
-    if (!(error instanceof KubeError) || (error.status !== 404 && error.status !== 409)) throw error;
-  }
-  const gone = (seen: (V1Pod & KubeObject) | undefined) => seen?.metadata?.uid !== uid;
-  await ctx.kube.waitFor<V1Pod & KubeObject>(podsPath(ctx.input.namespace), pod, gone, {
+  await deletePod(ctx, pod, uid);
+  const gone = (seen: ServerPod | undefined) => seen?.metadata?.uid !== uid;
+  await ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, gone, {
     what: `the old ${pod} to be gone`,
     timeoutSeconds: ctx.input.podTimeoutSeconds,
   });
@@ -276,7 +277,7 @@ export async function replacePod(ctx: StepContext, pod: string, uid: string): Pr
  * next start, although the cause of the crashes may already be fixed.
  */
 export async function endBackOff(ctx: StepContext, pod: string): Promise<void> {
-  const object = await ctx.kube.find<V1Pod & KubeObject>(`${podsPath(ctx.input.namespace)}/${pod}`);
+  const object = await findPod(ctx, pod);
   const server = serverContainer(object?.status?.containerStatuses);
   if (server?.state?.waiting?.reason !== "CrashLoopBackOff") return;
   ctx.log(
@@ -286,7 +287,7 @@ export async function endBackOff(ctx: StepContext, pod: string): Promise<void> {
   await replacePod(ctx, pod, object?.metadata?.uid ?? "");
 }
 
-function isScheduled(pod: (V1Pod & KubeObject) | undefined): boolean {
+function isScheduled(pod: ServerPod | undefined): boolean {
   const ended = pod?.status?.phase === "Succeeded" || pod?.status?.phase === "Failed";
   return pod?.spec?.nodeName !== undefined && pod.metadata?.deletionTimestamp === undefined && !ended;
 }

@@ -1,16 +1,13 @@
 // Reports a follower that hangs because it was restarted before it had received all data. stuckFollowerLog.ts
 // explains that state.
-import type { V1Pod } from "@kubernetes/client-node";
 import { KubeError } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
-import { podsPath } from "../cluster/paths";
-import { serverContainer } from "../cluster/serverContainer";
 import { bao, kubectl } from "../config/commands";
 import type { Remedy } from "../config/remedy";
 import { peerOf, raftPeers, sealStatusIfUp } from "../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../run/step";
 import { currentLeader } from "./serverState";
 import { logShowsStuckFollower } from "./stuckFollowerLog";
+import { readServerLog } from "./serverPods";
 
 const LOG_BYTES = 1024 * 1024;
 
@@ -55,13 +52,9 @@ export async function explainingStuck<T>(ctx: StepContext, pod: string, wait: ()
  * Reads the log of the running server container, or of the last one if a probe or a hook has killed it.
  * Returns an empty string if there is no log.
  */
-async function serverLog({ kube, input }: StepContext, name: string): Promise<string> {
-  const path = `${podsPath(input.namespace)}/${name}`;
+async function serverLog(ctx: StepContext, pod: string): Promise<string> {
   try {
-    const pod = await kube.find<V1Pod & KubeObject>(path);
-    const container = serverContainer(pod?.spec?.containers)?.name;
-    if (container === undefined) return "";
-    return await kube.text(`${path}/log`, { container, limitBytes: String(LOG_BYTES) });
+    return await readServerLog(ctx, pod, { limitBytes: String(LOG_BYTES) });
   } catch (error) {
     if (error instanceof KubeError) return "";
     throw error;

@@ -1,11 +1,9 @@
 // Runs an isolated OpenBao test server on a copy of the data. The server runs in a Job whose pod is derived
 // from the real server's pod, and it listens only on loopback. The trial migration, the rollback trial and
 // the restore drill of a snapshot use it.
-import type { V1Service, V1StatefulSet } from "@kubernetes/client-node";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
 import { textAt, textsAt } from "../cluster/fields";
-import type { KubeObject } from "../cluster/kubeObject";
-import { statefulSetsPath } from "../cluster/paths";
 import { MISSING_TOOL, ranOutOfMemory, throwUnlessSucceeded, type JobResult } from "../jobs/jobResult";
 import { removeOwnJob, runJob, type NodeJob } from "../jobs/nodeJob";
 import { TRIAL } from "../jobs/stepJobs";
@@ -24,6 +22,8 @@ import { INSTALL_SEAL, SEAL_MISSING } from "./podTrouble";
 import { serverConfig } from "./renderedConfig";
 import { setConfig } from "../config/commands";
 import { conceal, type Concealed } from "../openbao/keys/concealed";
+import { readStatefulSet } from "./serverPods";
+import { listServices } from "./endpoints";
 
 /** The Job's exit code if the test server exited unexpectedly. */
 const SERVER_ENDED = 28;
@@ -73,16 +73,15 @@ export interface RunningCopy {
 }
 
 export async function planCopyPod(ctx: StepContext, unsealMethod: UnsealMethod): Promise<CopyPod> {
-  const { kube, input } = ctx;
   const [source, set, services] = await Promise.all([
     serverConfig(ctx),
-    kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(input.namespace)}/${input.release}`),
-    kube.list<V1Service & KubeObject>(`/api/v1/namespaces/${input.namespace}/services`),
+    readStatefulSet(ctx),
+    listServices(ctx),
   ]);
   const trial: TrialPod = {
     autoUnseal: unsealMethod === "itself",
     config: trialSettings(source),
-    containers: input.trial?.containers,
+    containers: ctx.input.trial?.containers,
     services: services.map(({ spec }) => spec?.selector ?? {}),
   };
   return {

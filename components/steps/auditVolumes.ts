@@ -1,8 +1,7 @@
 // Tests that each server can write to its audit and data volumes, and prepares the audit volume of a new server.
-import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import { dirname, relative } from "node:path/posix";
 import { KubeError } from "../cluster/kubeClient";
-import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
 import { clean } from "../cluster/text";
 import type { ServerConfig } from "../openbao/config/configBlocks";
@@ -13,9 +12,9 @@ import { serverConfig } from "../server/renderedConfig";
 import { Refused, throwAll, type Facts, type StepContext } from "../run/step";
 import { auditVolumeJob } from "../jobs/stepJobs";
 import { podNames } from "../server/serverState";
-import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { kubectl } from "../config/commands";
 import type { Remedy } from "../config/remedy";
+import { findPod, readStatefulSet } from "../server/serverPods";
 
 const AUDIT = "audit";
 /** The volumes of each server, in the order in which a Job mounts them. */
@@ -66,8 +65,7 @@ export async function testVolumes(ctx: StepContext, statefulSet: V1StatefulSet):
  * (I52).
  */
 export async function makeLogFolders(ctx: StepContext, pod: string, ordinal: number): Promise<void> {
-  const { namespace, release } = ctx.input;
-  const set = await ctx.kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
+  const set = await readStatefulSet(ctx);
   if (volumeAccess(set, AUDIT) !== "shared") return;
   const logs = logsOnVolume(set, await serverConfig(ctx)).filter((log) => log.includes("/"));
   if (logs.length === 0) return;
@@ -132,7 +130,7 @@ async function testVolumesOfPod(
   ordinal: number,
   { volumes, logs }: { readonly volumes: readonly ServerVolume[]; readonly logs: readonly string[] },
 ): Promise<void> {
-  const server = await ctx.kube.find<V1Pod & KubeObject>(`${podsPath(ctx.input.namespace)}/${pod}`);
+  const server = await findPod(ctx, pod);
   const job = auditVolumeJob(ctx.input, ordinal, volumes, { node: server?.spec?.nodeName, logs });
   const volume = `the audit volume ${AUDIT}-${pod}`;
   const consequence = (how: string) =>

@@ -3,15 +3,12 @@
 // that compete for leadership. If one loop makes it the leader, it answers every step-down request with
 // "already queued", and does not hand over the leadership when it is stopped (seen with OpenBao 2.4.0:
 // unsealWithRaft in vault/core.go).
-import type { V1Pod } from "@kubernetes/client-node";
 import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { serverContainer } from "../../cluster/serverContainer";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
-import { podsPath } from "../../cluster/paths";
 import { until } from "../../run/until";
 import { amount } from "../../cluster/text";
+import { readServerLog } from "../serverPods";
 
 /**
  * How long to wait for the postStart hook to unseal a follower. The hook's key takes effect within a second
@@ -67,14 +64,8 @@ export async function wasUnsealedTwice(
   pod: string,
   seconds = SECOND_START_SECONDS,
 ): Promise<boolean> {
-  const path = `${podsPath(ctx.input.namespace)}/${pod}`;
   const twice = async () => {
-    // If the pod has a sidecar, Kubernetes requires the container's name in the log request.
-    const containers = (await ctx.kube.find<V1Pod & KubeObject>(path))?.spec?.containers ?? [];
-    const container = serverContainer(containers)?.name;
-    const query = { limitBytes: String(LOG_BYTES), ...(container !== undefined && { container }) };
-    const log = await ctx.kube.text(`${path}/log`, query);
-    const starts = countUnseals(log);
+    const starts = countUnseals(await readServerLog(ctx, pod, { limitBytes: String(LOG_BYTES) }));
     return starts > 1 ? { value: true } : { seen: amount(starts, "start") };
   };
   try {

@@ -1,8 +1,6 @@
 // Waits for the key holders to unseal a server. Their key shares never pass through this program: it only
 // prints the command that they must run, and polls the server's seal status.
-import type { V1Pod, V1PodSpec } from "@kubernetes/client-node";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
+import type { V1PodSpec } from "@kubernetes/client-node";
 import { serverContainer } from "../../cluster/serverContainer";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
@@ -13,6 +11,7 @@ import { mountedCaFile, tlsOptions } from "../../openbao/tlsOptions";
 import { kubectl, keyHolderKubectl, type Command, quoteForShell } from "../../config/commands";
 import { adviseOnTimeout } from "../../run/until";
 import { formatShareCount } from "../../run/stepEvents";
+import { findPod } from "../serverPods";
 
 /**
  * The interval between two polls of the seal status. It can be long, because key shares are typed by hand.
@@ -48,7 +47,7 @@ export async function untilKeyHoldersUnseal(
   pod: string,
   copy?: ServerInJob,
 ): Promise<void> {
-  const spec = copy === undefined ? await readPodSpec(ctx, pod) : undefined;
+  const spec = copy === undefined ? (await findPod(ctx, pod))?.spec : undefined;
   const hasHook = serverContainer(spec?.containers)?.lifecycle?.postStart !== undefined;
   if (hasHook && (await isUnsealedByHook(ctx, pod))) return;
   const seconds = ctx.input.unsealTimeoutSeconds;
@@ -193,9 +192,4 @@ class ProgressReporter {
     }
     return "no answer";
   }
-}
-
-/** Reads the spec of a pod of the StatefulSet. */
-export async function readPodSpec({ kube, input }: StepContext, pod: string): Promise<V1PodSpec | undefined> {
-  return (await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${pod}`))?.spec;
 }

@@ -4,7 +4,7 @@ import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../o
 import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus";
 import type { UnsealKey } from "../../openbao/keys/keySecret";
 import { Refused, type StepContext } from "../../run/step";
-import { untilServer, withLogLine } from "../crashLog";
+import { untilServer, quoteLogOnTimeout } from "../crashLog";
 import { untilKeyHoldersUnseal, type ServerInJob } from "./keyHolders";
 import { provenKey, testKeyAfterKeyHolders } from "./provenKey";
 import { sendUnsealKey, unsealPod } from "./giveKey";
@@ -125,11 +125,7 @@ async function untilAutoUnsealed(ctx: StepContext, pod: string, { type }: SealSt
     const status = await sealStatusIfUp(ctx.bao(pod));
     return status?.sealed === false ? { value: true } : { seen: status ? "still sealed" : "no answer" };
   };
-  try {
-    await untilServer(ctx, pod, what, ctx.input.podTimeoutSeconds, poll).catch(
-      adviseOnTimeout("The store is intact. Make sure that the server can reach the seal's key."),
-    );
-  } catch (error) {
-    throw await withLogLine(ctx, pod, error, AUTO_UNSEAL_FAILED);
-  }
+  await untilServer(ctx, pod, what, ctx.input.podTimeoutSeconds, poll)
+    .catch(adviseOnTimeout("The store is intact. Make sure that the server can reach the seal's key."))
+    .catch(quoteLogOnTimeout(ctx, pod, AUTO_UNSEAL_FAILED));
 }

@@ -6,16 +6,14 @@
 // - Key holders would have to unseal a new copy twice, so their trial counts at any age and size.
 // - With auto-unseal a trial never counts, because only a trial shows that the seal's key is still there.
 // - If this program has the key, a trial counts for an hour, and only on a small store.
-import type { V1StatefulSet } from "@kubernetes/client-node";
 import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath } from "../../cluster/paths";
 import { sourceStorage } from "../../openbao/config/serverConfig";
 import { Digester } from "../../openbao/inventory/digester";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
 import { newestProof } from "../../openbao/keys/unsealMethod";
 import type { Facts, StepContext } from "../../run/step";
 import { serverConfig } from "../../server/renderedConfig";
+import { readStatefulSet } from "../../server/serverPods";
 
 const TRIALS = ["trial", "trial-cutover"] as const;
 const SAME = ["store", "mounts", "version"] as const;
@@ -33,11 +31,10 @@ const MAX_BYTES = 32 * 1024 ** 2;
  * @returns undefined if the Helm values for Raft are applied already, because they change both
  */
 export async function setupDigest(ctx: StepContext): Promise<string | undefined> {
-  const { kube, input } = ctx;
   const [config, set, key] = await Promise.all([
     serverConfig(ctx),
-    kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(input.namespace)}/${input.release}`),
-    inventoryKey(kube, input.namespace),
+    readStatefulSet(ctx),
+    inventoryKey(ctx.kube, ctx.input.namespace),
   ]);
   if (sourceStorage(config).type === "raft") return undefined;
   return new Digester(key).of("setup", [config, set.spec?.template.spec]);

@@ -26,9 +26,14 @@ import {
   type StepContext,
   type Observation,
 } from "../../run/step";
-import { stopServer } from "../../server/serverPods";
 import { isBlockedByGuard } from "../../server/volumeGuard";
-import { isStarted, readServerState, stopServerRemedy, type ServerState } from "../../server/serverState";
+import {
+  isStarted,
+  readServerState,
+  stopServerRemedy,
+  stopServer,
+  type ServerState,
+} from "../../server/serverState";
 import { runMigrateJob, assertCopied, LIVE_COPY, OTHER_TABLES } from "./runMigrateJob";
 import { kubectl, rollback } from "../../config/commands";
 

@@ -1,9 +1,7 @@
 // Checks the preconditions of the migration methods that start with an empty Raft store. The checks run while
 // the old server is still available, because a problem that is found after that server has stopped would
 // extend the outage until somebody fixes it.
-import type { V1StatefulSet } from "@kubernetes/client-node";
 import { resolve } from "node:path";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { sourceStorage, httpReadTimeout } from "../../openbao/config/serverConfig";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { provenKey } from "../../server/unseal/provenKey";
@@ -17,8 +15,8 @@ import {
   snapshotPath,
 } from "../../server/snapshotFile";
 import { oldRaftAsideJob } from "../../jobs/stepJobs";
-import { statefulSetsPath } from "../../cluster/paths";
 import { kubectl, setConfig } from "../../config/commands";
+import { readStatefulSet } from "../../server/serverPods";
 
 /**
  * The safety factor for estimating a snapshot's upload time from its download time. The upload may be slower,
@@ -59,8 +57,7 @@ export async function refuseUnready(ctx: StepContext, node: string | undefined):
  */
 async function refuseSubfolder(ctx: StepContext): Promise<void> {
   const { type, path } = sourceStorage(await serverConfig(ctx));
-  const { namespace, release } = ctx.input;
-  const set = await ctx.kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
+  const set = await readStatefulSet(ctx);
   const mounts = set.spec?.template.spec?.containers.flatMap(({ volumeMounts }) => volumeMounts ?? []);
   const root = mounts?.find(({ name }) => name === "data")?.mountPath;
   if (type !== "raft" || path === undefined || root === undefined || resolve(path) === resolve(root)) return;

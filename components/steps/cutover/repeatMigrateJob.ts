@@ -3,8 +3,7 @@
 // the file storage, and would be missing on Raft (F68).
 import type { StepContext } from "../../run/step";
 import { runMigrateJob, LIVE_COPY, assertCopied } from "./runMigrateJob";
-import { stopServer } from "../../server/serverPods";
-import type { ServerState } from "../../server/serverState";
+import { stopServer, type ServerState } from "../../server/serverState";
 
 /**
  * Returns true if a server may have run on the file storage since step carry copied it to Raft. Call this

@@ -25,10 +25,9 @@ import {
 import { keysChangedRefusal, withStoredKey } from "../../server/unseal/keyBackup";
 import { provenKey } from "../../server/unseal/provenKey";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { stopServer } from "../../server/serverPods";
 import { verifySnapshotAndKey } from "../../server/snapshotFile";
 import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
-import { waitForSealStatus, readServerState, untilActive } from "../../server/serverState";
+import { waitForSealStatus, readServerState, untilActive, stopServer } from "../../server/serverState";
 import { untilServer } from "../../server/crashLog";
 import { snapshotAgain } from "./finalSnapshot";
 import { kubectl, setConfig } from "../../config/commands";

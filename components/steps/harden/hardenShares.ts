@@ -12,12 +12,12 @@ import { allowChecks, endChecks, newCheckToken } from "../../openbao/keys/shareC
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { untilServer } from "../../server/crashLog";
 import { requireLeader } from "../../server/leader";
-import { keyHolderRequest, readPodSpec } from "../../server/unseal/keyHolders";
+import { keyHolderRequest } from "../../server/unseal/keyHolders";
 import { leaderPod } from "../../server/serverState";
 import { renewInventory } from "./hardenInventory";
 import { readShareFile, writeShares } from "./shareFile";
 import { readStoredRootToken } from "./storedToken";
-import { podUids } from "../../server/serverPods";
+import { podUids, findPod } from "../../server/serverPods";
 import { adviseOnTimeout } from "../../run/until";
 import { formatShareCount } from "../../run/stepEvents";
 import type { Concealed, Credential } from "../../openbao/keys/concealed";
@@ -138,7 +138,7 @@ async function waitForVerification(
   end: number,
 ): Promise<void> {
   const verification = keyHolderRequest(ctx, leader, ["operator", "rotate-keys", "-verify"], {
-    spec: await readPodSpec(ctx, leader),
+    spec: (await findPod(ctx, leader))?.spec,
     asksToken: true,
   });
   const pods = [...(await podUids(ctx)).keys()];

@@ -3,7 +3,7 @@
 // After: probe pods with the server's labels have reached each other across the nodes on ports 8200 and 8201,
 // the running server by its DNS name, and the API server. With one Raft node, only the API server is tested.
 // The probe pods are removed.
-import type { V1Node, V1StatefulSet } from "@kubernetes/client-node";
+import type { V1Node } from "@kubernetes/client-node";
 import { KubeError, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { factsWhileDown } from "../../server/stoppedServer";
@@ -13,11 +13,11 @@ import { withImageUser } from "../../jobs/podSecurity";
 import { probePods, PROBE_PORTS } from "../../jobs/probePods";
 import { logProgress, Refused, throwAll, type Step, type Facts, type Observation } from "../../run/step";
 import { readServerState } from "../../server/serverState";
-import { statefulSetsPath } from "../../cluster/paths";
 import { amount } from "../../cluster/text";
 import { labelAheadOfValues } from "../../server/activeLabel";
 import { phaseOf } from "../../run/phase";
 import { NOTE } from "../../run/stepEvents";
+import { readStatefulSet } from "../../server/serverPods";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -57,11 +57,11 @@ export const networkProbe: Step<"network-probe"> = {
   },
 
   async act(ctx) {
-    const { namespace, release, replicas } = ctx.input;
+    const { replicas } = ctx.input;
     await labelAheadOfValues(ctx);
     await removeProbes(ctx);
     const [statefulSet, nodes] = await Promise.all([
-      ctx.kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(namespace)}/${release}`),
+      readStatefulSet(ctx),
       ctx.kube.list<V1Node & KubeObject>("/api/v1/nodes"),
     ]);
     const resources = await probeResources(ctx.kube, ctx.input, statefulSet);

@@ -1,5 +1,5 @@
-import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import { KubeError } from "../../cluster/kubeClient";
+import type { V1Pod } from "@kubernetes/client-node";
+import { removeIfExists } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import {
@@ -17,8 +17,9 @@ import { joinRoute } from "../../release/values/raftTarget";
 import { readRelease } from "../../release/releaseReader";
 import type { StepContext } from "../../run/step";
 import type { StepInput } from "../../run/stepInput";
-import { podsPath, statefulSetsPath } from "../../cluster/paths";
+import { podsPath } from "../../cluster/paths";
 import { until, adviseOnTimeout } from "../../run/until";
+import { findPod, readStatefulSet } from "../../server/serverPods";
 
 /** The results of the client pods that test the network connections for Raft. */
 export interface ProbeResult {
@@ -61,12 +62,7 @@ export async function startProbes(ctx: StepContext, probes: readonly ProbePod[])
     .catch(explainPendingProbe(ctx))
     .catch(adviseOnTimeout("If a node has no room for its probe pod, cordon that node."));
   const addresses = running.map((pod) => bracketed(pod?.status?.podIP ?? ""));
-  const statefulSet = await withImageUser(
-    ctx.kube,
-    await ctx.kube.get<V1StatefulSet & KubeObject>(
-      `${statefulSetsPath(ctx.input.namespace)}/${ctx.input.release}`,
-    ),
-  );
+  const statefulSet = await withImageUser(ctx.kube, await readStatefulSet(ctx));
   const server = ctx.input.replicas === 1 ? undefined : await runningServer(ctx);
   await createAll(
     ctx,
@@ -113,8 +109,7 @@ async function createAll({ kube, input }: StepContext, pods: readonly V1Pod[]): 
  * followers start. Returns undefined while that server is not ready.
  */
 async function runningServer({ kube, input }: StepContext): Promise<NamedServer | undefined> {
-  const { namespace, release } = input;
-  const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(namespace)}/${release}-0`);
+  const pod = await findPod({ kube, input }, `${input.release}-0`);
   const gone = !isReady(pod) || pod?.metadata?.deletionTimestamp !== undefined;
   return gone ? undefined : namedServer(input, await joinRoute(kube, input, await readRelease(kube, input)));
 }
@@ -197,14 +192,7 @@ export async function removeProbes(ctx: StepContext): Promise<void> {
   const pods = podsPath(ctx.input.namespace);
   const found = await ctx.kube.list<V1Pod & KubeObject>(pods, { labelSelector: PROBE_LABEL });
   await Promise.all(
-    found.map(async (pod) => {
-      try {
-        await ctx.kube.remove(`${pods}/${pod.metadata?.name}`, { gracePeriodSeconds: 0 });
-      } catch (error) {
-        // A pod that no longer exists needs no removal.
-        if (!(error instanceof KubeError) || error.status !== 404) throw error;
-      }
-    }),
+    found.map((pod) => removeIfExists(ctx.kube, `${pods}/${pod.metadata?.name}`, { gracePeriodSeconds: 0 })),
   );
   await until("the probe pods to be gone", ctx.input.podTimeoutSeconds, async () => {
     const left = await ctx.kube.list(pods, { labelSelector: PROBE_LABEL });

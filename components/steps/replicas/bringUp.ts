@@ -1,6 +1,4 @@
-import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import { runsOwnCode } from "../../cluster/serverContainer";
 import { Refused, type StepContext } from "../../run/step";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
@@ -23,6 +21,7 @@ import { assertSameCluster, catchUp } from "./probation";
 import { clearVolume } from "./removeFollowers";
 import { hasVote, withholdVote, readMembership } from "./votes";
 import { kubectl } from "../../config/commands";
+import { findPod } from "../../server/serverPods";
 
 /**
  * The number of restarts that counts as a crash loop. Fewer are normal, because a postStart hook may fail
@@ -87,7 +86,7 @@ async function start(ctx: StepContext, pod: string, ordinal: number): Promise<vo
  */
 async function startAgain(ctx: StepContext, pod: string, { status }: V1StatefulSet): Promise<void> {
   const isMarkedNonVoter = await withholdVote(ctx, pod);
-  const revision = (await podObject(ctx, pod))?.metadata?.labels?.["controller-revision-hash"];
+  const revision = (await findPod(ctx, pod))?.metadata?.labels?.["controller-revision-hash"];
   if (!isMarkedNonVoter || revision === undefined || revision === status?.updateRevision)
     return endBackOff(ctx, pod);
   // Let an unsealed server catch up before it is replaced. A server that is sealed or down receives no data,
@@ -146,11 +145,7 @@ async function replaceIfUnsealedTwice(ctx: StepContext, pod: string): Promise<vo
 }
 
 async function replace(ctx: StepContext, pod: string): Promise<void> {
-  const uid = (await podObject(ctx, pod))?.metadata?.uid ?? "";
+  const uid = (await findPod(ctx, pod))?.metadata?.uid ?? "";
   await ctx.lease.assertHeld();
   await replacePod(ctx, pod, uid);
-}
-
-function podObject({ kube, input }: StepContext, pod: string): Promise<(V1Pod & KubeObject) | undefined> {
-  return kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${pod}`);
 }

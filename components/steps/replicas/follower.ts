@@ -4,9 +4,8 @@
 // Before they vote, pods with a hook, a sidecar or an init container are restarted once, which takes longer if
 // the hook waits. If a follower fails, the followers that are not voters yet are removed again. Before the
 // first follower is unsealed, the step checks that no Service routes to it.
-import type { V1PersistentVolumeClaim, V1StatefulSet } from "@kubernetes/client-node";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError, podEventsHint } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { docsPath, kubectl, bao as baoCommand } from "../../config/commands";
 import { remedyOf, withRemedy } from "../../config/remedy";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
@@ -20,7 +19,7 @@ import { StuckFollower } from "../../server/stuckFollower";
 import { readUnsealMethod } from "../../server/unseal/unseal";
 import { WRONG_KEY } from "../../server/unseal/giveKey";
 import { activePod, readServerState, podNames } from "../../server/serverState";
-import { podUids } from "../../server/serverPods";
+import { podUids, findDataClaim } from "../../server/serverPods";
 import { bringUpInPairs, endsPair, type BroughtUp } from "./pair";
 import type { SealedFollower } from "./sealedFollower";
 import { assertSameCluster, untilHealthy, untilSteady } from "./probation";
@@ -284,8 +283,7 @@ async function isVoter(ctx: StepContext, pod: string): Promise<boolean> {
  * it may contain another cluster's Raft data (I33).
  */
 export async function refuseLeftovers(ctx: StepContext, pod: string, ordinal: number): Promise<void> {
-  const path = `/api/v1/namespaces/${ctx.input.namespace}/persistentvolumeclaims/data-${pod}`;
-  const claim = await ctx.kube.find<V1PersistentVolumeClaim & KubeObject>(path);
+  const claim = await findDataClaim(ctx, pod);
   if (claim === undefined) return;
   const entries = await ctx.journal.entries();
   // The follower's PersistentVolumeClaim is safe if a rollback has cleared it, or if it belongs to this

@@ -1,8 +1,6 @@
 // The checks that a follower must pass before it becomes a voter: it belongs to this cluster, has the
 // leader's log, and stays up.
-import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { podsPath } from "../../cluster/paths";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import { peerOf, sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { memberHealth } from "../../openbao/raftVotes";
 import { logProgress, Refused, type StepContext } from "../../run/step";
@@ -15,6 +13,7 @@ import {
   serverRuns,
 } from "../../server/serverState";
 import { readMembership } from "./votes";
+import { findPod } from "../../server/serverPods";
 
 /** How long a follower must stay up. This is longer than the chart's liveness probe needs to kill a server. */
 const STAY_SECONDS = 20;
@@ -144,8 +143,8 @@ async function assertStillUp(
  * Returns the pod's UID and restart count, which together identify the running server process. Returns
  * undefined if the server has stopped or is terminating.
  */
-async function readProcessIdentity({ kube, input }: StepContext, name: string): Promise<string | undefined> {
-  const pod = await kube.find<V1Pod & KubeObject>(`${podsPath(input.namespace)}/${name}`);
+async function readProcessIdentity(ctx: StepContext, name: string): Promise<string | undefined> {
+  const pod = await findPod(ctx, name);
   return serverRuns(pod) ? `${pod?.metadata?.uid} ${serverRestartCount(pod)}` : undefined;
 }
 

@@ -1,8 +1,6 @@
 // Shrinks the cluster back to its voters after a follower has failed. If a run is interrupted here, it leaves
 // a non-voter behind, which the next run starts again.
-import type { V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import { KubeError } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
 import { OpenBaoUnreachable } from "../../openbao/openBaoClient";
@@ -13,7 +11,7 @@ import { hasResumed } from "../../release/pause/pauseRecord";
 import { timeName, VOLUME_FULL } from "../../run/setAside";
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
-import { serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
+import { serverPods, stopPods, waitUntilGone, findDataClaim } from "../../server/serverPods";
 import { readServerState, podNames, scale } from "../../server/serverState";
 import {
   cannotMarkEarly,
@@ -143,11 +141,9 @@ function autopilotSeconds({ input }: StepContext): number {
  * joining.
  */
 export async function clearVolume(ctx: StepContext, ordinal: number): Promise<void> {
-  const { namespace, release: name, podTimeoutSeconds } = ctx.input;
+  const { release: name, podTimeoutSeconds } = ctx.input;
   const pod = `${name}-${ordinal}`;
-  const claim = await ctx.kube.find<V1PersistentVolumeClaim & KubeObject>(
-    `/api/v1/namespaces/${namespace}/persistentvolumeclaims/data-${pod}`,
-  );
+  const claim = await findDataClaim(ctx, pod);
   const raft = claim?.status?.phase === "Bound" ? await readMembership(ctx) : undefined;
   if (raft === undefined || peerOf(raft.peers, pod) !== undefined) return;
   await waitUntilGone(ctx, [pod]);

@@ -3,13 +3,11 @@
 // old Raft files.
 // After: those files are in another folder of the same volume, so that a later migration starts the follower
 // with an empty store (I33).
-import type { V1PersistentVolumeClaim } from "@kubernetes/client-node";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { asideName, isSetAside, VOLUME_FULL } from "../../run/setAside";
-import { lostNodeRemedy, serverPods } from "../../server/serverPods";
+import { lostNodeRemedy, serverPods, findDataClaim } from "../../server/serverPods";
 import { readServerState } from "../../server/serverState";
 
 declare module "../../cluster/stepFacts" {
@@ -26,8 +24,9 @@ export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollb
 
   async observe(ctx): Promise<Observation<`rollback-set-aside-${number}`>> {
     const ordinal = ordinalOf(ctx);
+    const pod = `${ctx.input.release}-${ordinal}`;
     const [claim, entries, current, pods] = await Promise.all([
-      claimOf(ctx, ordinal),
+      findDataClaim(ctx, pod),
       ctx.journal.entries(),
       readServerState(ctx),
       serverPods(ctx),
@@ -36,7 +35,6 @@ export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollb
     if (isSetAside(entries, ordinal, claim.metadata?.uid ?? "")) {
       return { state: "done", observed: { claimUid: claim.metadata?.uid } };
     }
-    const pod = `${ctx.input.release}-${ordinal}`;
     const replicas = current.statefulSet.spec?.replicas ?? 0;
     const storage = ctx.input.way === "one-node" ? "raft" : "file";
     const store = storage === "raft" ? "Raft" : "file storage";
@@ -65,7 +63,8 @@ export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollb
       timeoutSeconds: ctx.input.podTimeoutSeconds,
     });
     throwUnlessSucceeded(result, { 24: VOLUME_FULL, 25: INACCESSIBLE_FOLDER, 29: MISSING_TOOL });
-    return { ...result.facts, claimUid: (await claimOf(ctx, ordinal))?.metadata?.uid };
+    const claim = await findDataClaim(ctx, `${ctx.input.release}-${ordinal}`);
+    return { ...result.facts, claimUid: claim?.metadata?.uid };
   },
 
   verify: verifiedByAct,
@@ -76,10 +75,4 @@ function ordinalOf(ctx: StepContext): number {
   if (!Number.isInteger(ordinal) || ordinal < 1)
     throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
   return ordinal;
-}
-
-function claimOf(ctx: StepContext, ordinal: number) {
-  return ctx.kube.find<V1PersistentVolumeClaim & KubeObject>(
-    `/api/v1/namespaces/${ctx.input.namespace}/persistentvolumeclaims/data-${ctx.input.release}-${ordinal}`,
-  );
 }

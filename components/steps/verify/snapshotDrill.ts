@@ -2,10 +2,7 @@
 // After: a Raft snapshot is saved on this machine. An isolated test server has restored it and was unsealed
 // with the user's seal. That server had all the content that the real server had both before and after the
 // snapshot.
-import type { V1StatefulSet } from "@kubernetes/client-node";
 import { rename, rm } from "node:fs/promises";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath } from "../../cluster/paths";
 import { hasPermission, SNAPSHOT, allowRemedy } from "../../openbao/hardenNeeds";
 import { describeDifferences, differences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
 import {
@@ -35,6 +32,7 @@ import { docsPath, setConfig } from "../../config/commands";
 import type { Credential } from "../../openbao/keys/concealed";
 import { windowFor } from "../../openbao/inventory/readWindow";
 import { MESSAGE, NOTE } from "../../run/stepEvents";
+import { readStatefulSet } from "../../server/serverPods";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -63,9 +61,7 @@ export async function saveVerifiedSnapshot(
 ): Promise<Facts<"snapshot-drill">> {
   const facts = await writeBackupFile(ctx, async (draft) => {
     const { kube, input } = ctx;
-    const pods = podNames(
-      await kube.get<V1StatefulSet & KubeObject>(`${statefulSetsPath(input.namespace)}/${input.release}`),
-    );
+    const pods = podNames(await readStatefulSet(ctx));
     const token = await ctx.token();
     if (!(await hasPermission(ctx.bao(await raftLeader(ctx, pods)), token, SNAPSHOT)))
       throw new Refused("the token has expired, or lacks the permission to take a snapshot", "F27", [
