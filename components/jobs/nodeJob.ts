@@ -223,19 +223,10 @@ export function buildJob(statefulSet: V1StatefulSet, job: NodeJob, settings: Job
 export async function runJob(
   ctx: StepContext,
   job: NodeJob,
-  onLine?: (line: string) => void,
-): Promise<JobResult> {
-  return finishJob(ctx, job, await startJob(ctx, job), onLine);
-}
-
-/** Waits for the result of a Job that startJob has created. See runJob for the parameters and errors. */
-export async function finishJob(
-  ctx: StepContext,
-  job: NodeJob,
-  started: KubeObject,
   onLine: (line: string) => void = showProgress((line) => logProgress(ctx, line)),
 ): Promise<JobResult> {
   const { kube, input } = ctx;
+  const started = await startJob(ctx, job);
   const abort = new AbortController();
   const wait = { timeoutSeconds: job.timeoutSeconds + 30, signal: abort.signal };
   const start = new JobStart(ctx, started, hasScriptStarted);
@@ -398,8 +389,11 @@ async function unfinishedPods(kube: KubeClient, namespace: string, job: string):
 }
 
 export function hasEnded(job: V1Job): boolean {
-  const conditions = job.status?.conditions ?? [];
-  return conditions.some((c) => (c.type === "Complete" || c.type === "Failed") && c.status === "True");
+  return hasCondition(job, "Complete") || hasCondition(job, "Failed");
+}
+
+export function hasCondition({ status }: V1Job, type: "Complete" | "Failed"): boolean {
+  return status?.conditions?.some((one) => one.type === type && one.status === "True") === true;
 }
 
 function placement(template: V1PodSpec | undefined, { node, besideServer }: NodeJob): Partial<V1PodSpec> {

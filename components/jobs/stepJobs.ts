@@ -20,7 +20,7 @@ export function fileCopyJob({ copyTimeoutSeconds }: Timeouts, node?: string): No
     graceSeconds: REMOVE_COPY_SECONDS,
     besideServer: true,
     timeoutSeconds: copyTimeoutSeconds,
-    ...onNode(node),
+    node,
   };
 }
 
@@ -57,7 +57,7 @@ export function keyProofJob(
     readOnly: true,
     besideServer: true,
     timeoutSeconds: offset === 0 ? copyTimeoutSeconds : podTimeoutSeconds,
-    ...onNode(node),
+    node,
   };
 }
 
@@ -84,7 +84,6 @@ export const TRIAL = "openbao-raft-trial";
 export function trialJob(
   { copyTimeoutSeconds, unsealTimeoutSeconds }: Timeouts & Pick<StepInput, "unsealTimeoutSeconds">,
   {
-    node,
     unsealMethod,
     ...rest
   }: { readonly unsealMethod: UnsealMethod } & Pick<
@@ -103,7 +102,6 @@ export function trialJob(
     network: true,
     trial: { autoUnseal: unsealMethod === "itself" },
     ...rest,
-    ...onNode(node),
   };
 }
 
@@ -180,7 +178,7 @@ export function guardJob({ podTimeoutSeconds }: Timeouts, guard: Guard, node?: s
     files: { guard: GUARD_TEXT, lock: FENCE },
     env: { GUARD: guard },
     timeoutSeconds: podTimeoutSeconds,
-    ...onNode(node),
+    node,
   };
 }
 
@@ -197,12 +195,7 @@ const FEWER_COLLECTIONS = { GOGC: "400", GOMEMLIMIT: "640MiB" };
  */
 export function carryJob(
   { copyTimeoutSeconds }: Timeouts,
-  {
-    node,
-    env,
-    files,
-    ...rest
-  }: { readonly node?: string | undefined } & Pick<NodeJob, "files" | "memory" | "env">,
+  { env, files, ...rest }: Pick<NodeJob, "node" | "files" | "memory" | "env">,
 ): NodeJob {
   return {
     name: "openbao-raft-carry",
@@ -213,7 +206,6 @@ export function carryJob(
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },
     timeoutSeconds: copyTimeoutSeconds,
     ...rest,
-    ...onNode(node),
   };
 }
 
@@ -243,10 +235,7 @@ export const FINAL_SNAPSHOT = "openbao-raft-final-snapshot";
  */
 export function finalSnapshotJob(
   { copyTimeoutSeconds }: Timeouts,
-  {
-    node,
-    ...rest
-  }: { readonly node?: string | undefined } & Pick<NodeJob, "secretFiles" | "env" | "scratchAt">,
+  options: Pick<NodeJob, "node" | "secretFiles" | "env" | "scratchAt">,
 ): NodeJob {
   return {
     name: FINAL_SNAPSHOT,
@@ -255,14 +244,13 @@ export function finalSnapshotJob(
     memory: false,
     network: true,
     timeoutSeconds: copyTimeoutSeconds,
-    ...rest,
-    ...onNode(node),
+    ...options,
   };
 }
 
 export function oldRaftAsideJob(
   { copyTimeoutSeconds }: Timeouts,
-  { node, ...rest }: { readonly node?: string | undefined } & Pick<NodeJob, "env">,
+  options: Pick<NodeJob, "node" | "env">,
 ): NodeJob {
   return {
     name: "openbao-raft-set-aside",
@@ -270,8 +258,7 @@ export function oldRaftAsideJob(
     sourcedScripts: ["guardFiles.sh"],
     files: { lock: FENCE },
     timeoutSeconds: copyTimeoutSeconds,
-    ...rest,
-    ...onNode(node),
+    ...options,
   };
 }
 
@@ -296,10 +283,6 @@ export function auditVolumeJob(
     ordinal,
     besideServer: true,
     timeoutSeconds: podTimeoutSeconds,
-    ...onNode(node),
+    node,
   };
-}
-
-function onNode(node: string | undefined): Pick<NodeJob, "node"> {
-  return node === undefined ? {} : { node };
 }

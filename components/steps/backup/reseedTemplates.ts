@@ -6,6 +6,7 @@ import type { V1CronJob, V1Job, V1JobSpec } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { removeJob, removeOwnJob } from "../../jobs/nodeJob";
 import { Refused, type StepContext } from "../../run/step";
+import { OUR_LABELS } from "../../cluster/fieldOwners";
 
 /** The annotation that records the UID of the Job from which a copy was made. */
 const ORIGINAL = "openbao-raft-migration/original";
@@ -41,7 +42,7 @@ export async function keepTemplates(ctx: StepContext): Promise<void> {
       kind: "Job",
       metadata: {
         name: copyName(job.name),
-        labels: { "app.kubernetes.io/managed-by": "openbao-raft-migration" },
+        labels: OUR_LABELS,
         annotations: { [ORIGINAL]: uid },
       },
       spec: { ...reusableSpec(original.spec), suspend: true },

@@ -5,7 +5,7 @@
 import type { V1Job, V1Pod } from "@kubernetes/client-node";
 import { isEntryOf } from "../../cluster/journal";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { hasEnded, removeJob, removeOwnJob, waitForJobEnd } from "../../jobs/nodeJob";
+import { hasEnded, removeJob, removeOwnJob, waitForJobEnd, hasCondition } from "../../jobs/nodeJob";
 import { describeLastState } from "../../cluster/kubeClient";
 import { podsPath } from "../../cluster/paths";
 import { explainPendingJob, PodNotStarted, podSelector } from "../../jobs/start/podStart";
@@ -21,6 +21,7 @@ import {
 } from "../../run/step";
 import { waitForSealStatus, readServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
+import { OUR_LABELS } from "../../cluster/fieldOwners";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -105,7 +106,7 @@ async function runOnce(ctx: StepContext, job: ReseedJob, index: number): Promise
       kind: "Job",
       metadata: {
         name,
-        labels: { "app.kubernetes.io/managed-by": "openbao-raft-migration" },
+        labels: OUR_LABELS,
         annotations: { [STORE]: store },
       },
       spec,
@@ -141,10 +142,6 @@ async function waitForStart(ctx: StepContext, name: string): Promise<void> {
     if (error instanceof PodNotStarted) await removeOwnJob(ctx, name);
     throw error;
   }
-}
-
-function hasCondition(job: (V1Job & KubeObject) | undefined, type: string): boolean {
-  return job?.status?.conditions?.some((one) => one.type === type && one.status === "True") ?? false;
 }
 
 function nameOf(job: ReseedJob, index: number): string {

@@ -1,7 +1,12 @@
 // Shrinks the cluster back to its voters after a follower has failed. If a run is interrupted here, it leaves
 // a non-voter behind, which the next run starts again.
 import { KubeError } from "../../cluster/kubeClient";
-import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
+import {
+  INACCESSIBLE_FOLDER,
+  MISSING_TOOL,
+  throwUnlessSucceeded,
+  type JobResult,
+} from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
 import { OpenBaoUnreachable } from "../../openbao/openBaoClient";
 import { peerOf, UnexpectedReply } from "../../openbao/openBaoStatus";
@@ -141,8 +146,7 @@ function autopilotSeconds({ input }: StepContext): number {
  * joining.
  */
 export async function clearVolume(ctx: StepContext, ordinal: number): Promise<void> {
-  const { release: name, podTimeoutSeconds } = ctx.input;
-  const pod = `${name}-${ordinal}`;
+  const pod = `${ctx.input.release}-${ordinal}`;
   const claim = await findDataClaim(ctx, pod);
   const raft = claim?.status?.phase === "Bound" ? await readMembership(ctx) : undefined;
   if (raft === undefined || peerOf(raft.peers, pod) !== undefined) return;
@@ -150,12 +154,22 @@ export async function clearVolume(ctx: StepContext, ordinal: number): Promise<vo
   ctx.log(
     `${pod} has run before, but is not a member of the Raft cluster. Its old Raft files are moved to a separate folder on its volume`,
   );
+  await setFollowerAside(ctx, ordinal, timeName(new Date().toISOString()));
+}
+
+/** Runs the Job that moves the Raft files of a stopped follower into the folder `aside` on its volume. */
+export async function setFollowerAside(
+  ctx: StepContext,
+  ordinal: number,
+  aside: string,
+): Promise<JobResult["facts"]> {
   const result = await runJob(ctx, {
     name: `openbao-raft-set-aside-${ordinal}`,
     script: "rollbackAside.sh",
-    files: { aside: timeName(new Date().toISOString()), role: "follower" },
+    files: { aside, role: "follower" },
     ordinal,
-    timeoutSeconds: podTimeoutSeconds,
+    timeoutSeconds: ctx.input.podTimeoutSeconds,
   });
   throwUnlessSucceeded(result, { 24: VOLUME_FULL, 25: INACCESSIBLE_FOLDER, 29: MISSING_TOOL });
+  return result.facts;
 }

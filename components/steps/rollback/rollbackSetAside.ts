@@ -3,12 +3,11 @@
 // old Raft files.
 // After: those files are in another folder of the same volume, so that a later migration starts the follower
 // with an empty store (I33).
-import { INACCESSIBLE_FOLDER, MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
-import { runJob } from "../../jobs/nodeJob";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { asideName, isSetAside, VOLUME_FULL } from "../../run/setAside";
+import { asideName, isSetAside } from "../../run/setAside";
 import { lostNodeRemedy, serverPods, findDataClaim } from "../../server/serverPods";
 import { readServerState } from "../../server/serverState";
+import { setFollowerAside } from "../replicas/removeFollowers";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -55,16 +54,9 @@ export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollb
 
   async act(ctx): Promise<Facts<`rollback-set-aside-${number}`>> {
     const ordinal = ordinalOf(ctx);
-    const result = await runJob(ctx, {
-      name: `openbao-raft-set-aside-${ordinal}`,
-      script: "rollbackAside.sh",
-      files: { aside: asideName(await ctx.journal.entries()), role: "follower" },
-      ordinal,
-      timeoutSeconds: ctx.input.podTimeoutSeconds,
-    });
-    throwUnlessSucceeded(result, { 24: VOLUME_FULL, 25: INACCESSIBLE_FOLDER, 29: MISSING_TOOL });
+    const facts = await setFollowerAside(ctx, ordinal, asideName(await ctx.journal.entries()));
     const claim = await findDataClaim(ctx, `${ctx.input.release}-${ordinal}`);
-    return { ...result.facts, claimUid: claim?.metadata?.uid };
+    return { ...facts, claimUid: claim?.metadata?.uid };
   },
 
   verify: verifiedByAct,
