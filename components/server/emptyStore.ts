@@ -37,8 +37,8 @@ export interface EmptyStore {
 /**
  * Checks openbao-0 for a step that needs a Raft store that is either empty, or was initialised by an earlier
  * run of that step.
- * @returns a refusal; or "todo" if the server is stopped, in which case the step calls `startAgain`; or the
- * seal status and the record of which run initialises the store
+ * @returns a refusal; or "todo" if the server is stopped, in which case the step calls `startIfStopped`; or
+ * the seal status and the record of which run initialises the store
  */
 export async function observeEmptyStore(ctx: StepContext): Promise<Observation<Initialising> | EmptyStore> {
   const pod = `${ctx.input.release}-0`;

@@ -48,7 +48,7 @@ export interface ServerState {
   readonly flipped: boolean;
 }
 
-/** @throws Error when the HelmRelease or the StatefulSet is missing. */
+/** @throws Error if the release or the StatefulSet is missing. */
 export async function readServerState(ctx: StepContext): Promise<ServerState> {
   const { release: name, path } = ctx.input;
   const pod = findPod(ctx, `${name}-0`);

@@ -6,7 +6,7 @@ import { phaseOf } from "../run/phase";
 
 /**
  * Returns true once the cutover has suspended the release and has also stopped the server or switched it to
- * Raft. From then on, resuming Flux would do harm.
+ * Raft. From then on, resuming the release would do harm.
  */
 export async function isPastStop(ctx: StepContext): Promise<boolean> {
   // The journal entry "found" (the work was already done) also counts: if step pause, which suspends the

@@ -79,7 +79,7 @@ export const flip: Step<"flip"> = {
     await ctx.lease.assertHeld();
     if (applied) {
       await pauseIfLeftResumed(ctx);
-      // The values are applied already, so Flux would see no change and would not start the server.
+      // The values are applied already, so applying the release again might not start the server.
       await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 1);
       return;
     }

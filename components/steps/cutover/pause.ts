@@ -1,8 +1,8 @@
 // Step pause suspends everything that could change the release or restart the server during the migration.
-// Before: Flux reconciles the HelmRelease, and has just shown that it can upgrade it.
-// After: the HelmRelease, the Kustomization that owns it and the namespace's CronJobs are suspended and idle.
-// Parent Kustomizations do not reconcile that Kustomization, and Flux's remediation is off during the pause.
-// Annotations mark what this program has paused.
+// Before: the deployment tool manages the release. The step first tests that the chart can be applied.
+// After: the release and the namespace's CronJobs are paused and idle, and the old Helm values are recorded.
+// Annotations mark what this program has paused. With Flux, the Kustomization that owns the HelmRelease is
+// suspended too, its parents do not reconcile it, and remediation is off during the pause.
 import { hasResumed, isMarked, pauseBroken, recordBefore, writersOf } from "../../release/pause/pauseRecord";
 import { deliveryOf } from "../../release/deliveryOf";
 import { refuseObstacle } from "../../release/applyRelease";

@@ -1,4 +1,4 @@
-// Before: all nodes are voters. The HelmRelease specifies that number of replicas, and is suspended.
+// Before: all nodes are voters. The Helm values specify that number of replicas, and the release is paused.
 // After: the chart has been applied with the new replica count and its PodDisruptionBudget, and no pod was
 // restarted. With one node there is nothing to apply, because step flip has already set that count, and no
 // PodDisruptionBudget is required.

@@ -89,8 +89,8 @@ export const follower: Step<`follower-${number}`, Facts<`follower-${number}`>> =
     }
     if (replicas > ordinal && (await isVoter(ctx, pod))) {
       const status = await sealStatusIfUp(ctx.bao(pod));
-      // A follower that the user's tool started (if neither Flux nor Helm deploys the chart, or once the
-      // migration is permanent) is still checked once, even if it is already a voter.
+      // A follower that the user's tool started (with delivery external, or after stage land) is still checked
+      // once, even if it is already a voter.
       const isNew = (await isScaledByUser(ctx)) && (await ctx.journal.done(ctx.input.step)) === undefined;
       if (status !== undefined && !status.sealed && !isNew)
         return { state: "done", observed: { voter: true } };

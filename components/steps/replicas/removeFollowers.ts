@@ -34,8 +34,8 @@ import {
 const AUTOPILOT_SECONDS = 30;
 
 /**
- * Returns true if the user's own tool decides how many pods run, which is the case if a tool other than Flux
- * or Helm deploys the chart, and once the migration is permanent (stage land).
+ * Returns true if the user's own tool decides how many pods run, which is the case with delivery external,
+ * and once the migration is permanent (stage land).
  */
 export async function isScaledByUser(ctx: StepContext): Promise<boolean> {
   return deliveryOf(ctx.input).userAppliesValues || (await hasResumed(ctx));

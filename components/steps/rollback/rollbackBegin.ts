@@ -44,7 +44,7 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     const otherMode = otherModeRefusal(entries, way ?? "discard-writes");
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
     // A release that selects Raft and lacks the annotation with which this program marks it as suspended was
-    // handed back to Flux for good (stage land), even if the journal was lost.
+    // handed back to the deployment tool for good (stage land), even if the journal was lost.
     if (state.landedAt !== undefined || (flipped && !isMarked(release) && !state.underWay)) {
       return {
         state: "refuse",

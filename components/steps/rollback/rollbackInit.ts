@@ -24,9 +24,9 @@ export const rollbackInit: Step<"rollback-init"> = {
   async observe(ctx): Promise<Observation<"rollback-init">> {
     const { namespace, keySecret } = ctx.input;
     const [copy, claim] = await Promise.all([setAsideKeyBackup(ctx), readClaim(ctx.kube, namespace)]);
-    const runsOnFileStorage = copy === undefined || (await isCopied(ctx.kube, namespace, keySecret, copy));
+    const hasOldKeys = copy === undefined || (await isCopied(ctx.kube, namespace, keySecret, copy));
     const isFree = claim === undefined || claim.state === "not-made";
-    if (runsOnFileStorage && isFree) return { state: "done", observed: { keyCopy: copy } };
+    if (hasOldKeys && isFree) return { state: "done", observed: { keyCopy: copy } };
     // While the new store may still be in use, its keys must stay in the key Secret, where its followers and
     // its unseal hook read them. A server on file storage means that somebody has rolled back by hand.
     const { status0 } = await readServerState(ctx);

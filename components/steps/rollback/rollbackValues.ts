@@ -1,6 +1,6 @@
 // Step rollback-values restores the Helm values from before the migration, and starts the server.
-// Before: only the file storage is at the root of the volume. The HelmRelease has a record of its old values.
-// After: the HelmRelease has its old values again. Flux has applied them once, the release is suspended
+// Before: only the file storage is at the root of the volume. The release has a record of its old Helm values.
+// After: the release has its old values again. They have been applied once, the release is paused
 // again, and the StatefulSet has one replica.
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
