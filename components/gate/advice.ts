@@ -14,6 +14,7 @@ import type { StatusFacts } from "./read/readStatusFacts";
 import { unsealMethodIn } from "./seal";
 import { describeKeyFile } from "../openbao/keys/keyFile";
 import { mergeInstructions } from "../run/awaitedMerge";
+import { hasLanded } from "./progress";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
 export interface Advice {
@@ -175,7 +176,7 @@ function afterRollback({ rollback: mode }: MigrationConfig): Advice {
 export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Advice | undefined {
   const journal = valueOr(facts.journal, []);
   const state = rollbackState(journal);
-  if (state.landedAt !== undefined)
+  if (hasLanded(facts))
     return {
       text: "The migration is permanent, so a rollback is no longer possible.",
       commands: [],

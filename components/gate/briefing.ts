@@ -1,7 +1,7 @@
 // Builds the summary that the `stage` command shows before it asks for confirmation: the changes, what the
 // run will do, the expected outage, and whether a rollback is possible.
 import { structuredPatch } from "diff";
-import { isEntryOf, lastDone } from "../cluster/journal";
+import { lastDone } from "../cluster/journal";
 import { at } from "../cluster/fields";
 import type { KubeClient } from "../cluster/kubeClient";
 import { amount, clean } from "../cluster/text";
@@ -21,7 +21,7 @@ import type { ClusterState } from "./read/clusterState";
 import type { ArgoView } from "./deliveries/argocd/readArgo";
 import { valueOr } from "./read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "../run/growth";
-import { isDataMigrated, isPastOldServer, server0 } from "./progress";
+import { isDataMigrated, server0, hasStopped } from "./progress";
 import { nodesToRestart, sealOf, unsealMethodIn, unsealRounds } from "./seal";
 import { stagesOf } from "./status";
 import { prose } from "./statusText";
@@ -51,11 +51,6 @@ function dueStages(state: ClusterState, config: MigrationConfig): Stage[] {
 /** Returns true if the run begins the outage of the cutover. */
 export function stopsServer(state: ClusterState, config: MigrationConfig): boolean {
   return dueStages(state, config).includes("cutover") && !state.path.keepsStore && !hasStopped(state);
-}
-
-/** Returns true if the cutover has stopped the old server, even if its run died before it could record that. */
-function hasStopped(state: ClusterState): boolean {
-  return valueOr(state.journal, []).some(isEntryOf("stop", "act", "done")) && isPastOldServer(state);
 }
 
 /**

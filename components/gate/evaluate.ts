@@ -6,7 +6,7 @@ import { type Check, notApplicable, resolveRemedy, type Judgement, type Row } fr
 import { checks as allChecks } from "./checks/checks";
 import { diagnose } from "./diagnosis/diagnosis";
 import { isOnlyFinding } from "./diagnosis/stopsRun";
-import { isDown, observedStage, isDone } from "./progress";
+import { isDown, observedStage, isDone, endsOutage } from "./progress";
 import type { GateReport } from "./report";
 import type { ClusterState } from "./read/clusterState";
 import { describeSeal } from "./seal";
@@ -14,7 +14,6 @@ import { unreadRemedy } from "./unreadRemedy";
 import { waiverFindings, waiverOf, withWaiverNotes } from "./waivers";
 import { clean } from "../cluster/text";
 import { isGuessed, UNREADABLE_WAIVER } from "../config/readableConfig";
-import { endsOutage } from "./endsOutage";
 import { setConfig } from "../config/commands";
 
 /** The result of the gate (the checks before each run): the cluster state that it read, and its report. */

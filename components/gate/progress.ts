@@ -1,7 +1,7 @@
 // Applies the phase (run/phase.ts) to what the gate has read, and answers the questions that checks ask about it.
 import { isEntryOf } from "../cluster/journal";
 import type { PodView } from "../cluster/readWorkload";
-import type { Stage } from "../config/configSchema";
+import { reaches, type Stage, type MigrationConfig } from "../config/configSchema";
 import { valueOr } from "./read/observed";
 import { openRaftPorts } from "./raftPorts";
 import type { NodeStatus } from "./read/server/readOpenBao";
@@ -39,6 +39,11 @@ export function isDataMigrated(state: ClusterState): boolean {
   return phaseIn(state).isOnRaft;
 }
 
+/** Returns true once stage land has begun to make the migration permanent. The stage may not be complete yet. */
+export function hasLanded(state: PhaseSources): boolean {
+  return phaseIn(state).name === "landed";
+}
+
 /**
  * Returns true if the cutover has paused the release, and has not taken the old server down. That can last for
  * days, for example while the user's Helm values wait for their merge, so the next run repeats all checks.
@@ -65,6 +70,11 @@ export function cutoverIsUnderWay(state: ClusterState): boolean {
   return name === "switching" && paused && one && !isPausedBeforeStop(state) && !isOver;
 }
 
+/** Returns true while the cutover is under way, and once the data is on Raft. */
+export function hasLeftOldStore(state: ClusterState): boolean {
+  return isDataMigrated(state) || cutoverIsUnderWay(state);
+}
+
 /** Returns true if the cutover's values for Raft are applied, and the old server still runs on file storage. */
 export function hasValuesAheadOfStop(state: ClusterState): boolean {
   const isApplied = state.path.fromFileStorage && valueOr(state.release, undefined)?.mode === "raft";
@@ -89,12 +99,31 @@ export function isPastOldServer(state: ClusterState): boolean {
   return migrationHasBegun(state) && !isPausedBeforeStop(state);
 }
 
+/** Returns true if the cutover has stopped the old server, even if its run died before it could record that. */
+export function hasStopped(state: ClusterState): boolean {
+  return valueOr(state.journal, []).some(isEntryOf("stop", "act", "done")) && isPastOldServer(state);
+}
+
 /**
  * Returns true while OpenBao is unavailable because the cutover has stopped the server or has not unsealed it
  * yet.
  */
 export function isDown(state: ClusterState): boolean {
   return cutoverIsUnderWay(state) && server0(state)?.seal.sealed !== false;
+}
+
+/**
+ * Returns true if this run ends an outage that the program has begun, or only records that the cluster has
+ * ended it. Anybody must be able to start such a run, without a token or the files of the first operator.
+ */
+export function endsOutage(
+  state: ClusterState,
+  { stage, rollback }: Pick<MigrationConfig, "stage" | "rollback">,
+): boolean {
+  if (isDown(state)) return true;
+  const { outage } = phaseIn(state);
+  if (rollback !== false) return outage !== undefined;
+  return outage?.of === "cutover" && !isPausedBeforeStop(state) && reaches("cutover", stage);
 }
 
 /**
@@ -148,6 +177,11 @@ export function observedStage(state: ClusterState): Stage | "none" {
   if (isOnRaft) return isDone(completed, "cutover") ? completed : "cutover";
   if (!openRaftPorts(state).open) return "none";
   return isDone(completed, "backup") ? "backup" : "network";
+}
+
+/** Returns true if the checks of this stage no longer apply. */
+export function isPastStage(state: ClusterState, stage: Stage): boolean {
+  return isDone(observedStage(state), stage);
 }
 
 export { isDone };

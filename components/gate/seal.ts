@@ -13,7 +13,7 @@ import {
   type RoundSettings,
   type UnsealRound,
 } from "../run/unsealRounds";
-import { isDone, observedStage, server0 } from "./progress";
+import { isDone, observedStage, server0, isPastStage } from "./progress";
 
 type Settings = Pick<
   MigrationConfig,
@@ -55,7 +55,7 @@ export function sharesWereDistributed(state: Answers): boolean {
  */
 export function describeSeal(state: ClusterState, config: Settings): string[] {
   const shares = config.harden?.shares;
-  if (shares !== undefined && !isDone(observedStage(state), "harden")) {
+  if (shares !== undefined && !isPastStage(state, "harden")) {
     const minutes = Math.round(config.unsealTimeoutSeconds / 60);
     return [
       `Stage harden gives key shares to ${shares.pgpKeys.length} key holders. ${shares.needed} of them are needed to verify the new key, and then to unseal each server, one after the other. The run shows the command to type, and waits for ${minutes} min each time.`,

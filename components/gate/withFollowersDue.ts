@@ -2,7 +2,7 @@ import { isEntryOf } from "../cluster/journal";
 import { reaches } from "../config/configSchema";
 import { notApplicable, type Check } from "./checks/check";
 import { valueOr } from "./read/observed";
-import { cutoverIsUnderWay, isDataMigrated, isDone, isDown, observedStage } from "./progress";
+import { isDown, hasLeftOldStore, isPastStage } from "./progress";
 
 /**
  * Wraps a check of something that the followers need. The check runs from the first preview on, so that the
@@ -12,12 +12,12 @@ import { cutoverIsUnderWay, isDataMigrated, isDone, isDown, observedStage } from
 export function withFollowersDue(judge: Check["judge"]): Check["judge"] {
   return (state, config) => {
     if (isDown(state)) return notApplicable("the cutover is under way");
-    if (!isDataMigrated(state) && !cutoverIsUnderWay(state)) return judge(state, config);
+    if (!hasLeftOldStore(state)) return judge(state, config);
     if (!reaches(config.stage, "replicas"))
       return notApplicable("this check runs again before stage replicas");
     const last = `follower-${config.replicas - 1}`;
     const added = valueOr(state.journal, []).some(isEntryOf(last, "done", "found"));
-    return added || isDone(observedStage(state), "replicas")
+    return added || isPastStage(state, "replicas")
       ? notApplicable("the followers have been added")
       : judge(state, config);
   };

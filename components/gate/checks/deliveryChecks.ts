@@ -1,7 +1,7 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { fail, notApplicable, pass, judgeObserved, unclear, judgeExisting, type Check } from "./check";
 import { valueOr } from "../read/observed";
-import { migrationHasBegun, cutoverIsUnderWay, isDataMigrated } from "../progress";
+import { migrationHasBegun, hasLeftOldStore } from "../progress";
 import { docsPath } from "../../config/commands";
 
 /**
@@ -49,7 +49,7 @@ export const deliveryChecks: readonly Check[] = [
     judge: (state, { helmRelease }) => {
       const expected =
         "the official OpenBao chart, or a parent chart whose key for OpenBao's values is known";
-      if (cutoverIsUnderWay(state) || isDataMigrated(state)) return notApplicable("the cutover has begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has begun");
       if (helmRelease?.dependency !== undefined)
         return pass(`OpenBao's values are under spec.values.${helmRelease.dependency}`, expected);
       const rendered = valueOr(state.statefulSet, undefined)?.podLabels["helm.sh/chart"];

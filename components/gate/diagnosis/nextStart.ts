@@ -8,7 +8,7 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import { wasOnFilesAtBackup } from "../read/server/readSymptoms";
 import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
 import type { SealStatus } from "../../openbao/openBaoStatus";
-import { phaseOf } from "../../run/phase";
+import { hasLanded } from "../progress";
 
 export type NextStart =
   | { readonly opensStore: true }
@@ -92,7 +92,7 @@ function neverHadFileStorage(facts: StatusFacts): boolean {
 /** The type of the storage that has the data, if a server or the journal shows it. */
 function storeOf(facts: StatusFacts): string | undefined {
   const journal = valueOr(facts.journal, []);
-  if (phaseOf(journal).name === "landed") return "raft";
+  if (hasLanded(facts)) return "raft";
   const answers = Object.values(facts.servers).flatMap((answer) => (answer.known ? answer.value.seal : []));
   const initialised = answers.find((seal) => seal.initialized && !isSecondStore(facts, seal));
   if (initialised !== undefined) return initialised.storageType;

@@ -7,7 +7,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { joinedNodes } from "../../run/joinedNodes";
 import { isOfStage } from "../../run/phase";
 import { tagOf } from "../imageTag";
-import { phaseIn, pod0 } from "../progress";
+import { phaseIn, pod0, hasLanded } from "../progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Diagnosis } from "./finding";
@@ -28,7 +28,6 @@ export function needsRaftValues(facts: StatusFacts): boolean {
  */
 export function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosis | undefined {
   if (!needsRaftValues(facts)) return undefined;
-  const hasLanded = phaseIn(facts).name === "landed";
   const pod = pod0(facts);
   const answer = pod && facts.servers[pod.name];
   const first = answer?.known === true ? answer.value : undefined;
@@ -36,7 +35,8 @@ export function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosi
   const running = first?.seal.storageType ?? "raft";
   const storage = rendered === "raft" ? running : rendered;
   const voters = joinedNodes(valueOr(facts.journal, []), config.replicas);
-  const lacksFollowers = !hasLanded && voters > 1 && valueOr(facts.statefulSet, undefined)?.replicas === 1;
+  const lacksFollowers =
+    !hasLanded(facts) && voters > 1 && valueOr(facts.statefulSet, undefined)?.replicas === 1;
   if (storage === "raft" && !lacksFollowers) return undefined;
   const values = storage === "raft" ? "values for one server" : `values for storage "${clean(storage)}"`;
   const name = `${config.release}-0`;
@@ -61,7 +61,7 @@ export function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosi
   return {
     state: "old-values",
     served: raftLeads && !servesOtherStore ? true : isSilent ? null : false,
-    cause: hasLanded
+    cause: hasLanded(facts)
       ? `somebody has applied ${values} after the migration, and ${effect}`
       : `${lastChange(facts, config)}. That applied the old Helm ${values}, and ${lacksFollowers ? `left 1 of ${amount(voters, "Raft voter")}` : effect}`,
     warning: `The data on Raft is intact. ${running === "raft" ? "Do not restart a pod" : `Do not unseal or initialise ${name} while it runs on the wrong storage`}.`,
@@ -71,7 +71,7 @@ export function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosi
             "Somebody has initialised that other store. Only the original keys unseal the data on Raft, and anything that clients have written since then is only in the other store.",
           ]
         : [],
-    remedy: !hasLanded
+    remedy: !hasLanded(facts)
       ? repairRemedy(facts, config)
       : isReverted
         ? replace(pod)

@@ -17,7 +17,7 @@ import { serversToUnseal, showLog, unsealRemedy } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
-import { phaseIn } from "../progress";
+import { hasLanded } from "../progress";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */
 export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
@@ -102,8 +102,8 @@ function missingPod(facts: StatusFacts, config: MigrationConfig, name: string): 
 }
 
 function scaleUp(facts: StatusFacts, { release, replicas }: MigrationConfig): RemedyPart[] {
-  const hasLanded = phaseIn(facts).name === "landed";
-  const count = valueOr(facts.renderedStorage, undefined) === "file" ? 1 : hasLanded ? replicas : undefined;
+  const count =
+    valueOr(facts.renderedStorage, undefined) === "file" ? 1 : hasLanded(facts) ? replicas : undefined;
   return nextStartOf(facts).opensStore === true && count !== undefined
     ? [
         "If nobody needs it stopped, start it:",

@@ -5,7 +5,7 @@ import {
   replicasAreUnderWay,
   sealIsChanging,
   server0,
-  phaseIn,
+  hasLanded,
 } from "../progress";
 import type { ClusterState } from "../read/clusterState";
 import type { Diagnosis } from "./diagnosis";
@@ -20,9 +20,8 @@ export function whyHealthIsNotNeeded(state: ClusterState, diagnosis: Diagnosis):
     return "the data comes from a snapshot file, and not from the old server";
   if (sealIsChanging(state)) return "step seal-migration unseals the servers";
   if (diagnosis.state === "stopped") return "this program has stopped the server";
-  const hasLanded = phaseIn(state).name === "landed";
   const isFirstUnsealed = server0(state)?.seal.sealed === false && diagnosis.served !== true;
-  return !hasLanded && isFirstUnsealed && replicasAreUnderWay(state)
+  return !hasLanded(state) && isFirstUnsealed && replicasAreUnderWay(state)
     ? "the steps unseal the other nodes"
     : undefined;
 }

@@ -16,7 +16,7 @@ import { valueOr } from "../../read/observed";
 import { amount, clean } from "../../../cluster/text";
 import { FINAL_SNAPSHOT } from "../../../jobs/stepJobs";
 import type { ClosedNamespace } from "../../../openbao/namespaces";
-import { cutoverIsUnderWay, isDataMigrated, server0 } from "../../progress";
+import { server0, hasLeftOldStore } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { bao, docsPath, kubectl, removeConfig } from "../../../config/commands";
 import { waive } from "../../waivers";
@@ -46,7 +46,7 @@ export const backupChecks: readonly Check[] = [
     observe: "Jobs and CronJobs in the namespace that take Raft snapshots, and the server's storage type",
     judge: (state) => {
       const expected = "no Job that takes Raft snapshots, because file storage does not support them";
-      if (cutoverHasBegun(state)) return notApplicable("the data was copied already");
+      if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
       if (server0(state)?.seal.storageType === "raft") return notApplicable("the store is on Raft");
       return judgeObserved(state.cronJobs, expected, (cronJobs) =>
         judgeObserved(state.jobs, expected, (jobs) =>
@@ -126,7 +126,7 @@ export const backupChecks: readonly Check[] = [
     observe: "whether the StatefulSet has the containers that the config key trial.containers names",
     judge: (state, { trial }) => {
       if (trial === undefined) return notApplicable("the config key trial.containers is not set");
-      if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       const expected = "names of the server's sidecars and init containers";
       return judgeExisting(state.statefulSet, "the StatefulSet", expected, ({ helpers }) =>
         failIfAny(
@@ -156,7 +156,7 @@ export const backupChecks: readonly Check[] = [
       const expected = "no mount that changes external systems on its own";
       if (!state.path.finalSnapshot)
         return notApplicable("this migration method runs no temporary server with all secrets engines");
-      if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       return judgeObserved(state.token, expected, ({ actingMounts }) =>
         judgeObserved(actingMounts, expected, (types) =>
           failIfAny(
@@ -178,7 +178,7 @@ export const backupChecks: readonly Check[] = [
     observe: "the age and size of the backup copy, as step file-copy recorded them in the journal",
     judge: (state) => {
       const expected = `a backup copy that is not empty and at most ${COPY_HOURS} hours old`;
-      if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       return judgeObserved(state.journal, expected, (entries) => {
         const copy = lastDone(entries, "file-copy");
         if (copy === undefined) return notApplicable("stage backup has not made the copy yet");
@@ -205,7 +205,7 @@ export const backupChecks: readonly Check[] = [
       "the number of entries in the file storage, as step file-copy counted them, and the sleeps of the server's postStart hook",
     judge: (state) => {
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
-      if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       if (!state.path.fromFileStorage)
         return notApplicable("the outage is only estimated for a migration that copies file storage");
       return judgeObserved(state.journal, expected, (entries) => {
@@ -257,7 +257,7 @@ export const backupChecks: readonly Check[] = [
       "the newest Velero Backup of the namespace: its phase, its age, and the volumes that it contains. A volume counts if there is a pod volume backup, a data upload or a VolumeSnapshot for it, or if there are as many snapshots as bound PersistentVolumeClaims",
     judge: (state, { release }) => {
       const expected = `a Completed Velero backup, at most ${VELERO_HOURS} hours old, with the volume data of ${release}-0`;
-      if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       // A user with permissions in only one namespace cannot list Backups. Check velero-readable reports
       // that.
       if (!state.velero.known) return notApplicable("Velero's Backups could not be listed");
@@ -344,7 +344,7 @@ export const backupChecks: readonly Check[] = [
     judge: (state) => {
       const expected = "no copy in Git whose key differs from the Secret in the cluster";
       if (state.path.makesNewKeys) return notApplicable("this migration method creates new keys");
-      if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       // Check key-copies reports copies that are encrypted or could not be read.
       const copies = valueOr(state.keyCopies, undefined);
       if (copies === undefined) return notApplicable("there is no readable Git checkout");
@@ -374,7 +374,7 @@ function judgeNamespaces(
   expected: string,
   isFault: (namespace: ClosedNamespace) => boolean,
 ): Judgement {
-  if (cutoverHasBegun(state)) return notApplicable("the cutover has already begun");
+  if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
   const closed = valueOr(state.token, undefined)?.closedNamespaces;
   // The list can be unknown for two reasons, and neither should fail this check: the token is missing, which
   // another check reports, or there are too many namespaces to list during a preview.
@@ -389,10 +389,6 @@ function judgeNamespaces(
     .filter(isFault)
     .map(({ path, by }) => `namespace ${clean(path)} ${descriptions[by]}`);
   return failIfAny(found, "none", expected);
-}
-
-function cutoverHasBegun(state: ClusterState): boolean {
-  return isDataMigrated(state) || cutoverIsUnderWay(state);
 }
 
 function judgeAge(

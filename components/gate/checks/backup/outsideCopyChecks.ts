@@ -1,11 +1,12 @@
 import { lastDone } from "../../../cluster/journal";
 import { reaches } from "../../../config/configSchema";
 import { lastVerifiedSnapshot } from "../../../run/provedSnapshot";
-import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { hasLeftOldStore } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
 import { setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
+import { isDone, phaseOf } from "../../../run/phase";
 
 /** Checks that a backup exists outside the cluster's volumes, both before and after the migration. */
 export const outsideCopyChecks: readonly Check[] = [
@@ -22,8 +23,7 @@ export const outsideCopyChecks: readonly Check[] = [
       const expected = "a file in openbao-migration:backup.file, or a Velero Backup";
       if (!state.path.fromFileStorage)
         return notApplicable("this migration method makes no copy on the volume");
-      if (isDataMigrated(state) || cutoverIsUnderWay(state))
-        return notApplicable("the cutover has already begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       const file = backup?.file ?? lastDone(valueOr(state.journal, []), "backup-file")?.observed.file;
       if (file !== undefined) return pass(file, expected);
       // Check velero-backup examines the Velero backup, and blocks the cutover if there is none.
@@ -76,7 +76,7 @@ export const outsideCopyChecks: readonly Check[] = [
     judge: (state, { stage, cleanup, backup }) => {
       const expected = "a Raft snapshot that was restored successfully in a test";
       const journal = valueOr(state.journal, []);
-      const lands = reaches(stage, "land") && lastDone(journal, "zero-drift") === undefined;
+      const lands = reaches(stage, "land") && !isDone(phaseOf(journal).completed, "land");
       const cleans = cleanup !== undefined && lastDone(journal, "cleanup-file-data") === undefined;
       if (!lands && !cleans) return notApplicable("this run includes neither stage land nor the cleanup");
       const proved = lastVerifiedSnapshot(journal);

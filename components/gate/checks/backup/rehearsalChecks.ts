@@ -60,9 +60,7 @@ export const rehearsalChecks: readonly Check[] = [
         // If no policy blocks the ports, stage network looks done even though nothing has run yet.
         const hasRun = isDataMigrated(state) || valueOr(state.journal, []).length > 0;
         const observed = hasRun ? observedStage(state) : "none";
-        const remaining = STAGES.filter(
-          (stage) => STAGES.indexOf(stage) <= STAGES.indexOf(config.stage) && !isDone(observed, stage),
-        );
+        const remaining = STAGES.filter((stage) => reaches(config.stage, stage) && !isDone(observed, stage));
         if (remaining.length === 0) return notApplicable(`stage ${config.stage} is done`);
         const accepted = acceptedEarlier(state, config);
         const needed = remaining.filter((stage) => !accepted.includes(stage));

@@ -1,4 +1,4 @@
-import { STAGES } from "../../../config/configSchema";
+import { reaches } from "../../../config/configSchema";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check, type Judgement } from "../check";
 import { timeOf } from "../../../cluster/fields";
 import { isHeld } from "../../read/cluster/readLease";
@@ -76,7 +76,7 @@ export const accessChecks: readonly Check[] = [
       return judgeObserved(access, expected, ({ asked, denied }) =>
         failIfAny(
           denied
-            .filter((one) => STAGES.indexOf(one.stage) <= STAGES.indexOf(furthest))
+            .filter((one) => reaches(furthest, one.stage))
             .map((one) => `${one.permission} (stage ${one.stage})`),
           `${asked.length} permissions`,
           expected,

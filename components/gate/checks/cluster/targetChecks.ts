@@ -4,8 +4,7 @@ import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel";
 import { needsRaftValues } from "../../diagnosis/oldValues";
 import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
 import { contradictions } from "../../contradictions";
-import { isPastOldServer } from "../../progress";
-import { phaseOf } from "../../../run/phase";
+import { isPastOldServer, hasLanded } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { fail, notApplicable, pass, judgeObserved, type Check } from "../check";
 
@@ -82,7 +81,7 @@ export const targetChecks: readonly Check[] = [
     observe:
       "the config keys release, carry, delivery and performanceMultiplier, compared with the journal and the stored settings, from the stop of the old server until stage land",
     judge: (state, config) => {
-      if (!isPastOldServer(state) || phaseOf(valueOr(state.journal, [])).name === "landed")
+      if (!isPastOldServer(state) || hasLanded(state))
         return notApplicable("the settings are only fixed from the stop of the old server until stage land");
       const wrong = contradictions(state, config);
       if (wrong.length === 0)

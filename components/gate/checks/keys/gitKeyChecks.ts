@@ -1,6 +1,6 @@
 import { fail, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
 import { clean } from "../../../cluster/text";
-import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../progress";
+import { hasNewKeys, hasLeftOldStore } from "../../progress";
 import { git, removeConfig } from "../../../config/commands";
 
 const NOT_CONFIGURED = "the config key git.keySecret is not set";
@@ -23,7 +23,7 @@ export const gitKeyChecks: readonly Check[] = [
       const expected =
         "the same keys as the Secret in the cluster, encrypted to the recipients in .sops.yaml";
       const reseed = state.path.makesNewKeys;
-      if (reseed && (cutoverIsUnderWay(state) || isDataMigrated(state)))
+      if (reseed && hasLeftOldStore(state))
         return notApplicable(
           "the migration creates new keys, and its own steps write them to this file and compare it",
         );

@@ -12,7 +12,7 @@ import {
   type Judgement,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated, server0, migrationHasBegun } from "../../progress";
+import { cutoverIsUnderWay, isDataMigrated, server0, migrationHasBegun, endsOutage } from "../../progress";
 import type { KeySecretView, KeyShape } from "../../read/keys/keySecretView";
 import type { ClusterState } from "../../read/clusterState";
 import { shareNames } from "../../../openbao/keys/keySecret";
@@ -25,7 +25,6 @@ import { docsPath, setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { runStage } from "../remedyParts";
 import { keyPlaceNoun } from "../../../openbao/keys/keySource";
-import { endsOutage } from "../../endsOutage";
 
 /**
  * Checks the format of the Secret with the unseal key and the root token. Whether the key really unseals this

@@ -7,7 +7,7 @@ import { askToSet } from "../../../config/remedy";
 import { describeKeyFile } from "../../../openbao/keys/keyFile";
 import type { SealStatus } from "../../../openbao/openBaoStatus";
 import { useKeyHolders } from "../../../openbao/keys/keySource";
-import { isDone, observedStage } from "../../progress";
+import { isPastStage } from "../../progress";
 
 const NOT_USED = "the program does not unseal with a key file";
 
@@ -71,8 +71,7 @@ export const shareChecks: readonly Check[] = [
       if (config.keyFile === undefined || unsealMethodIn(state, config) !== "secret")
         return notApplicable(NOT_USED);
       if (hasKeyFileFault(state)) return notApplicable(NO_KEY_FILE);
-      if (isDone(observedStage(state), "verify"))
-        return notApplicable("stage land says how to unseal a server");
+      if (isPastStage(state, "verify")) return notApplicable("stage land says how to unseal a server");
       return fail(
         "the servers will not unseal themselves after a restart, because the key shares stay on this machine",
         expected,

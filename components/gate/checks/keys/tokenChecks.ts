@@ -4,13 +4,7 @@ import { SNAPSHOT } from "../../../openbao/hardenNeeds";
 import { valueOr } from "../../read/observed";
 import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../../read/server/readOpenBao";
 import type { ClusterState } from "../../read/clusterState";
-import {
-  cutoverIsUnderWay,
-  isDataMigrated,
-  isDone,
-  observedStage,
-  replicasAreUnderWay,
-} from "../../progress";
+import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage } from "../../progress";
 import { unsealMethodIn } from "../../seal";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
 import {
@@ -205,7 +199,7 @@ function whyTokenIsNotNeeded(
   if (cleanup !== undefined && !isCleanedUp) return undefined;
   // Until the data is migrated, the token is checked even if the configured stage is done, because a later
   // stage needs it.
-  return isDataMigrated(state) && isDone(observedStage(state), stage) ? `stage ${stage} is done` : undefined;
+  return isDataMigrated(state) && isPastStage(state, stage) ? `stage ${stage} is done` : undefined;
 }
 
 /**

@@ -9,7 +9,7 @@ import {
   fail,
   type Check,
 } from "../check";
-import { isDone, observedStage, isPastOldServer } from "../../progress";
+import { isPastOldServer, isPastStage } from "../../progress";
 import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
 import { kubectl } from "../../../config/commands";
@@ -74,7 +74,7 @@ export const evictionChecks: readonly Check[] = [
       "VerticalPodAutoscalers, HorizontalPodAutoscalers and KEDA's ScaledObjects of the namespace that target the StatefulSet",
     judge: (state, { stage }) => {
       const expected = "no active autoscaler for the StatefulSet from stage cutover on";
-      if (isDone(observedStage(state), "verify")) return notApplicable("stage verify is done");
+      if (isPastStage(state, "verify")) return notApplicable("stage verify is done");
       return judgeObserved(state.autoscalers, expected, (all) => {
         const acting = all.filter((one) => one.does !== undefined);
         const found = acting.map(({ name, does }) => `${name} (${does ?? ""})`);

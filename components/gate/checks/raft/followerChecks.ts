@@ -6,7 +6,7 @@ import { podHost } from "../../../openbao/config/retryJoin";
 import { missingVotePaths, VOTE_PATHS } from "../../../openbao/raftVotes";
 import { clientServices, isUnprotected } from "../../availability/clientServices";
 import { protectClients } from "../../availability/protectClients";
-import { isDown, migrationHasBegun, phaseIn } from "../../progress";
+import { isDown, migrationHasBegun, hasLanded } from "../../progress";
 import { userServiceValues } from "../../servicePlan";
 import { valueOr } from "../../read/observed";
 import { withFollowersDue } from "../../withFollowersDue";
@@ -217,8 +217,7 @@ export const followerChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "Services that send clients only to unsealed servers";
       if (isDown(state)) return notApplicable("the cutover is under way");
-      if (phaseIn(state).name === "landed")
-        return notApplicable("the status command reports this after stage land");
+      if (hasLanded(state)) return notApplicable("the status command reports this after stage land");
       const [set, all] = [valueOr(state.statefulSet, undefined), clientServices(state, config.release)];
       if (set === undefined || all === undefined)
         return notApplicable("the Services or the pods are not known");

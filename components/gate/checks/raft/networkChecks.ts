@@ -1,4 +1,3 @@
-import { STAGES } from "../../../config/configSchema";
 import {
   fail,
   failIfAny,
@@ -12,7 +11,7 @@ import {
   type Check,
 } from "../check";
 import { fittingNodes, countTopologyDomains } from "../../../cluster/nodeFit";
-import { isDataMigrated, observedStage } from "../../progress";
+import { isDataMigrated, isPastStage } from "../../progress";
 import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects";
 import { withFollowersDue } from "../../withFollowersDue";
 import { openRaftPorts } from "../../raftPorts";
@@ -298,10 +297,8 @@ export const networkChecks: readonly Check[] = [
     observe: "EndpointSlices of Service <release>-active",
     judge: (state, { release }) => {
       const expected = "exactly one pod behind the active Service";
-      const stage = observedStage(state);
-      if (stage === "none" || STAGES.indexOf(stage) < STAGES.indexOf("replicas")) {
+      if (!isPastStage(state, "replicas"))
         return notApplicable("the active Service is checked after stage replicas");
-      }
       return judgeObserved(state.activeEndpoints, expected, ({ pods }) =>
         pods.length === 1
           ? pass(pods[0]!, expected)

@@ -17,12 +17,11 @@ import {
   isDataMigrated,
   replicasAreUnderWay,
   replicasWereAdded,
-  phaseIn,
+  hasLanded,
 } from "../../progress";
 import { amount } from "../../../cluster/text";
 import { bao, docsPath, setConfig } from "../../../config/commands";
 import { applyValues, runStage } from "../remedyParts";
-import { phaseOf } from "../../../run/phase";
 
 /**
  * Checks the health of the Raft cluster once it exists, and the settings that affect adding and restarting
@@ -191,7 +190,7 @@ export const raftChecks: readonly Check[] = [
       "the seal status of every server, and the voters in the Raft configuration. Step resume checks both again, and waits until every follower has caught up",
     judge: (state, config) => {
       const expected = amount(config.replicas, "unsealed voter");
-      if (phaseIn(state).name === "landed") return notApplicable("the migration is already permanent");
+      if (hasLanded(state)) return notApplicable("the migration is already permanent");
       if (!replicasWereAdded(state, config.replicas))
         return notApplicable("step resume checks this after stage replicas has added all voters");
       const pods = Array.from({ length: config.replicas }, (_, at) => `${config.release}-${at}`);
@@ -240,11 +239,10 @@ export const raftChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     observe: "the StatefulSet's number of replicas after stage land",
-    judge: ({ journal, statefulSet }, { replicas }) => {
+    judge: (state, { replicas }) => {
       const expected = `${amount(replicas, "replica")}, as openbao-migration:replicas says`;
-      const landed = phaseOf(valueOr(journal, [])).name === "landed";
-      if (!landed) return notApplicable("the migration has not completed stage land");
-      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) => {
+      if (!hasLanded(state)) return notApplicable("the migration has not completed stage land");
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) => {
         const found = `the StatefulSet has ${amount(set.replicas, "replica")}`;
         return set.replicas === replicas ? pass(found, expected) : fail(found, expected);
       });

@@ -14,7 +14,7 @@ import {
   type Check,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../progress";
+import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../progress";
 import { shortages } from "../../read/cluster/quota";
 import type { ClusterState } from "../../read/clusterState";
 import { amount } from "../../../cluster/text";
@@ -243,6 +243,6 @@ function findMount(file: string, mounts: readonly MountView[]): MountView | unde
 }
 
 function isOnRaft(state: ClusterState): boolean {
-  if (isDataMigrated(state) || cutoverIsUnderWay(state)) return true;
+  if (hasLeftOldStore(state)) return true;
   return valueOr(state.release, undefined)?.mode === "raft" && !hasValuesAheadOfStop(state);
 }

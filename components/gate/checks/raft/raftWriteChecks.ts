@@ -6,7 +6,7 @@ import { valueOr } from "../../read/observed";
 import { shortages } from "../../read/cluster/quota";
 import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites";
 import type { ClusterState } from "../../read/clusterState";
-import { isDataMigrated, isDone, isDown, observedStage } from "../../progress";
+import { isDataMigrated, isDown, isPastStage } from "../../progress";
 import {
   fail,
   failIfAny,
@@ -43,9 +43,7 @@ export const raftWriteChecks: readonly Check[] = [
     observe: "dry runs of the first server's pod, both for Raft and for a rollback, and the ResourceQuotas",
     judge: (state, { rollback, stage }) => {
       const expected = "a new pod of the server is admitted";
-      const stops = rollback
-        ? isDataMigrated(state)
-        : stage === "harden" || !isDone(observedStage(state), "verify");
+      const stops = rollback ? isDataMigrated(state) : stage === "harden" || !isPastStage(state, "verify");
       if (!stops || isDown(state) || valueOr(state.pods, []).length === 0)
         return notApplicable("this run does not stop a server");
       const overdrawn = overdrawnQuotas(state);

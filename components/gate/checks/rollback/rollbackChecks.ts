@@ -21,7 +21,7 @@ import {
   type Check,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { isDataMigrated, server0, isPausedBeforeStop, phaseIn } from "../../progress";
+import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../progress";
 import type { ReleaseView } from "../../read/readRelease";
 import type { ClusterState } from "../../read/clusterState";
 import { isExact, plainVersion, valuesTag } from "../server/versionChecks";
@@ -91,7 +91,7 @@ export const rollbackChecks: readonly Check[] = [
           // If the migration keeps the server's Raft store, the server is never stopped and its old Helm
           // values are not recorded. A missing record then does not show that the migration is complete.
           const forgotten = !state.path.keepsStore && isJournalLostAfterLanding(state, release, progress);
-          return progress.landedAt !== undefined || resumed || forgotten
+          return hasLanded(state) || resumed || forgotten
             ? fail(landedRefusal(progress, new Date(state.takenAt)), expected)
             : pass("stage land is not complete", expected);
         }),

@@ -1,4 +1,3 @@
-import { isEntryOf } from "../../../cluster/journal";
 import { docsPath, kubectl, own, setConfig } from "../../../config/commands";
 import { reaches } from "../../../config/configSchema";
 import { ALREADY_MIGRATED } from "../../../run/rollbackState";
@@ -293,8 +292,7 @@ export const sourceChecks: readonly Check[] = [
     judge: (state, config) => {
       if (!isDataMigrated(state)) return notApplicable("the data is not on Raft yet");
       if (replicasAreUnderWay(state)) return notApplicable("the replicas are being added");
-      const wasUnsealed = valueOr(state.journal, []).some(isEntryOf("unseal-0", "done"));
-      if (cutoverIsUnderWay(state) && !state.path.keepsStore && !wasUnsealed)
+      if (cutoverIsUnderWay(state) && !state.path.keepsStore)
         return notApplicable("step unseal-0 has not unsealed the server yet");
       const pods = Object.keys(state.servers);
       const findings = pods.flatMap((pod) => diagnosePod(state, config, pod) ?? []);

@@ -13,7 +13,7 @@ import {
 } from "../check";
 import { peerOf } from "../../../openbao/openBaoStatus";
 import { notKnown, valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { cutoverIsUnderWay, isDataMigrated, hasLeftOldStore } from "../../progress";
 import { rollbackState } from "../../../run/rollbackState";
 import { hasRun, isSetAside } from "../../../run/setAside";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload";
@@ -351,8 +351,7 @@ export const storageChecks: readonly Check[] = [
       const expected = copies
         ? `free space for the backup copy, the Raft store and its log: ${COPY_FACTOR} times the used space`
         : "free space for a new Raft store next to the old one: as much as is used now, plus Raft's log";
-      if (isDataMigrated(state) || cutoverIsUnderWay(state))
-        return notApplicable("the data was copied already");
+      if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
       if (state.path.keepsStore) return notApplicable("this migration method does not copy the store");
       if (!copies && valueOr(state.release, undefined)?.mode !== "raft")
         return notApplicable("no old Raft store is kept next to the new one");

@@ -2,7 +2,7 @@ import { POLICY_NAME, raftPolicySpec } from "../../../cluster/raftPolicyObjects"
 import { selectorMatchesLabels } from "../../../cluster/selector";
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
-import { isDone, migrationHasBegun, observedStage } from "../../progress";
+import { migrationHasBegun, isPastStage } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { restrictsEgressOf, type PolicyView } from "../../read/raft/readPolicies";
@@ -74,7 +74,7 @@ export const unsealerChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = `nothing that can initialise another pod than ${config.release}-0`;
       // Checks init-jobs and start-scripts stop the run for running Jobs and for the server's own pod.
-      const reported = isDone(observedStage(state), "cutover") ? [] : initJobs(state, config);
+      const reported = isPastStage(state, "cutover") ? [] : initJobs(state, config);
       const found = ofThisServer(state).filter(
         (one) =>
           one.initialises &&

@@ -3,7 +3,7 @@ import { bao, commandLine, docsPath } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import { ANY_PLACE } from "../../findingLines";
-import { isDone, migrationHasBegun, observedStage } from "../../progress";
+import { migrationHasBegun, isPastStage } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
@@ -21,7 +21,7 @@ export function unsealerRemedy(
   found: readonly UnsealerView[] = [],
 ): RemedyPart[] {
   const inServerPod = found.filter(({ part }) => part !== undefined);
-  const hasLanded = state !== undefined && isDone(observedStage(state), "land");
+  const isPastLand = state !== undefined && isPastStage(state, "land");
   const parts: RemedyPart[] = [];
   if (found.length === 0 || inServerPod.length < found.length)
     parts.push(
@@ -42,7 +42,7 @@ export function unsealerRemedy(
     parts.push(
       "From the cutover on, the chart's Ingress and routes lead only to the leader, and never to a sealed server.",
     );
-  if (state !== undefined && migrationHasBegun(state) && !hasLanded)
+  if (state !== undefined && migrationHasBegun(state) && !isPastLand)
     parts.push(
       "If the migration has paused the tool that deploys the unsealer, change both its source and the object in the cluster.",
     );
@@ -56,7 +56,7 @@ export function unsealerRemedy(
     );
   else if (config.replicas > 1 && needed.length > 0)
     parts.push(
-      hasLanded
+      isPastLand
         ? "Once the unsealer is changed, the status command says whether the Helm values still let clients reach a sealed server."
         : "Until the unsealer is changed, the migration leaves the Service as it is, so clients can reach a sealed server. A run before stage land then adds the value publishNotReadyAddresses: false. A waiver of this check adds it, too, so waive it only if no unsealer needs the Service.",
     );

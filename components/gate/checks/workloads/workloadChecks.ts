@@ -1,5 +1,5 @@
 import { notApplicable, judgeObserved, failIfAny, pass, type Check } from "../check";
-import { isDataMigrated, cutoverIsUnderWay } from "../../progress";
+import { hasLeftOldStore } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { kubectl } from "../../../config/commands";
 import { showQuotas } from "../remedyParts";
@@ -18,7 +18,7 @@ export const workloadChecks: readonly Check[] = [
     observe: "running Jobs in the namespace that this program did not create",
     judge: (state, { namespace }) => {
       const expected = "no running Job other than this program's";
-      if (isDataMigrated(state) || cutoverIsUnderWay(state)) return notApplicable("the cutover has begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has begun");
       // An unsealer's CronJob often runs every minute. Step pause suspends it, and waits for its last Job.
       const unsealing = (valueOr(state.unsealers, undefined)?.found ?? [])
         .filter((one) => one.unseals && one.isRunOfCronJob && one.namespace === namespace)

@@ -2,7 +2,7 @@ import { docsPath } from "../../../config/commands";
 import { partsOf } from "../../../config/remedy";
 import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause";
 import { PERMANENT_DIFF_ADVICE } from "../../../release/argocd/comparison";
-import { isDone, observedStage } from "../../progress";
+import { isPastStage } from "../../progress";
 import type { ApplicationView, RunningApplication } from "./readApplication";
 import { withDelivery } from "../../withDelivery";
 import {
@@ -129,7 +129,7 @@ function untilVerified(
   judge: (view: ApplicationView, expected: string) => Judgement,
 ): Check["judge"] {
   return withDelivery("argocd", (state) =>
-    isDone(observedStage(state), "verify")
+    isPastStage(state, "verify")
       ? notApplicable("this program applies no more values")
       : judgeObserved(state.application, expected, (view) =>
           view === undefined

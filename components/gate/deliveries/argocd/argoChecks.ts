@@ -1,6 +1,6 @@
 import { deliveryOf } from "../../../release/deliveryOf";
 import { failIfAny, notApplicable, judgeObserved, type Check } from "../../checks/check";
-import { isDone, observedStage } from "../../progress";
+import { isPastStage } from "../../progress";
 import { docsPath, kubectl } from "../../../config/commands";
 import { valueOr } from "../../read/observed";
 import { partsOf } from "../../../config/remedy";
@@ -26,7 +26,7 @@ export const argoChecks: readonly Check[] = [
       if (deliveryOf(config).override !== undefined)
         return notApplicable("this program pauses the Application that applies the server");
       const expected = "no Application with automated sync until stage land has ended";
-      if (isDone(observedStage(state), "land")) return notApplicable("the change is in Git");
+      if (isPastStage(state, "land")) return notApplicable("the change is in Git");
       return judgeObserved(state.argo, expected, (applications) => {
         if (applications === undefined) return notApplicable("Argo CD is not installed");
         const automatedApplications = applications.filter((one) => one.automated);

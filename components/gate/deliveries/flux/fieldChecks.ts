@@ -1,5 +1,5 @@
 import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../../checks/check";
-import { isDone, observedStage, isDataMigrated } from "../../progress";
+import { isDataMigrated, isPastStage } from "../../progress";
 import type { ReleaseView } from "../../read/readRelease";
 import { kubectl } from "../../../config/commands";
 import { waive } from "../../waivers";
@@ -28,7 +28,7 @@ export const fieldChecks: readonly Check[] = [
     judge: withFlux((state, config) => {
       const expected =
         "the HelmRelease fields that this program changes are written only by Flux or by hand (kubectl, flux), and only by this program once it has suspended the HelmRelease";
-      if (!config.rollback && isDone(observedStage(state), "land"))
+      if (!config.rollback && isPastStage(state, "land"))
         return notApplicable("the migration has completed stage land");
       return judgeExisting(state.release, "the release", expected, (release) =>
         failIfAny(release.fieldConflicts, describeTakenFields(release), expected),

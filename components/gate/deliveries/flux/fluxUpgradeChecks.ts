@@ -9,7 +9,7 @@ import {
   type Check,
 } from "../../checks/check";
 import { missingNeeds } from "../../../release/flux/fluxNeeds";
-import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { cutoverIsUnderWay, hasLeftOldStore } from "../../progress";
 import { kubectl } from "../../../config/commands";
 import { withFlux } from "../../withDelivery";
 
@@ -125,7 +125,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     observe: "the entries of spec.valuesFrom that have a targetPath, because they can override spec.values",
     judge: withFlux((state) => {
       const expected = "no targetPath that overrides a value which the migration changes";
-      if (cutoverIsUnderWay(state) || isDataMigrated(state)) return notApplicable("the cutover has begun");
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has begun");
       return judgeExisting(state.release, "the release", expected, ({ overridden }) =>
         failIfAny(overridden, "none", expected),
       );

@@ -1,7 +1,6 @@
 import { notApplicable, fail, judgeObserved, failIfAny, unclear, type Check } from "../../checks/check";
 import { valueOr } from "../../read/observed";
-import { isDone } from "../../../run/phase";
-import { observedStage } from "../../progress";
+import { isPastStage } from "../../progress";
 import { reviewRevision } from "../../../release/helm/plainHelmRelease";
 import { docsPath, helm } from "../../../config/commands";
 import { deliveryOf } from "../../../release/deliveryOf";
@@ -25,7 +24,7 @@ export const helmChecks: readonly Check[] = [
       const expected = "no Helm upgrade by anyone else until stage land";
       // An unreadable Helm history does not fail this check, because the steps check the history again.
       const foreign = valueOr(state.helm, undefined)?.foreign;
-      return foreign === undefined || isDone(observedStage(state), "verify")
+      return foreign === undefined || isPastStage(state, "verify")
         ? notApplicable("no Helm upgrade by anyone else was found")
         : fail(
             `somebody else upgraded the Helm release: revision ${foreign}`,

@@ -45,8 +45,8 @@ describe("the warning that no backup outlives the volume (hazard F38)", () => {
 describe("the warning that no snapshot is proved (hazard F38)", () => {
   for (const [verdict, title, values, steps] of [
     ["not-applicable", "before stage land", { stage: "verify" }, []],
-    ["not-applicable", "once the move has landed", { stage: "land" }, ["zero-drift"]],
-    ["fail", "before the clean-up", CLEANUP, ["zero-drift"]],
+    ["not-applicable", "once the move has landed", { stage: "land" }, ["zero-drift", "passed-land"]],
+    ["fail", "before the clean-up", CLEANUP, ["zero-drift", "passed-land"]],
     ["pass", "where stage verify is going to save one", { ...CLEANUP, ...SNAPSHOT }, []],
     ["pass", "after the command", CLEANUP, ["unseal-0", "snapshot-command"]],
     ["fail", "where the command saved the source", CLEANUP, ["snapshot-command", "unseal-0"]],
