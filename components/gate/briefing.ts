@@ -27,6 +27,7 @@ import { stagesOf } from "./status";
 import { prose } from "./statusText";
 import { addedServiceValues } from "../release/values/serviceValues";
 import { plannedServiceValues } from "./servicePlan";
+import { activePod } from "./read/server/readServers";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
 
@@ -142,7 +143,7 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
     ];
     return { lines, question: "DISCARD the writes on Raft of" };
   }
-  const isServed = Object.values(state.servers).some((one) => one.known && one.value.health === 200);
+  const isServed = activePod(state.servers) !== undefined;
   const tries = isServed && isDataMigrated(state);
   const lines = [
     ...prose(

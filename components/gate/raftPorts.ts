@@ -1,6 +1,7 @@
 import type { PolicyView } from "./read/raft/readPolicies";
 import { RAFT_PORTS } from "../cluster/raftPolicyObjects";
 import type { ClusterState } from "./read/clusterState";
+import { valueOr } from "./read/observed";
 
 const PAIRS = (["ingress", "egress"] as const).flatMap((direction) =>
   RAFT_PORTS.map((port) => ({ direction, port })),
@@ -30,4 +31,9 @@ function closedBy(policies: readonly PolicyView[]): string[] {
       isolating.length > 0 && !isolating.some((policy) => policy.allows.includes(`${direction} ${port}`))
     );
   }).map(({ direction, port }) => `${direction} ${port} (${policies[0]!.kind})`);
+}
+
+/** Returns the network policies of all kinds that could be read. */
+export function policiesOf({ policies, ciliumPolicies }: ClusterState): PolicyView[] {
+  return [...valueOr(policies, []), ...(valueOr(ciliumPolicies, undefined) ?? [])];
 }

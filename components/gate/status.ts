@@ -115,11 +115,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   const clients = { served, ...(isHindered && { why: cause }), ...(since !== undefined && { since }) };
   const seen = { servers, stages, clients, diagnosis, ...(run && { run }) };
   const waitsFor = pendingManualAction(facts, config, seen);
-  const wayBack = facts.journal.known
-    ? needsRepair(diagnosis)
-      ? undefined
-      : rollbackAdvice(facts, config)
-    : undefined;
+  const wayBack = facts.journal.known && !needsRepair(diagnosis) ? rollbackAdvice(facts, config) : undefined;
   const availability = availabilityOf(facts, config, diagnosis);
   const phase = phaseIn(facts).name;
   return {

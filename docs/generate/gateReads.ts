@@ -2,7 +2,7 @@ import type { KubePermission } from "../../components/cluster/permission";
 import { QUOTA_PERMISSIONS } from "../../components/gate/permissions/permissions";
 
 /**
- * The read permissions that the gate needs in OpenBao's namespace, in addition to `RIGHTS`. If one is
+ * The read permissions that the gate needs in OpenBao's namespace, in addition to `PERMISSIONS`. If one is
  * missing, the checks that depend on it report "unknown" and block the run. Resource types that may not be
  * installed are listed too, because without the permission the API server answers 403 instead of 404 (F59).
  */
@@ -17,7 +17,6 @@ export const NAMESPACE_READS: readonly KubePermission[] = [
   ...permissions("list", "horizontalpodautoscalers", "autoscaling"),
   ...permissions("list", "verticalpodautoscalers", "autoscaling.k8s.io"),
   ...permissions("list", "scaledobjects", "keda.sh"),
-  ...permissions("list", "externalsecrets", "external-secrets.io"),
   ...permissions("list", "prometheusrules", "monitoring.coreos.com"),
   ...permissions("list", "volumesnapshots", "snapshot.storage.k8s.io"),
   // These two are optional. Without them, check volume-users knows backup tools only by their annotations.

@@ -16,6 +16,7 @@ import { secondStore } from "./secondStore";
 import { phaseOf } from "../../run/phase";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart";
 import { unblockedEvidence } from "../deliveries/argocd/pausedApplication";
+import { activePod } from "../read/server/readServers";
 
 export type { Diagnosis };
 
@@ -29,7 +30,7 @@ export function diagnose(facts: StatusFacts, config: MigrationConfig): Diagnosis
   if (!pods.known) return unknown(pods.why);
   if (statefulSet.value === undefined && pods.value.length === 0)
     return unknown(`namespace ${config.namespace} has no StatefulSet ${config.release}`);
-  const leader = Object.entries(facts.servers).find(([, one]) => one.known && one.value.health === 200)?.[0];
+  const leader = activePod(facts.servers);
   const wrongStore = oldValues(facts, config) ?? secondStore(facts, config);
   if (wrongStore !== undefined) return wrongStore;
   return leader === undefined

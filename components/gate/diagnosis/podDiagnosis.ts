@@ -18,6 +18,7 @@ import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePo
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
 import { hasLanded } from "../progress";
+import { activePod } from "../read/server/readServers";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */
 export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
@@ -167,7 +168,7 @@ function sealedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView,
   const servers = serversToUnseal(facts, config);
   // While another node is the leader, the remedy names only this pod. The other sealed followers are unsealed
   // by the steps that add them.
-  const hasLeader = Object.values(facts.servers).some((one) => one.known && one.value.health === 200);
+  const hasLeader = activePod(facts.servers) !== undefined;
   const due = hasLeader ? servers.filter((one) => one.pod === pod.name) : servers;
   return {
     ...finding("is sealed", unsealRemedy(due, config, method === "people")),

@@ -11,13 +11,14 @@ import type { Diagnosis } from "./finding";
 import { isSecondStore } from "./nextStart";
 import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
+import { pod0 } from "../progress";
 
 /**
  * Returns a diagnosis if the data was in file storage and the first server now runs on an initialised store
  * of another type. Otherwise returns undefined.
  */
 export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagnosis | undefined {
-  const pod = valueOr(facts.pods, []).find(({ ordinal }) => ordinal === 0);
+  const pod = pod0(facts);
   const answer = pod && facts.servers[pod.name];
   if (pod === undefined || answer?.known !== true || !isSecondStore(facts, answer.value.seal))
     return undefined;

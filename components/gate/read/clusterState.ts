@@ -33,7 +33,7 @@ import type { PodTrouble } from "../../server/podTrouble";
 import type { TokenView } from "./server/readOpenBao";
 import type { PolicyView } from "./raft/readPolicies";
 import type { JobView } from "./workloads/readJobs";
-import type { ReleaseView, WriterView } from "./readRelease";
+import type { ReleaseView } from "./readRelease";
 import type { ServerConfigView } from "./server/readServerConfig";
 import type { VeleroView } from "./backup/readVelero";
 import type { ClaimView, FreeVolume, StorageClassView, VolumeUse, VolumeView } from "./storage/readStorage";
@@ -170,7 +170,8 @@ export interface ClusterState extends FluxState {
   readonly jobs: Observed<readonly JobView[]>;
   /** The workloads that unseal or initialise a server. */
   readonly unsealers: Observed<UnsealersView>;
-  readonly externalWriters: Observed<readonly WriterView[]>;
+  /** The PushSecrets of External Secrets that are refreshed periodically, as namespace/name. */
+  readonly pushSecrets: Observed<readonly string[]>;
   /** The autoscalers that target the StatefulSet. */
   readonly autoscalers: Observed<readonly AutoscalerView[]>;
   /** Argo CD Applications with objects in the namespace; undefined without Argo CD. */

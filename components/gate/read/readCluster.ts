@@ -30,8 +30,6 @@ import type { Reader } from "./reader";
 import { pendingContainers } from "./server/pendingContainers";
 import { foreignBackups } from "../../steps/localBackupFile";
 
-const OUR_MANAGER = "openbao-raft-migration";
-
 /**
  * Transforms an observed value with `view`. A view should never throw, but if it does, the result is marked
  * as unknown.
@@ -156,13 +154,13 @@ export function readNamespaced(reader: Reader) {
     ),
     cronJobs: then(cronJobs, (items) =>
       items.map((item) => ({
-        ...jobView(item, OUR_MANAGER),
+        ...jobView(item),
         suspended: booleanAt(item, "spec", "suspend") === true,
         schedule: textAt(item, "spec", "schedule") ?? "",
       })),
     ),
     jobs: then(list("the Jobs", `/apis/batch/v1/namespaces/${namespace}/jobs`), (items) =>
-      items.map((item) => jobView(item, OUR_MANAGER)),
+      items.map((item) => jobView(item)),
     ),
     podWebhooks: then(
       list("the mutating webhooks", "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"),

@@ -1,7 +1,7 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { textAt } from "../../cluster/fields";
+import { textAt, nameOf } from "../../cluster/fields";
 import { shareNames, type KeySecretObject } from "../../openbao/keys/keySecret";
 import { readPgpKeys } from "../../openbao/keys/pgpKeys";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
@@ -18,7 +18,6 @@ import { readHelm } from "../deliveries/helm/readHelm";
 import { readDelivery } from "../../release/detectDelivery";
 import { readGitKey } from "./keys/readGitKey";
 import { readKeyCopies } from "./keys/readKeyCopies";
-import { writerView, type WriterView } from "./readRelease";
 import { readVelero } from "./backup/readVelero";
 import { HELM_TIMEOUT_FACTOR, type Reader } from "./reader";
 import { clean } from "../../cluster/text";
@@ -37,7 +36,6 @@ import { readFlux, readFromHelmRelease } from "../deliveries/flux/readFlux";
  * itself, there are about 65 requests, which can exceed the normal timeout on a busy machine.
  */
 const PERMISSIONS_TIMEOUT_FACTOR = 4;
-const EXTERNAL_SECRETS = "/apis/external-secrets.io";
 
 /** The raw objects of the namespace that this file shares with other readers. */
 interface Raw {
@@ -68,9 +66,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
       async (kube) => readAccess(kube, reader.config, await helmRelease, await storage),
       PERMISSIONS_TIMEOUT_FACTOR * reader.timeoutMs,
     ),
-    externalWriters: reader.read("the ExternalSecrets and PushSecrets", (kube) =>
-      readExternal(kube, reader.config.namespace),
-    ),
+    pushSecrets: reader.read("the PushSecrets", readPushSecrets),
     autoscalers: reader.read("the autoscalers", (kube) => readAutoscalers(kube, reader.config)),
     argo: reader.read("the Argo CD Applications", (kube) => readArgo(kube, reader.config)),
     application: reader.read("the server's Argo CD Application", (kube) =>
@@ -188,29 +184,6 @@ async function servesRules(kube: KubeClient, namespace: string): Promise<boolean
   return (await kube.find<KubeObject>(path, { limit: "1" })) !== undefined;
 }
 
-async function readExternal(kube: KubeClient, namespace: string): Promise<WriterView[]> {
-  const [pulled, pushed] = await Promise.all([
-    anyVersion(kube, (version) => `${EXTERNAL_SECRETS}/${version}/namespaces/${namespace}/externalsecrets`),
-    anyVersion(kube, (version) => `${EXTERNAL_SECRETS}/${version}/pushsecrets`),
-  ]);
-  return [
-    ...pulled.map((one) => writerView("ExternalSecret", one)),
-    ...pushed.map((one) => writerView("PushSecret", one)),
-  ];
-}
-
-/**
- * Lists External Secrets objects with the first API version that the cluster serves. Returns an empty list if
- * the operator is not installed.
- */
-async function anyVersion(kube: KubeClient, path: (version: string) => string): Promise<readonly unknown[]> {
-  for (const version of ["v1", "v1beta1", "v1alpha1"]) {
-    const answer = await kube.find<KubeObject>(path(version));
-    if (answer !== undefined) return itemsOf(path(version), answer).slice(0, 1000);
-  }
-  return [];
-}
-
 /** Returns the objects that an umbrella chart installs in addition to OpenBao, as Kind/name. */
 async function readOtherParts(
   kube: KubeClient,
@@ -222,4 +195,21 @@ async function readOtherParts(
   if (applied === undefined) return [];
   const { others } = manifestParts(applied.recorded.manifest, dependency);
   return objectsOf(others).map(({ kind, metadata }) => clean(`${kind}/${metadata?.name}`));
+}
+
+/**
+ * Returns the PushSecrets that are refreshed periodically, as namespace/name. It uses the first API version that the
+ * cluster serves. Returns an empty list if External Secrets is not installed.
+ */
+async function readPushSecrets(kube: KubeClient): Promise<string[]> {
+  for (const version of ["v1", "v1beta1", "v1alpha1"]) {
+    const path = `/apis/external-secrets.io/${version}/pushsecrets`;
+    const answer = await kube.find<KubeObject>(path);
+    if (answer === undefined) continue;
+    return itemsOf(path, answer)
+      .slice(0, 1000)
+      .filter((one) => !/^0[a-z]*$/.test(textAt(one, "spec", "refreshInterval") ?? ""))
+      .map((one) => `${textAt(one, "metadata", "namespace") ?? ""}/${nameOf(one)}`);
+  }
+  return [];
 }

@@ -1,7 +1,7 @@
 import { hasValuesRecord } from "../../release/values/originalValues";
 import { effectiveValues, type Release } from "../../release/release";
 import { clean } from "../../cluster/text";
-import { at, booleanAt, nameOf, textAt } from "../../cluster/fields";
+import { at, booleanAt, textAt } from "../../cluster/fields";
 import { isMarked } from "../../release/pause/pauseRecord";
 import { serviceValuesIn } from "../../release/values/serviceValues";
 import { helmReleaseView, type HelmReleaseView } from "../deliveries/flux/helmReleaseView";
@@ -36,7 +36,6 @@ export interface ReleaseView extends HelmReleaseView {
   readonly mode: "standalone" | "raft" | "ha-without-raft" | "dev" | "off";
   readonly haReplicas: ScalarView;
   readonly imageTag: ScalarView;
-  readonly readinessPath?: string;
   readonly podManagementPolicy?: string;
   readonly dataSize?: string;
   readonly dataClass?: string;
@@ -84,7 +83,6 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
     mode: modeOf(server),
     haReplicas: scalar(at(server, "ha", "replicas")),
     imageTag: scalar(at(server, "image", "tag")),
-    readinessPath: textAt(server, "readinessProbe", "path"),
     podManagementPolicy: textAt(server, "podManagementPolicy"),
     dataSize: textAt(server, "dataStorage", "size"),
     dataClass: textAt(server, "dataStorage", "storageClass"),
@@ -151,26 +149,4 @@ function scalar(value: unknown): ScalarView {
     return { kind: "text", shown: JSON.stringify(text), text };
   }
   return { kind: "other", shown: Array.isArray(value) ? "a list" : `a ${typeof value}` };
-}
-
-/**
- * An object that writes to the cluster, such as a Kustomization or an ExternalSecret, and whether it is
- * suspended.
- */
-export interface WriterView {
-  readonly kind: string;
-  readonly namespace: string;
-  readonly name: string;
-  readonly suspended: boolean;
-  readonly detail: string;
-}
-
-export function writerView(kind: string, object: unknown): WriterView {
-  return {
-    kind,
-    namespace: textAt(object, "metadata", "namespace") ?? "",
-    name: nameOf(object),
-    suspended: booleanAt(object, "spec", "suspend") === true,
-    detail: textAt(object, "spec", "schedule") ?? textAt(object, "spec", "refreshInterval") ?? "",
-  };
 }

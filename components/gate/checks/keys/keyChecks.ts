@@ -13,7 +13,7 @@ import {
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, server0, migrationHasBegun, endsOutage } from "../../progress";
-import type { KeySecretView, KeyShape } from "../../read/keys/keySecretView";
+import type { KeyShape } from "../../read/keys/keySecretView";
 import type { ClusterState } from "../../read/clusterState";
 import { shareNames } from "../../../openbao/keys/keySecret";
 import type { SealStatus } from "../../../openbao/openBaoStatus";
@@ -96,7 +96,7 @@ export const keyChecks: readonly Check[] = [
       if (newKeysAreDue(state)) return notApplicable(NEW_KEYS);
       if (unsealMethodIn(state, config) !== "secret" || config.keyFile !== undefined)
         return notApplicable(NOT_USED);
-      return judgeKeySecret(state, expected, ({ unsealKeys, sharesProblem }) => {
+      return judgeObserved(state.keySecret, expected, ({ unsealKeys, sharesProblem }) => {
         const shapes = Object.entries(unsealKeys);
         if (shapes.some(([, { present }]) => !present)) return notApplicable(NO_SECRET);
         const found = shapes.flatMap(([name, shape]) => {
@@ -206,7 +206,7 @@ export const keyChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "no deploy tool among the Secret's writers";
       if (keysUsed(state, config).length === 0) return notApplicable(NOT_USED);
-      return judgeKeySecret(state, expected, (secret) => {
+      return judgeObserved(state.keySecret, expected, (secret) => {
         if (!secret.present) return notApplicable(NO_SECRET);
         const writers = keyWriters(secret, config.keySecret.name);
         if (writers.length === 0) return pass("no deploy tool", expected);
@@ -330,14 +330,6 @@ export function newKeysAreDue({ path, journal }: ClusterState): boolean {
 /** Returns true if the config names a key file, and that file has no usable key. */
 export function hasKeyFileFault({ keySecret }: ClusterState): boolean {
   return valueOr(keySecret, undefined)?.keyFile?.fault !== undefined;
-}
-
-export function judgeKeySecret(
-  state: ClusterState,
-  expected: string,
-  judge: (secret: KeySecretView) => Judgement,
-): Judgement {
-  return judgeObserved(state.keySecret, expected, judge);
 }
 
 export function shapeProblem(shape: KeyShape): string | undefined {

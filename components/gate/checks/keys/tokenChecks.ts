@@ -14,7 +14,6 @@ import {
   hasKeyFileFault,
   newKeysAreDue,
   shapeProblem,
-  judgeKeySecret,
   expectsTokenInSecret,
 } from "./keyChecks";
 import type { Snippet } from "../../../config/remedy";
@@ -43,7 +42,7 @@ export const tokenChecks: readonly Check[] = [
       const expected =
         "a token as OpenBao printed it, without an extra layer of base64, or everything that bao operator init printed";
       if (newKeysAreDue(state)) return notApplicable(NEW_KEYS);
-      return judgeKeySecret(state, expected, ({ rootToken, unsealKeys }) => {
+      return judgeObserved(state.keySecret, expected, ({ rootToken, unsealKeys }) => {
         if (
           !rootToken.present &&
           config.tokenFile === undefined &&

@@ -14,13 +14,12 @@ import { fittingNodes, countTopologyDomains } from "../../../cluster/nodeFit";
 import { isDataMigrated, isPastStage } from "../../progress";
 import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects";
 import { withFollowersDue } from "../../withFollowersDue";
-import { openRaftPorts } from "../../raftPorts";
+import { openRaftPorts, policiesOf } from "../../raftPorts";
 import type { PolicyView } from "../../read/raft/readPolicies";
 import { amount } from "../../../cluster/text";
 import { kubectl, pulumi } from "../../../config/commands";
 import { waive } from "../../waivers";
 import { runStage, stayWithOneNode } from "../remedyParts";
-import { valueOr } from "../../read/observed";
 import { keepRest } from "../../valuesRemedy";
 
 /**
@@ -164,10 +163,7 @@ export const networkChecks: readonly Check[] = [
     },
     remedy: (_config, _now, state) => [
       `If the policy ${POLICY_NAME} is your own, rename it. Otherwise delete it, and remove it from Git:`,
-      ...(state === undefined
-        ? [{ kind: "NetworkPolicy", name: POLICY_NAME }]
-        : [...valueOr(state.policies, []), ...(valueOr(state.ciliumPolicies, undefined) ?? [])]
-      )
+      ...(state === undefined ? [{ kind: "NetworkPolicy", name: POLICY_NAME }] : policiesOf(state))
         .filter(({ name }) => name === POLICY_NAME)
         .map(({ kind }) => kubectl(["delete", kind.toLowerCase(), POLICY_NAME])),
     ],

@@ -34,6 +34,7 @@ import { keyPlaceNoun } from "../../../openbao/keys/keySource";
 import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks";
 import { newestProof } from "../../../openbao/keys/unsealMethod";
 import { waive } from "../../waivers";
+import { activePod } from "../../read/server/readServers";
 
 /**
  * Checks the preconditions of a rollback. The first check is the exception: it blocks the migration while a
@@ -282,7 +283,7 @@ export const rollbackChecks: readonly Check[] = [
       const proof = newestProof(valueOr(state.journal, []))?.observed;
       if (config.unseal !== "people" || !state.path.fromFileStorage || proof?.fingerprint === undefined)
         return notApplicable("key holders do not replace a stored key");
-      const serves = Object.values(state.servers).some((one) => one.known && one.value.health === 200);
+      const serves = activePod(state.servers) !== undefined;
       if (!serves || !isDataMigrated(state)) return notApplicable("no server is active on Raft");
       return fail(
         "a stored key was tested on the file storage, but the key holders' shares were not",
@@ -356,7 +357,7 @@ function isJournalLostAfterLanding(
  */
 function servesOnRaft(state: ClusterState): boolean {
   const wanted = valueOr(state.statefulSet, undefined)?.replicas ?? 0;
-  const active = Object.values(state.servers).some((one) => one.known && one.value.health === 200);
+  const active = activePod(state.servers) !== undefined;
   return wanted > 0 && active && isDataMigrated(state);
 }
 

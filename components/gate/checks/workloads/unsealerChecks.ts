@@ -5,7 +5,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import { migrationHasBegun, isPastStage } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
-import { restrictsEgressOf, type PolicyView } from "../../read/raft/readPolicies";
+import { restrictsEgressOf } from "../../read/raft/readPolicies";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
 import { unsealsItself } from "../../unsealers";
 import {
@@ -21,6 +21,7 @@ import {
   type Judgement,
 } from "../check";
 import { podAddress, unsealerRemedy } from "./unsealerRemedy";
+import { policiesOf } from "../../raftPorts";
 
 const ALLOW_EGRESS = `Add a network policy of your own that selects the unsealer's pods, and allows their egress to DNS, to port 8200 of the servers, and to the source of the keys. The policy ${POLICY_NAME} selects these pods because they have the servers' labels app.kubernetes.io/name and app.kubernetes.io/instance.`;
 
@@ -175,10 +176,6 @@ function initJobs({ unsealers }: ClusterState, { namespace }: MigrationConfig): 
   return (valueOr(unsealers, undefined)?.found ?? [])
     .filter((one) => one.namespace === namespace && ["Job", "CronJob"].includes(one.kind))
     .filter((job) => job.state === "active" && job.initialises);
-}
-
-function policiesOf({ policies, ciliumPolicies }: ClusterState): PolicyView[] {
-  return [...valueOr(policies, []), ...(valueOr(ciliumPolicies, undefined) ?? [])];
 }
 
 function isPastPolicy(state: ClusterState): boolean {

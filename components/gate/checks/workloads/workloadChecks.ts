@@ -64,16 +64,9 @@ export const workloadChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     observe: "PushSecrets of External Secrets",
-    judge: ({ externalWriters }) => {
+    judge: ({ pushSecrets }) => {
       const expected = "no PushSecret with a refresh interval";
-      return judgeObserved(externalWriters, expected, (all) => {
-        const live = all.filter((one) => one.kind === "PushSecret" && !/^0[a-z]*$/.test(one.detail || "1h"));
-        return failIfAny(
-          live.map((one) => `${one.namespace}/${one.name}`),
-          "none",
-          expected,
-        );
-      });
+      return judgeObserved(pushSecrets, expected, (names) => failIfAny(names, "none", expected));
     },
     remedy:
       'Set its refreshInterval to "0" until stage land has ended. If it comes from Git, make the change there.',

@@ -31,7 +31,7 @@ export const fluxChecks: readonly Check[] = [
       const expected =
         "every Kustomization or ResourceSet that owns the HelmRelease, according to its labels, exists";
       return judgeObserved(owners, expected, (list) => {
-        const missing = list.filter((one) => one.detail === "not found");
+        const missing = list.filter((one) => one.isMissing);
         const names = (some: readonly OwnerInChain[]) =>
           some
             .map(

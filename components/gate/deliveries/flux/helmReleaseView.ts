@@ -2,7 +2,7 @@ import { installedName, installedBy, type InstalledName } from "../../../release
 import type { Release } from "../../../release/release";
 import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease";
 import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../../release/flux/fieldConflicts";
-import { listAt, numberAt, textAt, booleanAt, at, labelsAt } from "../../../cluster/fields";
+import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields";
 import { referenceName } from "../../../release/flux/valuesFrom";
 import { OWNED_VALUES } from "../../../openbao/config/targetValues";
 import { clean } from "../../../cluster/text";
@@ -43,7 +43,6 @@ export interface HelmReleaseView {
   readonly runningChart?: string;
   /** The name and namespace under which the HelmRelease installs the server. */
   readonly installed: InstalledName;
-  readonly owner?: OwnerView;
   /**
    * The field managers that are expected to own Helm values which this program will overwrite, each with the
    * values concerned.
@@ -54,12 +53,6 @@ export interface HelmReleaseView {
    * the manager and the time.
    */
   readonly fieldConflicts: readonly string[];
-}
-
-/** The Flux Kustomization that applies an object. */
-export interface OwnerView {
-  readonly namespace: string;
-  readonly name: string;
 }
 
 /** @param namespace the server's namespace */
@@ -77,7 +70,6 @@ export function helmReleaseView(release: Release, namespace: string): HelmReleas
     byChartRef: at(spec, "chartRef") !== undefined,
     runningChart: textAt(runningChart(object), "chartVersion"),
     runningName: textAt(runningChart(object), "chartName"),
-    owner: ownerOf(object),
     takenFrom: [...takenFrom(object)].map(([manager, values]) => ({ manager, values })),
     fieldConflicts: fieldConflicts(object).map(describeConflict),
     installed: helmRelease
@@ -108,11 +100,4 @@ function referredView({ merged }: Release): Pick<HelmReleaseView, "unread" | "re
 function runningChart(object: unknown): unknown {
   const history = listAt(object, "status", "history");
   return history.find((one) => textAt(one, "status") === "deployed") ?? history[0];
-}
-
-export function ownerOf(object: unknown): OwnerView | undefined {
-  const labels = labelsAt(object, "metadata", "labels");
-  const name = labels["kustomize.toolkit.fluxcd.io/name"];
-  const namespace = labels["kustomize.toolkit.fluxcd.io/namespace"];
-  return name === undefined || namespace === undefined ? undefined : { namespace, name };
 }

@@ -1,18 +1,16 @@
 // Reads the Flux objects around the HelmRelease: those that apply it, and those that it depends on.
 import { valueOr, notKnown, known, type Observed } from "../../read/observed";
 import { fluxNeeds, type FluxNeed } from "../../../release/flux/fluxNeeds";
-import { readFluxAccount, type FluxAccountView } from "./readFluxAccount";
-import { writerView, type WriterView } from "../../read/readRelease";
+import { readFluxAccount, type FluxAccountView, type OwnerView } from "./readFluxAccount";
 import { helmReleaseOf, type Release } from "../../../release/release";
 import type { Reader } from "../../read/reader";
 import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease";
-import { ownerOf, type OwnerView } from "./helmReleaseView";
 import { applierOf, kustomizationPath, type Applier } from "../../../release/flux/fluxOwner";
 import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord";
 import { isDisabled } from "../../../release/flux/resourceSet";
-import { nameOf, listAt, textAt, at } from "../../../cluster/fields";
+import { nameOf, listAt, textAt, at, booleanAt, labelsAt } from "../../../cluster/fields";
 import { clean } from "../../../cluster/text";
 
 const MAX_OWNERS = 6;
@@ -40,7 +38,13 @@ export interface FluxState {
 }
 
 /** A Kustomization or ResourceSet that applies the HelmRelease, directly or through others. */
-export interface OwnerInChain extends WriterView {
+export interface OwnerInChain {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly suspended: boolean;
+  /** True if labels name the object, but it does not exist. */
+  readonly isMissing?: true;
   /** True if step pause suspends it. The others keep running, and are told to leave the paused ones alone. */
   readonly willPause: boolean;
   readonly pausedByUs?: boolean;
@@ -107,17 +111,12 @@ async function ownersOf(kube: KubeClient, first: Applier | undefined): Promise<r
     if (kind === "ResourceSet" && !willPause) break;
     const object = await kube.find<KubeObject>(path);
     if (object === undefined) {
-      found.push({ kind, namespace, name, willPause, suspended: false, detail: "not found" });
+      found.push({ kind, namespace, name, willPause, suspended: false, isMissing: true });
       break;
     }
-    const view = {
-      ...writerView(kind, object),
-      namespace,
-      name,
-      willPause,
-      pausedByUs: isMarked(pauseStateOf(object)),
-    };
-    found.push(kind === "ResourceSet" ? { ...view, suspended: isDisabled(object) } : view);
+    const suspended =
+      kind === "ResourceSet" ? isDisabled(object) : booleanAt(object, "spec", "suspend") === true;
+    found.push({ kind, namespace, name, willPause, suspended, pausedByUs: isMarked(pauseStateOf(object)) });
     next = applierOf(object);
   }
   return found;
@@ -155,4 +154,11 @@ async function readDependents(kube: KubeClient, owner: OwnerView | undefined): P
 function sourceIn(kustomization: unknown): string {
   const ref = at(kustomization, "spec", "sourceRef");
   return JSON.stringify(["kind", "namespace", "name"].map((key) => textAt(ref, key) ?? ""));
+}
+
+function ownerOf(object: unknown): OwnerView | undefined {
+  const labels = labelsAt(object, "metadata", "labels");
+  const name = labels["kustomize.toolkit.fluxcd.io/name"];
+  const namespace = labels["kustomize.toolkit.fluxcd.io/namespace"];
+  return name === undefined || namespace === undefined ? undefined : { namespace, name };
 }

@@ -5,7 +5,6 @@ import { clean } from "../../../cluster/text";
 import { permissionName, type KubePermission, kubePermissions } from "../../../cluster/permission";
 import { helmReleaseOf, type ReleaseName } from "../../../release/release";
 import { HELM_PERMISSIONS } from "../../../release/helm/helmPermissions";
-import type { OwnerView } from "./helmReleaseView";
 
 /** The resource types of which the chart creates additional objects when the server runs on Raft. */
 const RAFT_KINDS = ["services", "poddisruptionbudgets", "roles", "rolebindings"];
@@ -18,6 +17,12 @@ const ROLE_GRANTS: readonly KubePermission[] = kubePermissions(
   "get list watch update patch",
   "pods",
 );
+
+/** The Flux Kustomization that applies an object. */
+export interface OwnerView {
+  readonly namespace: string;
+  readonly name: string;
+}
 
 /** The ServiceAccount that Flux impersonates to apply the release. */
 export interface FluxAccountView {

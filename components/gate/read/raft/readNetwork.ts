@@ -39,7 +39,6 @@ export function endpointsView(slices: readonly unknown[], service: string): Endp
 export interface WebhookView {
   readonly name: string;
   readonly operations: readonly string[];
-  readonly failurePolicy: string;
 }
 
 /**
@@ -70,12 +69,6 @@ export function podWebhooks(
       selectorMatchesLabels(at(hook, "namespaceSelector") ?? {}, server.namespace);
     if (rules.length === 0 || !selects || INJECTOR.test(textAt(hook, "name") ?? "")) return [];
     const operations = [...new Set(rules.flatMap((rule) => textsAt(rule, "operations")))].sort();
-    return [
-      {
-        name: `${nameOf(object)}/${textAt(hook, "name") ?? "?"}`,
-        operations,
-        failurePolicy: textAt(hook, "failurePolicy") ?? "Fail",
-      },
-    ];
+    return [{ name: `${nameOf(object)}/${textAt(hook, "name") ?? "?"}`, operations }];
   });
 }

@@ -14,7 +14,7 @@ import { requireKeyFileToken } from "../../../openbao/keys/keySource";
 import type { Concealed, Credential } from "../../../openbao/keys/concealed";
 
 /**
- * The status that one server reported, or the reason why it did not answer. `silence` is the kind of failure,
+ * The status that one server reported, or the reason why it did not answer. `requestFailure` is the kind of failure,
  * and is absent if the pod is not running.
  */
 export type ServerAnswer =
@@ -70,6 +70,11 @@ export async function readEach(
     if (!isElecting(Object.values(answers)) || performance.now() + RETRY_PAUSE_MS >= end) return answers;
     await delay(RETRY_PAUSE_MS);
   }
+}
+
+/** Returns the name of the pod whose server is active, or undefined if none answered as active. */
+export function activePod(servers: ServerAnswers): string | undefined {
+  return Object.entries(servers).find(([, one]) => one.known && one.value.health === 200)?.[0];
 }
 
 /** True if a majority of the servers is unsealed, and none is active. */
@@ -143,9 +148,7 @@ async function activeWithToken(
   const token =
     own?.value ?? unlessNoKey(() => rootTokenOf(reader.config.keySecret, valueOr(secret, undefined)));
   if (token === undefined) return notKnown("the key Secret contains no usable token");
-  const active = Object.entries(await servers).find(
-    ([, status]) => status.known && status.value.health === 200,
-  );
+  const active = activePod(await servers);
   if (active === undefined) return notKnown("no active OpenBao answered");
-  return known({ bao: openBao(active[0]), token });
+  return known({ bao: openBao(active), token });
 }

@@ -43,9 +43,7 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
 
 export interface VolumeView {
   readonly name: string;
-  readonly claim: string;
   readonly reclaimPolicy: string;
-  readonly phase: string;
   readonly openEbs?: OpenEbsVolume;
 }
 
@@ -53,9 +51,7 @@ export function volumeView(object: unknown, openEbs?: OpenEbsVolume): VolumeView
   return {
     ...(openEbs && { openEbs }),
     name: nameOf(object),
-    claim: textAt(object, "spec", "claimRef", "name") ?? "",
     reclaimPolicy: textAt(object, "spec", "persistentVolumeReclaimPolicy") ?? "",
-    phase: textAt(object, "status", "phase") ?? "",
   };
 }
 
@@ -105,7 +101,6 @@ export interface StorageClassView {
   readonly isShared: boolean;
   readonly name: string;
   readonly isDefault: boolean;
-  readonly reclaimPolicy: string;
 }
 
 export function storageClassView(object: unknown): StorageClassView {
@@ -113,21 +108,18 @@ export function storageClassView(object: unknown): StorageClassView {
     name: nameOf(object),
     isDefault:
       textAt(object, "metadata", "annotations", "storageclass.kubernetes.io/is-default-class") === "true",
-    reclaimPolicy: textAt(object, "reclaimPolicy") ?? "Delete",
     isShared: textAt(object, "parameters", "shared") === "yes",
     makesVolumes: !/no-provisioner$/.test(textAt(object, "provisioner") ?? ""),
   };
 }
 
-/** The space and inode usage of a PersistentVolumeClaim's volume, as the kubelet measured it. */
+/** The space usage of a PersistentVolumeClaim's volume, as the kubelet measured it. */
 export interface VolumeUse {
   readonly claim: string;
   readonly node: string;
   readonly capacityBytes: number;
   readonly availableBytes: number;
   readonly usedBytes: number;
-  readonly inodesFree?: number;
-  readonly inodesUsed?: number;
 }
 
 /**
@@ -149,8 +141,6 @@ export function volumeUses(summary: unknown, node: string, namespace: string): V
           capacityBytes,
           availableBytes,
           usedBytes: numberAt(volume, "usedBytes") ?? capacityBytes - availableBytes,
-          inodesFree: numberAt(volume, "inodesFree"),
-          inodesUsed: numberAt(volume, "inodesUsed"),
         },
       ];
     });

@@ -1,6 +1,5 @@
 // Turns the objects that run pods into one list, in which each workload appears once.
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
-import { FIELD_MANAGER } from "../../../cluster/kubeClient";
 import { jobView } from "./readJobs";
 
 /** The kinds that run pods, each with its API. */
@@ -46,7 +45,7 @@ export function listWorkloads(objects: readonly Listed[]): Workload[] {
   const workloads = new Map<string, Workload>();
   for (const one of objects) {
     const { namespace, object } = one;
-    if (!Object.hasOwn(WORKLOAD_APIS, one.kind) || jobView(object, FIELD_MANAGER).ours) continue;
+    if (!Object.hasOwn(WORKLOAD_APIS, one.kind) || jobView(object).ours) continue;
     const state = stateOf(one);
     const owner = ownerOf(object);
     const hasOwner = owner !== undefined && listed.has(`${owner.kind}/${namespace}/${owner.name}`);
@@ -73,7 +72,7 @@ function stateOf({ object, isRecorded }: Listed): Workload["state"] {
   if (isRecorded === true) return "recorded";
   if (booleanAt(object, "spec", "suspend") === true) return "suspended";
   const hasEnded = ["Succeeded", "Failed"].includes(textAt(object, "status", "phase") ?? "");
-  return hasEnded || !jobView(object, FIELD_MANAGER).active ? "finished" : "active";
+  return hasEnded || !jobView(object).active ? "finished" : "active";
 }
 
 function ownerOf(object: unknown): { readonly kind: string; readonly name: string } | undefined {

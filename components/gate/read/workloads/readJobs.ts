@@ -1,10 +1,10 @@
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
+import { FIELD_MANAGER } from "../../../cluster/kubeClient";
 
 /** The facts about a Job or CronJob that the checks need, such as whether it is still active. */
 export interface JobView {
   readonly name: string;
   readonly active: boolean;
-  readonly images: readonly string[];
   /** True when a container's command or arguments take a Raft snapshot. */
   readonly takesSnapshots: boolean;
   /** For a CronJob, the time of its last successful run according to its status (RFC 3339). */
@@ -14,7 +14,7 @@ export interface JobView {
 }
 
 /** Extracts the facts from a Job, or from the job template of a CronJob. */
-export function jobView(object: unknown, ourManager: string): JobView {
+export function jobView(object: unknown, ourManager = FIELD_MANAGER): JobView {
   const spec = at(object, "spec", "jobTemplate", "spec") ?? at(object, "spec");
   const pod = at(spec, "template", "spec");
   const containers = [...listAt(pod, "initContainers"), ...listAt(pod, "containers")];
@@ -25,7 +25,6 @@ export function jobView(object: unknown, ourManager: string): JobView {
   return {
     name: nameOf(object),
     active: !finished && booleanAt(object, "spec", "suspend") !== true,
-    images: containers.map((one) => textAt(one, "image") ?? ""),
     takesSnapshots: lines.some(takesSnapshot),
     lastSuccess: textAt(object, "status", "lastSuccessfulTime"),
     ours: labelsAt(object, "metadata", "labels")["app.kubernetes.io/managed-by"] === ourManager,
