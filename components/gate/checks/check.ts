@@ -84,11 +84,6 @@ export interface Check {
    * state that was read; docs/checks.md calls it with the default config and without a state.
    */
   readonly remedy: Remedy | ((config: MigrationConfig, now: string, state?: ClusterState) => Remedy);
-  /**
-   * References to descriptions of the risk, for maintainers. "devantler-tech/platform#N" means an issue of
-   * github.com/devantler-tech/platform.
-   */
-  readonly source?: string;
 }
 
 /** Returns the check's general remedy for the given config. */

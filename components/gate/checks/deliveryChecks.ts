@@ -9,6 +9,7 @@ import { docsPath } from "../../config/commands";
  * the chart expects OpenBao's values.
  */
 export const deliveryChecks: readonly Check[] = [
+  // See docs/adr/0009.
   {
     id: "delivery-fits",
     stage: "every",
@@ -33,8 +34,8 @@ export const deliveryChecks: readonly Check[] = [
       });
     },
     remedy: `Set the config key delivery to the tool that applies the chart (${docsPath("delivery.md")}). Leave the release itself as it is.`,
-    source: "docs/adr/0009",
   },
+  // See helm.sh, values of dependencies; fluxcd.io, HelmRelease, chart.
   {
     id: "chart-around-openbao",
     stage: "every",
@@ -70,6 +71,5 @@ export const deliveryChecks: readonly Check[] = [
       });
     },
     remedy: (config) => deliveryOf(config).advice.parentChart,
-    source: "helm.sh, values of dependencies; fluxcd.io, HelmRelease, chart",
   },
 ];

@@ -34,6 +34,7 @@ const OUTAGE_SECONDS = 90;
  * was actually stored, never on a Job's status.
  */
 export const backupChecks: readonly Check[] = [
+  // See github.com/devantler-tech/platform#1983, #2017; vault-raft-backup-agent#34.
   {
     id: "snapshot-jobs",
     stage: "backup",
@@ -68,7 +69,6 @@ export const backupChecks: readonly Check[] = [
     },
     remedy:
       "Do not rely on these Jobs as a backup. Stage backup makes its own copy and verifies its content.",
-    source: "devantler-tech/platform#1983, #2017; vault-raft-backup-agent#34",
   },
   {
     id: "namespaces-open",
@@ -190,8 +190,8 @@ export const backupChecks: readonly Check[] = [
     },
     remedy: ({ release }) =>
       `For a newer backup, take a VolumeSnapshot of the PersistentVolumeClaim data-${release}-0. The migration itself always copies the current data.`,
-    source: "docs/codes.md F30",
   },
+  // See docs/performance.md.
   {
     id: "expected-outage",
     stage: "cutover",
@@ -219,8 +219,8 @@ export const backupChecks: readonly Check[] = [
       });
     },
     remedy: `Choose a quiet hour, and inform the owners of the clients: reads fail for the same time. To shorten the outage, see ${docsPath("performance.md#how-to-make-it-shorter")}.`,
-    source: "docs/performance.md",
   },
+  // See github.com/devantler-tech/platform#1996.
   {
     id: "velero-readable",
     stage: "cutover",
@@ -242,8 +242,8 @@ export const backupChecks: readonly Check[] = [
       "Ask for permission to list Velero's Backups, or have somebody check the newest one. This is the request that failed:",
       kubectl(["get", "backups.velero.io"], "all-namespaces"),
     ],
-    source: "devantler-tech/platform#1996",
   },
+  // See github.com/devantler-tech/platform#1996, #1979, #2021.
   {
     id: "velero-backup",
     stage: "cutover",
@@ -298,8 +298,8 @@ export const backupChecks: readonly Check[] = [
       `Take a Velero backup of the namespace ${config.namespace} with its volumes while the server runs, and read its warnings. If you have another backup of the volume, waive this check:`,
       waive("velero-backup", "The volume has another backup", config, now),
     ],
-    source: "devantler-tech/platform#1996, #1979, #2021",
   },
+  // See github.com/devantler-tech/platform#1979.
   {
     id: "key-copies",
     stage: "cutover",
@@ -329,8 +329,8 @@ export const backupChecks: readonly Check[] = [
     },
     remedy:
       "Step key-proof of stage backup shows which key unseals the store. Put that key into the other copy. Use SOPS to edit an encrypted file.",
-    source: "devantler-tech/platform#1979",
   },
+  // See github.com/devantler-tech/platform#1979.
   {
     id: "key-copies-generation",
     stage: "cutover",
@@ -360,7 +360,6 @@ export const backupChecks: readonly Check[] = [
       "Step key-proof of stage backup shows which key unseals the store. Put that key into the other copy, or remove the copy from Git. If it belongs to another environment, waive this check:",
       waive("key-copies-generation", "The copy belongs to another environment", config, now),
     ],
-    source: "docs/codes.md H6; devantler-tech/platform#1979",
   },
 ];
 

@@ -36,6 +36,7 @@ const CLOCK_TOLERANCE_MS = 600_000;
  * cluster.
  */
 export const rehearsalChecks: readonly Check[] = [
+  // See docs/adr/0005-evidence-and-bound-plans.md.
   {
     id: "rehearsal-evidence",
     stage: "every",
@@ -89,7 +90,6 @@ export const rehearsalChecks: readonly Check[] = [
       "To continue without a rehearsal, waive this check:",
       waive("rehearsal-evidence", "No cluster for a rehearsal", config, now),
     ],
-    source: "docs/adr/0005-evidence-and-bound-plans.md",
   },
 ];
 

@@ -11,6 +11,7 @@ import { askToSet } from "../../../config/remedy";
 
 /** Checks for a concurrent run, the user's Kubernetes permissions, and the Git checkout. */
 export const accessChecks: readonly Check[] = [
+  // See pulumi pkg/backend/diy/lock.go.
   {
     id: "no-other-run",
     stage: "every",
@@ -39,7 +40,6 @@ export const accessChecks: readonly Check[] = [
       });
     },
     remedy: "Wait until that run has ended. If it dies, the next run takes the Lease over by itself.",
-    source: "pulumi pkg/backend/diy/lock.go; docs/codes.md F8, F9, F10",
   },
   {
     id: "journal-readable",
@@ -60,7 +60,6 @@ export const accessChecks: readonly Check[] = [
       "The journal is a ConfigMap. Check that you may read it:",
       kubectl(["auth", "can-i", "get", "configmaps"]),
     ],
-    source: "docs/codes.md F5, F66",
   },
   {
     id: "rights",
@@ -87,7 +86,6 @@ export const accessChecks: readonly Check[] = [
       `Ask an administrator for a Role with the missing verbs (${docsPath("security.md#kubernetes-permissions")}). This lists your present permissions:`,
       kubectl(["auth", "can-i", "--list"]),
     ],
-    source: "docs/codes.md F59",
   },
   {
     id: "git-checkout",
@@ -124,7 +122,6 @@ export const accessChecks: readonly Check[] = [
       "Correct the problem in the finding. The file paths in the config key git are relative to the checkout. If the checkout's folder is wrong, change it.",
       ...askToSet("git.checkout", "the folder of your Git checkout"),
     ],
-    source: "docs/codes.md F69",
   },
   {
     id: "git-landing",
@@ -142,7 +139,6 @@ export const accessChecks: readonly Check[] = [
         return unfit === undefined ? pass("the files can be edited", expected) : fail(unfit, expected);
       }),
     remedy: "Change the file as the finding says, and commit it. You have time until stage land.",
-    source: "docs/codes.md F69",
   },
   {
     id: "git-clean",
@@ -164,7 +160,6 @@ export const accessChecks: readonly Check[] = [
       "Commit or stash the changes. This lists them:",
       git("-C", config.git?.checkout ?? ".", "status"),
     ],
-    source: "docs/codes.md F69",
   },
 ];
 

@@ -63,7 +63,6 @@ export const admissionChecks: readonly Check[] = [
       "If an interrupted run has left probe pods that use up the quota, delete them:",
       kubectl(["delete", "pod", "-l", "openbao-raft-migration/probe"]),
     ],
-    source: "docs/codes.md F59",
   },
   {
     id: "backup-jobs-admitted",
@@ -77,7 +76,6 @@ export const admissionChecks: readonly Check[] = [
     observe: "dry runs of each Job of stage backup and of its pod",
     judge: (state) => judgeJobDryRuns(state, ["backup-job"]),
     remedy: JOB_REMEDY,
-    source: "docs/codes.md F59",
   },
   {
     id: "cutover-jobs-admitted",
@@ -94,8 +92,8 @@ export const admissionChecks: readonly Check[] = [
         ? notApplicable("the data has already been migrated")
         : judgeJobDryRuns(state, ["backup-job", "cutover-job"]),
     remedy: JOB_REMEDY,
-    source: "docs/codes.md F59",
   },
+  // See Pod Security admission judges pods, not StatefulSets.
   {
     id: "followers-admitted",
     stage: "replicas",
@@ -117,7 +115,6 @@ export const admissionChecks: readonly Check[] = [
       "Or relax the namespace's label pod-security.kubernetes.io/enforce. This shows the labels:",
       kubectl(["get", "namespace", config.namespace, "--show-labels"], "cluster"),
     ],
-    source: "docs/codes.md F59; Pod Security admission judges pods, not StatefulSets",
   },
   {
     id: "followers-quota",
@@ -146,7 +143,6 @@ export const admissionChecks: readonly Check[] = [
       });
     },
     remedy: ["Raise the quota by the missing amount. This shows it:", showQuotas(), ...stayWithOneNode()],
-    source: "docs/codes.md F59",
   },
   {
     id: "verify-jobs-admitted",
@@ -174,7 +170,6 @@ export const admissionChecks: readonly Check[] = [
       );
     },
     remedy: JOB_REMEDY,
-    source: "docs/codes.md F34, F35, F36, F59",
   },
 ];
 

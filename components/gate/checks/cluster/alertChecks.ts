@@ -3,6 +3,7 @@ import { setConfig } from "../../../config/commands";
 
 /** Checks that stage verify can create its Prometheus alert rules. */
 export const alertChecks: readonly Check[] = [
+  // See vault#18943.
   {
     id: "alert-rules",
     stage: "verify",
@@ -24,6 +25,5 @@ export const alertChecks: readonly Check[] = [
       "Install the CRDs of the Prometheus Operator, or turn the alerts off:",
       setConfig({ "alerts.enabled": "false" }),
     ],
-    source: "vault#18943",
   },
 ];

@@ -126,6 +126,7 @@ export const baseChecks: readonly Check[] = [
     },
     remedy: [...FIND_SERVER, "Do not rename the release to fit the config: that would uninstall OpenBao."],
   },
+  // See helm-controller#1559.
   {
     id: "release-settled",
     stage: "cutover",
@@ -168,7 +169,6 @@ export const baseChecks: readonly Check[] = [
       "Find out why the last upgrade did not succeed, and correct that:",
       deliveryOf(config).advice.showFailure(config),
     ],
-    source: "helm-controller#1559",
   },
   {
     id: "clock-skew",
@@ -192,7 +192,6 @@ export const baseChecks: readonly Check[] = [
       });
     },
     remedy: "Switch time synchronisation (NTP) on for the machine whose clock is wrong.",
-    source: "docs/codes.md F60",
   },
 ];
 

@@ -7,6 +7,7 @@ const NOT_CONFIGURED = "the config key git.keySecret is not set";
 
 /** Checks the SOPS-encrypted copy of the key Secret in Git, which the config key `git.keySecret` names. */
 export const gitKeyChecks: readonly Check[] = [
+  // See github.com/devantler-tech/platform#1979.
   {
     id: "git-key-generation",
     stage: "every",
@@ -45,7 +46,6 @@ export const gitKeyChecks: readonly Check[] = [
       "Edit the file with SOPS so that it contains the live keys. If SOPS cannot decrypt it, set SOPS_AGE_KEY_FILE to your age identity. To stop comparing the file, remove its config key:",
       removeConfig("git.keySecret"),
     ],
-    source: "docs/codes.md H6; devantler-tech/platform#1979",
   },
   {
     id: "git-key-sink",

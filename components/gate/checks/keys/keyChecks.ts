@@ -79,7 +79,6 @@ export const keyChecks: readonly Check[] = [
         ? askToSet("tokenFile", "the path of a file with the token, if it is not in a Secret")
         : []),
     ],
-    source: "docs/codes.md F25",
   },
   {
     id: "unseal-key-shape",
@@ -113,7 +112,6 @@ export const keyChecks: readonly Check[] = [
     },
     remedy: ({ keySecret }) =>
       `Store the unseal key in the Secret ${keySecret.name} exactly as OpenBao printed it at its initialisation, or store that whole output. ${describeKeyCopy(keySecret.name)}`,
-    source: "docs/codes.md F25",
   },
   {
     id: "seal-one-share",
@@ -191,8 +189,8 @@ export const keyChecks: readonly Check[] = [
       `Put the tested key back into the ${config.keyFile === undefined ? `Secret. ${describeKeyCopy(config.keySecret.name)}` : "key file."} If the new key is the right one, let stage backup test it:`,
       ...runStage(config, "backup"),
     ],
-    source: "docs/codes.md F24, F26",
   },
+  // See github.com/devantler-tech/platform#1979.
   {
     id: "key-secret-writers",
     stage: "cutover",
@@ -216,7 +214,6 @@ export const keyChecks: readonly Check[] = [
     },
     remedy:
       "Stop that tool from writing the Secret during the migration, or make sure that its source has the right keys. The finding has specific advice for the tool.",
-    source: "devantler-tech/platform#1979",
   },
   {
     id: "weak-seal",

@@ -53,7 +53,6 @@ export const shareChecks: readonly Check[] = [
       ...askToSet("keyFile", "the path of the right file, if it is elsewhere"),
       ...useKeyHolders(config),
     ],
-    source: "docs/codes.md F24, F25",
   },
   {
     id: "key-file-restart",

@@ -76,7 +76,6 @@ export const tokenChecks: readonly Check[] = [
             ...askToSet("tokenFile", "the path of that file"),
           ]
         : `Store the token as plain text in the file ${tokenFile}.`,
-    source: "docs/codes.md F25",
   },
   {
     id: "token-rights",
@@ -123,8 +122,8 @@ export const tokenChecks: readonly Check[] = [
       'A token without the policy "default" also needs this rule:',
       ruleFor("sys/capabilities-self", "update"),
     ],
-    source: "docs/codes.md F27",
   },
+  // See policy "default" of OpenBao holds both rules.
   {
     id: "token-lifetime",
     stage: "every",
@@ -161,7 +160,6 @@ export const tokenChecks: readonly Check[] = [
       "If you know that the token lasts long enough, waive this check:",
       waive("token-lifetime", "The token lasts long enough", config, now),
     ],
-    source: 'docs/codes.md F27; policy "default" of OpenBao holds both rules',
   },
 ];
 

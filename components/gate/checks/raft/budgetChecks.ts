@@ -8,6 +8,7 @@ import { allowedDisruptions, resolvePodCount } from "../../../cluster/budget";
  * adds the servers (apply-replicas) also refuses to continue if these conditions are not met.
  */
 export const budgetChecks: readonly Check[] = [
+  // See openbao-helm server-disruptionbudget.yaml; github.com/devantler-tech/platform#2028.
   {
     id: "one-disruption-budget",
     stage: "replicas",
@@ -39,8 +40,8 @@ export const budgetChecks: readonly Check[] = [
     },
     remedy:
       "Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set server.ha.disruptionBudget.enabled to true in the Helm values.",
-    source: "openbao-helm server-disruptionbudget.yaml; devantler-tech/platform#2028",
   },
+  // See openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; github.com/devantler-tech/platform#2028.
   {
     id: "disruption-budget-value",
     stage: "replicas",
@@ -76,6 +77,5 @@ export const budgetChecks: readonly Check[] = [
     },
     remedy:
       "Remove server.ha.disruptionBudget.maxUnavailable from the Helm values, so that the chart computes it from the replicas. In a PodDisruptionBudget of your own, set maxUnavailable to 1.",
-    source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; devantler-tech/platform#2028",
   },
 ];

@@ -35,6 +35,7 @@ const REMOVAL_TAINTS: readonly string[] = [
 
 /** Checks for controllers that could restart, evict or add a server's pod during the cutover. */
 export const evictionChecks: readonly Check[] = [
+  // See github.com/stakater/Reloader; github.com/wave-k8s/wave.
   {
     id: "restart-controller",
     stage: "cutover",
@@ -57,8 +58,8 @@ export const evictionChecks: readonly Check[] = [
     },
     remedy:
       "Set the Helm value server.updateStrategyType to OnDelete, which is the chart's default, and apply it. That change restarts no pod, and you can undo it after stage land.",
-    source: "github.com/stakater/Reloader; github.com/wave-k8s/wave",
   },
+  // See kubernetes/autoscaler vertical-pod-autoscaler, update modes.
   {
     id: "autoscalers",
     // This check applies to every stage, not only to stage cutover, because autoscalers are still a danger
@@ -101,8 +102,8 @@ export const evictionChecks: readonly Check[] = [
           );
         }),
     ],
-    source: "docs/codes.md I41; kubernetes/autoscaler vertical-pod-autoscaler, update modes",
   },
+  // See kubernetes-sigs/descheduler and karpenter.sh, annotations.
   {
     id: "evictable-pods",
     stage: "cutover",
@@ -138,7 +139,6 @@ export const evictionChecks: readonly Check[] = [
       ]),
       keepRest("server.annotations"),
     ],
-    source: "docs/codes.md I41; kubernetes-sigs/descheduler and karpenter.sh, annotations",
   },
 ];
 

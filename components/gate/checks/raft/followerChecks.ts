@@ -21,6 +21,7 @@ const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, ch
  * staying up. Most of them apply to every stage, so that the first preview reports them.
  */
 export const followerChecks: readonly Check[] = [
+  // See openbao#2274; kubernetes.io, Container Lifecycle Hooks: a hook that fails ends its container.
   {
     id: "start-scripts",
     stage: "every",
@@ -56,8 +57,9 @@ export const followerChecks: readonly Check[] = [
       applyValues(config),
       ...stayWithOneNode(),
     ],
-    source: "openbao#2274; kubernetes.io, Container Lifecycle Hooks: a hook that fails ends its container",
   },
+  // See openbao-helm templates/server-statefulset.yaml; openbao command/server.go, where the variable
+  // wins over cluster_addr.
   {
     id: "server-addresses",
     stage: "every",
@@ -92,9 +94,8 @@ export const followerChecks: readonly Check[] = [
     }),
     remedy:
       'Let the listener use "[::]:8200" and "[::]:8201", and leave server.ha.clusterAddr at the chart\'s default.',
-    source:
-      "openbao-helm templates/server-statefulset.yaml; openbao command/server.go, where the variable wins over cluster_addr",
   },
+  // See kubernetes.io, DNS for Services and Pods: Pod's DNS Policy.
   {
     id: "server-names",
     stage: "every",
@@ -119,8 +120,8 @@ export const followerChecks: readonly Check[] = [
     }),
     remedy:
       "Keep the pods on the pod network with the cluster's DNS, or give them dnsPolicy: ClusterFirstWithHostNet.",
-    source: "kubernetes.io, DNS for Services and Pods: Pod's DNS Policy",
   },
+  // See openbao vault/raft.go, getRaftChallenge.
   {
     id: "join-proxy",
     stage: "every",
@@ -149,8 +150,8 @@ export const followerChecks: readonly Check[] = [
     }),
     remedy: ({ release }) =>
       `Add .${release}-internal to NO_PROXY of the server (server.extraEnvironmentVars). ${KEEP_NO_PROXY}`,
-    source: "openbao vault/raft.go, getRaftChallenge",
   },
+  // See openbao.org/api-docs/system/health.
   {
     id: "standby-liveness",
     stage: "every",
@@ -174,8 +175,8 @@ export const followerChecks: readonly Check[] = [
       "In the query of server.livenessProbe.path, set standbyok=true&sealedcode=204&uninitcode=204, and keep its other parameters.",
       applyValues(config),
     ],
-    source: "openbao.org/api-docs/system/health",
   },
+  // See planton#473.
   {
     id: "ordered-ready-probe",
     stage: "every",
@@ -200,8 +201,8 @@ export const followerChecks: readonly Check[] = [
       "Add standbyok=true to the query of server.readinessProbe.path.",
       applyValues(config),
     ],
-    source: "planton#473",
   },
+  // See openbao.org/api-docs/system/health; openbao-helm templates/server-service.yaml.
   {
     id: "sealed-traffic",
     stage: "every",
@@ -246,8 +247,8 @@ export const followerChecks: readonly Check[] = [
     },
     remedy:
       'Set server.readinessProbe.path to "/v1/sys/health?standbyok=true", and server.service.publishNotReadyAddresses and ui.publishNotReadyAddresses to false. Before that, let every unsealer address each pod. The finding prints the change for your release.',
-    source: "openbao.org/api-docs/system/health; openbao-helm templates/server-service.yaml",
   },
+  // See openbao physical/raft/raft_autopilot_promoter.go.
   {
     id: "vote-rights",
     stage: "replicas",
@@ -272,7 +273,6 @@ export const followerChecks: readonly Check[] = [
         : fail(`the token lacks "update" on ${missing.join(", ")}`, expected);
     },
     remedy: ["Update the token's policy. The change takes effect at once:", writePolicy()],
-    source: "openbao physical/raft/raft_autopilot_promoter.go",
   },
 ];
 

@@ -27,6 +27,7 @@ import { keepRest } from "../../valuesRemedy";
  * servers and their clients connect.
  */
 export const networkChecks: readonly Check[] = [
+  // See openbao-helm values.yaml server.affinity; kleidia migration script.
   {
     id: "nodes-for-replicas",
     stage: "every",
@@ -68,8 +69,8 @@ export const networkChecks: readonly Check[] = [
       "If your node pool grows on demand, waive this check. A follower that gets no node is removed again:",
       waive("nodes-for-replicas", "The node pool grows on demand", config, now),
     ],
-    source: "openbao-helm values.yaml server.affinity; kleidia migration script",
   },
+  // See openbao-helm values.yaml server.affinity.
   {
     id: "servers-apart",
     stage: "every",
@@ -109,8 +110,8 @@ export const networkChecks: readonly Check[] = [
       "To accept that servers share a node, waive this check:",
       waive("servers-apart", "The servers may share a node", config, now),
     ],
-    source: "openbao-helm values.yaml server.affinity",
   },
+  // See github.com/devantler-tech/platform#1985; openbao#2274.
   {
     id: "raft-ports",
     stage: "every",
@@ -141,8 +142,8 @@ export const networkChecks: readonly Check[] = [
       pulumi("refresh"),
       ...runStage(config, "network"),
     ],
-    source: "devantler-tech/platform#1985; openbao#2274",
   },
+  // See kubernetes.io, Network Policies: a pod that any policy selects is isolated.
   {
     id: "raft-policy-alone",
     stage: "every",
@@ -167,8 +168,8 @@ export const networkChecks: readonly Check[] = [
         .filter(({ name }) => name === POLICY_NAME)
         .map(({ kind }) => kubectl(["delete", kind.toLowerCase(), POLICY_NAME])),
     ],
-    source: "kubernetes.io, Network Policies: a pod that any policy selects is isolated",
   },
+  // See openbao-helm _helpers.tpl, openbao.name.
   {
     id: "policy-labels",
     stage: "network",
@@ -194,8 +195,8 @@ export const networkChecks: readonly Check[] = [
     },
     remedy:
       "Use the official chart, which sets these labels. Or open the ports 8200 and 8201 between the pods with a policy of your own.",
-    source: "openbao-helm _helpers.tpl, openbao.name",
   },
+  // See docs.cilium.io, deny policies.
   {
     id: "cilium-deny",
     stage: "network",
@@ -220,8 +221,8 @@ export const networkChecks: readonly Check[] = [
       });
     },
     remedy: "Exempt the server's pods from the deny rule.",
-    source: "docs.cilium.io, deny policies",
   },
+  // See github.com/devantler-tech/platform#1985 (allow-openbao).
   {
     id: "cilium-isolates",
     stage: "network",
@@ -252,8 +253,8 @@ export const networkChecks: readonly Check[] = [
       pulumi("refresh"),
       ...runStage(config, "network"),
     ],
-    source: "devantler-tech/platform#1985 (allow-openbao)",
   },
+  // See kubernetes.io, Service: headless Services; openbao-helm templates/server-headless-service.yaml.
   {
     id: "headless-service",
     stage: "replicas",
@@ -282,8 +283,8 @@ export const networkChecks: readonly Check[] = [
       );
     },
     remedy: ({ release }) => `Use the chart's own headless Service, ${release}-internal, without changes.`,
-    source: "kubernetes.io, Service: headless Services; openbao-helm templates/server-headless-service.yaml",
   },
+  // See github.com/devantler-tech/platform#1999, #2002.
   {
     id: "active-service",
     stage: "land",
@@ -305,7 +306,6 @@ export const networkChecks: readonly Check[] = [
       "Check whether a webhook keeps OpenBao from changing the label openbao-active, and whether the pods can reach the API server. This shows the label:",
       kubectl(["get", "pods", "-L", "openbao-active"]),
     ],
-    source: "devantler-tech/platform#1999, #2002",
   },
   {
     id: "host-network",

@@ -64,6 +64,7 @@ export const raftChecks: readonly Check[] = [
       ...runStage(config, "replicas"),
     ],
   },
+  // The kubelet reports no pod address before the postStart hook has ended.
   {
     id: "hook-wait",
     stage: "replicas",
@@ -89,7 +90,6 @@ export const raftChecks: readonly Check[] = [
     },
     remedy:
       "You only have to wait. Keep the config key podTimeoutSeconds above the hook's waiting time. To shorten the wait, lower the number of rounds in server.postStart.",
-    source: "seen on the rehearsal cluster: the kubelet reports no pod address before postStart has ended",
   },
   {
     id: "liveness-probe",
@@ -174,7 +174,6 @@ export const raftChecks: readonly Check[] = [
       );
     },
     remedy: restoreVoters(),
-    source: "docs/codes.md F42, F43",
   },
   {
     id: "raft-healthy",
@@ -210,6 +209,7 @@ export const raftChecks: readonly Check[] = [
     },
     remedy: restoreVoters(),
   },
+  // See openbao-helm _helpers.tpl openbao.pdb.maxUnavailable.
   {
     id: "one-node",
     stage: "replicas",
@@ -227,7 +227,6 @@ export const raftChecks: readonly Check[] = [
       return fail(found, "three nodes, or a waiver if one node is enough");
     },
     remedy: "To let nodes drain, set server.ha.disruptionBudget.enabled to false in the Helm values.",
-    source: "openbao-helm _helpers.tpl openbao.pdb.maxUnavailable",
   },
   {
     id: "replicas-landed",
@@ -266,6 +265,7 @@ export const raftChecks: readonly Check[] = [
       ];
     },
   },
+  // See openbao-helm values.yaml.
   {
     id: "update-on-delete",
     stage: "cutover",
@@ -280,6 +280,5 @@ export const raftChecks: readonly Check[] = [
       );
     },
     remedy: (config) => ["Set server.updateStrategyType to OnDelete.", applyValues(config)],
-    source: "openbao-helm values.yaml",
   },
 ];

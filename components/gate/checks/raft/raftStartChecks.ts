@@ -29,6 +29,7 @@ import { keepRest, wholeSecurityContext } from "../../valuesRemedy";
  * would only appear after the old server has been stopped.
  */
 export const raftStartChecks: readonly Check[] = [
+  // See openbao-helm templates/server-ha-active-service.yaml.
   {
     id: "raft-services",
     stage: "cutover",
@@ -82,8 +83,9 @@ export const raftStartChecks: readonly Check[] = [
       "Leave server.service.active and server.serviceAccount.serviceDiscovery enabled, and remove server.service.clusterIP from the Helm values. If a quota is named, raise it. This shows the quotas:",
       showQuotas(),
     ],
-    source: "openbao-helm templates/server-ha-active-service.yaml",
   },
+  // See openbao serviceregistration/kubernetes; the chart\'s own config has service_registration
+  // "kubernetes".
   {
     id: "service-account-token",
     stage: "cutover",
@@ -117,9 +119,8 @@ export const raftStartChecks: readonly Check[] = [
       applyValues(config),
       ...restartServer(config, state),
     ],
-    source:
-      'openbao serviceregistration/kubernetes; the chart\'s own config has service_registration "kubernetes"',
   },
+  // See openbao physical/raft JoinConfig, which reads leader_ca_cert_file at each start.
   {
     id: "join-ca",
     stage: "cutover",
@@ -150,8 +151,8 @@ export const raftStartChecks: readonly Check[] = [
       keepRest("server.volumes", "server.volumeMounts"),
       ...askToSet("tls.caFile", "the path of the CA file in the pod"),
     ],
-    source: "openbao physical/raft JoinConfig, which reads leader_ca_cert_file at each start",
   },
+  // See hashicorp/vault#12982.
   {
     id: "certificate-names",
     stage: "cutover",
@@ -199,8 +200,8 @@ export const raftStartChecks: readonly Check[] = [
       "Or keep the certificate, and let all servers be verified by one of its names.",
       ...askToSet("tls.serverName", "that name"),
     ],
-    source: "hashicorp/vault#12982",
   },
+  // See kubernetes.io/docs/concepts/storage/persistent-volumes, access modes.
   {
     id: "shared-claims",
     stage: "cutover",
@@ -232,7 +233,6 @@ export const raftStartChecks: readonly Check[] = [
       "Remove these PersistentVolumeClaims from server.volumes and server.volumeMounts, or give them volumes with ReadWriteMany or ReadOnlyMany.",
       ...stayWithOneNode(),
     ],
-    source: "kubernetes.io/docs/concepts/storage/persistent-volumes, access modes",
   },
 ];
 

@@ -73,7 +73,6 @@ export const rollbackChecks: readonly Check[] = [
       state === undefined
         ? "Finish the rollback in the mode in which it began. If it has not touched Raft's files, you can instead start and unseal the servers, which cancels it. The finding has the commands."
         : leaveRollback(state, config),
-    source: "docs/codes.md F67, F68",
   },
   {
     id: "rollback-not-landed",
@@ -233,7 +232,6 @@ export const rollbackChecks: readonly Check[] = [
       "The rollback needs the file storage on this PersistentVolumeClaim. This shows its state:",
       kubectl(["describe", "pvc", `data-${release}-0`]),
     ],
-    source: "docs/codes.md F38",
   },
   {
     id: "rollback-key",
@@ -265,7 +263,6 @@ export const rollbackChecks: readonly Check[] = [
     },
     remedy: (config) =>
       `Keep a copy of the present unseal key, because Raft needs it. Then put the key from before the cutover into the ${keyPlaceNoun(config)}. A rekey on Raft did not change the key of the file storage.`,
-    source: "docs/codes.md F24, F26",
   },
   {
     id: "rollback-shares",
@@ -296,8 +293,8 @@ export const rollbackChecks: readonly Check[] = [
       "Otherwise keep the writes, which also keeps the present key:",
       rollback("keep-writes"),
     ],
-    source: "docs/codes.md F24",
   },
+  // See openbao#2846; deprecation notice of file storage.
   {
     id: "rollback-version",
     stage: "rollback",
@@ -311,7 +308,6 @@ export const rollbackChecks: readonly Check[] = [
     observe: "server.image.tag and the chart's version in the HelmRelease; the StatefulSet's image",
     judge: (state) => judgeRollbackVersion(state),
     remedy: (config) => deliveryOf(config).advice.keepOldVersion,
-    source: "openbao#2846; deprecation notice of file storage",
   },
   {
     id: "rollback-loss",
@@ -333,7 +329,6 @@ export const rollbackChecks: readonly Check[] = [
         ...(canKeep ? ["To keep the writes, roll back like this instead:", rollback("keep-writes")] : []),
       ];
     },
-    source: "docs/codes.md F81",
   },
 ];
 

@@ -28,6 +28,7 @@ const HOUR_MS = 3_600_000;
 
 /** Checks the preconditions that are specific to a migration method (the config key `carry`). */
 export const carryChecks: readonly Check[] = [
+  // See Kubernetes documentation, Persistent Volumes: access modes.
   {
     id: "data-claim-shared",
     stage: "backup",
@@ -50,7 +51,6 @@ export const carryChecks: readonly Check[] = [
     },
     remedy:
       "Replace the PersistentVolumeClaim with one that has ReadWriteOnce and uses the same volume. First set the volume's reclaim policy to Retain. Then stop the server, delete the claim, patch claimRef and accessModes of the volume, and create the claim again with its old name.",
-    source: "Kubernetes documentation, Persistent Volumes: access modes",
   },
   {
     id: "snapshot-fresh",
@@ -83,8 +83,8 @@ export const carryChecks: readonly Check[] = [
       "Then let stage backup read it. To accept the age instead, raise the config key snapshot.maxAgeHours.",
       ...runStage(config, "backup"),
     ],
-    source: "docs/codes.md F30",
   },
+  // See docs/data-paths.md.
   {
     id: "carry-unchanged",
     // This check applies to every stage, not only to stage cutover. If the user has changed the migration
@@ -128,7 +128,6 @@ export const carryChecks: readonly Check[] = [
       });
     },
     remedy: `Set the config key carry back to the migration method that the finding names. To roll back instead, see ${docsPath("data-paths.md#rolling-back")}.`,
-    source: "docs/data-paths.md",
   },
   {
     id: "reseed-templates",
@@ -167,6 +166,7 @@ export const carryChecks: readonly Check[] = [
       kubectl(["get", "cronjobs,jobs"]),
     ],
   },
+  // See Kubernetes documentation, Secrets: immutable ones can only be deleted and created again.
   {
     id: "reseed-key-secret",
     stage: "cutover",
@@ -184,8 +184,8 @@ export const carryChecks: readonly Check[] = [
     },
     remedy: ({ keySecret }) =>
       `Copy the Secret ${keySecret.name} under another name. Then delete it, and create it again with the same keys but without immutable: true.`,
-    source: "Kubernetes documentation, Secrets: immutable ones can only be deleted and created again",
   },
+  // See docs/data-paths.md, One init.
   {
     id: "init-claim",
     stage: "cutover",
@@ -216,8 +216,8 @@ export const carryChecks: readonly Check[] = [
       );
     },
     remedy: `Restore the ConfigMap ${JOURNAL_NAME} from a backup. Delete the ConfigMap ${CLAIM_NAME} only if you also want to replace the store that is running now.`,
-    source: "docs/data-paths.md, One init",
   },
+  // See openbao-helm values.yaml (its default names nobody); NVIDIA/nvcf#820; openbao#2975.
   {
     id: "raft-join",
     stage: "replicas",
@@ -258,8 +258,8 @@ export const carryChecks: readonly Check[] = [
       keepRest("server.ha.raft.config"),
       applyValues(config),
     ],
-    source: "openbao-helm values.yaml (its default names nobody); NVIDIA/nvcf#820; openbao#2975",
   },
+  // See openbao-helm values.yaml (clusterAddr, setNodeId).
   {
     id: "raft-node-names",
     stage: "cutover",
@@ -303,6 +303,5 @@ export const carryChecks: readonly Check[] = [
     },
     remedy:
       "If all pods share a node_id, write it without a newline into the file node-id on the node's data volume, and then remove it from server.ha.raft.config. If the node has another address, leave server.ha.clusterAddr at the chart's default, and set the config key carry to restore.",
-    source: "openbao-helm values.yaml (clusterAddr, setNodeId)",
   },
 ];

@@ -9,6 +9,7 @@ import { keepRest } from "../../valuesRemedy";
  * first server.
  */
 export const configChecks: readonly Check[] = [
+  // See openbao command/server/config.go, Merge; hashicorp/vault-helm#175.
   {
     id: "config-beside",
     // This check applies to every stage, not only to stage cutover, so that the first preview reports the
@@ -55,8 +56,8 @@ export const configChecks: readonly Check[] = [
       keepRest("server.standalone.config", "server.extraVolumes"),
       applyValues(config),
     ],
-    source: "openbao command/server/config.go, Merge; hashicorp/vault-helm#175",
   },
+  // See openbao vault/audit.go, validateAuditFromConfig; openbao-helm _helpers.tpl, openbao.args.
   {
     id: "audit-same-text",
     stage: "cutover",
@@ -86,8 +87,8 @@ export const configChecks: readonly Check[] = [
       applyValues(config),
       ...restartServer(config, state),
     ],
-    source: "openbao vault/audit.go, validateAuditFromConfig; openbao-helm _helpers.tpl, openbao.args",
   },
+  // See hashicorp/vault#8998; openbao builtin/audit/file, open.
   {
     id: "files-on-volume",
     stage: "cutover",
@@ -130,6 +131,5 @@ export const configChecks: readonly Check[] = [
       applyValues(config),
       ...restartServer(config, state),
     ],
-    source: "hashicorp/vault#8998; openbao builtin/audit/file, open",
   },
 ];

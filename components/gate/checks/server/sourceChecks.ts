@@ -31,6 +31,7 @@ const SEAL_CHANGES = "the seal is being changed, and step seal-migration unseals
 
 /** Checks the state of the running servers, and whether they can be migrated. */
 export const sourceChecks: readonly Check[] = [
+  // See openbao#1423.
   {
     id: "source-unsealed",
     stage: "every",
@@ -66,7 +67,6 @@ export const sourceChecks: readonly Check[] = [
       `Never initialise the server. The status names the cause and its remedy, and ${docsPath("troubleshooting.md#openbao-is-down")} explains each state:`,
       own("status"),
     ],
-    source: "openbao#1423",
   },
   {
     id: "carry-fits-storage",
@@ -114,6 +114,7 @@ export const sourceChecks: readonly Check[] = [
     },
     remedy: "Set config key carry to migrate for file storage, and to none or restore for one node on Raft.",
   },
+  // See openbao-helm values.yaml (OnDelete); github.com/devantler-tech/platform#1982, #1965.
   {
     id: "values-match-store",
     stage: "every",
@@ -155,7 +156,6 @@ export const sourceChecks: readonly Check[] = [
       "Do not restart the pod. The migration changes these values itself.",
       ...revertChange(state, config),
     ],
-    source: "openbao-helm values.yaml (OnDelete); devantler-tech/platform#1982, #1965",
   },
   {
     id: "move-journalled",
@@ -189,8 +189,8 @@ export const sourceChecks: readonly Check[] = [
       );
     },
     remedy: ALREADY_MIGRATED,
-    source: "readEvidence.ts; docs/codes.md F5",
   },
+  // See openbao-helm values.yaml (OnDelete); github.com/devantler-tech/platform#1965.
   {
     id: "pod-revision",
     stage: "cutover",
@@ -229,8 +229,8 @@ export const sourceChecks: readonly Check[] = [
       "Compare the running pod with the StatefulSet's template. If you do not want the difference, revert it in the Helm values.",
       kubectl(["describe", `pod/${release}-0`, `statefulset/${release}`]),
     ],
-    source: "openbao-helm values.yaml (OnDelete); devantler-tech/platform#1965",
   },
+  // See openbao-helm _helpers.tpl openbao.replicas.
   {
     id: "replicas-numeric",
     stage: "every",
@@ -253,8 +253,8 @@ export const sourceChecks: readonly Check[] = [
     },
     remedy:
       "Write server.ha.replicas as an odd number without quotes, also where a variable is substituted into it.",
-    source: "openbao-helm _helpers.tpl openbao.replicas",
   },
+  // See mojaloop/project#4326; openbao#2274.
   {
     id: "one-cluster",
     stage: "every",
@@ -280,8 +280,8 @@ export const sourceChecks: readonly Check[] = [
       return pass(`${amount(ids.length, "cluster id")}, ${amount(leaders.length, "Raft leader")}`, expected);
     },
     remedy: "Change nothing, and keep every volume, until you know which of the stores has your data.",
-    source: "mojaloop/project#4326; openbao#2274",
   },
+  // See github.com/devantler-tech/platform#1964, #2055.
   {
     id: "servers-unsealed",
     stage: "verify",
@@ -304,6 +304,5 @@ export const sourceChecks: readonly Check[] = [
       };
     },
     remedy: "Follow the finding, which has the cause and the remedy for each server.",
-    source: "devantler-tech/platform#1964, #2055",
   },
 ];

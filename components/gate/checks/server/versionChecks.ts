@@ -87,7 +87,6 @@ export const versionChecks: readonly Check[] = [
       });
     },
     remedy: [...askToSet("tls.caSecret", "the name of the Secret with the CA of the listener's certificate")],
-    source: "docs/codes.md F61",
   },
   {
     id: "plaintext-listener",
@@ -112,6 +111,7 @@ export const versionChecks: readonly Check[] = [
     remedy:
       "After stage land, give the listener tls_cert_file and tls_key_file (https://openbao.org/docs/configuration/listener/tcp/).",
   },
+  // See openbao#2466, #2467, #2846.
   {
     id: "version-source",
     stage: "cutover",
@@ -150,8 +150,8 @@ export const versionChecks: readonly Check[] = [
       applyValues(config),
       ...restartServer(config, state),
     ],
-    source: "openbao#2466, #2467, #2846",
   },
+  // See deprecation notice of file storage.
   {
     id: "version-target",
     stage: "cutover",
@@ -186,8 +186,8 @@ export const versionChecks: readonly Check[] = [
       );
     },
     remedy: (config, _now, state) => ["Migrate first, and upgrade afterwards.", ...pinVersion(config, state)],
-    source: "deprecation notice of file storage",
   },
+  // See openbao#2846; deprecation notice of file storage.
   {
     id: "version-pinned",
     stage: "cutover",
@@ -211,7 +211,6 @@ export const versionChecks: readonly Check[] = [
       });
     },
     remedy: (config, _now, state) => pinVersion(config, state),
-    source: "openbao#2846; deprecation notice of file storage",
   },
   {
     id: "image-present",
@@ -242,7 +241,6 @@ export const versionChecks: readonly Check[] = [
     },
     remedy:
       "There is nothing to do if the nodes can pull the image: stage network pulls it on each of them. A kubelet lists only its 50 largest images, so the image may be there already.",
-    source: "docs/codes.md F39",
   },
 ];
 

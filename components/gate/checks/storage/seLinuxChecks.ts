@@ -19,6 +19,7 @@ const LEVEL = "s0:c123,c456";
 
 /** Checks that SELinux will not lock the running server out of a volume that a Job also mounts. */
 export const seLinuxChecks: readonly Check[] = [
+  // See Kubernetes, Configure a Security Context: relabelling of volumes.
   {
     id: "selinux-level",
     stage: "backup",
@@ -50,6 +51,5 @@ export const seLinuxChecks: readonly Check[] = [
       "If SELinux is disabled or permissive on the nodes, waive this check instead:",
       waive("selinux-level", "SELinux is not enforcing", config, now),
     ],
-    source: "Kubernetes, Configure a Security Context: relabelling of volumes",
   },
 ];

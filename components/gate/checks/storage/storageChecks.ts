@@ -67,6 +67,7 @@ export const storageChecks: readonly Check[] = [
       kubectl(["describe", "pvc", `data-${release}-0`]),
     ],
   },
+  // See verifyMountRequest in mount.go of github.com/openebs/zfs-localpv and lvm-localpv.
   {
     id: "openebs-volume-shared",
     stage: "backup",
@@ -95,8 +96,8 @@ export const storageChecks: readonly Check[] = [
       return fail(`${what} ${found}`, expected, shareVolumeRemedy(volume));
     },
     remedy: shareVolumeRemedy({ resource: "zfsvolumes.zfs.openebs.io", name: "VOLUME" }),
-    source: "verifyMountRequest in mount.go of github.com/openebs/zfs-localpv and lvm-localpv",
   },
+  // See dc-tec#341; vault#31732.
   {
     id: "raft-leftovers",
     stage: "replicas",
@@ -148,7 +149,6 @@ export const storageChecks: readonly Check[] = [
     },
     remedy:
       "If the PersistentVolumeClaims belong to nodes of this Raft cluster, scale the StatefulSet up again and unseal the servers. If an interrupted rollback left them, finish it. Otherwise keep a copy of their data, and delete them. The finding has the commands.",
-    source: "dc-tec#341; vault#31732",
   },
   {
     id: "reclaim-policy",
@@ -192,8 +192,8 @@ export const storageChecks: readonly Check[] = [
     },
     remedy:
       "Set persistentVolumeReclaimPolicy of the claim's PersistentVolume to Retain. The finding has the command.",
-    source: "docs/codes.md F38",
   },
+  // See openbao-helm values.yaml.
   {
     id: "claims-outlive-scaling",
     stage: "cutover",
@@ -220,7 +220,6 @@ export const storageChecks: readonly Check[] = [
       ]),
       applyValues(config),
     ],
-    source: "openbao-helm values.yaml; docs/codes.md F38",
   },
   {
     id: "storage-class",
@@ -253,8 +252,8 @@ export const storageChecks: readonly Check[] = [
       "Create the missing StorageClass, or mark one as the default. This lists them:",
       kubectl(["get", "storageclass"], "cluster"),
     ],
-    source: "docs/codes.md F37",
   },
+  // See kubernetes.io, Persistent Volumes: static provisioning.
   {
     id: "free-volumes",
     stage: "every",
@@ -292,8 +291,8 @@ export const storageChecks: readonly Check[] = [
       });
     }),
     remedy: `Create a PersistentVolume for each claim of each follower. To count them, this check needs permission to list persistentvolumes (${docsPath("security.md#kubernetes-permissions")}).`,
-    source: "kubernetes.io, Persistent Volumes: static provisioning",
   },
+  // See openbao-helm 81a328b, 33bdef7; vault-helm#658.
   {
     id: "immutable-fields",
     stage: "cutover",
@@ -334,7 +333,6 @@ export const storageChecks: readonly Check[] = [
     },
     remedy:
       "Set these Helm values to what the StatefulSet has now. Kubernetes does not allow these fields to change.",
-    source: "openbao-helm 81a328b, 33bdef7; vault-helm#658",
   },
   {
     id: "data-room",
@@ -384,8 +382,8 @@ export const storageChecks: readonly Check[] = [
     },
     remedy: ({ release }) =>
       `Expand the claim data-${release}-0 before the cutover. Its StorageClass must have allowVolumeExpansion.`,
-    source: "docs/codes.md F33",
   },
+  // See vault#18943; kubriX#519.
   {
     id: "audit-room",
     stage: "every",
@@ -426,7 +424,6 @@ export const storageChecks: readonly Check[] = [
       });
     },
     remedy: "Rotate the audit log or move it away, or expand the volume.",
-    source: "vault#18943; kubriX#519",
   },
 ];
 

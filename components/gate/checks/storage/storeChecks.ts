@@ -13,6 +13,7 @@ const BEGUN = "the cutover has stopped the old server";
 
 /** Checks where the store is located, and which other pods can access its files. */
 export const storeChecks: readonly Check[] = [
+  // See openbao-helm _helpers.tpl, openbao.volumeclaims; openbao physical/raft/fsm.go.
   {
     id: "store-place",
     // This check applies to every stage, not only to stage backup: its remedy restarts the server, so the
@@ -73,8 +74,8 @@ export const storeChecks: readonly Check[] = [
     },
     remedy:
       "Move the store to the top of the chart's data volume, and point your backup tools at the new location. The finding has the steps. Do not just enable server.dataStorage or change the path: the server would start empty.",
-    source: "openbao-helm _helpers.tpl, openbao.volumeclaims; openbao physical/raft/fsm.go",
   },
+  // See openbao-helm _helpers.tpl, openbao.mode.
   {
     id: "standalone-on-raft",
     stage: "every",
@@ -111,7 +112,6 @@ export const storeChecks: readonly Check[] = [
     },
     remedy:
       "Move the config to server.ha.raft.config, with retry_join and with server.ha.replicas set to 1. The finding has the steps.",
-    source: "openbao-helm _helpers.tpl, openbao.mode",
   },
   {
     id: "volume-writers",
@@ -138,6 +138,7 @@ export const storeChecks: readonly Check[] = [
     remedy:
       "Stop that pod, for example by scaling its Deployment to 0. Or let it mount the claim with readOnly: true.",
   },
+  // See openbao.org, Storage: backups.
   {
     id: "volume-users",
     stage: "every",
@@ -168,7 +169,6 @@ export const storeChecks: readonly Check[] = [
     },
     remedy:
       "If it is a backup, keep it until the cutover. Then replace it with one that takes Raft snapshots, such as the chart's snapshotAgent. The migration does not pause a backup operator, so choose a time at which no backup is due. Stage land resumes a CronJob without changing it.",
-    source: "openbao.org, Storage: backups",
   },
 ];
 

@@ -38,6 +38,7 @@ export const unsealerChecks: readonly Check[] = [
     judge: judgeUnsealers,
     remedy: (config, _now, state) => unsealerRemedy(config, state),
   },
+  // See kubernetes.io, Network Policies: a pod that any policy selects is isolated.
   {
     id: "unsealer-egress",
     stage: "every",
@@ -58,7 +59,6 @@ export const unsealerChecks: readonly Check[] = [
             `no unsealer whose egress only the policy ${POLICY_NAME} restricts`,
           ),
     remedy: ALLOW_EGRESS,
-    source: "kubernetes.io, Network Policies: a pod that any policy selects is isolated",
   },
   {
     id: "initialisers",

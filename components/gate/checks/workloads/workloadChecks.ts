@@ -119,6 +119,5 @@ export const workloadChecks: readonly Check[] = [
       );
     },
     remedy: ["Raise the quota until stage land has ended. This shows it:", showQuotas()],
-    source: "docs/codes.md F59",
   },
 ];

@@ -20,6 +20,7 @@ import {
  * stage on, because most of their remedies need a commit.
  */
 export const applicationChecks: readonly Check[] = [
+  // See docs/adr/0017.
   {
     id: "application-parent",
     stage: "every",
@@ -41,8 +42,8 @@ export const applicationChecks: readonly Check[] = [
             ]),
     ),
     remedy: `Make the ApplicationSet or parent Application ignore the sync policy (${docsPath("delivery.md#argo-cd")}).`,
-    source: "docs/adr/0017",
   },
+  // See argo-cd.readthedocs.io, Helm value precedence.
   {
     id: "application-parameters",
     stage: "every",
@@ -61,8 +62,8 @@ export const applicationChecks: readonly Check[] = [
     ),
     remedy:
       "Move these settings from the Application's Helm parameters to its values, because parameters override all values.",
-    source: "argo-cd.readthedocs.io, Helm value precedence",
   },
+  // See docs/adr/0017.
   {
     id: "application-synced",
     stage: "every",
@@ -86,8 +87,8 @@ export const applicationChecks: readonly Check[] = [
           : fail(`${name} reports ${error}`, expected, "Remove the cause of that error."),
     ),
     remedy: `Review the Application's diff in Argo CD. If it selects Raft, revert that commit. Otherwise sync it. ${PERMANENT_DIFF_ADVICE}`,
-    source: "docs/adr/0017",
   },
+  // See argo-cd.readthedocs.io, sync windows.
   {
     id: "application-windows",
     stage: "every",
@@ -102,8 +103,8 @@ export const applicationChecks: readonly Check[] = [
       failIfAny(windows, "no window blocks manual syncs", expected),
     ),
     remedy: "Set manualSync: true on these sync windows until stage land has ended.",
-    source: "argo-cd.readthedocs.io, sync windows",
   },
+  // See docs/adr/0017.
   {
     id: "application-paused",
     stage: "every",
@@ -119,7 +120,6 @@ export const applicationChecks: readonly Check[] = [
         : fail(view.broken.why, expected, view.broken.remedy);
     }),
     remedy: REPAIR_PAUSE,
-    source: "docs/adr/0017",
   },
 ];
 

@@ -10,6 +10,7 @@ import { partsOf } from "../../../config/remedy";
  * runs next to Flux or Helm.
  */
 export const argoChecks: readonly Check[] = [
+  // See argo-cd.readthedocs.io, automated sync.
   {
     id: "argo-applications",
     stage: "cutover",
@@ -53,8 +54,8 @@ export const argoChecks: readonly Check[] = [
           });
         }),
     ],
-    source: "argo-cd.readthedocs.io, automated sync",
   },
+  // See argo-cd.readthedocs.io, ApplicationSet, ignore certain changes; sync options.
   {
     id: "argo-sync",
     stage: "cutover",
@@ -92,6 +93,5 @@ export const argoChecks: readonly Check[] = [
         putBackBy === undefined ? [] : partsOf(putBackBy.remedy),
       ),
     ],
-    source: "argo-cd.readthedocs.io, ApplicationSet, ignore certain changes; sync options",
   },
 ];

@@ -13,6 +13,7 @@ import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause";
  * detected from `metadata.managedFields`.
  */
 export const fieldChecks: readonly Check[] = [
+  // See kubernetes.io, server-side apply, conflicts.
   {
     id: "field-owners",
     stage: "every",
@@ -43,8 +44,8 @@ export const fieldChecks: readonly Check[] = [
         waive("field-owners", "That tool never writes by itself", config, now),
       ];
     },
-    source: "kubernetes.io, server-side apply, conflicts",
   },
+  // See fluxcd.io helmreleases, suspend; kubernetes.io, server-side apply.
   {
     id: "resumed-by-git",
     stage: "cutover",
@@ -65,8 +66,8 @@ export const fieldChecks: readonly Check[] = [
       });
     }),
     remedy: "Remove the line suspend: false from the HelmRelease in Git. Flux behaves the same without it.",
-    source: "fluxcd.io helmreleases, suspend; kubernetes.io, server-side apply",
   },
+  // See github.com/devantler-tech/platform cluster-policies/flux.
   {
     id: "pause-admitted",
     stage: "cutover",
@@ -86,7 +87,6 @@ export const fieldChecks: readonly Check[] = [
       );
     }),
     remedy: EXEMPT_RELEASE,
-    source: "docs/codes.md F54; devantler-tech/platform cluster-policies/flux",
   },
 ];
 

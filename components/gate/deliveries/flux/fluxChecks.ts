@@ -17,6 +17,7 @@ import type { OwnerInChain } from "./readFlux";
 
 /** Checks for Flux objects and settings that could undo or disturb the cutover. */
 export const fluxChecks: readonly Check[] = [
+  // See flux2#5341; sylva-core#1895.
   {
     id: "owners-known",
     stage: "cutover",
@@ -75,8 +76,8 @@ export const fluxChecks: readonly Check[] = [
         kubectl(["label", below.toLowerCase(), name, ...labels], { namespace }),
       ];
     },
-    source: "flux2#5341; sylva-core#1895",
   },
+  // See fluxoperator.dev, ResourceSet, reconciliation configuration.
   {
     id: "resource-set-template",
     stage: "cutover",
@@ -107,8 +108,8 @@ export const fluxChecks: readonly Check[] = [
       });
     }),
     remedy: `Enable the ResourceSet before the migration, because only the Flux Operator can render its template (${docsPath("delivery.md#flux")}).`,
-    source: "fluxoperator.dev, ResourceSet, reconciliation configuration",
   },
+  // See fluxcd.io, Kustomization, dependencies.
   {
     id: "waiting-kustomizations",
     stage: "cutover",
@@ -125,8 +126,8 @@ export const fluxChecks: readonly Check[] = [
     }),
     remedy:
       "Merge urgent changes before stage cutover, and continue to stage land soon after it. Or remove the HelmRelease's Kustomization from their spec.dependsOn.",
-    source: "fluxcd.io, Kustomization, dependencies",
   },
+  // See helm-controller#1559; flux2#5916.
   {
     id: "flux-remediation",
     stage: "cutover",
@@ -147,8 +148,8 @@ export const fluxChecks: readonly Check[] = [
       });
     }),
     remedy: "Set spec.upgrade.remediation.strategy of the HelmRelease to rollback in Git.",
-    source: "helm-controller#1559; flux2#5916",
   },
+  // See fluxcd.io helmreleases, upgrade configuration.
   {
     id: "values-preserved",
     stage: "cutover",
@@ -167,6 +168,5 @@ export const fluxChecks: readonly Check[] = [
     }),
     remedy:
       "Write the values that Helm preserves into spec.values of the HelmRelease, and remove spec.upgrade.preserveValues.",
-    source: "fluxcd.io helmreleases, upgrade configuration",
   },
 ];

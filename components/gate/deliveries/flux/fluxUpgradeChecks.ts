@@ -18,6 +18,7 @@ import { withFlux } from "../../withDelivery";
  * stopped, so any problem with it prolongs the outage.
  */
 export const fluxUpgradeChecks: readonly Check[] = [
+  // See fluxcd.io, HelmRelease, dependencies.
   {
     id: "flux-needs",
     stage: "cutover",
@@ -51,8 +52,9 @@ export const fluxUpgradeChecks: readonly Check[] = [
         "all-namespaces",
       ),
     ],
-    source: "fluxcd.io, HelmRelease, dependencies",
   },
+  // See fluxcd.io, HelmRelease, role-based access control; kubernetes.io, privilege escalation
+  // prevention.
   {
     id: "flux-account",
     stage: "cutover",
@@ -84,9 +86,8 @@ export const fluxUpgradeChecks: readonly Check[] = [
       });
     }),
     remedy: "Bind a Role with the missing permissions to that ServiceAccount.",
-    source:
-      "fluxcd.io, HelmRelease, role-based access control; kubernetes.io, privilege escalation prevention",
   },
+  // See fluxcd.io helmreleases, values references.
   {
     id: "values-from",
     stage: "cutover",
@@ -111,8 +112,8 @@ export const fluxUpgradeChecks: readonly Check[] = [
     }),
     remedy:
       "If an object was not read, create it or ask for permission to read it. Otherwise there is nothing to do before the migration. After stage land, remove server.standalone and server.ha from the source of these objects.",
-    source: "fluxcd.io helmreleases, values references",
   },
+  // See fluxcd/pkg chartutil, ChartValuesFromReferences.
   {
     id: "values-written-win",
     stage: "cutover",
@@ -131,8 +132,8 @@ export const fluxUpgradeChecks: readonly Check[] = [
       );
     }),
     remedy: "Write that value into spec.values in Git, and remove the object from spec.valuesFrom.",
-    source: "fluxcd/pkg chartutil, ChartValuesFromReferences",
   },
+  // See helm.sh, charts, dependencies.
   {
     id: "chart-other-parts",
     stage: "cutover",
@@ -155,6 +156,5 @@ export const fluxUpgradeChecks: readonly Check[] = [
     },
     remedy:
       "There is nothing to do if the chart renders the same objects at each upgrade. If it generates values, such as a random password, give it fixed ones before stage cutover.",
-    source: "helm.sh, charts, dependencies",
   },
 ];

@@ -34,6 +34,7 @@ export const helmChecks: readonly Check[] = [
     },
     remedy: `Review the values of that revision, and accept it (${docsPath("troubleshooting.md#somebody-changed-the-release")}).`,
   },
+  // See docs/adr/0009.
   {
     id: "helm-renders-same",
     stage: "cutover",
@@ -77,6 +78,5 @@ export const helmChecks: readonly Check[] = [
       "Install Helm 3.13 or newer. Run your usual Helm upgrade once, so that the recorded manifest is the one that you want. This shows it:",
       helm(["get", "manifest", helmReleaseOf(config).name]),
     ],
-    source: "docs/adr/0009",
   },
 ];
