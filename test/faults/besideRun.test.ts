@@ -182,7 +182,7 @@ describe("a vault-config style Job beside a run (F57)", () => {
     const kube = new FakeKube();
     await startInitJob(kube);
     const job = kube.peek(`/apis/batch/v1/namespaces/openbao/jobs/${INIT_JOB}`);
-    const { active, ours } = jobView(job, "openbao-raft-migration");
+    const { active, ours } = jobView(job);
     const scripts = await readScripts(at(job, "spec", "template", "spec"), () => Promise.resolve({}));
     assert.deepEqual([scripts.some(initialises), active, ours], [true, true, false]);
   });

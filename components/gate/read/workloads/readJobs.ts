@@ -14,7 +14,7 @@ export interface JobView {
 }
 
 /** Extracts the facts from a Job, or from the job template of a CronJob. */
-export function jobView(object: unknown, ourManager = FIELD_MANAGER): JobView {
+export function jobView(object: unknown): JobView {
   const spec = at(object, "spec", "jobTemplate", "spec") ?? at(object, "spec");
   const pod = at(spec, "template", "spec");
   const containers = [...listAt(pod, "initContainers"), ...listAt(pod, "containers")];
@@ -27,7 +27,7 @@ export function jobView(object: unknown, ourManager = FIELD_MANAGER): JobView {
     active: !finished && booleanAt(object, "spec", "suspend") !== true,
     takesSnapshots: lines.some(takesSnapshot),
     lastSuccess: textAt(object, "status", "lastSuccessfulTime"),
-    ours: labelsAt(object, "metadata", "labels")["app.kubernetes.io/managed-by"] === ourManager,
+    ours: labelsAt(object, "metadata", "labels")["app.kubernetes.io/managed-by"] === FIELD_MANAGER,
   };
 }
 
