@@ -95,7 +95,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Stop that pod and whatever starts it, and run the stage again.",
   ],
   F23: [
-    "The content of OpenBao, or of a test copy, differs from the inventory that was taken earlier.",
+    "The content of OpenBao, or of a test copy, differs from the inventory in a way that ordinary client activity does not explain. A strict comparison stops for every missing item.",
     "Read the list of the items that differ, and accept those that were changed on purpose: docs/troubleshooting.md#the-content-differs.",
   ],
   F24: [
@@ -107,12 +107,12 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Set `keySecret` to the Secret that contains the real keys, or `keyFile` to a file that contains them. If key holders have the key shares, set `unseal: people` and `tokenFile`.",
   ],
   F26: [
-    "Somebody changed the key Secret during the migration.",
-    "Stop whatever writes to the Secret. Restore the Secret from its copy `NAME-kept-...` with the command in the message.",
+    "Somebody changed the unseal key in the key Secret or the key file during the migration.",
+    "Stop whatever writes to the Secret. Restore the Secret from its copy `NAME-kept-...` with the command in the message. With `keyFile`, put the earlier file back.",
   ],
   F27: [
-    "The OpenBao token is wrong, has expired, or lacks a permission.",
-    "Create a new token as docs/security.md#the-token describes, and store it in place of the old one.",
+    "The OpenBao token is missing, was revoked, has expired, or lacks a permission.",
+    "Create a new token as docs/security.md#the-token describes, and store it in place of the old one. If nobody can log in, see docs/security.md#if-you-have-no-valid-token.",
   ],
   F28: ["The snapshot file is truncated or damaged.", "Take or download the snapshot again."],
   F29: [
@@ -121,7 +121,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F30: [
     "A snapshot or backup is too old.",
-    "Take a new one. Raise `snapshot.maxAgeHours` only if you can afford to lose everything that was written since.",
+    "Take a new one. For a snapshot, raise `snapshot.maxAgeHours` only if you can afford to lose everything that was written since.",
   ],
   F31: [
     "The latest Velero backup is incomplete, or does not include OpenBao's volume.",
@@ -145,7 +145,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Make sure that the log's folder exists, and that the folder and the file belong to the server's user.",
   ],
   F37: [
-    "A volume is not bound, or cannot be attached to its node.",
+    "A volume is not bound, cannot be attached to its node, or cannot be mounted by a Job while the server uses it.",
     "`kubectl describe pvc` shows the reason. Each server needs a volume of its own.",
   ],
   F38: [
@@ -170,7 +170,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F43: [
     "Servers are down or sealed. If that is true of most voters, the cluster has no leader.",
-    "Start and unseal the servers. Do not delete any volume.",
+    "Start the servers, and unseal them with the `unseal` command. Do not delete any volume.",
   ],
   F44: [
     "Port 8201, which Raft uses, is blocked between the servers.",
@@ -181,8 +181,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Allow the port in the network policy or firewall that the message names.",
   ],
   F46: [
-    "A network policy blocks traffic between the servers, or takes effect late.",
-    "Keep the policies named `openbao-raft`, remove any rule that denies ports 8200 and 8201, and run stage network again.",
+    "A network policy blocks traffic between the servers, takes effect late, or cuts an unsealer off.",
+    "Keep the policies named `openbao-raft`, remove any rule that denies ports 8200 and 8201, and run stage network again. Allow an unsealer's egress with a policy of your own.",
   ],
   F47: [
     "Network traffic to or from the leader is blocked in one direction.",
@@ -210,7 +210,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F53: [
     "Somebody resumed Flux, synced Argo CD, or changed the Helm release during the migration.",
-    "Pause that tool again, and check the Helm values: docs/troubleshooting.md#somebody-changed-the-release.",
+    "If the old Helm values were applied, run the `repair` command. Otherwise pause that tool again, and check the Helm values: docs/troubleshooting.md#somebody-changed-the-release.",
   ],
   F54: [
     "The Helm release could not be upgraded.",
@@ -269,7 +269,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Let the rollback finish, in the mode in which it began, before you migrate again: docs/rollback.md#if-a-rollback-is-interrupted.",
   ],
   F68: [
-    "The old file storage is or was in use again after the data had been copied to Raft, so the two stores may differ.",
+    "The old file storage is or was in use again after the data had been copied to Raft, or the Helm values select it again, so the two stores may differ.",
     "Do not unseal any server until you know which store has the latest writes: docs/troubleshooting.md#openbao-is-down.",
   ],
   F69: [
@@ -285,7 +285,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Before you upgrade, install the plugin, or disable the mount if nobody uses it.",
   ],
   F72: [
-    "A step cannot run, because an earlier step or stage that it depends on is not done, or its record in the journal is missing.",
+    "A step or command cannot run, because an earlier step or stage that it depends on is not done, or its record in the journal is missing.",
     "Run the `status` command, and then the stage that it names. If Pulumi believes that the earlier step is done, run `pulumi destroy` first. That command removes the steps from Pulumi's state and leaves OpenBao as it is.",
   ],
   F73: [
@@ -313,8 +313,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Store the entries that the message lists under other names, delete the old ones, and run the rollback again: docs/rollback.md#with-every-write.",
   ],
   F79: [
-    "The migration has completed stage land, so this rollback mode is no longer available.",
-    "Set `rollback` to false and repair the Raft cluster, or choose another rollback mode: docs/rollback.md.",
+    "Stage land has made the migration permanent, so a rollback is no longer possible.",
+    "Set `rollback` to false and repair the Raft cluster: docs/troubleshooting.md#openbao-is-down.",
   ],
   F80: [
     "This rollback mode does not fit the migration method or the storage that the migration started from.",
@@ -349,7 +349,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Move the file away, or set another path in the config. Then run the stage again.",
   ],
   F88: [
-    "Stage cleanup cannot delete the old file storage. The volume is not writable, or does not contain what the migration left there.",
+    "The optional cleanup cannot delete the old file storage. The volume is not writable, or does not contain what the migration left there.",
     "Check that the config names the right volume, and check the volume's disk and the owner of its folders. Raft's files were not changed.",
   ],
   F89: [
@@ -397,7 +397,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Block the egress of that pod with a NetworkPolicy, or choose a time at which no static role is due for rotation.",
   ],
   F100: [
-    "The store is unsealed by a single key that is kept in a Secret next to it. Anyone who can read that Secret can unseal the store.",
+    "The unseal key, or enough of its key shares, is kept in a Secret next to the store. Anyone who can read that Secret can unseal the store.",
     "After the migration, switch to auto-unseal or to key shares for key holders: docs/seals.md.",
   ],
   F101: [
@@ -440,6 +440,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The HelmRelease is in the template of a ResourceSet, which stage land cannot edit, and can check only by running it.",
     "Remove the config key `git`, and enable the ResourceSet before the migration.",
   ],
+  F111: [
+    "The command `restart` cannot safely roll out the applied Helm values. They have an older image, another seal or storage, or the update strategy RollingUpdate, or they changed while it ran.",
+    "Do not restart a pod yourself. Correct the values as the message says, apply them, and run the command again.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",
@@ -468,13 +472,9 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "A node that has not joined yet receives a wrong unseal key. It is not known whether that harms the node.",
     "Unseal a follower only after it has joined, when the run asks you to.",
   ],
-  F111: [
-    "The command `restart` cannot safely roll out the applied Helm values. They have an older image, another seal or storage, or the update strategy RollingUpdate, or they changed while it ran.",
-    "Do not restart a pod yourself. Correct the values as the message says, apply them, and run the command again.",
-  ],
   I1: [
     "Another tool also applies the Helm release, and switches it back and forth between file storage and Raft.",
-    "Let only one tool apply the chart, and leave that tool paused until stage land.",
+    "Let only one tool apply the chart, and leave that tool paused until stage land. If it has already applied the old values, the `status` command says how to recover.",
   ],
   I2: [
     "A server starts on an empty store. If something initialises that store automatically, the new keys overwrite those of the real store.",
@@ -486,19 +486,19 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I4: [
     "The pod does not run on the storage that the Helm values should select. With the update strategy OnDelete, a pod keeps its old config after the values have changed.",
-    "Run the stage again, which replaces the pod. Before the cutover, restart the pod yourself.",
+    "During the cutover, run the stage again, which replaces the pod. Otherwise do not restart the pod before the `status` command tells you to, because a new pod may not open the store.",
   ],
   I5: [
-    "With the pod management policy OrderedReady and a readiness probe that fails on a sealed server, Kubernetes never creates the next follower.",
-    "Unseal the followers one after the other, when the run asks you to.",
+    "With the pod management policy OrderedReady, Kubernetes does not create the next follower while a server is sealed, or fails its readiness probe as a standby.",
+    "Unseal the followers one after the other, when the run asks you to. The path of an HTTP readiness probe needs `standbyok=true`.",
   ],
   I6: [
     "`podManagementPolicy` cannot be changed in an existing StatefulSet, and the chart's default for it has changed.",
     "Set `server.podManagementPolicy` to the value that the StatefulSet has.",
   ],
   I7: [
-    "Pods that are ready but sealed receive requests, and answer with HTTP 503.",
-    "Unseal those pods. `status` says which Helm values keep clients away from sealed servers.",
+    "Sealed pods receive requests and answer with HTTP 503, because a Service includes pods that are not ready, or because the readiness probe accepts a sealed server.",
+    "Unseal those pods with the `unseal` command. The `status` command says which Helm values keep clients away from sealed servers.",
   ],
   I8: [
     "Sealed pods fail a probe. Flux waits for them in vain, and then uninstalls and reinstalls the release.",
@@ -522,7 +522,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I13: [
     "An entry that is larger than Raft's `max_entry_size` makes the copy fail.",
-    "Run stage backup again, which measures the entries, or delete that entry.",
+    "Run stage backup again, which measures the entries, or delete that entry. If the server has already stopped, roll back first.",
   ],
   I14: [
     "`bao operator migrate` was killed and left its lock in the file storage. The lock keeps the old server from starting, and the command cannot continue in a Raft store that already has data.",
@@ -630,11 +630,11 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I40: [
     "Changing a ConfigMap does not restart any pod, so the server may be running an older config than the release has.",
-    "Restart the server before the migration, so that it runs the release's current config.",
+    "Compare the running pod with the StatefulSet's template, and revert any change that you do not want. The cutover replaces the pod, which activates the others.",
   ],
   I41: [
     "A second Job, an autoscaler or an eviction competes for a ReadWriteOnce volume.",
-    "Let running Jobs finish, and turn off the StatefulSet's autoscalers until stage land.",
+    "Let running Jobs finish, and turn off the StatefulSet's autoscalers until stage verify is done.",
   ],
   I42: [
     "No Kubernetes node can take a server's pod. When a server is stopped, another pod may also take the capacity that it frees.",

@@ -13,10 +13,11 @@ import { everyStep } from "./stepsDoc";
 export const CHECKS_PAGE: Page = {
   name: "checks.md",
   lines: () => [
-    ...pageHeader("Checks", "the definitions in components/gate/checks"),
+    ...pageHeader("Checks", "the definitions in components/gate"),
     "Each preview and each update first reads the cluster and runs these checks, which change nothing. A blocking check",
     "stops the run if it fails, or if its data cannot be read. A check for a stage after the configured stage is only",
-    "reported. While the cutover has stopped the server, the checks of later stages do not stop the run either.",
+    "reported, unless the same `stage` command goes on to that stage.",
+    "While the cutover has stopped the server, the checks of later stages do not stop the run either.",
     "",
     "The remedies on this page are for a stack `prod` with the default config, and their dates are examples. The finding on",
     "your screen has your own names, and commands for the objects that were found. You can [waive](migrating.md#waivers) a",

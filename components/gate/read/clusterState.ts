@@ -54,7 +54,7 @@ import type { FluxState } from "../deliveries/flux/readFlux";
 export interface ClusterState extends FluxState {
   /** The time at which reading began, by this machine's clock (RFC 3339). */
   readonly takenAt: string;
-  /** The migration method that the config selects, which is the method by which the data gets to Raft. */
+  /** The migration method that the config selects. */
   readonly path: MigrationMethod;
   /** The number of Raft nodes that the config asks for. */
   readonly replicas: number;
