@@ -5,8 +5,11 @@ import { services } from "../../components/steps/verify/services";
 import { runPhases } from "../../components/steps/runStep";
 import { PODS, pausedOnRaft } from "../support/fixtures/stepContext";
 import { intercepted } from "../support/fakes/fakeOpenBao";
+import { simulateTime } from "../support/simulatedTime";
 
 describe("two of three nodes that are lost after the cutover (F43)", () => {
+  simulateTime();
+
   for (const [step, id, says] of [
     [follower, "follower-2", /openbao-2 to join .*last seen: no answer/],
     [failoverDrill, "failover-drill", /no pod reports that it is the active node/],

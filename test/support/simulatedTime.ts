@@ -9,7 +9,8 @@ interface Timer {
  * Gives each test of the enclosing `describe` a clock that jumps to the next timer as soon as no promise has work left.
  * Waits and time limits end in their usual order, but take no real time, however busy the machine is.
  *
- * The clock does not wait for sockets, child processes or asynchronous file access, so use it only with fakes in memory.
+ * The clock does not wait for sockets, child processes, asynchronous file access or `setImmediate`, so use it only with
+ * fakes that answer from memory.
  * It drives `setTimeout` (also that of `node:timers/promises`), `setInterval`, `performance.now` and `Date`.
  */
 export function simulateTime(): void {

@@ -12,6 +12,7 @@ import {
 } from "../../../components/server/serverState";
 import { STEP_KEY, StepFixture, POD } from "../../support/fixtures/stepContext";
 import { conceal } from "../../../components/openbao/keys/concealed";
+import { simulateTime } from "../../support/simulatedTime";
 
 const WORDS = "Error initializing storage of type raft: mkdir /openbao/data/raft: permission denied";
 const ENDED = { terminated: { exitCode: 1, reason: "Error" } };
@@ -43,6 +44,8 @@ async function toldBy(fixture: StepFixture, wait: (ctx: StepContext) => Promise<
 const answer = (ctx: StepContext) => waitForSealStatus(ctx, "openbao-0");
 
 describe("a server that does not come up says why itself", () => {
+  simulateTime();
+
   const waits: Record<string, (ctx: StepContext) => Promise<unknown>> = {
     "for an answer": answer,
     "for its hook": (ctx) => waitForUnsealedStatus(ctx, "openbao-0"),
@@ -125,6 +128,8 @@ describe("a server that does not come up says why itself", () => {
 });
 
 describe("a pod that does not come, or does not stay, is explained by Kubernetes' warnings", () => {
+  simulateTime();
+
   const EVENTS = "/api/v1/namespaces/openbao/events";
   const OWN = { kind: "Pod", name: "openbao-0", uid: "uid-0" };
   const placed = (ctx: StepContext) => waitForPod(ctx, "openbao-0");

@@ -4,6 +4,7 @@ import { unseal } from "../../../components/steps/cutover/unseal";
 import { rollbackUnseal } from "../../../components/steps/rollback/rollbackUnseal";
 import { runWithNext } from "../../../components/steps/runStep";
 import { pausedOnRaft, StepFixture } from "../../support/fixtures/stepContext";
+import { simulateTime } from "../../support/simulatedTime";
 
 const SLICES = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices";
 
@@ -11,6 +12,8 @@ const onRaft = () => pausedOnRaft("unseal-0").done("stop");
 const onFiles = () => new StepFixture("rollback-unseal").release({}, true).done("rollback-stop");
 
 describe("the message that OpenBao is available again", () => {
+  simulateTime();
+
   for (const [step, unsealed, service] of [
     [unseal, onRaft, "openbao"],
     [unseal, onRaft, "openbao-active"],

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { joinPod } from "../../../components/server/joining";
 import { fakeServer, intercepted } from "../../support/fakes/fakeOpenBao";
 import { PODS, pausedOnRaft } from "../../support/fixtures/stepContext";
+import { simulateTime } from "../../support/simulatedTime";
 
 const SERVER = { name: "openbao" };
 
@@ -25,6 +26,8 @@ async function sendsKey(spec: object): Promise<boolean> {
 }
 
 describe("a sealed follower that has joined (I3, F70)", () => {
+  simulateTime();
+
   it("gets the key at once if nothing in its pod could unseal it", async () =>
     assert.equal(await sendsKey({ containers: [SERVER] }), true));
 

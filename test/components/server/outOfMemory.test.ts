@@ -6,6 +6,7 @@ import { comparing } from "../../support/comparing";
 import type { FakeKube } from "../../support/fakes/fakeKube";
 import { intercepted } from "../../support/fakes/fakeOpenBao";
 import { prints } from "../../support/printed";
+import { simulateTime } from "../../support/simulatedTime";
 
 const POD = "/api/v1/namespaces/openbao/pods/openbao-0";
 
@@ -36,6 +37,8 @@ function ending(ctx: StepContext, reason: string): StepContext {
 }
 
 describe("a server whose memory does not hold all that is read (hazard F23)", () => {
+  simulateTime();
+
   it("is named with its limit and the remedy, and no other node is read after it", async () => {
     const { context, said } = await comparing();
     const killed = ending(context, "OOMKilled");

@@ -17,8 +17,11 @@ import { copyingPods } from "../../../support/fakes/copyingPods";
 import { recordingPermissions } from "../../../support/usedPermissions";
 import { jobsMade } from "../../../support/jobsEnd";
 import { ARGO_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
+import { simulateTime } from "../../../support/simulatedTime";
 
 describe("delivery by another tool", () => {
+  simulateTime();
+
   it("stops the server after its values say Raft, and moves the data; no later step moves it twice", async () => {
     const fixture = (await new ExternalFixture("stop").paused()).applied();
     await fixture.provenKey();

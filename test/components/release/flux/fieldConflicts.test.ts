@@ -9,6 +9,7 @@ import { managedBy } from "../../../support/fakes/fakeFields";
 import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
+import { simulateTime } from "../../../support/simulatedTime";
 
 const T0 = "2026-11-24T07:00:00Z";
 const OLD = { server: { standalone: { enabled: true, config: "x" }, ha: { replicas: 1 } } };
@@ -46,6 +47,8 @@ async function refusedByName(fixture: StepFixture, words: RegExp): Promise<void>
 const goesOn = (fixture: StepFixture) => assert.rejects(fixture.runAs(roll), /waited 1 s for pod openbao-0/);
 
 describe("the fields that are taken by force (hazard F53)", () => {
+  simulateTime();
+
   it("are recorded with their owners of before the pause, and those owners are no conflict", async () => {
     const fixture = await stopped();
     assert.deepEqual(JSON.parse(annotations(fixture)[OWNERS_ANNOTATION]!), {
@@ -114,6 +117,8 @@ describe("the fields that are taken by force (hazard F53)", () => {
 });
 
 describe("a pause that somebody ended before the stop, and that is made again (hazard F53)", () => {
+  simulateTime();
+
   it("records values and owners anew: the way back is what they set, not what was there at first", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);

@@ -22,6 +22,7 @@ import { sealedStore } from "../../../support/fixtures/sealedStore";
 import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY, StepFixture, POD } from "../../../support/fixtures/stepContext";
 import { logTo, printed, prints } from "../../../support/printed";
+import { simulateTime } from "../../../support/simulatedTime";
 
 const SECRET = "/api/v1/namespaces/openbao/secrets/openbao-unseal";
 const NAMES = ["a", "b", "c"];
@@ -51,6 +52,8 @@ async function open(ctx: StepContext, server: SharedServer, during = () => {}): 
 }
 
 describe("several key shares in the key Secret", () => {
+  simulateTime();
+
   it("are given one after another until the server opens, and no more of them", async () => {
     const server = new SharedServer();
     await open(sharing(new StepFixture("unseal-0")), server);
@@ -118,6 +121,8 @@ describe("several key shares in the key Secret", () => {
 });
 
 describe("key shares that people hold", () => {
+  simulateTime();
+
   const held = (step = "unseal-0", seconds = 20): StepContext => {
     const { context } = new StepFixture(step);
     const input = { ...context.input, unseal: "people" as const, unsealTimeoutSeconds: seconds };
@@ -214,6 +219,8 @@ describe("key shares that people hold", () => {
 });
 
 describe("a server with auto-unseal", () => {
+  simulateTime();
+
   const seal = { type: "transit", recovery_seal: true };
 
   it("is waited for, and given nothing", async () => {

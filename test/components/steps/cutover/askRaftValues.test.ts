@@ -14,8 +14,11 @@ import {
 import { jobsMade, guardOf } from "../../../support/jobsEnd";
 import { prints } from "../../../support/printed";
 import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
+import { simulateTime } from "../../../support/simulatedTime";
 
 describe("delivery by another tool", () => {
+  simulateTime();
+
   it("sets the guard, shows the values, and goes on once they are applied; the server still runs (F56)", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     appliesWhenAsked(fixture, () => fixture.applied());

@@ -3,8 +3,11 @@ import { rollbackOneVoter } from "../../../../components/steps/rollback/rollback
 import { noServer } from "../../../support/fixtures/rollbackFixture";
 import { VotersFixture } from "../../../support/fixtures/votersFixture";
 import { prints } from "../../../support/printed";
+import { simulateTime } from "../../../support/simulatedTime";
 
 describe("step rollback-one-voter (hazard F67)", () => {
+  simulateTime();
+
   for (const [leader, stepDowns] of [
     ["openbao-0", 0],
     ["openbao-1", 1],

@@ -4,6 +4,7 @@ import type { StepContext } from "../../../../components/run/step";
 import { externalSecrets, FORCE_SYNC } from "../../../../components/steps/verify/externalSecrets";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { rejection } from "../../../support/refuses";
+import { simulateTime } from "../../../support/simulatedTime";
 
 const OLD = "2026-11-24T09:00:00Z";
 const SAMPLE = { namespace: "apps", name: "db" };
@@ -36,6 +37,8 @@ function fixture(after: Status | undefined, version = "v1") {
 }
 
 describe("step external-secrets (hazards I7, I9)", () => {
+  simulateTime();
+
   for (const version of ["v1", "v1beta1"]) {
     it(`forces a read and waits for it, where ${version} is served`, async () => {
       const { kube, path, ctx } = fixture(status("2026-11-24T09:05:00Z"), version);

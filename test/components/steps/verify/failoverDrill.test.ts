@@ -8,6 +8,7 @@ import { activePod } from "../../../../components/server/serverState";
 import { fakeServer, type FakePeer, intercepted } from "../../../support/fakes/fakeOpenBao";
 import { SERVER_LABELS, StepFixture, oneNode } from "../../../support/fixtures/stepContext";
 import { prints } from "../../../support/printed";
+import { simulateTime } from "../../../support/simulatedTime";
 
 const PODS = ["openbao-0", "openbao-1", "openbao-2"];
 
@@ -30,6 +31,8 @@ function cluster(...winners: string[]) {
 }
 
 describe("the failover drill (F70)", () => {
+  simulateTime();
+
   it("ends when another node leads", async () => {
     const { context, asked } = cluster("openbao-2");
     const drill = await failoverDrill.act(context);
@@ -113,6 +116,8 @@ describe("the failover drill (F70)", () => {
 });
 
 describe("an election that is under way", () => {
+  simulateTime();
+
   it("is waited for: a moment without an active node is no refusal (I28)", async () => {
     const fixture = new StepFixture("failover-drill").onRaft();
     const server = fixture.servers["openbao-0"]!;
@@ -130,6 +135,8 @@ describe("an election that is under way", () => {
 });
 
 describe("a move that ends with one node", () => {
+  simulateTime();
+
   it("tries no failover: nobody could take over", async () => {
     const one = oneNode("failover-drill");
     const { observed } = await one.run({ ...failoverDrill, needsPause: false });

@@ -3,6 +3,7 @@ import { kubectl } from "../../../../../components/config/commands";
 import { commandsOf, remedyOf } from "../../../../../components/config/remedy";
 import { FollowerFixture } from "../../../../support/fixtures/followerFixture";
 import { rejection } from "../../../../support/refuses";
+import { simulateTime } from "../../../../support/simulatedTime";
 
 const LEADER_INDEX = 60;
 
@@ -23,6 +24,8 @@ function withStuckFollower(): FollowerFixture {
 }
 
 describe("a follower that is unsealed before it has the leader's data (F42)", () => {
+  simulateTime();
+
   it("is not restarted until it has applied the leader's index", async () => {
     const raft = withLongLog();
     for (const step of ["follower-1", "follower-2"]) await raft.run(step, Infinity, { podTimeoutSeconds: 8 });

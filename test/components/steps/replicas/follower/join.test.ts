@@ -7,6 +7,7 @@ import { unsealPod } from "../../../../../components/server/unseal/giveKey";
 import { fakeServer, peer, intercepted } from "../../../../support/fakes/fakeOpenBao";
 import { fileOfJob, jobsEnd } from "../../../../support/jobsEnd";
 import { JOBS, StepFixture, STATEFUL_SET, pausedOnRaft } from "../../../../support/fixtures/stepContext";
+import { simulateTime } from "../../../../support/simulatedTime";
 
 const LOG = "/api/v1/namespaces/openbao/pods/openbao-1/log";
 const START = "2026-01-01T00:00:00.000Z [INFO]  core: vault is unsealed\n";
@@ -32,6 +33,8 @@ function ok(): Promise<OpenBaoReply> {
 }
 
 describe("a follower that joins is given one key (hazards I3, F70): with two it would lead and hand nothing over", () => {
+  simulateTime();
+
   it("is not given one that its hook has given already, and that works off", async () => {
     const { ctx, keys } = joining(2);
     assert.equal(await isUnsealedByHook(ctx, "openbao-1", 5), true);
@@ -99,6 +102,8 @@ describe("a follower that joins is given one key (hazards I3, F70): with two it 
 });
 
 describe("a voter that was restarted while followers join (F1): of two voters one alone leads nothing", () => {
+  simulateTime();
+
   /** What `step` does first while openbao-1 is sealed and openbao-0 cannot lead without it: "key" or "scale". */
   const firstActs = async (step: string, replicas: number, sealed = false): Promise<string[]> => {
     const fixture = pausedOnRaft(step).statefulSet(replicas);
@@ -151,6 +156,8 @@ describe("a voter that was restarted while followers join (F1): of two voters on
 });
 
 describe("the audit log of a new server (I52)", () => {
+  simulateTime();
+
   /** The logs whose folders a Job makes on the follower's audit volume. */
   const madeFor = async (log: string): Promise<(string | undefined)[]> => {
     const fixture = jobsEnd(twoPods(true), 0, { logs: 1 });
@@ -197,6 +204,8 @@ function twoPods(voter: boolean): StepFixture {
 }
 
 describe("a follower that has not joined (F49, F52)", () => {
+  simulateTime();
+
   it("is given no key: it would open nothing, and the leader's answer would come too late; DNS and both ports are named", async () => {
     const fixture = pausedOnRaft("follower-1").statefulSet(2);
     fixture.pod("openbao-1", "uid-1");
@@ -216,6 +225,8 @@ describe("a follower that has not joined (F49, F52)", () => {
 });
 
 describe("a node that is lost", () => {
+  simulateTime();
+
   it("with the leader on it, while the third joins: the votes are counted by whoever leads now (F42)", async () => {
     const fixture = pausedOnRaft("follower-2").statefulSet(3);
     const node = fakeServer("raft", "test-token");

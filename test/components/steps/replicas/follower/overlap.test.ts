@@ -3,10 +3,13 @@ import { untilSteady, readUptime, type Uptime } from "../../../../../components/
 import { podUids } from "../../../../../components/server/serverPods";
 import { FollowerFixture } from "../../../../support/fixtures/followerFixture";
 import { PODS, STATEFUL_SET } from "../../../../support/fixtures/stepContext";
+import { simulateTime } from "../../../../support/simulatedTime";
 
 const PAIR = ["openbao-1", "openbao-2"];
 
 describe("the test restarts of a pair of followers (F42)", () => {
+  simulateTime();
+
   it("restarts the first follower once the second pod exists, and the second follower after it", async () => {
     const raft = new FollowerFixture();
     const writes: string[] = [];
@@ -29,6 +32,8 @@ describe("the test restarts of a pair of followers (F42)", () => {
 });
 
 describe("the probation of a pair of followers (F42)", () => {
+  simulateTime();
+
   /** With this timeout, a follower must stay up for 4 s, and be healthy for 2 s. */
   const INPUT = { podTimeoutSeconds: 16 };
 

@@ -8,10 +8,13 @@ import { CLAIM, moved } from "../../../../support/fixtures/rollbackFixture";
 import { peer } from "../../../../support/fakes/fakeOpenBao";
 import { waits } from "../../../../support/fixtures/workloadObjects";
 import { prints } from "../../../../support/printed";
+import { simulateTime } from "../../../../support/simulatedTime";
 
 const SCALE = /\/scale$/;
 
 describe("step follower refuses before it writes", () => {
+  simulateTime();
+
   it("follower: openbao-0 is on file storage, so there is nothing to join (hazard I5)", () =>
     refusesToAct(follower, new StepFixture("follower-1"), "H2"));
 
@@ -30,6 +33,8 @@ describe("step follower refuses before it writes", () => {
 });
 
 describe("a StatefulSet that somebody has scaled down", () => {
+  simulateTime();
+
   it("has its follower started again on its own volume (hazard I33)", async () => {
     const fixture = pausedOnRaft("follower-1").statefulSet(1);
     fixture.kube.put(CLAIM, { metadata: { uid: "u" } });
@@ -54,6 +59,8 @@ describe("a StatefulSet that somebody has scaled down", () => {
 });
 
 describe("a follower's pod whose volume does not come (F37)", () => {
+  simulateTime();
+
   /** openbao-0 serves on Raft; openbao-1 is made with that status, and stays so. */
   async function joining(nodeName: string | undefined, status: object): Promise<StepFixture> {
     const fixture = await moved("follower-1").done("stop");
@@ -98,6 +105,8 @@ describe("a follower's pod whose volume does not come (F37)", () => {
 });
 
 describe("a follower's old volume after a rollback (hazard I33)", () => {
+  simulateTime();
+
   const withClaim = (uid: string): StepFixture => {
     const fixture = new StepFixture("follower-1").onRaft();
     fixture.servers["openbao-0"]!.peers = [];
