@@ -45,14 +45,17 @@ export function canonicalJson(value: unknown): string {
     if ("text" in next) {
       out.push(next.text);
     } else if (Array.isArray(next.value)) {
-      const parts = next.value.map((item: unknown, i) => [{ text: i === 0 ? "" : "," }, { value: item }]);
-      todo.push({ text: "]" }, ...parts.flat().reverse(), { text: "[" });
+      out.push("[");
+      todo.push({ text: "]" });
+      for (let i = next.value.length - 1; i >= 0; i--)
+        todo.push({ value: next.value[i] }, { text: i === 0 ? "" : "," });
     } else if (typeof next.value === "object" && next.value !== null) {
       const record = next.value as Record<string, unknown>;
-      const parts = Object.keys(record)
-        .sort()
-        .map((key, i) => [{ text: `${i === 0 ? "" : ","}${JSON.stringify(key)}:` }, { value: record[key] }]);
-      todo.push({ text: "}" }, ...parts.flat().reverse(), { text: "{" });
+      const keys = Object.keys(record).sort();
+      out.push("{");
+      todo.push({ text: "}" });
+      for (const key of keys.toReversed())
+        todo.push({ value: record[key] }, { text: `${key === keys[0] ? "" : ","}${JSON.stringify(key)}:` });
     } else {
       out.push(JSON.stringify(next.value ?? null));
     }
