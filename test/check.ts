@@ -32,6 +32,8 @@ const LOOKS: readonly Part[] = [
     command: [
       bin("prettier"),
       "--check",
+      // The command line has no formatting options, so Prettier need not parse it again for each file.
+      "--config-precedence=prefer-file",
       "--cache",
       "--cache-strategy",
       "content",
