@@ -51,13 +51,29 @@ export async function recordResources(preview: boolean, build: () => unknown): P
       if (answer !== null && answer !== undefined) seen.push(recorded(request, answer.getUrn()));
       callback(error, answer);
     });
-  await pulumi.runtime.runInPulumiStack(async () => {
-    await build();
-    return {};
+  await withoutDebugStacks(async () => {
+    await pulumi.runtime.runInPulumiStack(async () => {
+      await build();
+      return {};
+    });
+    // Registrations run on after the program's last line.
+    await pulumi.runtime.disconnect();
   });
-  // Registrations run on after the program's last line.
-  await pulumi.runtime.disconnect();
   return seen.filter(({ type }) => type !== "pulumi:pulumi:Stack");
+}
+
+/**
+ * Pulumi's SDK stores `new Error().stack` on each of its promises, in case it leaks. With source maps, formatting
+ * those takes half the time of a preview. Errors that have a message keep their stack.
+ */
+async function withoutDebugStacks(work: () => Promise<void>): Promise<void> {
+  const format = Error.prepareStackTrace;
+  Error.prepareStackTrace = (error, frames) => (error.message === "" ? error.name : format(error, frames));
+  try {
+    await work();
+  } finally {
+    Error.prepareStackTrace = format;
+  }
 }
 
 function recorded(request: Request, urn: string): Recorded {

@@ -94,13 +94,17 @@ export class ModelOpenBao implements OpenBao {
     const further = more?.[`${method} ${at}`];
     if (further !== undefined) return ok(further);
     if (method === "LIST") {
-      const under = (prefix: string, names: string[]) => listing(at, prefix, names);
+      // A test may have 100,000 names, so only those of the mount that was asked for are collected.
+      const under = (prefix: string, names: object) =>
+        at.startsWith(prefix)
+          ? listing(at.slice(prefix.length), Array.isArray(names) ? names : Object.keys(names))
+          : undefined;
       return (
-        under("old/", Object.keys(kv1)) ??
-        under("secret/detailed-metadata/", Object.keys(kv2)) ??
-        under("secret/metadata/", Object.keys(kv2)) ??
-        under("sys/policies/acl", Object.keys(policies)) ??
-        under("transit/keys", Object.keys(transit)) ??
+        under("old/", kv1) ??
+        under("secret/detailed-metadata/", kv2) ??
+        under("secret/metadata/", kv2) ??
+        under("sys/policies/acl", policies) ??
+        under("transit/keys", transit) ??
         under("auth/token/accessors", tokens) ??
         under("sys/leases/lookup/", leases)
       );
@@ -147,9 +151,7 @@ export class ModelOpenBao implements OpenBao {
   }
 }
 
-function listing(at: string, prefix: string, names: string[]): OpenBaoReply | undefined {
-  if (!at.startsWith(prefix)) return undefined;
-  const folder = at.slice(prefix.length);
+function listing(folder: string, names: string[]): OpenBaoReply | undefined {
   const keys = names
     .filter((name) => name.startsWith(folder))
     .map((name) => /^[^/]*\/?/.exec(name.slice(folder.length))![0]);
