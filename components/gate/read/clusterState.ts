@@ -159,11 +159,6 @@ export interface ClusterState extends FluxState {
    * helm).
    */
   readonly helm: Observed<HelmView | undefined>;
-  /**
-   * The objects of an umbrella chart's release that do not belong to OpenBao, as Kind/name. Undefined if the
-   * OpenBao chart is installed on its own.
-   */
-  readonly otherParts: Observed<readonly string[] | undefined>;
   readonly cronJobs: Observed<
     readonly (JobView & { readonly suspended: boolean; readonly schedule: string })[]
   >;

@@ -7,7 +7,7 @@ import { readPgpKeys } from "../../openbao/keys/pgpKeys";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { readSeal } from "../../steps/harden/wantedSeal";
 import { LandRefusal } from "../../run/landRefusal";
-import { effectiveValues, helmReleaseOf, type ReleaseName, type Release } from "../../release/release";
+import { effectiveValues, type Release } from "../../release/release";
 import { livePolicies } from "../../checkout/livePolicies";
 import { known, observe, valueOr, type Observed } from "./observed";
 import { readAccess } from "./cluster/readAccess";
@@ -20,16 +20,11 @@ import { readGitKey } from "./keys/readGitKey";
 import { readKeyCopies } from "./keys/readKeyCopies";
 import { readVelero } from "./backup/readVelero";
 import { HELM_TIMEOUT_FACTOR, type Reader } from "./reader";
-import { clean } from "../../cluster/text";
-import { appliedByHelm } from "../../release/helm/appliedByHelm";
-import { objectsOf } from "../../release/helm/manifestDrift";
-import { manifestParts } from "../../release/helm/manifestParts";
 import { remedyOf } from "../../config/remedy";
-import { type HelmRelease, helmReleaseIn, fluxRelease } from "../../release/flux/helmRelease";
 import { readApplication } from "../deliveries/argocd/readApplication";
 import { deliveryOf } from "../../release/deliveryOf";
 import { sealCredentialProblem } from "../../openbao/config/literalCredentials";
-import { readFlux, readFromHelmRelease } from "../deliveries/flux/readFlux";
+import { readFlux, pendingHelmRelease } from "../deliveries/flux/readFlux";
 
 /**
  * The timeout for the permission checks, as a multiple of the normal read timeout. If this program runs Helm
@@ -50,11 +45,9 @@ interface Raw {
  */
 export function readRelatedObjects(reader: Reader, { releaseObject, secretObject, configMap }: Raw) {
   const helmMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
-  const helmRelease = releaseObject.then((seen) => helmReleaseIn(valueOr(seen, undefined)));
   const storage = releaseObject.then((seen) => valueOr(seen, undefined)?.helmRecord?.namespace);
   return {
     ...readFlux(reader, releaseObject),
-    otherParts: readParts(reader, releaseObject),
     delivery: reader.read("the tool that applies the chart", (kube) => readDelivery(kube, reader.config)),
     helm: reader.read(
       "the dry run of the Helm upgrade",
@@ -63,7 +56,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     ),
     access: reader.read(
       "the permissions of your Kubernetes user",
-      async (kube) => readAccess(kube, reader.config, await helmRelease, await storage),
+      async (kube) => readAccess(kube, reader.config, await pendingHelmRelease(releaseObject), await storage),
       PERMISSIONS_TIMEOUT_FACTOR * reader.timeoutMs,
     ),
     pushSecrets: reader.read("the PushSecrets", readPushSecrets),
@@ -88,17 +81,6 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     keyCopies: secretObject.then((secret) => (secret.known ? readCopies(reader, secret.value) : secret)),
     velero: reader.read("Velero's Backups", (kube) => readVelero(kube, reader.config.namespace)),
   };
-}
-
-async function readParts(reader: Reader, release: Raw["releaseObject"]) {
-  const { dependency } = helmReleaseOf(reader.config);
-  if (dependency === undefined) return known(undefined);
-  return readFromHelmRelease(
-    reader,
-    release,
-    "the umbrella chart's objects that do not belong to OpenBao",
-    (kube, found) => readOtherParts(kube, reader.config, dependency, found),
-  );
 }
 
 async function readGit(reader: Reader, server: LiveServer): Promise<Observed<CheckoutView | undefined>> {
@@ -182,19 +164,6 @@ async function readKeyInGit(reader: Reader, secret: Promise<Observed<KeySecretOb
 async function servesRules(kube: KubeClient, namespace: string): Promise<boolean> {
   const path = `/apis/monitoring.coreos.com/v1/namespaces/${namespace}/prometheusrules`;
   return (await kube.find<KubeObject>(path, { limit: "1" })) !== undefined;
-}
-
-/** Returns the objects that an umbrella chart installs in addition to OpenBao, as Kind/name. */
-async function readOtherParts(
-  kube: KubeClient,
-  name: ReleaseName,
-  dependency: string,
-  release: HelmRelease,
-): Promise<readonly string[]> {
-  const applied = await appliedByHelm(kube, name, fluxRelease(release));
-  if (applied === undefined) return [];
-  const { others } = manifestParts(applied.recorded.manifest, dependency);
-  return objectsOf(others).map(({ kind, metadata }) => clean(`${kind}/${metadata?.name}`));
 }
 
 /**

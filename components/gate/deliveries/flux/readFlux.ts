@@ -2,9 +2,9 @@
 import { valueOr, notKnown, known, type Observed } from "../../read/observed";
 import { fluxNeeds, type FluxNeed } from "../../../release/flux/fluxNeeds";
 import { readFluxAccount, type FluxAccountView, type OwnerView } from "./readFluxAccount";
-import { helmReleaseOf, type Release } from "../../../release/release";
+import { helmReleaseOf, type Release, type ReleaseName } from "../../../release/release";
 import type { Reader } from "../../read/reader";
-import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease";
+import { helmReleaseIn, fluxRelease, type HelmRelease } from "../../../release/flux/helmRelease";
 import { applierOf, kustomizationPath, type Applier } from "../../../release/flux/fluxOwner";
 import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
@@ -12,6 +12,9 @@ import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord";
 import { isDisabled } from "../../../release/flux/resourceSet";
 import { nameOf, listAt, textAt, at, booleanAt, labelsAt } from "../../../cluster/fields";
 import { clean } from "../../../cluster/text";
+import { appliedByHelm } from "../../../release/helm/appliedByHelm";
+import { manifestParts } from "../../../release/helm/manifestParts";
+import { objectsOf } from "../../../release/helm/manifestDrift";
 
 const MAX_OWNERS = 6;
 
@@ -35,6 +38,11 @@ export interface FluxState {
    * suspended.
    */
   readonly dependents: Observed<readonly string[]>;
+  /**
+   * The objects of an umbrella chart's release that do not belong to OpenBao, as Kind/name. Undefined if the
+   * OpenBao chart is installed on its own.
+   */
+  readonly otherParts: Observed<readonly string[] | undefined>;
 }
 
 /** A Kustomization or ResourceSet that applies the HelmRelease, directly or through others. */
@@ -54,7 +62,7 @@ type PendingRelease = Promise<Observed<Release | undefined>>;
 
 /** Starts reading the parts of `FluxState`. */
 export function readFlux(reader: Reader, releaseObject: PendingRelease) {
-  const helmRelease = releaseObject.then((seen) => helmReleaseIn(valueOr(seen, undefined)));
+  const helmRelease = pendingHelmRelease(releaseObject);
   const owner = helmRelease.then(ownerOf);
   return {
     owners: releaseObject.then((seen) =>
@@ -68,6 +76,7 @@ export function readFlux(reader: Reader, releaseObject: PendingRelease) {
       "the Kustomizations that depend on the HelmRelease's Kustomization",
       async (kube) => readDependents(kube, await owner),
     ),
+    otherParts: readParts(reader, releaseObject),
     fluxNeeds: readFromHelmRelease(
       reader,
       releaseObject,
@@ -83,8 +92,13 @@ export function readFlux(reader: Reader, releaseObject: PendingRelease) {
   };
 }
 
+/** Returns the HelmRelease, or undefined if there is none or it could not be read. */
+export async function pendingHelmRelease(release: PendingRelease): Promise<HelmRelease | undefined> {
+  return helmReleaseIn(valueOr(await release, undefined));
+}
+
 /** Runs `read` on the Flux HelmRelease. The result is undefined if there is no HelmRelease. */
-export async function readFromHelmRelease<T>(
+async function readFromHelmRelease<T>(
   reader: Reader,
   release: PendingRelease,
   what: string,
@@ -161,4 +175,28 @@ function ownerOf(object: unknown): OwnerView | undefined {
   const name = labels["kustomize.toolkit.fluxcd.io/name"];
   const namespace = labels["kustomize.toolkit.fluxcd.io/namespace"];
   return name === undefined || namespace === undefined ? undefined : { namespace, name };
+}
+
+async function readParts(reader: Reader, release: PendingRelease) {
+  const { dependency } = helmReleaseOf(reader.config);
+  if (dependency === undefined) return known(undefined);
+  return readFromHelmRelease(
+    reader,
+    release,
+    "the umbrella chart's objects that do not belong to OpenBao",
+    (kube, found) => readOtherParts(kube, reader.config, dependency, found),
+  );
+}
+
+/** Returns the objects that an umbrella chart installs in addition to OpenBao, as Kind/name. */
+async function readOtherParts(
+  kube: KubeClient,
+  name: ReleaseName,
+  dependency: string,
+  release: HelmRelease,
+): Promise<readonly string[]> {
+  const applied = await appliedByHelm(kube, name, fluxRelease(release));
+  if (applied === undefined) return [];
+  const { others } = manifestParts(applied.recorded.manifest, dependency);
+  return objectsOf(others).map(({ kind, metadata }) => clean(`${kind}/${metadata?.name}`));
 }

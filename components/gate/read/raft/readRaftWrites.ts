@@ -9,21 +9,18 @@ import type { PodView } from "../../../cluster/readWorkload";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { record } from "../../../openbao/openBaoStatus";
 import { deliveryOf } from "../../../release/deliveryOf";
-import { subcharts } from "../../../release/helm/helmChart";
-import { helmOwnerOf } from "../../../release/helm/helmName";
-import { deployedOf, helmRecord, helmRevisions } from "../../../release/helm/helmRecord";
 import { isMarked } from "../../../release/pause/pauseRecord";
 import { effectiveValues, wantsRaft, type Release, type DesiredValues } from "../../../release/release";
 import { renderedStorage } from "../../../release/external/liveRelease";
 import * as raft from "../../../release/values/raftObjects";
 import { raftTarget } from "../../../release/values/raftTarget";
-import { HelmError } from "../../../release/helm/runHelm";
 import { activeLabelWrite } from "../../../server/activeLabel";
 import { nextPodDryRun } from "../../../server/nextPod";
 import { HELM_TIMEOUT_FACTOR, type Reader } from "../reader";
 import { known, notKnown, valueOr, type Observed } from "../observed";
 import { isAllowed } from "../cluster/readAccess";
 import { merged } from "../../../release/values/mergeValues";
+import { renderWithHelm, whyHelmCannotAdopt } from "../../deliveries/helm/helmWrites";
 
 /** The API server's answer to a dry run of one change that the Helm values for Raft will cause. */
 export interface WriteView extends Pick<DryRun, "what" | "answer" | "words"> {
@@ -130,22 +127,17 @@ async function planned(
   release: DesiredValues,
   timeoutMs: number,
 ): Promise<Planned> {
-  const place = deliveryOf(config).upgradedRelease?.(config);
-  const [raftConfig, revision] = await Promise.all([
-    // If no Raft config can be built, check server-config reports the reason.
-    raftTarget(kube, config, release, 0).catch(() => ""),
-    place && helmRevisions(kube, place).then(deployedOf),
-  ]);
-  const source = { namespace: config.namespace, set, values: effectiveValues(release), raftConfig };
-  const recorded = revision && raftConfig !== "" ? helmRecord(revision) : undefined;
-  if (recorded === undefined || subcharts(recorded.chart).length > 0)
-    return { writes: await raft.derivedWrites(kube, source) };
-  try {
-    return { writes: await raft.renderedWrites(config, recorded, raftConfig, timeoutMs) };
-  } catch (error) {
-    if (!(error instanceof HelmError)) throw error;
-    return { writes: await raft.derivedWrites(kube, source), unrendered: error.summary };
-  }
+  // If no Raft config can be built, check server-config reports the reason.
+  const raftConfig = raftTarget(kube, config, release, 0).catch(() => "");
+  const { writes, ...failure } = await renderWithHelm(kube, config, raftConfig, timeoutMs);
+  if (writes !== undefined) return { writes };
+  const source = {
+    namespace: config.namespace,
+    set,
+    values: effectiveValues(release),
+    raftConfig: await raftConfig,
+  };
+  return { writes: await raft.derivedWrites(kube, source), ...failure };
 }
 
 /**
@@ -179,7 +171,10 @@ async function laterWrites(
 
 async function tryWrite(kube: KubeClient, config: MigrationConfig, write: PlannedWrite): Promise<WriteView> {
   const answer = await dryRun(kube, config.namespace, write);
-  if (answer.answer === "exists") return takenName(kube, config, write, answer);
+  if (answer.answer === "exists") {
+    const words = await whyHelmCannotAdopt(kube, config, write);
+    return words === undefined ? viewOf(answer) : { what: answer.what, answer: "refused", words };
+  }
   // HTTP 404 is not a refusal. An object that is missing will be created again, and the Role of a new
   // RoleBinding does not exist because a dry run stores nothing.
   if (answer.status === 404) return { what: answer.what, answer: "admitted", words: "" };
@@ -189,27 +184,6 @@ async function tryWrite(kube: KubeClient, config: MigrationConfig, write: Planne
       return { ...viewOf(answer), lacks: permissionName(permission) };
   }
   return viewOf(answer);
-}
-
-/**
- * Decides whether an existing object with the same name blocks the change. Helm refuses to adopt an object
- * that it did not create, whereas Flux and Argo CD adopt it.
- */
-async function takenName(
-  kube: KubeClient,
-  config: MigrationConfig,
-  { object }: PlannedWrite,
-  answer: DryRun,
-): Promise<WriteView> {
-  const place = deliveryOf(config).upgradedRelease?.(config);
-  if (place === undefined) return viewOf(answer);
-  const live = await kube.find(`${collectionPath(object, config.namespace)}/${nameOf(object)}`);
-  if (live === undefined || helmOwnerOf(live) === place.name) return viewOf(answer);
-  return {
-    what: answer.what,
-    answer: "refused",
-    words: "the object already exists, and Helm does not adopt an object that does not belong to its release",
-  };
 }
 
 /**
