@@ -4,7 +4,7 @@ import { setConfig } from "../config/commands";
 import type { Remedy } from "../config/remedy";
 import type { ReleaseName, Release } from "./release";
 import type { DeliveryAdvice } from "./deliveryAdvice";
-import type { HelmPlace } from "./helm/helmName";
+import type { HelmPlace } from "./record/helmName";
 import type { Obstacle } from "../run/step";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { PlannedWrite } from "../cluster/dryRun";

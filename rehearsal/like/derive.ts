@@ -11,7 +11,7 @@ import { configMap } from "../../components/openbao/config/mergedConfig";
 import { listenerTls, sourceStorage } from "../../components/openbao/config/serverConfig";
 import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
-import { helmOwnerOf } from "../../components/release/helm/helmName";
+import { helmOwnerOf } from "../../components/release/record/helmName";
 import { namesOf, PLATFORM_NAMES } from "../objects/names";
 import { MOST_KEYS, rehearsesWithArgoCd, RELEASE_NAME } from "../options/options";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";

@@ -16,9 +16,9 @@ import { readAdditionalConfig } from "../../components/openbao/config/configFile
 import { mergedConfig } from "../../components/openbao/config/mergedConfig";
 import { sourceStorage } from "../../components/openbao/config/serverConfig";
 import { sealStatus, type SealStatus } from "../../components/openbao/openBaoStatus";
-import { renderedConfig } from "../../components/release/external/liveRelease";
-import { helmOwnerOf } from "../../components/release/helm/helmName";
-import { deployedOf, helmRecord, helmRevisions } from "../../components/release/helm/helmRecord";
+import { renderedConfig } from "../../components/release/liveRelease";
+import { helmOwnerOf } from "../../components/release/record/helmName";
+import { deployedOf, helmRecord, helmRevisions } from "../../components/release/record/helmRecord";
 
 const READ_MS = 20_000;
 const COUNT_MS = 120_000;

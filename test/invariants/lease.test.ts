@@ -116,7 +116,7 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
       // helmDelivery/repair.test.ts
       "release/helm/helmDelivery.ts",
       // strayObjects.test.ts
-      "release/helm/strayObjects.ts",
+      "release/record/strayObjects.ts",
       // leaderOnly.test.ts
       "server/leaderOnly.ts",
       "server/leaderOnly.ts",

@@ -19,6 +19,16 @@ const COMPARISON = new RegExp(
 /** The files that declare a line of the plan, or a check, to exist for one delivery. */
 const DECLARATIONS = ["gate/withDelivery.ts", "run/plan.ts"];
 
+describe("the folder of a delivery (docs/contributing.md)", () => {
+  it("is imported only in release/ and gate/", () => {
+    const folder = new RegExp(`from "[^"]*/release/(?:${DELIVERIES.join("|")})/`);
+    const importing = readdirSync(COMPONENTS, { recursive: true, encoding: "utf8" })
+      .filter((file) => file.endsWith(".ts") && !/^(release|gate)\//.test(file))
+      .filter((file) => folder.test(readFileSync(join(COMPONENTS, file), "utf8")));
+    assert.deepEqual(importing, []);
+  });
+});
+
 describe("the name of the delivery (docs/contributing.md)", () => {
   it("is compared only in release/ and config/, and where a check or a step declares its delivery", () => {
     const comparing = readdirSync(COMPONENTS, { recursive: true, encoding: "utf8" })

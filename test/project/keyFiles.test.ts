@@ -28,7 +28,8 @@ const KEY_ENDPOINT =
   /\/v1\/(sys\/(init|unseal|rekey|rotate\/|generate-root|decode-token)|auth\/token\/(create|lookup))/;
 const SECRETS_PATH = /^Secret$|(?<!\/run)(^|\/)secrets(\/|$)/;
 /** The modules whose exports take or return a release's record or manifest. */
-const HELM_RECORD_MODULE = /\/helm\/(helmRecord|appliedByHelm|helmUpgrade|manifestDrift|manifestParts)$/;
+const HELM_RECORD_MODULE =
+  /\/(record\/(helmRecord|appliedByHelm|manifestDrift|manifestParts)|helm\/helmUpgrade)$/;
 const KEY_PATHS = ["keyFile", "tokenFile", "keepKeyIn"];
 
 /** The files that address Secrets, or open files and know the path of a key file, and why they get no key. */
@@ -160,7 +161,7 @@ describe("the files that handle keys and tokens (docs/threat-model.md)", () => {
     assert.deepEqual(filesThatImport("unseal", "openBaoStatus"), paragraph.match(/[\w/]+\.ts/g)?.sort());
   });
 
-  it("include each file that gets Helm's release records from release/helm/", () => {
+  it("include each file that gets Helm's release records from release/record/", () => {
     const listed = sectionUnder("Files that can get Helm's release records").match(/\w+\/[\w/]+\.ts/g) ?? [];
     const getsRecords = ({ texts }: Source) => texts.some((text) => HELM_RECORD_MODULE.test(text));
     assert.deepEqual(filesWhere(getsRecords), listed.toSorted());

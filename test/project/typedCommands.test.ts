@@ -16,7 +16,7 @@ const NO_ADVICE: Readonly<Record<string, RegExp>> = {
   // The shell script of a probe pod.
   "jobs/probePods.ts": /bao status/,
   // The name of a way to install the chart.
-  "release/external/detectTool.ts": /^kubectl apply$/,
+  "release/detectTool.ts": /^kubectl apply$/,
   // The names of writes, for injected faults.
   "release/helm/helmUpgrade.ts": /^helm upgrade $/,
   "steps/network/talosctl.ts": /^talosctl patch on node $/,

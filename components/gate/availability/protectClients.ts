@@ -6,7 +6,7 @@ import { docsPath, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { snippetOf, type RemedyPart } from "../../config/remedy";
 import { deliveryOf } from "../../release/deliveryOf";
-import { ownValues } from "../../release/flux/ownChart";
+import { ownValues } from "../../release/release";
 import { mergedChanges } from "../../release/values/mergeValues";
 import { serviceLayer, servicesOf } from "../../release/values/serviceValues";
 import type { ClusterState } from "../read/clusterState";

@@ -5,7 +5,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { isDeadLocalProcess, leasePath } from "../../cluster/lease";
 import { serverTime } from "../../cluster/link/serverTime";
 import { readAdditionalConfig } from "../../openbao/config/configFiles";
-import { renderedStorage } from "../../release/external/liveRelease";
+import { renderedStorage } from "../../release/liveRelease";
 import { findRelease } from "../../release/releaseReader";
 import { at, booleanAt, labelsAt, nameOf, textAt, textsAt } from "../../cluster/fields";
 import { known, notKnown, valueOr, mapObserved, type Observed } from "./observed";

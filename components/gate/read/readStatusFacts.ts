@@ -7,7 +7,7 @@ import { podsPath, statefulSetsPath } from "../../cluster/paths";
 import { podView, statefulSetView } from "../../cluster/readWorkload";
 import type { MigrationConfig } from "../../config/configSchema";
 import { migrationMethod } from "../../config/migrationMethod";
-import { renderedStorage } from "../../release/external/liveRelease";
+import { renderedStorage } from "../../release/liveRelease";
 import { readerWith, type ClusterAccess, type ClusterState } from "./clusterState";
 import { located } from "./liveAccess";
 import { valueOr, mapObserved } from "./observed";

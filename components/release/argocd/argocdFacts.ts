@@ -4,7 +4,7 @@ import { externalFacts } from "../external/externalFacts";
 import { ARGOCD_PERMISSIONS, argoPermissions } from "./argoPermissions";
 import { whyPauseIsBroken } from "./brokenPause";
 import { pinnedRelease } from "./pinnedRelease";
-import { noServer } from "../external/liveRelease";
+import { noServer } from "../liveRelease";
 
 export const argocdFacts: DeliveryFacts = {
   who: "Argo CD",

@@ -11,7 +11,7 @@ import { serverApplication } from "./serverApplication";
 import { unsyncedObjects } from "./serverObjects";
 import { valuesSource } from "./valuesSource";
 import { amount } from "../../cluster/text";
-import { liveRelease, noServer } from "../external/liveRelease";
+import { liveRelease, noServer } from "../liveRelease";
 import { wantedReplicas, wantsRaft, type DesiredValues } from "../release";
 import { whyPauseIsBroken } from "./brokenPause";
 import { NotMerged } from "../../run/awaitedMerge";

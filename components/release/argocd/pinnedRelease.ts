@@ -3,7 +3,7 @@
 import { labelsAt } from "../../cluster/fields";
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { liveRelease } from "../external/liveRelease";
+import { liveRelease } from "../liveRelease";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import type { Release, ReleaseName } from "../release";
 import { applyLayers, readLayers } from "../values/layers";

@@ -1,7 +1,7 @@
 import { pauseSync, resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
 import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
-import { STANDALONE_VALUES } from "./liveRelease";
+import { STANDALONE_VALUES } from "../liveRelease";
 import { pauseSelfHeal, resumeSelfHeal } from "./selfHeal";
 import { PAUSED_ANNOTATION } from "../release";
 import { removePauseSecret, writePauseSecret } from "../pause/pauseSecret";

@@ -1,7 +1,7 @@
 import { kubePermissions } from "../../cluster/permission";
 import { appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { TOOL_READS } from "../helm/helmPermissions";
-import { liveRelease, noServer } from "./liveRelease";
+import { liveRelease, noServer } from "../liveRelease";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
 import { argoPermissions } from "../argocd/argoPermissions";

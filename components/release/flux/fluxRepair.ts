@@ -2,8 +2,8 @@
 import { at } from "../../cluster/fields";
 import { joinedNodes } from "../../run/joinedNodes";
 import { Refused, type StepContext } from "../../run/step";
-import { recordedRelease } from "../helm/helmName";
-import { helmRecord, helmRevisions } from "../helm/helmRecord";
+import { recordedRelease } from "../record/helmName";
+import { helmRecord, helmRevisions } from "../record/helmRecord";
 import { ownValues, helmReleaseOf, wantsRaft } from "../release";
 import { readRelease, releasePath } from "../releaseReader";
 import { mergedChanges } from "../values/mergeValues";

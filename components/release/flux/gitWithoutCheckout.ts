@@ -9,7 +9,7 @@ import { assertNewRevision, hasRaftFromGit, refreshSource } from "./followedSour
 import { namespaceOf, applierOf, pausedOwners, RECONCILE } from "./fluxOwner";
 import { helmReleaseIn, requireHelmRelease } from "./helmRelease";
 import { type Release, wantsRaft } from "../release";
-import { appliedValues } from "../helm/appliedByHelm";
+import { appliedValues } from "../record/appliedByHelm";
 import { OPERATOR_RECONCILE, isDisabled } from "./resourceSet";
 import { annotateResourceSet } from "./fluxCommands";
 import { at } from "../../cluster/fields";

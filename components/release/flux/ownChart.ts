@@ -21,8 +21,6 @@ export function ownChart(name: ReleaseName, release: HelmRelease): HelmRelease {
   };
 }
 
-export { ownValues } from "../release";
-
 function ownMerged(merged: MergedValues, dependency: string): MergedValues {
   return {
     ...merged,

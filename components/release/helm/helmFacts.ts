@@ -1,7 +1,7 @@
 import { KubeError } from "../../cluster/kubeClient";
 import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { readPlainHelmRelease, foreignRevisions, reviewRevision } from "./plainHelmRelease";
-import { plainRelease } from "./helmName";
+import { plainRelease } from "../record/helmName";
 import { HELM_PERMISSIONS, TOOL_READS, HELM_INGRESS_PERMISSIONS } from "./helmPermissions";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";

@@ -3,7 +3,7 @@ import { record } from "../../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { subcharts, withChart } from "./helmChart";
-import { plainRelease } from "./helmName";
+import { plainRelease } from "../record/helmName";
 import {
   deployedOf,
   helmRecord,
@@ -14,7 +14,7 @@ import {
   withStatus,
   type HelmRecord,
   type HelmRevision,
-} from "./helmRecord";
+} from "../record/helmRecord";
 import { readRelease } from "../releaseReader";
 import { HelmError, helmVersion, runHelm, upgradeArgs, type HelmTarget } from "./runHelm";
 import { secretsPath } from "../../cluster/paths";

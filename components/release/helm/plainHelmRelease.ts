@@ -1,7 +1,7 @@
 import type { KubeClient } from "../../cluster/kubeClient";
-import { plainRelease } from "./helmName";
+import { plainRelease } from "../record/helmName";
 import type { ReleaseName, Release } from "../release";
-import { deployedOf, helmRecord, helmRevisions } from "./helmRecord";
+import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord";
 import { kubectl, helm } from "../../config/commands";
 import type { Remedy } from "../../config/remedy";
 import { PAUSE_SECRET, storedState } from "../pause/pauseSecret";

@@ -1,8 +1,8 @@
 import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { plainRelease } from "./helmName";
-import { deployedOf, helmRecord, helmRevisions } from "./helmRecord";
-import { objectsOf } from "./manifestDrift";
+import { plainRelease } from "../record/helmName";
+import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord";
+import { objectsOf } from "../record/manifestDrift";
 import { CLUSTER, type KubePermission } from "../../cluster/permission";
 import type { ReleaseName } from "../release";
 

@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { plainRelease } from "./helmName";
+import { plainRelease } from "../record/helmName";
 import type { ReleaseName } from "../release";
 
 /** The release and the cluster on which Helm runs. */

@@ -12,7 +12,7 @@ import { joinTrust, type JoinRoute } from "../../openbao/config/retryJoin";
 import { haRaftConfig, standaloneConfig } from "../../openbao/config/targetValues";
 import { entryLimit } from "../../run/entrySize";
 import { effectiveValues, wantsRaft, type DesiredValues } from "../release";
-import { renderedConfig } from "../external/liveRelease";
+import { renderedConfig } from "../liveRelease";
 
 /**
  * The settings that determine the Raft config, in addition to the live server config. They come from the

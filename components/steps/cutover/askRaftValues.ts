@@ -8,7 +8,7 @@ import { isSameConfig } from "../../openbao/config/sameConfig";
 import { haRaftConfig } from "../../openbao/config/targetValues";
 import { deliveryOf } from "../../release/deliveryOf";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
-import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
+import { raftValuesToApply, showValues } from "../../release/values/valuesToApply";
 import {
   Refused,
   type Facts,

@@ -9,7 +9,7 @@ import { hasSeal, pluginSealProblem } from "../../openbao/config/sealStanza";
 import { deliveryOf } from "../../release/deliveryOf";
 import { exactPatch } from "../../release/values/originalValues";
 import { isMarked } from "../../release/pause/pauseRecord";
-import { showValues } from "../../release/external/valuesToApply";
+import { showValues } from "../../release/values/valuesToApply";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { adviseOnTimeout, keepWaiting } from "../../run/until";
 import { renderedText } from "../../server/renderedConfig";

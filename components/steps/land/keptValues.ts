@@ -1,6 +1,6 @@
 import { stringify } from "yaml";
 import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
-import { appliedValues } from "../../release/helm/appliedByHelm";
+import { appliedValues } from "../../release/record/appliedByHelm";
 import { deliveryOf } from "../../release/deliveryOf";
 import { valuesAsRecord } from "../../release/values/originalValues";
 import { ownValues } from "../../release/release";

@@ -1,10 +1,10 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { record } from "../../openbao/openBaoStatus";
-import { appliedByHelm } from "../../release/helm/appliedByHelm";
-import { recordedRelease } from "../../release/helm/helmName";
-import type { HelmRecord } from "../../release/helm/helmRecord";
-import { manifestDrift } from "../../release/helm/manifestDrift";
-import { dependencyWith, manifestParts } from "../../release/helm/manifestParts";
+import { appliedByHelm } from "../../release/record/appliedByHelm";
+import { recordedRelease } from "../../release/record/helmName";
+import type { HelmRecord } from "../../release/record/helmRecord";
+import { manifestDrift } from "../../release/record/manifestDrift";
+import { dependencyWith, manifestParts } from "../../release/record/manifestParts";
 import { valueDifferences } from "../../release/values/valueDifferences";
 import { CHART_CHANGED_PHRASE } from "./drift";
 import type { StepContext } from "../../run/step";

@@ -3,7 +3,7 @@ import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { record } from "../../openbao/openBaoStatus";
 import { CHART_CHANGED_PHRASE, earlyDriftMessage, newDrifts, PODS_CHANGED_PHRASE } from "./drift";
 import { compareRelease } from "./landedRelease";
-import { appliedByHelm } from "../../release/helm/appliedByHelm";
+import { appliedByHelm } from "../../release/record/appliedByHelm";
 import { isMarked } from "../../release/pause/pauseRecord";
 import type { Facts, StepContext } from "../../run/step";
 import { podUids, restartedPods } from "../../server/serverPods";

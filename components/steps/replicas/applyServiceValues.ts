@@ -5,7 +5,7 @@ import { booleanAt, nameOf } from "../../cluster/fields";
 import { kubectl } from "../../config/commands";
 import { applyRelease } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
-import { showValues } from "../../release/external/valuesToApply";
+import { showValues } from "../../release/values/valuesToApply";
 import { wantedReplicas } from "../../release/release";
 import {
   replicasLayer,

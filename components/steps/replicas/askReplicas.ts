@@ -4,7 +4,7 @@
 // CD's automatic sync is enabled again.
 import { deliveryOf } from "../../release/deliveryOf";
 import { releaseStatefulSetFields } from "../../release/pause/pauseSecret";
-import { showValues } from "../../release/external/valuesToApply";
+import { showValues } from "../../release/values/valuesToApply";
 import { assertProven } from "../../server/unseal/unseal";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { until, keepWaiting } from "../../run/until";

@@ -6,7 +6,7 @@
 // automatic sync is paused.
 import { deliveryOf } from "../../release/deliveryOf";
 import { isPaused } from "../../release/pause/pauseRecord";
-import { raftValuesToApply, showValues } from "../../release/external/valuesToApply";
+import { raftValuesToApply, showValues } from "../../release/values/valuesToApply";
 import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import { until, keepWaiting } from "../../run/until";
 import { setGuard } from "../../server/volumeGuard";

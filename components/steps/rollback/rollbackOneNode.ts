@@ -7,7 +7,7 @@
 import { removeIfExists } from "../../cluster/kubeClient";
 import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
-import { showValues } from "../../release/external/valuesToApply";
+import { showValues } from "../../release/values/valuesToApply";
 import { wantedReplicas } from "../../release/release";
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";

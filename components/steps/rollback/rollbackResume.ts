@@ -6,7 +6,7 @@
 import { removeInventories } from "../../openbao/inventory/inventoryStore";
 import { checkGitIsStandalone } from "../land/gitProof";
 import { isPaused } from "../../release/pause/pauseRecord";
-import { removeStrayObjects } from "../../release/helm/strayObjects";
+import { removeStrayObjects } from "../../release/record/strayObjects";
 import { labelActive } from "../../server/activeLabel";
 import { rendersRaft } from "../../server/renderedConfig";
 import { resumeWithoutRestart } from "../land/resuming";

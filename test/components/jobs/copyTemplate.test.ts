@@ -6,7 +6,7 @@ import type { V1StatefulSet } from "@kubernetes/client-node";
 import { withoutCopyContainer } from "../../../components/cluster/copyContainer";
 import { checksums, COPY_COMMAND, templateWithCopy } from "../../../components/jobs/copyTemplate";
 import { carryJob } from "../../../components/jobs/stepJobs";
-import { fieldDrift } from "../../../components/release/helm/fieldDrift";
+import { fieldDrift } from "../../../components/release/record/fieldDrift";
 import { tempFolder } from "../../support/tempFolder";
 
 const SET: V1StatefulSet = {

@@ -8,15 +8,15 @@ import { kubeClient, type KubeClient } from "../../../components/cluster/kubeCli
 import type { KubeObject } from "../../../components/cluster/kubeObject";
 import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
 import { helmDelivery } from "../../../components/release/helm/helmDelivery";
-import { plainRelease } from "../../../components/release/helm/helmName";
+import { plainRelease } from "../../../components/release/record/helmName";
 import {
   deployedOf,
   helmRecord,
   helmRevisions,
   labelFor,
   REVISION_LABEL,
-} from "../../../components/release/helm/helmRecord";
-import { manifestDrift } from "../../../components/release/helm/manifestDrift";
+} from "../../../components/release/record/helmRecord";
+import { manifestDrift } from "../../../components/release/record/manifestDrift";
 import { readRelease } from "../../../components/release/releaseReader";
 import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm";
 import { readHelm } from "../../../components/gate/deliveries/helm/readHelm";

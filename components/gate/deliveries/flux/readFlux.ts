@@ -12,9 +12,9 @@ import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord";
 import { isDisabled } from "../../../release/flux/resourceSet";
 import { nameOf, listAt, textAt, at, booleanAt, labelsAt } from "../../../cluster/fields";
 import { clean } from "../../../cluster/text";
-import { appliedByHelm } from "../../../release/helm/appliedByHelm";
-import { manifestParts } from "../../../release/helm/manifestParts";
-import { objectsOf } from "../../../release/helm/manifestDrift";
+import { appliedByHelm } from "../../../release/record/appliedByHelm";
+import { manifestParts } from "../../../release/record/manifestParts";
+import { objectsOf } from "../../../release/record/manifestDrift";
 
 const MAX_OWNERS = 6;
 

@@ -4,13 +4,13 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import type { ServerConfig } from "../../../openbao/config/configBlocks";
 import type { PlannedWrite } from "../../../cluster/dryRun";
 import { deliveryOf } from "../../../release/deliveryOf";
-import { deployedOf, helmRevisions, helmRecord } from "../../../release/helm/helmRecord";
+import { deployedOf, helmRevisions, helmRecord } from "../../../release/record/helmRecord";
 import { subcharts } from "../../../release/helm/helmChart";
 import { renderedWrites } from "../../../release/values/raftObjects";
 import { HelmError } from "../../../release/helm/runHelm";
 import { collectionPath } from "../../../cluster/paths";
 import { nameOf } from "../../../cluster/fields";
-import { helmOwnerOf } from "../../../release/helm/helmName";
+import { helmOwnerOf } from "../../../release/record/helmName";
 
 /**
  * Renders the changes for Raft with the chart that Helm has recorded. Returns no writes with another delivery, or if

@@ -1,7 +1,7 @@
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { KubeClient } from "../../../cluster/kubeClient";
 import { subcharts } from "../../../release/helm/helmChart";
-import { deployedOf, helmRecord, helmRevisions } from "../../../release/helm/helmRecord";
+import { deployedOf, helmRecord, helmRevisions } from "../../../release/record/helmRecord";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { renderManifest } from "../../../release/helm/helmUpgrade";
 import { HelmError, helmVersion } from "../../../release/helm/runHelm";

@@ -11,7 +11,7 @@ import { record } from "../../../openbao/openBaoStatus";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { isMarked } from "../../../release/pause/pauseRecord";
 import { effectiveValues, wantsRaft, type Release, type DesiredValues } from "../../../release/release";
-import { renderedStorage } from "../../../release/external/liveRelease";
+import { renderedStorage } from "../../../release/liveRelease";
 import * as raft from "../../../release/values/raftObjects";
 import { raftTarget } from "../../../release/values/raftTarget";
 import { activeLabelWrite } from "../../../server/activeLabel";

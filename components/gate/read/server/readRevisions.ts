@@ -5,9 +5,9 @@ import type { KubeClient } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { serverContainer } from "../../../cluster/serverContainer";
 import type { MigrationConfig } from "../../../config/configSchema";
-import { renderedStorage } from "../../../release/external/liveRelease";
-import type { HelmPlace } from "../../../release/helm/helmName";
-import { helmRecord, helmRevisions } from "../../../release/helm/helmRecord";
+import { renderedStorage } from "../../../release/liveRelease";
+import type { HelmPlace } from "../../../release/record/helmName";
+import { helmRecord, helmRevisions } from "../../../release/record/helmRecord";
 import { deliveryOf } from "../../../release/deliveryOf";
 
 /** One revision of the Helm release, or of the StatefulSet where another tool applies the chart. */

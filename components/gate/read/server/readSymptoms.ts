@@ -8,7 +8,7 @@ import { configBlocks, field } from "../../../openbao/config/configBlocks";
 import { hasFurtherConfig } from "../../../openbao/config/configFiles";
 import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig";
 import { lacksFileStorage } from "../../../openbao/lacksFileStorage";
-import { renderedConfig, renderedStorage } from "../../../release/external/liveRelease";
+import { renderedConfig, renderedStorage } from "../../../release/liveRelease";
 import { repeatedElections } from "../../../server/elections";
 import { readElectionFacts } from "../../../server/explainElections";
 import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble";

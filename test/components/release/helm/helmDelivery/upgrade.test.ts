@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { REVISION_ANNOTATION } from "../../../../../components/release/helm/plainHelmRelease";
-import { plainRelease } from "../../../../../components/release/helm/helmName";
-import { helmRecord, helmRevisions } from "../../../../../components/release/helm/helmRecord";
+import { plainRelease } from "../../../../../components/release/record/helmName";
+import { helmRecord, helmRevisions } from "../../../../../components/release/record/helmRecord";
 import { armFailpoint, FAILPOINT } from "../../../../../components/cluster/failpoint";
 import { raftLayer } from "../../../../../components/release/values/raftLayer";
 import { VALUES_ANNOTATION } from "../../../../../components/release/values/originalValues";

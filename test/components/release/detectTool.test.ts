@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { parseConfig } from "../../../../components/config/readConfig";
-import { configSchema } from "../../../../components/config/configSchema";
-import { dependencyWith, manifestParts } from "../../../../components/release/helm/manifestParts";
-import { detectDeploymentTool } from "../../../../components/release/external/detectTool";
-import { stepsForConfig } from "../../../../components/run/plan";
-import { CutoverStage } from "../../../../components/stages/cutoverStage";
-import { ReplicasStage } from "../../../../components/stages/replicasStage";
-import { stepWaitingForValues } from "../../../../rehearsal/argoCd/valuesMerger";
-import { externalSource, APPLICATION, application } from "../../../support/fixtures/externalFixture";
-import { recordResources, type Recorded } from "../../../support/recordResources";
-import { configOf, NS, STATEFUL_SET, type GateFixture } from "../../../support/fixtures/gateFixture";
+import { parseConfig } from "../../../components/config/readConfig";
+import { configSchema } from "../../../components/config/configSchema";
+import { dependencyWith, manifestParts } from "../../../components/release/record/manifestParts";
+import { detectDeploymentTool } from "../../../components/release/detectTool";
+import { stepsForConfig } from "../../../components/run/plan";
+import { CutoverStage } from "../../../components/stages/cutoverStage";
+import { ReplicasStage } from "../../../components/stages/replicasStage";
+import { stepWaitingForValues } from "../../../rehearsal/argoCd/valuesMerger";
+import { externalSource, APPLICATION, application } from "../../support/fixtures/externalFixture";
+import { recordResources, type Recorded } from "../../support/recordResources";
+import { configOf, NS, STATEFUL_SET, type GateFixture } from "../../support/fixtures/gateFixture";
 
 const EXTERNAL = { delivery: "external" };
 

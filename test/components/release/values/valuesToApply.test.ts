@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { showValues } from "../../../../components/release/external/valuesToApply";
+import { showValues } from "../../../../components/release/values/valuesToApply";
 import { raftLayer } from "../../../../components/release/values/raftLayer";
 import { APPLICATION, application, ExternalFixture, RAFT } from "../../../support/fixtures/externalFixture";
 import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";

@@ -7,17 +7,17 @@ import { haRaftConfig, containsCredential } from "../../openbao/config/targetVal
 import type { StepContext } from "../../run/step";
 import { releaseStatefulSetFields } from "../pause/pauseSecret";
 import { applicationsOf, hasAutoSync } from "../argocd/argoApplications";
-import { detectDeploymentTool } from "./detectTool";
-import { detectWrapper, type Wrapper } from "../values/wrapperChart";
-import { appliedByHelm } from "../helm/appliedByHelm";
-import { dependencyWith } from "../helm/manifestParts";
+import { detectDeploymentTool } from "../detectTool";
+import { detectWrapper, type Wrapper } from "./wrapperChart";
+import { appliedByHelm } from "../record/appliedByHelm";
+import { dependencyWith } from "../record/manifestParts";
 import { helmReleaseOf } from "../release";
 import { readRelease } from "../releaseReader";
-import { merged } from "../values/mergeValues";
-import { writeValuesFile } from "../values/valuesFile";
+import { merged } from "./mergeValues";
+import { writeValuesFile } from "./valuesFile";
 import { snippetOf, type RemedyPart } from "../../config/remedy";
 import { kubectl } from "../../config/commands";
-import { LAYER_KEY, layerOf, layerPath, LAYERS } from "../values/layers";
+import { LAYER_KEY, layerOf, layerPath, LAYERS } from "./layers";
 import { ifForbidden } from "../ifForbidden";
 
 /** For each tool that `detectDeploymentTool` can name, the place where the user has to enter the Helm values. */

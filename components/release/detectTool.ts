@@ -1,12 +1,12 @@
-import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
-import { managersOf, ownersOf } from "../../cluster/fieldOwners";
-import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
-import { applicationsOf, describeApplication, isTracked } from "../argocd/argoApplications";
-import { helmOwnerOf } from "../helm/helmName";
-import type { ReleaseName } from "../release";
-import { ifForbidden } from "../ifForbidden";
+import { at, labelsAt, listAt, nameOf, textAt } from "../cluster/fields";
+import { managersOf, ownersOf } from "../cluster/fieldOwners";
+import { itemsOf, type KubeClient } from "../cluster/kubeClient";
+import type { KubeObject } from "../cluster/kubeObject";
+import { clean } from "../cluster/text";
+import { applicationsOf, describeApplication, isTracked } from "./argocd/argoApplications";
+import { helmOwnerOf } from "./record/helmName";
+import type { ReleaseName } from "./release";
+import { ifForbidden } from "./ifForbidden";
 
 const HELM_CHARTS = "/apis/helm.cattle.io/v1/helmcharts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { networkPolicyObject } from "../../../../components/cluster/raftPolicyObjects";
 import { selectorMatchesLabels } from "../../../../components/cluster/selector";
-import { appliedByHelm } from "../../../../components/release/helm/appliedByHelm";
+import { appliedByHelm } from "../../../../components/release/record/appliedByHelm";
 import { locateRelease, renderedName } from "../../../../components/release/locateRelease";
 import { readRelease } from "../../../../components/release/releaseReader";
 import { upgradeArgs } from "../../../../components/release/helm/runHelm";

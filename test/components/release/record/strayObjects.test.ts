@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { removeStrayObjects } from "../../../../components/release/helm/strayObjects";
+import { removeStrayObjects } from "../../../../components/release/record/strayObjects";
 import { HelmFixture, STANDALONE } from "../../../support/fixtures/helmFixture";
 import { RAFT_VALUES } from "../../../support/fixtures/stepContext";
 

@@ -1,14 +1,14 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { labelsAt, textAt } from "../../cluster/fields";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { statefulSetsPath } from "../../cluster/paths";
-import { sourceStorage } from "../../openbao/config/serverConfig";
-import { haRaftConfig } from "../../openbao/config/targetValues";
-import { helmOwnerOf } from "../helm/helmName";
-import type { ReleaseName, Release } from "../release";
-import { pauseSecretPath, storedState } from "../pause/pauseSecret";
-import { layerOf, layerPath } from "../values/layers";
+import { labelsAt, textAt } from "../cluster/fields";
+import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import type { KubeObject } from "../cluster/kubeObject";
+import { statefulSetsPath } from "../cluster/paths";
+import { sourceStorage } from "../openbao/config/serverConfig";
+import { haRaftConfig } from "../openbao/config/targetValues";
+import { helmOwnerOf } from "./record/helmName";
+import type { ReleaseName, Release } from "./release";
+import { pauseSecretPath, storedState } from "./pause/pauseSecret";
+import { layerOf, layerPath } from "./values/layers";
 
 /** The Helm values that correspond to a live server on file storage. */
 export const STANDALONE_VALUES = { server: { standalone: { enabled: true } } };
