@@ -3,7 +3,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { currentEntries, readJournalRun, isEntryOf, type JournalRun } from "../cluster/journal";
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
-import { STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
+import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
 import { boundPlanFile } from "../gate/approval/boundPlan";
 import { dutiesAfterLand } from "../gate/duties";
 import { dutyLines } from "../gate/statusText";
@@ -98,7 +98,7 @@ function lackingSteps(
   observedStage: Stage | "none",
 ): string[] {
   const stages: readonly string[] = STAGES.filter(
-    (stage) => isDone(config.stage, stage) && !isDone(observedStage, stage),
+    (stage) => reaches(config.stage, stage) && !isDone(observedStage, stage),
   );
   const entries = currentEntries(run?.entries ?? []);
   return stepsForConfig(config)

@@ -16,8 +16,13 @@ const COMPARISON = new RegExp(
     "usesDelivery\\(",
   ].join("|"),
 );
-/** The files that declare a line of the plan, or a check, to exist for one delivery. */
-const DECLARATIONS = ["gate/withDelivery.ts", "run/plan.ts"];
+/** The files that declare a line of the plan, a check or a reader to exist for one delivery. */
+const DECLARATIONS = [
+  "gate/deliveries/argocd/argoChecks.ts",
+  "gate/deliveries/argocd/readApplication.ts",
+  "gate/withDelivery.ts",
+  "run/plan.ts",
+];
 
 describe("the folder of a delivery (docs/contributing.md)", () => {
   it("is imported only in release/ and gate/", () => {

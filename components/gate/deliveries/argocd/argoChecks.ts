@@ -1,3 +1,4 @@
+import { usesDelivery } from "../../../config/deliveryConfig";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { failIfAny, notApplicable, judgeObserved, type Check } from "../../checks/check";
 import { isPastStage } from "../../progress";
@@ -24,7 +25,7 @@ export const argoChecks: readonly Check[] = [
     judge: (state, config) => {
       if (deliveryOf(config).userAppliesValues)
         return notApplicable("check argo-sync covers the Application that applies the server");
-      if (deliveryOf(config).override !== undefined)
+      if (usesDelivery("argocd", config))
         return notApplicable("this program pauses the Application that applies the server");
       const expected = "no Application with automated sync until stage land has ended";
       if (isPastStage(state, "land")) return notApplicable("the change is in Git");

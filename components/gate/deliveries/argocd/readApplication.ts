@@ -11,7 +11,7 @@ import { whoSynced, whyPauseIsBroken } from "../../../release/argocd/brokenPause
 import { readPin } from "../../../release/argocd/pinnedRelease";
 import { findServerApplication } from "../../../release/argocd/serverApplication";
 import { pendingObjects } from "../../../release/argocd/comparison";
-import { deliveryOf } from "../../../release/deliveryOf";
+import { usesDelivery } from "../../../config/deliveryConfig";
 import type { ReleaseName } from "../../../release/release";
 import type { Obstacle } from "../../../run/step";
 import { applicationServiceValues, pinSources } from "../../../release/argocd/syncOperation";
@@ -52,7 +52,7 @@ export async function readApplication(
   kube: KubeClient,
   name: ReleaseName,
 ): Promise<ApplicationView | undefined> {
-  if (deliveryOf(name).override === undefined) return undefined;
+  if (!usesDelivery("argocd", name)) return undefined;
   const pin = await readPin(kube, name);
   if (pin !== undefined) {
     const paused = await kube.get(pin.path);
