@@ -61,7 +61,7 @@ config:
     description: "string: who unseals the servers: secret (this program, with the keys in keySecret or keyFile) or people (key holders type their key shares)"
     default: secret
   unsealTimeoutSeconds:
-    description: "integer: how long a step waits for the key holders to unseal one server, in seconds, from 60 to 86400"
+    description: "integer: how long a step or a command waits for the key holders to unseal one server, in seconds, from 60 to 86400"
     default: 3600
   keyFile:
     description: "string: file on this machine with the output of bao operator init, or with the key shares; the program unseals with it instead of keySecret, and uses its root token if there is no other"
@@ -108,10 +108,10 @@ config:
     default:
       maxAgeHours: 168
   jobImage:
-    description: "string: container image for the program's Jobs, if the server's image lacks a shell, awk, grep or sed"
+    description: "string: container image for the program's Jobs and for the init container that copies the data, if the server's image lacks a shell, awk, grep or sed"
     default: ""
   jobResources:
-    description: "object: resources for the containers of the program's Jobs. Members: requests and limits, each with cpu, memory, ephemeral-storage"
+    description: "object: resources for the program's Jobs and for the init container that copies the data. Members: requests and limits, each with cpu, memory, ephemeral-storage"
     default: {}
   trial:
     description: "object: settings of the trial migration. Member: containers, the server's sidecars and init containers that also run in the trial"
@@ -120,10 +120,10 @@ config:
     description: "integer: how long the checks wait for an answer, in seconds, from 3 to 600"
     default: 30
   podTimeoutSeconds:
-    description: "integer: timeout of each wait for a pod, in seconds, from 10 to 3600"
+    description: "integer: timeout of each wait for a pod, for Raft, or for the tool that deploys the chart, in seconds, from 10 to 3600"
     default: 300
   copyTimeoutSeconds:
-    description: "integer: timeout of each Job that copies the data, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds, from 30 to 86400"
+    description: "integer: timeout of each copy of the data, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds, from 30 to 86400"
     default: 3600
   waivers:
     description: "array: checks whose failure you accept. Members of each: check, reason, expires"

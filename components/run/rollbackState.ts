@@ -222,7 +222,7 @@ const OTHER_PATH = `a rollback works only for a migration from file storage, and
  * this program has copied it from file storage.
  */
 export const ALREADY_MIGRATED =
-  "if stage land has completed, the migration is finished: do not run this stack any more. If the source was on Raft from the start, set openbao-migration:carry to none or restore";
+  "if stage land has completed, the migration is finished, and must not be begun again. If the source was on Raft from the start, set openbao-migration:carry to none or restore";
 
 /**
  * Returns the message that refuses a rollback after the migration was made permanent (stage land). It says

@@ -1,4 +1,4 @@
-// Before: a tool other than Flux or Helm applies the chart, and openbao-0 runs on Raft.
+// Before: the delivery is external, and openbao-0 runs on Raft.
 // After: that tool has applied the full replica count, and the pods are starting. The tool scales up first,
 // because it would otherwise find more pods than its values specify, remove them, and lose the quorum. Argo
 // CD's automatic sync is enabled again.

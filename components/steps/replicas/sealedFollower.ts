@@ -47,7 +47,7 @@ export async function checkSealedFollower(ctx: StepContext, pod: string): Promis
     return "no-traffic";
   }
   ctx.log(
-    `after the migration, a sealed server will get requests from Service ${routing.join(" and Service ")}, and those will fail. Either publishNotReadyAddresses is still true, or the readiness probe accepts a sealed server. ${docsPath("troubleshooting.md#some-requests-fail")} has the cure`,
+    `after the migration, a sealed server will get requests from Service ${routing.join(" and Service ")}, and those will fail. Either publishNotReadyAddresses is still true, or the readiness probe accepts a sealed server. ${docsPath("troubleshooting.md#some-requests-fail")} explains the fix`,
   );
   return "gets-traffic";
 }

@@ -1,5 +1,5 @@
 // Step rollback-ask-values asks the user to apply the old Helm values, and waits for them.
-// Before: a tool other than Flux or Helm deploys the chart, with the Helm values for Raft. The server may be
+// Before: the delivery is external, and has the Helm values for Raft. The server may be
 // running.
 // After: that tool has applied the Helm values from before the migration. A running server is not stopped.
 // The fence file makes every start on the old file storage fail until the Raft files are set aside. Argo CD's

@@ -199,7 +199,7 @@ export const storageChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["F38", "I33"],
-      loss: "when the cutover scales the StatefulSet to 0, Kubernetes deletes the PersistentVolumeClaim and the store on it",
+      loss: "if the cutover or a rollback scales the StatefulSet to 0, Kubernetes deletes the PersistentVolumeClaim and the store on it",
     },
     severity: "block",
     waivable: false,
