@@ -40,7 +40,6 @@ const ELSEWHERE = [
   ...["create", "patch"].map((verb) => `${verb} networkpolicies.networking.k8s.io`), // Pulumi's own resource
   ...["delete", "update"].map((verb) => `${verb} secrets`), // saveInventory
   ...["create", "get"].map((verb) => `${verb} pods/portforward`), // podSocket
-  "get pods/log", // readProbe, waitForLoggedResult
   "list controllerrevisions.apps", // readRevisions, for the diagnosis
   "list poddisruptionbudgets.policy", // applyReplicas, once all nodes are voters
 ].sort();
