@@ -10,6 +10,8 @@ import { tempFolder } from "../../support/tempFolder";
 const CACHE = "node_modules/.cache/openbao-raft-migration";
 const ONLY_THE_FAILURE = /^\w+: failed: .*\nTo see whether .*\n {2}npm run status -- STACK\n$/;
 const NO_INPUT = /OPENBAO_MIGRATION_STEP is not set/;
+/** The last two are files beside the steps, and the last exports a function of its own name. */
+const NO_STEPS = ["nothing", "readyToStop", "runsOnFileStorage"];
 
 describe("launching a step and the program (hazard F66: what runs is what the sources say)", () => {
   let project: string;
@@ -101,6 +103,14 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     assert.ok(readFileSync(codeCache()).length > 100_000);
   });
 
+  it("fails for a step that there is not, instead of ending well with nothing done (finding 0.1)", () => {
+    for (const name of NO_STEPS) {
+      const { status, stderr } = launch(name);
+      assert.equal(status, 1);
+      assert.match(stderr, new RegExp(`"${name}" is not a step`));
+    }
+  });
+
   it("makes the file in the user's own cache where node_modules cannot be written", () => {
     // A file in the folder's place: root may write into any folder.
     rmSync(join(project, "node_modules/.cache"), { recursive: true });
@@ -134,13 +144,13 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     );
   });
 
-  it("fails for a step that there is not, instead of ending well with nothing done (finding 0.1)", () => {
-    // The other two are files beside the steps, and the last exports a function of its own name.
-    for (const name of ["nothing", "readyToStop", "runsOnFileStorage"]) {
-      const { status, stderr } = launch(name);
-      assert.equal(status, 1);
-      assert.match(stderr, new RegExp(`"${name}" is not a step`));
-    }
+  it("finds no such step in the sources either", () => {
+    // Loading the sources takes seconds, so one process looks for all names.
+    const findStep = 'require("./components/run/loadPart.cjs").loadPart("steps").findStep';
+    const names = JSON.stringify(["flip", ...NO_STEPS]);
+    const { stdout, stderr } = node("--print", `${names}.filter(${findStep}).join()`);
+    assert.match(stderr, /it runs from its source files/);
+    assert.equal(stdout, "flip\n");
   });
 
   function codeCache(): string {
