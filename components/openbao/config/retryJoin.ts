@@ -70,7 +70,7 @@ const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
 /** Returns the body of one retry_join block for each node. The blocks use TLS if the listener does. */
 export function joinTargets(config: ServerConfig, options: RaftConfigOptions): Record<string, string>[] {
-  validateNames(options);
+  validateOptions(options);
   const tls = listenerTls(config);
   const scheme = tls.enabled ? "https" : "http";
   const files = tls.enabled ? tlsFiles(config, options) : {};
@@ -148,12 +148,28 @@ function validatePaths(files: Record<string, string>): Record<string, string> {
   );
 }
 
-function validateNames(options: RaftConfigOptions): void {
+function validateOptions(options: RaftConfigOptions): void {
   for (const key of ["release", "namespace"] as const) {
     if (!LABEL.test(options[key]))
       throw serverConfigError(
         `${key} ${JSON.stringify(options[key])} is not a valid DNS label`,
         `Correct openbao-migration:${key}`,
       );
+  }
+  const { replicas, maxEntrySize, performanceMultiplier: timing } = options;
+  if (!Number.isInteger(replicas) || replicas < 1 || replicas > 99) {
+    throw serverConfigError(
+      `${replicas} replicas is not a whole number from 1 to 99`,
+      "Correct openbao-migration:replicas",
+    );
+  }
+  if (maxEntrySize !== undefined && (!Number.isSafeInteger(maxEntrySize) || maxEntrySize < 1)) {
+    throw serverConfigError(`maxEntrySize ${maxEntrySize} is not a whole number of bytes`, "This is a bug");
+  }
+  if (timing !== undefined && (!Number.isInteger(timing) || timing < 1 || timing > 10)) {
+    throw serverConfigError(
+      `performanceMultiplier ${timing} is not a whole number from 1 to 10`,
+      "Correct openbao-migration:performanceMultiplier",
+    );
   }
 }
