@@ -228,8 +228,8 @@ type Filter<S extends string> = (entry: JournalEntry) => entry is JournalEntry &
 export function isEntryOf<S extends string>(step: KnownStepId<S>, ...beats: Beat[]): Filter<S>;
 export function isEntryOf<S extends StepId>(steps: readonly S[], ...beats: Beat[]): Filter<S>;
 export function isEntryOf(steps: string | readonly string[], ...beats: Beat[]) {
-  return ({ step, beat }: JournalEntry) =>
-    [steps].flat().includes(step) && (beats.length === 0 || beats.includes(beat));
+  const ids = typeof steps === "string" ? [steps] : steps;
+  return ({ step, beat }: JournalEntry) => ids.includes(step) && (beats.length === 0 || beats.includes(beat));
 }
 
 /** The "done" entries of all steps. */
