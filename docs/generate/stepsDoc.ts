@@ -58,7 +58,7 @@ them. \`stop\` and \`carry\` also need \`maxEntryBytes\`, and \`land-git\` needs
 
 function planForPath(path: keyof typeof MIGRATION_METHODS): StepRecord[] {
   // A plan for two nodes has exactly one follower, whose steps stand for those of every follower.
-  return planSteps("openbao", 2, MIGRATION_METHODS[path]).map((step) => ({
+  return planSteps(2, MIGRATION_METHODS[path]).map((step) => ({
     ...step,
     id: step.id.replace(/-1$/, "-N"),
   }));
