@@ -109,6 +109,6 @@ export function unresolved({ chart }: PlanParts): string[] {
  * cluster needs optional steps such as the one for Talos.
  */
 function stepsDigest(config: MigrationConfig): string {
-  const steps = planSteps("release", config.replicas, migrationMethod(config));
+  const steps = planSteps(config.replicas, migrationMethod(config));
   return createHash("sha256").update(JSON.stringify(steps)).digest("hex");
 }

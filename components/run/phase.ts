@@ -86,9 +86,7 @@ export function isDone(completed: Stage | "none", stage: Stage): boolean {
 }
 
 const STAGE_OF_STEP: ReadonlyMap<string, string> = new Map(
-  Object.values(MIGRATION_METHODS).flatMap((path) =>
-    planSteps("", 2, path).map(({ id, stage }) => [id, stage]),
-  ),
+  Object.values(MIGRATION_METHODS).flatMap((path) => planSteps(2, path).map(({ id, stage }) => [id, stage])),
 );
 
 /** Returns a filter for the journal entries of a stage's steps. */

@@ -13,8 +13,6 @@ type Line<Id = string, File = string> = readonly [
   id: Id,
   /** The base name of the step's file below components/steps. */
   script: File,
-  /** The ordinal of the pod that the step talks to. `N` is the follower's ordinal. */
-  pods: "all" | "N" | `${number}` | "",
   touches: "keys" | "",
   where: Where,
   hazards: string,
@@ -99,117 +97,117 @@ function rollbackStopInput({ rollback, inventory }: MigrationConfig): Partial<Wr
 /** All steps in their order. A new step needs a line here and a file below components/steps. */
 // prettier-ignore
 const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
-  // step                  script               pods   touches  paths     guards against
+  // step                  script               touches  paths     guards against
   network: [
-    ["talos-firewall",       "talosFirewall",     "",    "",     EVERY,    "H4 F44",
+    ["talos-firewall",       "talosFirewall",     "",     EVERY,    "H4 F44",
       { ...onlyIf("talos.nodes", ({ talos }) => (talos?.nodes.length ?? 0) > 0), input: ({ talos }) => ({ talos }) }],
-    ["network-probe",        "networkProbe",      "0",   "",     EVERY,    "H4 F44 F45 F46 F49 I10 I42"],
+    ["network-probe",        "networkProbe",      "",     EVERY,    "H4 F44 F45 F46 F49 I10 I42"],
   ],
   backup: [
-    ["inventory-backup",     "backupInventory",   "0",   "keys", SOURCE,   "H2 I48"],
-    ["file-copy",            "fileCopy",          "0",   "",     FILES,    "I17 I18 F17 F19 F20 F33"],
-    ["key-proof",            "keyProof",          "0",   "keys", FILES,    "F24 F26 F33 I18"],
-    ["trial",                "trial",             "0",   "keys", FILES,    "F23 I11 I18"],
-    ["backup-file",          "backupFile",        "0",   "",     FILES,    "F38 F65 I18",
+    ["inventory-backup",     "backupInventory",   "keys", SOURCE,   "H2 I48"],
+    ["file-copy",            "fileCopy",          "",     FILES,    "I17 I18 F17 F19 F20 F33"],
+    ["key-proof",            "keyProof",          "keys", FILES,    "F24 F26 F33 I18"],
+    ["trial",                "trial",             "keys", FILES,    "F23 I11 I18"],
+    ["backup-file",          "backupFile",        "",     FILES,    "F38 F65 I18",
       { ...onlyIf("backup.file", ({ backup }) => backup?.file !== undefined), input: ({ backup }) => ({ file: backup?.file }) }],
-    ["snapshot",             "snapshot",          "0",   "keys", SNAPSHOT, "I23 I24 F28 F29 F30 F65"],
-    ["reseed-check-backup",  "reseedCheck",       "0",   "",     RESEED,   "I48"],
+    ["snapshot",             "snapshot",          "keys", SNAPSHOT, "I23 I24 F28 F29 F30 F65"],
+    ["reseed-check-backup",  "reseedCheck",       "",     RESEED,   "I48"],
   ],
   cutover: [
-    ["pause",                "pause",             "",    "",     EVERY,    "I1 I8 I38 F5 F53 F54"],
-    ["inventory-cutover",    "cutoverInventory",  "0",   "keys", SOURCE,   "F23", REPEATED],
+    ["pause",                "pause",             "",     EVERY,    "I1 I8 I38 F5 F53 F54"],
+    ["inventory-cutover",    "cutoverInventory",  "keys", SOURCE,   "F23", REPEATED],
     // Repeated, because the store may have been rekeyed between the two stages.
-    ["key-proof-cutover",    "keyProof",          "0",   "keys", FILES,    "F24 F26 F33", REPEATED],
-    ["trial-cutover",        "trial",             "0",   "keys", FILES,    "F23 I11 I18", REPEATED],
-    ["reseed-check",         "reseedCheck",       "0",   "",     RESEED,   "I48", REPEATED],
-    ["ask-raft-values",      "askRaftValues",     "0",   "",     FILES,    "F40 F53 F56 H5", ASKS],
+    ["key-proof-cutover",    "keyProof",          "keys", FILES,    "F24 F26 F33", REPEATED],
+    ["trial-cutover",        "trial",             "keys", FILES,    "F23 I11 I18", REPEATED],
+    ["reseed-check",         "reseedCheck",       "",     RESEED,   "I48", REPEATED],
+    ["ask-raft-values",      "askRaftValues",     "",     FILES,    "F40 F53 F56 H5", ASKS],
     // Step stop has two lines, because only on file storage does it check that the key was tested, and apply
     // the Helm values.
-    ["stop",                 "stop",              "0",   "keys", FILES,    "F22 F23 F24 F40 F54 H5", { input: stopInput }],
-    ["stop",                 "stop",              "0",   "keys", EMPTY,    "F22 F23", { input: stopInput }],
-    ["carry",                "carry",             "0",   "keys", FILES,    "I14 I15 F16 F17 F18 F19 F20 F33", OUTAGE],
-    ["final-snapshot",       "finalSnapshot",     "0",   "keys", FINAL,    "F17 F23 F28 F29 F65"],
-    ["set-aside",            "setAside",          "0",   "keys", EMPTY,    "F19 F22 F26 F68"],
-    ["flip",                 "flip",              "0",   "",     STOPPED,  "I4 I35 I40 F40", OUTAGE],
-    ["roll",                 "roll",              "0",   "",     STOPPED,  "I2 I4 F56", OUTAGE],
-    ["restore",              "restore",           "0",   "keys", RESTORED, "H1 H3 I19 I21 F15 F26 F28 F29 F57 F68"],
-    ["init",                 "init",              "0",   "keys", RESEED,   "I2 I29 F11 F13 F15 F25 F26 F51 F57"],
-    ["git-keys",             "gitKeys",           "",    "keys", RESEED,   "H6 I49 F26 F69",
+    ["stop",                 "stop",              "keys", FILES,    "F22 F23 F24 F40 F54 H5", { input: stopInput }],
+    ["stop",                 "stop",              "keys", EMPTY,    "F22 F23", { input: stopInput }],
+    ["carry",                "carry",             "keys", FILES,    "I14 I15 F16 F17 F18 F19 F20 F33", OUTAGE],
+    ["final-snapshot",       "finalSnapshot",     "keys", FINAL,    "F17 F23 F28 F29 F65"],
+    ["set-aside",            "setAside",          "keys", EMPTY,    "F19 F22 F26 F68"],
+    ["flip",                 "flip",              "",     STOPPED,  "I4 I35 I40 F40", OUTAGE],
+    ["roll",                 "roll",              "",     STOPPED,  "I2 I4 F56", OUTAGE],
+    ["restore",              "restore",           "keys", RESTORED, "H1 H3 I19 I21 F15 F26 F28 F29 F57 F68"],
+    ["init",                 "init",              "keys", RESEED,   "I2 I29 F11 F13 F15 F25 F26 F51 F57"],
+    ["git-keys",             "gitKeys",           "keys", RESEED,   "H6 I49 F26 F69",
       { ...IF_KEYS_IN_GIT, input: ({ git }) => ({ git }) }],
-    ["unseal-0",             "unseal",            "0",   "keys", STOPPED,  "I2 I3 I15 F24", OUTAGE],
-    ["fence-file-storage",   "fenceFileStorage",  "0",   "",     STOPPED,  "I1 F68"],
-    ["compare-cutover",      "compareCutover",    "0",   "keys", SAME,     "F23 F68"],
-    ["inventory-restored",   "restoredInventory", "0",   "keys", FROM_FILE,  "F23"],
-    ["reseed-jobs",          "reseedJobs",        "",    "",     RESEED,   "I48"],
-    ["inventory-reseeded",   "reseededInventory", "0",   "keys", RESEED,   "F23"],
+    ["unseal-0",             "unseal",            "keys", STOPPED,  "I2 I3 I15 F24", OUTAGE],
+    ["fence-file-storage",   "fenceFileStorage",  "",     STOPPED,  "I1 F68"],
+    ["compare-cutover",      "compareCutover",    "keys", SAME,     "F23 F68"],
+    ["inventory-restored",   "restoredInventory", "keys", FROM_FILE,  "F23"],
+    ["reseed-jobs",          "reseedJobs",        "",     RESEED,   "I48"],
+    ["inventory-reseeded",   "reseededInventory", "keys", RESEED,   "F23"],
   ],
   replicas: [
-    ["service-values",       "applyServiceValues", "all", "",    EVERY,    "H2 F54"],
-    ["ask-replicas",         "askReplicas",       "0",   "keys", EVERY,    "F26 F53 H5 I33 I35", ASKS],
-    ["follower-N",           "follower",          "N",   "keys", EVERY,    "I5 I27 I28 I31 I33 F42 F51 F52"],
-    ["apply-replicas",       "applyReplicas",     "all", "keys", EVERY,    "I35 I36 I37"],
+    ["service-values",       "applyServiceValues", "",    EVERY,    "H2 F54"],
+    ["ask-replicas",         "askReplicas",       "keys", EVERY,    "F26 F53 H5 I33 I35", ASKS],
+    ["follower-N",           "follower",          "keys", EVERY,    "I5 I27 I28 I31 I33 F42 F51 F52"],
+    ["apply-replicas",       "applyReplicas",     "keys", EVERY,    "I35 I36 I37"],
   ],
   verify: [
-    ["compare-verify",       "compareVerify",     "all", "keys", EVERY,    "F23"],
-    ["failover-drill",       "failoverDrill",     "all", "keys", EVERY,    "I28 F70"],
-    ["restart-nodes",        "restartNodes",      "all", "keys", EVERY,    "F23 F70 I50"],
-    ["compare-restarted",    "compareRestarted",  "all", "keys", EVERY,    "F23"],
-    ["external-secrets",     "externalSecrets",   "",    "",     EVERY,    "I7 I9",
+    ["compare-verify",       "compareVerify",     "keys", EVERY,    "F23"],
+    ["failover-drill",       "failoverDrill",     "keys", EVERY,    "I28 F70"],
+    ["restart-nodes",        "restartNodes",      "keys", EVERY,    "F23 F70 I50"],
+    ["compare-restarted",    "compareRestarted",  "keys", EVERY,    "F23"],
+    ["external-secrets",     "externalSecrets",   "",     EVERY,    "I7 I9",
       { ...onlyIf("externalSecrets", ({ externalSecrets }) => externalSecrets.length > 0),
         input: ({ externalSecrets }) => ({ externalSecrets }) }],
-    ["services",             "services",          "all", "keys", EVERY,    "I9 I34 F34 F35 F36"],
-    ["snapshot-drill",       "snapshotDrill",     "all", "keys", EVERY,    "F28 F29 F65 I23",
+    ["services",             "services",          "keys", EVERY,    "I9 I34 F34 F35 F36"],
+    ["snapshot-drill",       "snapshotDrill",     "keys", EVERY,    "F28 F29 F65 I23",
       { ...onlyIf("backup.snapshotFile", ({ backup }) => backup?.snapshotFile !== undefined),
         input: ({ backup }) => ({ file: backup?.snapshotFile }) }],
   ],
   land: [
-    ["git-keys-land",        "gitKeys",           "",    "keys", EVERY,    "H6 I49 F69", IF_KEYS_IN_GIT],
-    ["land-git",             "landGit",           "",    "",     EVERY,    "F69"],
-    ["resume",               "resume",            "all", "keys", EVERY,    "I39 F53 F69"],
-    ["zero-drift",           "zeroDrift",         "",    "",     EVERY,    "I39 I1 F53 F69"],
-    ["ending",               "ending",            "all", "keys", EVERY,    "F38 I12"],
+    ["git-keys-land",        "gitKeys",           "keys", EVERY,    "H6 I49 F69", IF_KEYS_IN_GIT],
+    ["land-git",             "landGit",           "",     EVERY,    "F69"],
+    ["resume",               "resume",            "keys", EVERY,    "I39 F53 F69"],
+    ["zero-drift",           "zeroDrift",         "",     EVERY,    "I39 I1 F53 F69"],
+    ["ending",               "ending",            "keys", EVERY,    "F38 I12"],
   ],
   harden: [
-    ["inventory-harden",     "hardenInventory",   "0",   "keys", EVERY,    "F23", IF_HARDEN],
-    ["seal-values",          "sealValues",        "all", "",     EVERY,    "I45 F53 F69", IF_NEW_UNSEAL],
-    ["seal-migration",       "sealMigration",     "all", "keys", EVERY,    "I45 F24 F70",
+    ["inventory-harden",     "hardenInventory",   "keys", EVERY,    "F23", IF_HARDEN],
+    ["seal-values",          "sealValues",        "",     EVERY,    "I45 F53 F69", IF_NEW_UNSEAL],
+    ["seal-migration",       "sealMigration",     "keys", EVERY,    "I45 F24 F70",
       onlyIf("harden.seal", ({ harden }) => harden?.seal !== undefined)],
-    ["harden-shares",        "hardenShares",      "all", "keys", EVERY,    "I43 I44 F24 F70",
+    ["harden-shares",        "hardenShares",      "keys", EVERY,    "I43 I44 F24 F70",
       onlyIf("harden.shares", ({ harden }) => harden?.shares !== undefined)],
-    ["restart-sealed",       "restartSealed",     "all", "keys", EVERY,    "I45 F70", IF_NEW_UNSEAL],
-    ["rotate-key",           "rotateKey",         "all", "keys", EVERY,    "F24 F27", IF_NEW_UNSEAL],
-    ["compare-hardened",     "compareHardened",   "all", "keys", EVERY,    "F23", IF_HARDEN],
-    ["remove-old-key",       "removeOldKey",      "all", "keys", EVERY,    "F24 F26", IF_NEW_UNSEAL],
-    ["revoke-root-token",    "revokeRootToken",   "all", "keys", EVERY,    "I44",
+    ["restart-sealed",       "restartSealed",     "keys", EVERY,    "I45 F70", IF_NEW_UNSEAL],
+    ["rotate-key",           "rotateKey",         "keys", EVERY,    "F24 F27", IF_NEW_UNSEAL],
+    ["compare-hardened",     "compareHardened",   "keys", EVERY,    "F23", IF_HARDEN],
+    ["remove-old-key",       "removeOldKey",      "keys", EVERY,    "F24 F26", IF_NEW_UNSEAL],
+    ["revoke-root-token",    "revokeRootToken",   "keys", EVERY,    "I44",
       onlyIf("harden.rootToken", ({ harden }) => harden?.rootToken !== undefined)],
   ],
   cleanup: [
-    ["cleanup-file-data",    "cleanupFileData",   "all", "keys", EVERY,    "F38 F43"],
+    ["cleanup-file-data",    "cleanupFileData",   "keys", EVERY,    "F38 F43"],
   ],
   rollback: [
-    ["rollback-begin",       "rollbackBegin",     "",    "",     EVERY,    "F67 I1 F53"],
-    ["rollback-inventory",   "rollbackInventory", "all", "keys", EVERY,    "F67", { ways: ["discard-writes"] }],
-    ["rollback-trial",       "rollbackTrial",     "all", "keys", FILES,    "F23 F33 F67", { ways: ["keep-writes"] }],
-    ["rollback-one-voter",   "rollbackOneVoter",  "all", "keys", EVERY,    "F27 F67 F70", { ways: WRITE_KEEPING_MODES }],
+    ["rollback-begin",       "rollbackBegin",     "",     EVERY,    "F67 I1 F53"],
+    ["rollback-inventory",   "rollbackInventory", "keys", EVERY,    "F67", { ways: ["discard-writes"] }],
+    ["rollback-trial",       "rollbackTrial",     "keys", FILES,    "F23 F33 F67", { ways: ["keep-writes"] }],
+    ["rollback-one-voter",   "rollbackOneVoter",  "keys", EVERY,    "F27 F67 F70", { ways: WRITE_KEEPING_MODES }],
     // In rollback mode one-node, this step records the end of the rollback in the journal.
-    ["rollback-one-node",    "rollbackOneNode",   "all", "keys", EVERY,    "I33 I35 F54",
+    ["rollback-one-node",    "rollbackOneNode",   "keys", EVERY,    "I33 I35 F54",
       { ways: ["one-node"], input: (config) => (usesDelivery("external", config) ? valuesFileInput(config) : {}) }],
-    ["rollback-ask-values",  "rollbackAskValues", "0",   "",     FILES,    "F40 F53 F67", { ...TO_FILES, ...IF_EXTERNAL }],
+    ["rollback-ask-values",  "rollbackAskValues", "",     FILES,    "F40 F53 F67", { ...TO_FILES, ...IF_EXTERNAL }],
     // Migration method migrate does not need this step, because step key-proof has already tested its key.
-    ["rollback-key",         "rollbackKey",       "",    "keys", EMPTY,    "F24 F26 I18", TO_FILES],
-    ["rollback-stop",        "rollbackStop",      "all", "keys", EVERY,    "I1 F22 F24", { ...TO_FILES, input: rollbackStopInput }],
-    ["rollback-swap",        "rollbackSwap",      "0",   "keys", EVERY,    "F17 F22 F33 F68 I18", { ...TO_FILES, ...OUTAGE }],
+    ["rollback-key",         "rollbackKey",       "keys", EMPTY,    "F24 F26 I18", TO_FILES],
+    ["rollback-stop",        "rollbackStop",      "keys", EVERY,    "I1 F22 F24", { ...TO_FILES, input: rollbackStopInput }],
+    ["rollback-swap",        "rollbackSwap",      "keys", EVERY,    "F17 F22 F33 F68 I18", { ...TO_FILES, ...OUTAGE }],
     // This step must run before the old server starts, because that server's postStart hook reads the key
     // Secret.
-    ["rollback-init",        "rollbackInit",      "",    "keys", EMPTY,    "F26 F67", TO_FILES],
-    ["rollback-values",      "rollbackValues",    "0",   "",     EVERY,    "I1 I35 F40 F54", { ...TO_FILES, ...OUTAGE }],
-    ["rollback-unseal",      "rollbackUnseal",    "0",   "keys", EVERY,    "I2 F24 I28", { ...TO_FILES, ...OUTAGE }],
-    ["rollback-compare",     "rollbackCompare",   "0",   "keys", EVERY,    "F23 F67", TO_FILES],
+    ["rollback-init",        "rollbackInit",      "keys", EMPTY,    "F26 F67", TO_FILES],
+    ["rollback-values",      "rollbackValues",    "",     EVERY,    "I1 I35 F40 F54", { ...TO_FILES, ...OUTAGE }],
+    ["rollback-unseal",      "rollbackUnseal",    "keys", EVERY,    "I2 F24 I28", { ...TO_FILES, ...OUTAGE }],
+    ["rollback-compare",     "rollbackCompare",   "keys", EVERY,    "F23 F67", TO_FILES],
     // This step records the end of the rollback in the journal. The steps after it only prepare another
     // migration, or wait for Git.
-    ["rollback-resume",      "rollbackResume",    "0",   "",     EVERY,    "I1 F53 F69", TO_FILES],
-    ["rollback-set-aside-N", "rollbackSetAside",  "",    "",     EVERY,    "I32 I33 F68"],
-    ["rollback-flux",        "rollbackFlux",      "",    "",     EVERY,    "I1 F53 F69", TO_FILES],
+    ["rollback-resume",      "rollbackResume",    "",     EVERY,    "I1 F53 F69", TO_FILES],
+    ["rollback-set-aside-N", "rollbackSetAside",  "",     EVERY,    "I32 I33 F68"],
+    ["rollback-flux",        "rollbackFlux",      "",     EVERY,    "I1 F53 F69", TO_FILES],
   ],
 };
 
@@ -218,45 +216,36 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
  * of cleanup and rollback come last. `stepsForConfig` returns only the steps that a config needs.
  * @param path the migration method. The default is migrate.
  */
-export function planSteps(release: string, replicas: number, path = MIGRATION_METHODS.migrate): StepRecord[] {
-  return expandPlan(release, replicas, path).map(({ record }) => record);
+export function planSteps(replicas: number, path = MIGRATION_METHODS.migrate): StepRecord[] {
+  return expandPlan(replicas, path).map(({ record }) => record);
 }
 
-function expandPlan(
-  release: string,
-  replicas: number,
-  path: MigrationMethod,
-): { record: StepRecord; options: Options }[] {
-  const pods = Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
+function expandPlan(replicas: number, path: MigrationMethod): { record: StepRecord; options: Options }[] {
   const stages = Object.entries(PLAN) as [PlanStage, readonly Line[]][];
   return stages.flatMap(([stage, lines]) => {
     const stageLines = lines
-      .filter(([, , , , where]) => where(path))
+      .filter(([, , , where]) => where(path))
       .flatMap((line) => forFollowers(line, replicas));
     return stageLines.map((line) => ({
-      record: buildRecord(stage, line, pods),
-      options: line[6] ?? {},
+      record: buildRecord(stage, line),
+      options: line[5] ?? {},
     }));
   });
 }
 
 /** Repeats a line for each follower if its id ends with `N`. Returns any other line as it is. */
 function forFollowers(line: Line, replicas: number): Line[] {
-  const [id, script, pods, ...rest] = line;
+  const [id, ...rest] = line;
   if (!id.endsWith("N")) return [line];
-  return Array.from({ length: replicas - 1 }, (_, at) => {
-    const ordinal = `${at + 1}` as const;
-    return [id.replace(/N$/, ordinal), script, pods === "N" ? ordinal : pods, ...rest];
-  });
+  return Array.from({ length: replicas - 1 }, (_, at) => [id.replace(/N$/, String(at + 1)), ...rest]);
 }
 
-function buildRecord(stage: PlanStage, line: Line, all: readonly string[]): StepRecord {
-  const [id, script, pods, touches, , hazards, { needs, ways } = {}] = line;
+function buildRecord(stage: PlanStage, line: Line): StepRecord {
+  const [id, script, touches, , hazards, { needs, ways } = {}] = line;
   return {
     id,
     stage,
     script,
-    targets: pods === "all" ? all : all.filter((_, ordinal) => pods === String(ordinal)),
     hazards: hazards.split(" "),
     touchesKey: touches === "keys",
     ...(needs !== undefined && { needs: needs.label }),
@@ -269,7 +258,7 @@ function buildRecord(stage: PlanStage, line: Line, all: readonly string[]): Step
  * and without the steps of other rollback modes.
  */
 export function stepsForConfig(config: MigrationConfig): StepRecord[] {
-  const expanded = expandPlan(config.release, config.replicas, migrationMethod(config));
+  const expanded = expandPlan(config.replicas, migrationMethod(config));
   const way = requestedRollbackMode(config) ?? "discard-writes";
   const isOmitted = ({ needs, ways }: Options) =>
     needs?.isMet(config) === false || ways?.includes(way) === false;
@@ -278,7 +267,7 @@ export function stepsForConfig(config: MigrationConfig): StepRecord[] {
 
 /** Returns the values that a step's line in the table of all steps adds to its input. */
 export function inputFromPlan(id: string, config: MigrationConfig): Partial<WrittenInput> {
-  const expanded = expandPlan(config.release, config.replicas, migrationMethod(config));
+  const expanded = expandPlan(config.replicas, migrationMethod(config));
   return expanded.find(({ record }) => record.id === id)?.options.input?.(config) ?? {};
 }
 
@@ -307,7 +296,7 @@ export function followsStop(step: string): boolean {
 }
 
 function stepsInStop(stage: PlanStage, path: MigrationMethod, when: InStop): StepName[] {
-  const lines = PLAN[stage].filter(([, , , , where, , options]) => where(path) && options?.inStop === when);
+  const lines = PLAN[stage].filter(([, , , where, , options]) => where(path) && options?.inStop === when);
   return lines.map(([id, script]) => ({ id, script }));
 }
 
@@ -321,7 +310,6 @@ export function passedStep(stage: Stage): StepRecord {
     id: `passed-${stage}`,
     stage,
     script: "passed",
-    targets: [],
     hazards,
     touchesKey: false,
   };

@@ -14,8 +14,6 @@ export interface StepRecord {
    * never change.
    */
   readonly script: string;
-  /** Pods that the step talks to. */
-  readonly targets: readonly string[];
   /** The hazard codes (see docs/codes.md) that the step's checks guard against. */
   readonly hazards: readonly string[];
   /**

@@ -206,7 +206,7 @@ export async function runStages(
  * Returns the ids of the steps of this rollback mode, without the optional steps that only some sources need.
  */
 function rollbackStepIds(way: WriteKeepingMode, replicas: number): string[] {
-  return planSteps("", replicas)
+  return planSteps(replicas)
     .filter(
       ({ stage, ways, needs }) =>
         stage === "rollback" && ways?.includes(way) !== false && needs === undefined,

@@ -35,7 +35,7 @@ export type Fault =
 /** A step has the same stage on each migration method that has it. */
 const STAGE_OF = new Map(
   Object.values(MIGRATION_METHODS)
-    .flatMap((path) => planSteps("openbao", 3, path))
+    .flatMap((path) => planSteps(3, path))
     .map((record) => [record.id, record.stage]),
 );
 

@@ -23,7 +23,7 @@ describe("a step of the cutover finds itself done once the data is on Raft (haza
 });
 
 describe("a rollback with nothing to take back", () => {
-  for (const { id, script } of planSteps("openbao", 3).filter(({ stage }) => stage === "rollback")) {
+  for (const { id, script } of planSteps(3).filter(({ stage }) => stage === "rollback")) {
     it(`${id} changes nothing`, async () =>
       findsDone(await scriptOf(script), new StepFixture(id).release(OLD_VALUES).rendered("file")));
 

@@ -37,7 +37,7 @@ const ONLY_LOOK = [
 /** Each step of any path once, with the paths that have it. */
 const steps = new Map<string, { record: StepRecord; paths: Path[] }>();
 for (const path of Object.values(MIGRATION_METHODS)) {
-  for (const record of planSteps("openbao", 3, path)) {
+  for (const record of planSteps(3, path)) {
     // Its steps are tested with the real OpenBao, in test/contract.
     if (record.stage === "harden") continue;
     const known = steps.get(record.id) ?? { record, paths: [] };

@@ -41,7 +41,7 @@ describe("the steps of the stages in which the pause holds (hazard F53)", () => 
   const STAGES = ["cutover", "replicas", "verify", "rollback"];
   const scripts = new Set(
     Object.values(MIGRATION_METHODS)
-      .flatMap((path) => planSteps("openbao", 3, path))
+      .flatMap((path) => planSteps(3, path))
       .filter(({ stage }) => STAGES.includes(stage))
       .map(({ script }) => script),
   );

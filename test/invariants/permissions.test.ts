@@ -60,10 +60,10 @@ function askedUpTo(stage: PlanStage): Stage {
 describe("the rights that the gate asks for (F59)", () => {
   const all = new Set<string>();
   const byReseed = new Set<string>();
-  const ofMigrate = planSteps("openbao", 3).map(({ id }) => id);
+  const ofMigrate = planSteps(3).map(({ id }) => id);
 
   // Those of another tool than Flux have rights of their own (externalDelivery.test.ts).
-  for (const record of planSteps("openbao", 3).filter(({ needs }) => needs !== "delivery external")) {
+  for (const record of planSteps(3).filter(({ needs }) => needs !== "delivery external")) {
     it(`hold what step ${record.id} uses`, async () => {
       const step = await scriptOf(record.script);
       const used = new Set<string>();
@@ -78,7 +78,7 @@ describe("the rights that the gate asks for (F59)", () => {
   }
 
   for (const path of Object.values(MIGRATION_METHODS).filter(({ name }) => name !== "migrate")) {
-    const steps = planSteps("openbao", 3, path).filter(
+    const steps = planSteps(3, path).filter(
       (one) => ["backup", "cutover"].includes(one.stage) || !ofMigrate.includes(one.id),
     );
     for (const record of steps) {

@@ -54,7 +54,7 @@ async function interrupted(
 ): Promise<StepFixture> {
   const fixture = moved("stop");
   const facts = { store: "store", nodes: ["node-1"], file: "first.tar.gz", nodeId: "openbao-0", ...proof };
-  for (const { id } of stepsBefore("stop", planSteps("openbao", 3, path))) await fixture.done(id, facts);
+  for (const { id } of stepsBefore("stop", planSteps(3, path))) await fixture.done(id, facts);
   return fixture.wrote("stop", "act");
 }
 
@@ -75,7 +75,7 @@ async function unfinished(
 }
 
 describe("every step before the stop finds its work done without a token, a key or a file", () => {
-  const steps = stepsBefore("stop", planSteps("openbao", 3));
+  const steps = stepsBefore("stop", planSteps(3));
   const states = { ...DOWN, "the cluster has finished alone": (fixture: StepFixture) => fixture.onRaft() };
   for (const [state, reach] of Object.entries(states))
     for (const [form, proof] of Object.entries(PROOFS))
@@ -91,7 +91,7 @@ describe("every step before the stop finds its work done without a token, a key 
       const fixture = await (await interrupted(PROOFS["a stored key"], path)).done("set-aside");
       fixture.onRaft({ initialized: false, sealed: true });
       const snapshot = { file: MISSING_FILE, from: "source", maxAgeHours: 24 } as const;
-      const before = stepsBefore("stop", planSteps("openbao", 3, path));
+      const before = stepsBefore("stop", planSteps(3, path));
       assert.deepEqual(await unfinished(fixture, before, { path, snapshot }), []);
     });
 });
@@ -117,9 +117,7 @@ describe("a rollback in an outage reaches its stop without a token, with any for
     for (const [state, reach] of Object.entries(DOWN))
       it(`in mode ${mode}, if ${state}`, async () => {
         const way = mode === "keep-writes" ? { way: mode } : {};
-        const steps = planSteps("openbao", 3).filter(
-          ({ ways, needs }) => ways?.includes(mode) && needs === undefined,
-        );
+        const steps = planSteps(3).filter(({ ways, needs }) => ways?.includes(mode) && needs === undefined);
         const keyFile = keyFileWith(keyShares(STEP_KEY, [9, 8]).join("\n"));
         for (const proof of Object.values(PROOFS))
           for (const key of [{ keyFile }, { unseal: "people" }] as const) {

@@ -38,7 +38,7 @@ describe("test/ mirrors the source (docs/contributing.md)", () => {
 
   it("each step has tests at its own path or its factory's, or in test/contract", () => {
     const records = [
-      ...Object.values(MIGRATION_METHODS).flatMap((path) => planSteps("openbao", 3, path)),
+      ...Object.values(MIGRATION_METHODS).flatMap((path) => planSteps(3, path)),
       passedStep("land"),
     ];
     const steps = new Set(

@@ -11,7 +11,7 @@ export const PLAN_TEXT = join(PROJECT_ROOT, "test/components/run/plan/plan.txt")
 export function planText(): string {
   const blocks = new Map<string, string[]>();
   for (const path of Object.values(MIGRATION_METHODS)) {
-    for (const [stage, lines] of stagesOf(planSteps("openbao", 3, path))) {
+    for (const [stage, lines] of stagesOf(planSteps(3, path))) {
       const block = `${stage}\n${lines.join("\n")}\n`;
       blocks.set(block, [...(blocks.get(block) ?? []), path.name]);
     }
@@ -29,10 +29,10 @@ function stagesOf(steps: readonly StepRecord[]): [string, string[]][] {
   return stages;
 }
 
-function lineOf({ id, script, targets, hazards, touchesKey, needs, ways }: StepRecord): string {
+function lineOf({ id, script, hazards, touchesKey, needs, ways }: StepRecord): string {
   const parts = [
     id,
-    `${script} on ${targets.join(" ") || "no pod"}`,
+    script,
     ...(touchesKey ? ["touches keys"] : []),
     hazards.join(" "),
     ...(needs === undefined ? [] : [`needs ${needs}`]),

@@ -97,7 +97,7 @@ describe("the config of the migration methods", () => {
 });
 
 describe("the plan of each migration method", () => {
-  const ids = (path: MethodName) => planSteps("openbao", 3, MIGRATION_METHODS[path]).map((step) => step.id);
+  const ids = (path: MethodName) => planSteps(3, MIGRATION_METHODS[path]).map((step) => step.id);
 
   it("is what the stages, the plan digest and the journal ask by: stepsOf takes the config's path", async () => {
     const config = configOf({ carry: "restore", snapshot: { file: "/one.snap", from: "file" } });
@@ -113,7 +113,7 @@ describe("the plan of each migration method", () => {
     ];
     assert.deepEqual(
       taken,
-      planSteps("openbao", 3, MIGRATION_METHODS["restore-file"])
+      planSteps(3, MIGRATION_METHODS["restore-file"])
         .filter(({ id, stage }) => !left.includes(id) && stage !== "harden")
         .map(({ id }) => id),
     );
@@ -147,7 +147,7 @@ describe("the plan of each migration method", () => {
 
   it("has a file for each step", () => {
     for (const path of METHOD_NAMES)
-      for (const step of planSteps("openbao", 3, MIGRATION_METHODS[path]))
+      for (const step of planSteps(3, MIGRATION_METHODS[path]))
         assert.ok(findStepFile(step.script), step.script);
   });
 });

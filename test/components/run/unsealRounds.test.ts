@@ -40,7 +40,7 @@ describe("the rounds of the key holders", () => {
     for (const path of [MIGRATION_METHODS.migrate, MIGRATION_METHODS.none])
       for (const replicas of [1, 3, 7]) {
         const rounds = plannedRounds({ ...THREE, path, replicas, hasSnapshotDrill: true }, []);
-        const stages = new Map(planSteps("bao", replicas, path).map(({ id, stage }) => [id, stage]));
+        const stages = new Map(planSteps(replicas, path).map(({ id, stage }) => [id, stage]));
         assert.equal(new Set(rounds.map(({ purpose }) => purpose)).size, rounds.length);
         for (const { step, stage } of rounds) assert.equal(stages.get(step), stage, step);
       }

@@ -68,7 +68,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
 
   it("has a step for each of the plan's scripts", () => {
     const text = readFileSync(bundles()[0]!, "utf8");
-    for (const { script } of planSteps("openbao", 3))
+    for (const { script } of planSteps(3))
       assert.match(text, new RegExp(`/${script}\\.ts":\\(\\)=>`), script);
   });
 

@@ -125,7 +125,7 @@ describe("the evidence of a migration method (F64)", () => {
     const fixture = new StepFixture("passed-cutover");
     const journal = new Journal(fixture.kube, "openbao", "tester", PLAN.program);
     const stepsOf = (path: MethodName) =>
-      planSteps("openbao", 3, MIGRATION_METHODS[path])
+      planSteps(3, MIGRATION_METHODS[path])
         .filter(({ stage, script }) => stage === "cutover" && script !== "passed")
         .map(({ id }) => id);
     for (const id of stepsOf("none")) {

@@ -44,7 +44,7 @@ describe("the steps of a rehearsal like production", () => {
     const config = Object.assign({ ...plain.config }, optional);
     const planned = stepsForConfig(config).map(({ id }) => id);
     assert.deepEqual(
-      planSteps("", 3).filter(
+      planSteps(3).filter(
         ({ id, stage }) => !["harden", "rollback"].includes(stage) && !planned.includes(id),
       ),
       [],

@@ -21,14 +21,14 @@ describe("steps that only some configs ask for", () => {
   it("are left out with the config's defaults, and nothing waits for them", () => {
     const ids = stepsForConfig(configOf()).map(({ id }) => id);
     assert.deepEqual(
-      planSteps("openbao", 3)
+      planSteps(3)
         .map(({ id }) => id)
         .filter((id) => !ids.includes(id)),
       [
         ...["talos-firewall", "backup-file"],
         ...["ask-raft-values", "ask-replicas"],
         ...["external-secrets", "snapshot-drill", "git-keys-land"],
-        ...planSteps("openbao", 3)
+        ...planSteps(3)
           .filter(({ stage }) => stage === "harden")
           .map(({ id }) => id),
         ...["rollback-trial", "rollback-one-voter", "rollback-one-node", "rollback-ask-values"],
@@ -65,9 +65,7 @@ describe("steps that only some configs ask for", () => {
 
   it("get what people have accepted wherever two inventories are compared, and nowhere else", () => {
     const config = configOf({ inventory: { accepted: ["0123abcd"], namesFile: "names" } });
-    const told = planSteps("openbao", 3).filter(
-      ({ id, stage }) => stepInput(id, config, stage).accepted !== undefined,
-    );
+    const told = planSteps(3).filter(({ id, stage }) => stepInput(id, config, stage).accepted !== undefined);
     assert.deepEqual(
       told.map(({ id }) => id),
       [

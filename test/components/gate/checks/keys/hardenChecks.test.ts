@@ -25,7 +25,7 @@ function changing(): GateFixture {
     metadata: { annotations: { "openbao-raft-migration/paused": null } },
     spec: { suspend: false },
   });
-  const before = planSteps("openbao", 3).filter(({ stage }) =>
+  const before = planSteps(3).filter(({ stage }) =>
     ["backup", "cutover", "replicas", "verify", "land"].includes(stage),
   );
   const landed = before.map(({ id }) => [id, "done"] as const);
