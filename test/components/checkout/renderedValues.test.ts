@@ -2,7 +2,11 @@ import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { fluxSubstitute } from "../../../components/checkout/fluxSubstitute";
 import { allVariables, renderValues, variablesOf } from "../../../components/checkout/renderedValues";
-import { differenceLine, UNKNOWN, valueDifferences } from "../../../components/release/values/valueDifferences";
+import {
+  differenceLine,
+  UNKNOWN,
+  valueDifferences,
+} from "../../../components/release/values/valueDifferences";
 import { raftConfig } from "../../../components/openbao/config/raftConfig";
 import { OWNED_VALUES, standaloneConfig } from "../../../components/openbao/config/targetValues";
 import { raftLayer } from "../../../components/release/values/raftLayer";
