@@ -72,7 +72,8 @@ export function findOutages(history: readonly JournalEntry[], now: Present): Out
     if (ongoing === undefined) continue;
     if (isEntryOf("rollback-swap", "act")(entry)) ongoing.causes.add("rollback");
     if (isEntryOf(UNSEAL_STEPS, "act")(entry) && entry.observed.sealed === false)
-      ongoing.foundUnsealed = true;
+      ongoing.foundUnsealed =
+        ongoing.copy?.observed.unsealed !== true || ongoing.copy.holder !== entry.holder;
     if (isEntryOf("carry", "done")(entry)) ongoing.copy = entry;
     if (ongoing.causes.has("cutover") && showsRaft(entry)) ongoing.wasReplaced = true;
     if (ongoing.stopped !== undefined || ongoing.wasReplaced === true) {

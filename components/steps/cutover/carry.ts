@@ -57,6 +57,8 @@ declare module "../../cluster/stepFacts" {
           seconds: number;
           /** When the init container finished the copy (RFC 3339), by the clock of its node. */
           finishedAt: string;
+          /** True if this step has unsealed the server, so that step unseal-0 finds it unsealed. */
+          unsealed: boolean;
         };
     };
   }
@@ -151,19 +153,25 @@ async function watchAndUnseal(ctx: StepContext): Promise<Facts<"carry"> | undefi
       log,
     ]);
   }
-  await tryToUnseal(ctx, await key);
+  const unsealed = await tryToUnseal(ctx, await key);
   logDamage(ctx, result.facts);
-  return result.facts;
+  return unsealed ? { ...result.facts, unsealed } : result.facts;
 }
 
-/** If the server stays sealed, step unseal-0 tries again and explains why. That step also asks the key holders. */
-async function tryToUnseal(ctx: StepContext, key: UnsealKey | undefined): Promise<void> {
+/**
+ * Returns true if it has unsealed the server. If the server stays sealed, step unseal-0 tries again and explains why.
+ * That step also asks the key holders.
+ */
+async function tryToUnseal(ctx: StepContext, key: UnsealKey | undefined): Promise<boolean> {
   const status = await waitForFirstAnswer(ctx);
-  if (key === undefined || status?.storageType !== "raft" || !status.initialized || !status.sealed) return;
-  if (unsealMethodOf(ctx.input.unseal, status) !== "secret") return;
+  if (key === undefined || status?.storageType !== "raft" || !status.initialized || !status.sealed)
+    return false;
+  if (unsealMethodOf(ctx.input.unseal, status) !== "secret") return false;
   try {
     await ensureUnsealed(ctx, `${ctx.input.release}-0`, status, { key: () => Promise.resolve(key) });
+    return true;
   } catch (error) {
     if (!(error instanceof Refused || error instanceof KubeError)) throw error;
+    return false;
   }
 }

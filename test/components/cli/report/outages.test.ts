@@ -56,6 +56,17 @@ describe("the outages in a report", () => {
     );
   });
 
+  it("are measured if step carry of the same run has unsealed the server", () => {
+    const unsealedIn = (run: string): Row[] => [
+      ...STOPPED,
+      [49, "a", "carry", "done", { finishedAt: timeAt(48), unsealed: true }],
+      [50, run, "unseal-0", "act", { sealed: false }],
+      [51, run, "unseal-0", "done"],
+    ];
+    assert.match(outages(unsealedIn("a")).join(), /^cutover: \d+ to 51 s, measured$/);
+    assert.deepEqual(outages(unsealedIn("b")), ["cutover: not recorded"]);
+  });
+
   it("have no figure if they ended while no run watched", () => {
     const begun: Row = [0, "a", "stop", "act", { copiesInPod: true }];
     const recordedBy = (run: string, sealed = false): Row[] => [

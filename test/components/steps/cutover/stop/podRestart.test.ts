@@ -68,7 +68,7 @@ describe("a cutover that is one restart of the pod", () => {
     assert.deepEqual(acts, ["add", "delete pod", "remove"]);
     assert.deepEqual(
       [await recorded(), isSealed()],
-      [{ entries: 7, finishedAt: "2026-01-02T03:04:05Z" }, false],
+      [{ entries: 7, finishedAt: "2026-01-02T03:04:05Z", unsealed: true }, false],
     );
     assert.deepEqual(template(), {
       metadata: { labels: {}, annotations: {} },
@@ -91,8 +91,9 @@ describe("a cutover that is one restart of the pod", () => {
   it("unseals the server before it records the copy", async () => {
     const { dieAtTheStop, contextOf, isSealed, recorded } = await cutover();
     await dieAtTheStop();
-    await carry.act(contextOf("carry"));
+    const facts = await carry.act(contextOf("carry"));
     assert.deepEqual([isSealed(), await recorded()], [false, undefined]);
+    assert.equal(facts?.unsealed, true);
   });
 
   for (const sealed of [true, false])
