@@ -52,13 +52,6 @@ const BESIDE_THE_MIGRATIONS: readonly TestPart[] = [
   { name: "mutations", command: mocha("test/mutations/*.test.ts"), from: "--long", usual: 4 },
 ];
 
-const PLAIN_HELM: TestPart = {
-  name: "a plain Helm release, rolled back once",
-  command: mocha("test/e2e/plainHelm.test.ts"),
-  required: "migration",
-  usual: 9,
-};
-
 /**
  * These run one after the other. With a time limit, only the short tests of the unused cluster come before the required
  * migrations. The parts of `--all` come early, because they are the ones that CI has not checked.
@@ -84,7 +77,12 @@ const ON_THE_CLUSTER: readonly TestPart[] = [
     required: "migration",
     usual: 11,
   },
-  PLAIN_HELM,
+  {
+    name: "a plain Helm release, rolled back once",
+    command: mocha("test/e2e/plainHelm.test.ts"),
+    required: "migration",
+    usual: 9,
+  },
   {
     name: "the typical installation",
     command: mocha("test/e2e/typical.test.ts"),
@@ -99,15 +97,11 @@ const isIn = (scope: Scope, { from = "" }: TestPart): boolean =>
   SCOPES.indexOf(from) <= SCOPES.indexOf(scope);
 
 export function planOf(scope: Scope): Plan<TestPart> {
-  const onCluster = ON_THE_CLUSTER.filter((part) => isIn(scope, part));
-  const beside = BESIDE_THE_MIGRATIONS.filter((part) => isIn(scope, part));
-  const plan = { first: WITHOUT_TOOLS, setUp: SET_UP, onCluster, beside };
-  if (beside.length > 0) return plan;
-  // One migration leaves a third of the CPU time unused, so the longest one runs beside the others.
   return {
-    ...plan,
-    onCluster: onCluster.filter((part) => part !== PLAIN_HELM),
-    beside: [{ ...PLAIN_HELM, onSecondCluster: true }],
+    first: WITHOUT_TOOLS,
+    setUp: SET_UP,
+    onCluster: ON_THE_CLUSTER.filter((part) => isIn(scope, part)),
+    beside: BESIDE_THE_MIGRATIONS.filter((part) => isIn(scope, part)),
   };
 }
 

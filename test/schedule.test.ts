@@ -71,22 +71,13 @@ async function simulate({ scope = "--long", setUp = 1, slowness = 1, minutes, ou
 
 describe("the schedule of npm test", () => {
   it("requires both main migrations and the typical installation in every scope", () => {
-    for (const { onCluster, beside } of SCOPES.map(planOf))
+    for (const scope of SCOPES)
       assert.deepEqual(
-        [...onCluster, ...beside]
-          .flatMap(({ required, command }) => (required === "migration" ? command.at(-1) : []))
-          .sort(),
-        ["test/e2e/plainHelm.test.ts", "test/e2e/rehearsal.test.ts", "test/e2e/typical.test.ts"],
+        planOf(scope).onCluster.flatMap(({ required, command }) =>
+          required === "migration" ? command.at(-1) : [],
+        ),
+        ["test/e2e/rehearsal.test.ts", "test/e2e/plainHelm.test.ts", "test/e2e/typical.test.ts"],
       );
-  });
-
-  it("runs two migrations at a time if nothing else runs beside them", async () => {
-    const { began } = await simulate({ scope: "" });
-    assert.ok(began.get(HELM)! <= began.get(KILLED)!);
-  });
-
-  it("fails if the migration on the second cluster has run no tests", async () => {
-    assert.deepEqual((await simulate({ scope: "", outputs: { [HELM]: "" } })).failed, [HELM]);
   });
 
   it("runs every part of CI at the usual speed, also if the tools have to be built", async () => {
