@@ -93,7 +93,7 @@ export const admissionChecks: readonly Check[] = [
         : judgeJobDryRuns(state, ["backup-job", "cutover-job"]),
     remedy: JOB_REMEDY,
   },
-  // See Pod Security admission judges pods, not StatefulSets.
+  // Pod Security admission rejects pods, but not the StatefulSet that creates them.
   {
     id: "followers-admitted",
     stage: "replicas",

@@ -123,7 +123,7 @@ export const tokenChecks: readonly Check[] = [
       ruleFor("sys/capabilities-self", "update"),
     ],
   },
-  // See policy "default" of OpenBao holds both rules.
+  // OpenBao's policy "default" contains both rules.
   {
     id: "token-lifetime",
     stage: "every",

@@ -84,7 +84,7 @@ export const raftStartChecks: readonly Check[] = [
       showQuotas(),
     ],
   },
-  // See openbao serviceregistration/kubernetes; the chart\'s own config has service_registration
+  // See openbao serviceregistration/kubernetes; the chart's own config has service_registration
   // "kubernetes".
   {
     id: "service-account-token",

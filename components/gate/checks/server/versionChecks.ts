@@ -151,7 +151,7 @@ export const versionChecks: readonly Check[] = [
       ...restartServer(config, state),
     ],
   },
-  // See deprecation notice of file storage.
+  // See OpenBao's notice that file storage is deprecated.
   {
     id: "version-target",
     stage: "cutover",
@@ -187,7 +187,7 @@ export const versionChecks: readonly Check[] = [
     },
     remedy: (config, _now, state) => ["Migrate first, and upgrade afterwards.", ...pinVersion(config, state)],
   },
-  // See openbao#2846; deprecation notice of file storage.
+  // See openbao#2846; OpenBao's notice that file storage is deprecated.
   {
     id: "version-pinned",
     stage: "cutover",
