@@ -223,12 +223,13 @@ describe("a move that a released version has begun", () => {
   describe("193e37c", () => {
     goesOnFromMidway("193e37c");
 
-    it("goes on from stage land, with no new commit", async () => {
+    it("goes on from stage land, with no new commit and no new pod", async () => {
       const move = await Move.begin(kube, "193e37c");
       await move.byReleased("land");
-      const committed = move.commits();
+      const before = [move.commits(), await uidsOf(kube, PODS)];
       await move.goOn("land");
-      assert.equal(move.commits(), committed);
+      await move.assertMoved();
+      assert.deepEqual([move.commits(), await uidsOf(kube, PODS)], before);
     });
 
     /** After each stage of the released program this one takes the same stage over, and the released one goes on from there. */

@@ -3,6 +3,7 @@
 // After: the server differs from the inventory "cutover" only in ways that ordinary client activity explains. In a
 // strict comparison, every item still exists, unchanged or in a newer version.
 import { compareStep } from "../inventorySteps";
+import { onlyBeforeLanding } from "./onlyBeforeLanding";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -10,4 +11,4 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const compareRestarted = compareStep("compare-restarted");
+export const compareRestarted = onlyBeforeLanding(compareStep("compare-restarted"));

@@ -3,12 +3,14 @@
 // only on a restart, while a rollback is still possible. A follower that stage replicas has already restarted is
 // left out. If key holders unseal several nodes after a trial migration, the step restarts only the first server,
 // and not even that if the snapshot drill needs the last round. A pod with an outdated pod template or config is
-// always restarted. The journal records why the other nodes were not restarted.
+// always restarted. The journal records why the other nodes were not restarted. After stage land,
+// the step runs only for followers that were added to a single node.
 import { isEntryOf } from "../../cluster/journal";
 import type { StepContext } from "../../run/step";
 import { plannedRestarts, WHY_NOT_RESTARTED } from "../../run/unsealRounds";
 import { readUnsealMethod } from "../../server/unseal/unseal";
 import { restartStep, type FewerRestarts } from "../restartStep";
+import { onlyBeforeLanding } from "./onlyBeforeLanding";
 import { spareRestartedFollowers } from "./restartedFollowers";
 
 declare module "../../cluster/stepFacts" {
@@ -17,10 +19,12 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const restartNodes = restartStep("restart-nodes", {
-  needsPause: true,
-  fewer: async (ctx) => (await spareKeyHolders(ctx)) ?? spareRestartedFollowers(ctx),
-});
+export const restartNodes = onlyBeforeLanding(
+  restartStep("restart-nodes", {
+    needsPause: true,
+    fewer: async (ctx) => (await spareKeyHolders(ctx)) ?? spareRestartedFollowers(ctx),
+  }),
+);
 
 /** Limits the restarts if each of them needs the key holders, and the journal has the proofs that replace them. */
 async function spareKeyHolders(ctx: StepContext): Promise<FewerRestarts | undefined> {

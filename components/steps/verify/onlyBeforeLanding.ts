@@ -1,0 +1,19 @@
+import { hasResumed } from "../../release/pause/pauseRecord";
+import type { Observation, Step, StepContext } from "../../run/step";
+
+const NOTE = "stage land has already made the migration permanent, so this test is left out";
+
+/**
+ * Returns `step`, except that it does not run for the first time after stage land. Release 0.1.0 landed migrations
+ * without some of today's tests. These serve a rollback, which is no longer possible, and they would restart servers in
+ * production or need inventories that step resume has removed.
+ */
+export function onlyBeforeLanding<Test extends Step>(step: Test): Test {
+  return {
+    ...step,
+    async observe(ctx: StepContext): Promise<Observation> {
+      const isTooLate = (await ctx.journal.done(step.id)) === undefined && (await hasResumed(ctx));
+      return isTooLate ? { state: "done", observed: { note: NOTE } } : step.observe(ctx);
+    },
+  };
+}
