@@ -3,7 +3,6 @@ import { stop } from "../../components/steps/cutover/stop";
 import { carry } from "../../components/steps/cutover/carry";
 import { roll } from "../../components/steps/cutover/roll";
 import { applyReplicas } from "../../components/steps/replicas/applyReplicas";
-import { compareRestarted } from "../../components/steps/verify/compareRestarted";
 import { failoverDrill } from "../../components/steps/verify/failoverDrill";
 import { restartNodes } from "../../components/steps/verify/restartNodes";
 import { services } from "../../components/steps/verify/services";
@@ -33,23 +32,6 @@ describe("a rollback with nothing to take back", () => {
       Object.assign(fixture.servers["openbao-0"]!.seal, { initialized: false, sealed: true });
       await findsDone(await scriptOf(script), fixture);
     });
-  }
-});
-
-describe("a step of stage verify that release 0.1.0 did not have", () => {
-  for (const step of [restartNodes, compareRestarted]) {
-    it(`${step.id} is still to do before stage land`, async () => {
-      const fixture = pausedOnRaft(step.id);
-      await fixture.done("passed-verify");
-      assert.equal((await step.observe(fixture.context)).state, "todo");
-    });
-
-    for (const beat of ["act", "done"] as const)
-      it(`${step.id} is left out once step resume has the journal entry "${beat}"`, async () => {
-        const fixture = pausedOnRaft(step.id);
-        await fixture.wrote("resume", beat);
-        assert.equal((await step.observe(fixture.context)).state, "done");
-      });
   }
 });
 

@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { compareRestarted } from "../../../../components/steps/verify/compareRestarted";
+import { restartNodes } from "../../../../components/steps/verify/restartNodes";
+import { pausedOnRaft } from "../../../support/fixtures/stepContext";
+
+describe("a step of stage verify that release 0.1.0 did not have", () => {
+  for (const step of [restartNodes, compareRestarted]) {
+    it(`${step.id} is still to do before stage land`, async () => {
+      const fixture = pausedOnRaft(step.id);
+      await fixture.done("passed-verify");
+      assert.equal((await step.observe(fixture.context)).state, "todo");
+    });
+
+    for (const beat of ["act", "done"] as const)
+      it(`${step.id} is left out once step resume has the journal entry "${beat}"`, async () => {
+        const fixture = pausedOnRaft(step.id);
+        await fixture.wrote("resume", beat);
+        assert.equal((await step.observe(fixture.context)).state, "done");
+      });
+  }
+});
