@@ -48,6 +48,9 @@ config:
   keepServices:
     description: "boolean: true leaves publishNotReadyAddresses of the chart's Services as it is, so that clients and unsealers can still reach a sealed server"
     default: false
+  standbyReads:
+    description: "boolean: true leaves disable_standby_reads out of the server config. From OpenBao 2.5 on, standbys then answer reads themselves, and a client can miss its own latest writes"
+    default: false
   performanceMultiplier:
     description: "integer: performance_multiplier in the server config, which scales Raft's timeouts, from 1 (fastest) to 10"
     default: 1

@@ -2,6 +2,7 @@ import { chartConfig } from "../openbao/config/chartConfig";
 import { readJoinRoute } from "../openbao/config/joinRoute";
 import type { RaftTuning } from "../openbao/config/retryJoin";
 import { sourceStorage } from "../openbao/config/serverConfig";
+import { standbyReadsSetting } from "../openbao/config/standbyReads";
 import { containsCredential, standaloneConfig } from "../openbao/config/targetValues";
 import { isVariableName } from "./fluxSubstitute";
 import { record } from "../openbao/openBaoStatus";
@@ -96,7 +97,12 @@ function configEdits(values: object, options: HelmReleaseEditOptions, line: stri
   const present = valueAt(values, ["server", "ha", "raft", "config"]);
   const source = standaloneConfig(values);
   if (source === undefined && isRaft(present)) return [];
-  const asRunning = { ...options, ...readJoinRoute(options.runningConfig, options.release) };
+  const { runningConfig } = options;
+  const asRunning = {
+    ...options,
+    ...readJoinRoute(runningConfig, options.release),
+    keepsStandbyReads: runningConfig !== undefined && standbyReadsSetting(runningConfig) === "not-set",
+  };
   const value =
     source === undefined ? requireRunningConfig(options, line) : chartConfig(source, values, asRunning);
   return [{ path: [...HA, "raft", "config"], value }];

@@ -28,6 +28,12 @@ export const raftClusterKeys = {
     .describe(
       "true leaves publishNotReadyAddresses of the chart's Services as it is, so that clients and unsealers can still reach a sealed server",
     ),
+  standbyReads: z
+    .boolean()
+    .default(false)
+    .describe(
+      "true leaves disable_standby_reads out of the server config. From OpenBao 2.5 on, standbys then answer reads themselves, and a client can miss its own latest writes",
+    ),
   performanceMultiplier: z
     .number()
     .int()

@@ -8,6 +8,7 @@ import { amount, clean } from "../cluster/text";
 import { docsPath } from "../config/commands";
 import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
 import type { ServerConfig } from "../openbao/config/configBlocks";
+import { standbyReadsSetting } from "../openbao/config/standbyReads";
 import { containsCredential, OWNED_VALUES } from "../openbao/config/targetValues";
 import { effectiveValues, wantsRaft } from "../release/release";
 import { deliveryInfo } from "../release/deliveryInfo";
@@ -30,6 +31,8 @@ import { plannedServiceValues } from "./servicePlan";
 import { activePod } from "./read/server/readServers";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
+
+const STANDBY_READS_REASON = "    Without disable_standby_reads, clients of a standby can get old data.";
 
 export interface Briefing {
   readonly lines: readonly string[];
@@ -373,7 +376,13 @@ export async function readChanges(
     sourceConfig(kube, config, release),
     raftTarget(kube, config, release, largestFile(valueOr(state.journal, []))),
   ]);
-  return [...lines, "Changes to the server config (server.ha.raft.config):", ...configDiff(before, after)];
+  const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
+  return [
+    ...lines,
+    "Changes to the server config (server.ha.raft.config):",
+    ...configDiff(before, after),
+    ...(disablesStandbyReads ? [STANDBY_READS_REASON] : []),
+  ];
 }
 
 /** These values are also added after stage replicas has passed, if something stood in their way until now. */
@@ -418,7 +427,7 @@ const ADDED_BLOCK = /^( {2}\+ +\w+ \{)\n {2}\+ +(\w+ = .*)\n {2}\+ +\}$/gm;
 const HARMLESS = [
   /^[\s{}[\],]*$/,
   /^\s*(?:\w+(?: "[\w-]+")?|"[\w-]+":) [{[]\s*\}?,?\s*$/,
-  /^\s*"?(?:path|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
+  /^\s*"?(?:path|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|disable_standby_reads|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
 ];
 
 function withoutValue(line: string): string {

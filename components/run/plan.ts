@@ -80,9 +80,13 @@ function valuesFileInput({ valuesFile }: MigrationConfig): Partial<WrittenInput>
   return valuesFile === undefined ? {} : { valuesFile };
 }
 
-function stopInput({ performanceMultiplier, waivers }: MigrationConfig): Partial<WrittenInput> {
+function stopInput({ performanceMultiplier, standbyReads, waivers }: MigrationConfig): Partial<WrittenInput> {
   const isWaived = waivers.some(({ check }) => check === NEXT_POD_CHECK);
-  return { ...raftTiming(performanceMultiplier), ...(isWaived && { nextPodWaived: true }) };
+  return {
+    ...raftTiming(performanceMultiplier),
+    ...(isWaived && { nextPodWaived: true }),
+    ...(standbyReads && { standbyReads }),
+  };
 }
 
 /**

@@ -29,6 +29,7 @@ export const settingsSchema = configSchema
     reseed: true,
     replicas: true,
     keepServices: true,
+    standbyReads: true,
     performanceMultiplier: true,
     keySecret: true,
     unseal: true,

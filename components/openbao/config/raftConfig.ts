@@ -12,6 +12,7 @@ import { clusterListeners } from "./clusterAddress";
 import { refusePlaceholders, withPodNameInAudit } from "./chartPlaceholders";
 import { joinTargets, storageTuning, type RaftConfigOptions } from "./retryJoin";
 import { fileStorageBlock, assertRaftCompatible } from "./serverConfig";
+import { DISABLE_STANDBY_READS, DISABLE_STANDBY_READS_LINE, standbyReadsSetting } from "./standbyReads";
 
 /**
  * Converts the config of a standalone server on file storage into the config of the same server on Raft.
@@ -30,7 +31,7 @@ export function raftConfig(source: ServerConfig, options: RaftConfigOptions): st
     return typeof source === "string" ? `${JSON.stringify(map, null, 2)}\n` : map;
   }
   const edits = [storageEdit(config, targets, options), ...listenerEdits(config, options)].flat();
-  return addServiceRegistration(config, applyEdits(config, edits));
+  return addTopLevelItems(config, applyEdits(config, edits), options);
 }
 
 interface Edit {
@@ -96,13 +97,22 @@ function applyEdits(source: string, edits: readonly Edit[]): string {
   );
 }
 
-function addServiceRegistration(source: string, result: string): string {
+function addTopLevelItems(source: string, result: string, options: RaftConfigOptions): string {
   const newline = newlineOf(source);
   // Always end the text with a line break. YAML parsers disagree on whether to add one to a text value at the
   // very end of a file in Git.
   const ended = result.endsWith("\n") ? result : `${result}${newline}`;
-  if (configBlocks(source, "service_registration").length > 0) return ended;
-  return `${ended}${newline}service_registration "kubernetes" {}${newline}`;
+  const lines = [
+    ...(configBlocks(source, "service_registration").length > 0
+      ? []
+      : ['service_registration "kubernetes" {}']),
+    ...(disablesStandbyReads(source, options) ? [DISABLE_STANDBY_READS_LINE] : []),
+  ];
+  return lines.length === 0 ? ended : [ended, ...lines, ""].join(newline);
+}
+
+function disablesStandbyReads(source: ServerConfig, { keepsStandbyReads }: RaftConfigOptions): boolean {
+  return keepsStandbyReads !== true && standbyReadsSetting(source) === "not-set";
 }
 
 function findItem(source: string, block: ConfigBlock): HclItem {
@@ -144,6 +154,7 @@ function raftConfigMap(
   });
   if (field(config, "service_registration") === undefined)
     entries.push(["service_registration", { kubernetes: {} }]);
+  if (disablesStandbyReads(config, options)) entries.push([DISABLE_STANDBY_READS, true]);
   return Object.fromEntries(entries);
 }
 

@@ -35,6 +35,8 @@ export interface RaftConfigOptions extends JoinRoute {
    * name
    */
   readonly leaderServerName?: string;
+  /** Leaves out the setting disable_standby_reads (standbyReads.ts). @default false */
+  readonly keepsStandbyReads?: boolean;
 }
 
 /** The Raft config options other than the release name, the namespace and the number of nodes. */

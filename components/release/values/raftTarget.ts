@@ -7,8 +7,10 @@ import type { TlsConfig } from "../../config/platformConfig";
 import { raftTiming } from "../../config/raftClusterConfig";
 import { chartConfig } from "../../openbao/config/chartConfig";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
+import { readAdditionalConfig } from "../../openbao/config/configFiles";
 import { readJoinRoute, routeBypassingProxy } from "../../openbao/config/joinRoute";
 import { joinTrust, type JoinRoute } from "../../openbao/config/retryJoin";
+import { standbyReadsSetting } from "../../openbao/config/standbyReads";
 import { haRaftConfig, standaloneConfig } from "../../openbao/config/targetValues";
 import { entryLimit } from "../../run/entrySize";
 import { effectiveValues, wantsRaft, type DesiredValues } from "../release";
@@ -23,6 +25,7 @@ export interface RaftTarget {
   readonly release: string;
   readonly replicas: number;
   readonly performanceMultiplier?: number | undefined;
+  readonly standbyReads?: boolean | undefined;
   readonly tls?: TlsConfig | undefined;
 }
 
@@ -34,11 +37,15 @@ export interface RaftTarget {
  */
 export async function raftTarget(
   kube: KubeClient,
-  { namespace, release, replicas, performanceMultiplier, tls }: RaftTarget,
+  target: RaftTarget,
   live: DesiredValues,
   largest: number,
 ): Promise<ServerConfig> {
-  const route = await joinRoute(kube, { namespace, release, tls }, live);
+  const { namespace, release, replicas, performanceMultiplier, tls } = target;
+  const [route, keepsStandbyReads] = await Promise.all([
+    joinRoute(kube, { namespace, release, tls }, live),
+    leavesStandbyReads(kube, target, live),
+  ]);
   const raftOf = (source: ServerConfig) =>
     chartConfig(source, effectiveValues(live), {
       namespace,
@@ -48,10 +55,28 @@ export async function raftTarget(
       ...raftTiming(performanceMultiplier),
       ...joinTrust(tls),
       ...route,
+      keepsStandbyReads,
     });
   const standalone = standaloneConfig(effectiveValues(live));
   if (standalone !== undefined) return raftOf(standalone);
   return existingRaftConfig(live) ?? raftOf(await defaultConfig(kube, namespace, release));
+}
+
+/**
+ * Returns true if the Raft config does not get the setting disable_standby_reads. A Raft config that is already
+ * deployed keeps what it has, because any change of its text would cost the servers another restart.
+ */
+async function leavesStandbyReads(
+  kube: KubeClient,
+  { namespace, release, standbyReads }: RaftTarget,
+  live: DesiredValues,
+): Promise<boolean> {
+  const deployed = existingRaftConfig(live);
+  if (deployed !== undefined) return standbyReadsSetting(deployed) === "not-set";
+  if (standbyReads === true) return true;
+  const set = await kube.find(`${statefulSetsPath(namespace)}/${release}`);
+  const { files } = await readAdditionalConfig(kube, namespace, set);
+  return files.some(({ text = "" }) => standbyReadsSetting(text) !== "not-set");
 }
 
 /**

@@ -110,9 +110,7 @@ describe("helmReleaseEdit", () => {
       ),
     );
     assert.ok(
-      edited.endsWith(
-        'service_registration "kubernetes" {}\n\n          enabled: true\n          setNodeId: true\n',
-      ),
+      edited.endsWith("disable_standby_reads = true\n\n          enabled: true\n          setNodeId: true\n"),
     );
   });
 

@@ -159,6 +159,7 @@ describe("what stage says before its question", () => {
       lines.includes('  - storage "file" {') && lines.includes('  + storage "raft" {'),
       lines.join("\n"),
     );
+    assert.match(lines.slice(-2).join("\n"), /\+ disable_standby_reads = true\n.*can get old data/);
   });
 
   for (const credential of [

@@ -43,6 +43,7 @@ describe("the server config in the form that the chart takes", () => {
     const text = await live(valuesOf(SORTED));
     assert.equal(typeof text, "string");
     assert.deepEqual(Object.keys(JSON.parse(String(text)) as object), [
+      "disable_standby_reads",
       "listener",
       "service_registration",
       "storage",

@@ -35,7 +35,7 @@ describe("the values with another seal in the old key's place", () => {
   it("get the stanza and what it needs, and lose the unseal hook and the mounted key", () => {
     const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
     const { server } = valuesOf(edited);
-    assert.match(server.ha.raft.config, /service_registration "kubernetes" \{\}\n\nseal "static" \{/);
+    assert.match(server.ha.raft.config, /disable_standby_reads = true\n\nseal "static" \{/);
     assert.deepEqual(
       server.volumes.map(({ name }) => name),
       ["tmp", "seal"],

@@ -49,10 +49,14 @@ describe("raftConfig, for any config", () => {
         const result = raftConfig(source, OPTIONS) as string;
         const head = `${first}${listener('  cluster_address = "[::]:8201"\n')}${second}storage "raft" {\n  path = `;
         assert.ok(result.startsWith(`${head}${hclString(storagePath)}\n  retry_join {\n`));
-        assert.ok(result.endsWith(`  }\n}\n${third}\nservice_registration "kubernetes" {}\n`));
+        assert.ok(
+          result.endsWith(
+            `  }\n}\n${third}\nservice_registration "kubernetes" {}\ndisable_standby_reads = true\n`,
+          ),
+        );
         assert.deepEqual(sourceStorage(result), { type: "raft", path: storagePath });
         assert.equal(listenerTls(result).enabled, false);
-        assert.equal(hclItems(result).length, hclItems(source).length + 1);
+        assert.equal(hclItems(result).length, hclItems(source).length + 2);
       }),
       propertyRuns(500),
     );

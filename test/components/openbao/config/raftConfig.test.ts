@@ -51,6 +51,7 @@ audit "file" "file/" {
 }
 
 service_registration "kubernetes" {}
+disable_standby_reads = true
 `;
 
 const one = (source: string, more: object = {}): string =>
@@ -81,6 +82,7 @@ backend "raft" { path = "/d"
 }
 
 service_registration "kubernetes" {}
+disable_standby_reads = true
 `,
     );
   });
@@ -125,7 +127,7 @@ storage "file" {
   });
 
   it("ends in a line break, so that Git and the cluster agree on a config that ends a file", () => {
-    const own = `${STANDALONE}service_registration "kubernetes" {}`;
+    const own = `${STANDALONE}disable_standby_reads = true\nservice_registration "kubernetes" {}`;
     assert.equal(raftConfig(own, OPTIONS), raftConfig(`${own}\n`, OPTIONS));
     assert.ok((raftConfig(own, OPTIONS) as string).endsWith('"kubernetes" {}\n'));
   });
@@ -216,6 +218,7 @@ storage "file" {
         listener: { tcp: { ...listener.tcp, cluster_address: "[::]:8201" } },
         audit,
         service_registration: { kubernetes: {} },
+        disable_standby_reads: true,
       }),
     );
     assert.deepEqual(JSON.parse(one(JSON.stringify(source))), result);

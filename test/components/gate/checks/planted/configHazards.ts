@@ -11,7 +11,7 @@ import type { PlantedHazard } from "./plantedHazard";
 
 const CHART = "/usr/local/bin/docker-entrypoint.sh bao server -config=/tmp/storageconfig.hcl";
 /** A server that is started with a second config file, from a Secret. */
-const started = (fixture: GateFixture, more: string, container: object = {}) =>
+export const started = (fixture: GateFixture, more: string, container: object = {}) =>
   fixture.patch(
     STATEFUL_SET,
     template({
@@ -40,7 +40,7 @@ const naming = (fixture: GateFixture, line: string, more: object = {}) => {
   const config = `${line}\n${listener}storage "file" {\n path = "/openbao/data"\n}\n`;
   return fixture.patch(RELEASE, server({ standalone: { config } }));
 };
-const FILE = "-config=/openbao/userconfig/more/more.hcl";
+export const FILE = "-config=/openbao/userconfig/more/more.hcl";
 
 export const configHazards: readonly PlantedHazard[] = [
   {

@@ -1,0 +1,38 @@
+// From OpenBao 2.5 on, a standby answers reads itself, from a copy that lags behind the leader. A client can then miss
+// its own writes, which never happens on a single server. The setting disable_standby_reads makes a standby forward
+// every request to the leader. OpenBao 2.4 always forwards, and starts with the setting, too.
+import { topLevel, type ServerConfig } from "./configBlocks";
+import { ServerConfigError } from "./hclTokens";
+
+export const DISABLE_STANDBY_READS = "disable_standby_reads";
+
+/** The setting as a line of an HCL config. */
+export const DISABLE_STANDBY_READS_LINE = `${DISABLE_STANDBY_READS} = true`;
+
+/** What a server config says about reads on standbys. "allowed" is a choice that the user has written down. */
+export type StandbyReadsSetting = "disabled" | "allowed" | "not-set";
+
+/** A config that cannot be parsed counts as not having the setting, because check server-config reports it. */
+export function standbyReadsSetting(config: ServerConfig): StandbyReadsSetting {
+  try {
+    const value = topLevel(config, DISABLE_STANDBY_READS);
+    if (value === undefined || value === null) return "not-set";
+    return [true, "true", 1, "1"].some((one) => one === value) ? "disabled" : "allowed";
+  } catch (error) {
+    if (error instanceof ServerConfigError) return "not-set";
+    throw error;
+  }
+}
+
+/** Returns true if the standbys of this version of OpenBao can answer reads. An unknown version may be such a one. */
+export function hasStandbyReads(version: string | undefined): boolean {
+  return !/^v?(?:[01]\.|2\.[0-4](?!\d))/.test(version ?? "");
+}
+
+/**
+ * Returns true for OpenBao 2.5 and 2.6. They lose the setting when they merge several config files, whichever file
+ * has it (openbao#3433).
+ */
+export function losesSettingInMerge(version: string | undefined): boolean {
+  return /^v?2\.[56](?!\d)/.test(version ?? "");
+}

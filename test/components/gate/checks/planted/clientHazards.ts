@@ -1,0 +1,32 @@
+import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { base64, NS, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { FILE, started } from "./configHazards";
+import { server } from "./hazardParts";
+import type { PlantedHazard } from "./plantedHazard";
+
+/** The server runs this version, and reads a second config file. */
+export function withSecondFile(fixture: GateFixture, tag: string, text = "ui = true"): GateFixture {
+  fixture.kube.put(`${NS}/secrets/more`, { data: { "more.hcl": base64(text) } });
+  for (const { seal } of Object.values(fixture.servers)) seal["version"] = tag;
+  const image = `quay.io/openbao/openbao:${tag}`;
+  for (const n of [0, 1, 2])
+    fixture.patch(`/api/v1/nodes/node-${n}`, { status: { images: [{ names: [image] }] } });
+  return started(fixture, FILE, { image }).patch(RELEASE, server({ image: { tag } }));
+}
+
+export const clientHazards: readonly PlantedHazard[] = [
+  {
+    check: "standby-reads",
+    title: "a second config file, with which OpenBao 2.6 loses the setting (F112)",
+    plant: (fixture) => withSecondFile(fixture, "2.6.2"),
+    found: /more than one config file, and this server also reads \/openbao\/userconfig\/more\/more\.hcl$/,
+  },
+  {
+    check: "standby-reads",
+    title: "a source on Raft whose own config lacks the setting (F112)",
+    fixture: soleRaftFixture,
+    config: NONE,
+    plant: (fixture) => rendered(fixture, RAFT_CONFIG.replace("disable_standby_reads = true", "")),
+    found: /on Raft already, and its config lacks disable_standby_reads/,
+  },
+];

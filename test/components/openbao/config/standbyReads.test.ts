@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { parse, stringify } from "yaml";
+import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig";
+import {
+  hasStandbyReads,
+  losesSettingInMerge,
+  standbyReadsSetting,
+} from "../../../../components/openbao/config/standbyReads";
+import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { raftTarget } from "../../../../components/release/values/raftTarget";
+import { stepInput } from "../../../../components/run/inputFromConfig";
+import { withSecondFile } from "../../gate/checks/planted/clientHazards";
+import { server } from "../../gate/checks/planted/hazardParts";
+import {
+  configOf,
+  RELEASE,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+
+const NAMES = { namespace: "openbao", release: "openbao", replicas: 3 };
+const HCL =
+  'listener "tcp" {\n  address = "[::]:8200"\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
+const MAP = {
+  listener: { tcp: { address: "[::]:8200", tls_disable: 1 } },
+  storage: { file: { path: "/d" } },
+};
+
+async function target(fixture: GateFixture, more: object = {}): Promise<string> {
+  const release = fluxRelease(fixture.kube.peek(RELEASE)!);
+  return (await raftTarget(fixture.kube, { ...NAMES, ...more }, release, 0)) as string;
+}
+
+describe("reads on standbys in the Raft config (F112)", () => {
+  for (const [form, source] of Object.entries({
+    HCL,
+    JSON: JSON.stringify(MAP),
+    "a map": MAP,
+    "HCL with a service registration": `${HCL}service_registration "kubernetes" {}`,
+    "HCL that has the setting only in a comment": `${HCL}# disable_standby_reads = false`,
+  }))
+    for (const replicas of [1, 3])
+      it(`are disabled for ${replicas} node(s) in ${form}`, () =>
+        assert.equal(standbyReadsSetting(raftConfig(source, { ...NAMES, replicas })), "disabled"));
+
+  for (const [source, setting] of [
+    [`disable_standby_reads = false\n${HCL}`, "allowed"],
+    [`Disable_Standby_Reads = "false"\n${HCL}`, "allowed"],
+    [`disable_standby_reads = "true"\n${HCL}`, "disabled"],
+    [JSON.stringify({ disable_standby_reads: false, ...MAP }), "allowed"],
+  ] as const)
+    it(`stay as the user has set them: ${source.slice(0, 32)}`, () => {
+      const made = raftConfig(source, NAMES) as string;
+      assert.deepEqual([standbyReadsSetting(made), made.match(/standby_reads/gi)?.length], [setting, 1]);
+    });
+
+  it("stay as the user has set them in another config file", async () => {
+    const withFile = (text: string) => target(withSecondFile(standaloneFixture(), "2.4.0", text));
+    assert.equal(standbyReadsSetting(await withFile("disable_standby_reads = false")), "not-set");
+    assert.equal(standbyReadsSetting(await withFile("ui = true")), "disabled");
+  });
+
+  it("are left alone with the config key standbyReads, by Pulumi and by step stop", async () => {
+    const config = configOf({ standbyReads: true });
+    for (const settings of [config, stepInput("stop", config, "cutover")])
+      assert.doesNotMatch(await target(standaloneFixture(), settings), /standby/);
+    assert.ok(!("standbyReads" in stepInput("stop", configOf(), "cutover")));
+  });
+
+  for (const wasLeftOut of [true, false])
+    it(`stay as a deployed config has them, also in Git: ${wasLeftOut ? "not set" : "disabled"}`, async () => {
+      const fixture = standaloneFixture();
+      const { values } = fixture.kube.peek<{ spec: { values: object } }>(RELEASE)!.spec;
+      const config = await target(fixture, { standbyReads: wasLeftOut });
+      fixture.patch(RELEASE, server({ ha: { enabled: true, raft: { enabled: true, config } } }));
+      assert.equal(await target(fixture, { standbyReads: !wasLeftOut }), config);
+      const options = { ...NAMES, file: "values.yaml", plainValues: true, runningConfig: config };
+      assert.equal(haRaftConfig(parse(helmReleaseEdit(stringify(values), options))), config);
+    });
+
+  it("exist from OpenBao 2.5 on, and in a version that is not known", () => {
+    const versions = ["2.4.4", "2.5.1", "2.6.2", "2.7.0", "2.10.0", "2.50.0", "2", undefined];
+    assert.deepEqual(versions.filter(hasStandbyReads), versions.slice(1));
+    assert.deepEqual(versions.filter(losesSettingInMerge), ["2.5.1", "2.6.2"]);
+  });
+});
