@@ -15,6 +15,7 @@ import {
   type Advice,
 } from "./advice";
 import { availabilityOf, type Availability } from "./availability/availability";
+import { staleReadsOf, type StaleReads } from "./availability/staleReads";
 import { diagnose, type Diagnosis } from "./diagnosis/diagnosis";
 import { needsRepair } from "./diagnosis/remedies";
 import { missingActiveLabel } from "./diagnosis/earlyValues";
@@ -77,6 +78,8 @@ export interface Status extends Target {
   readonly diagnosis: Diagnosis;
   /** Present from the end of stage replicas on, while OpenBao is available. */
   readonly availability?: Availability;
+  /** Present while OpenBao is available, if its standbys answer reads with old data, or will after an upgrade. */
+  readonly staleReads?: StaleReads;
   /** The run that holds the Lease. */
   readonly run?: { readonly holder: string; readonly step?: string };
   /** The manual action that the migration is waiting for, such as unsealing a server. */
@@ -117,7 +120,10 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   const waitsFor = pendingManualAction(facts, config, seen);
   const wayBack = facts.journal.known && !needsRepair(diagnosis) ? rollbackAdvice(facts, config) : undefined;
   const availability = availabilityOf(facts, config, diagnosis);
-  const phase = phaseIn(facts).name;
+  const { name: phase, isRollingBack } = phaseIn(facts);
+  // Anything else that is wrong with the servers is more urgent.
+  const isWell = diagnosis.state === "available" && run === undefined && !isRollingBack;
+  const staleReads = isWell ? staleReadsOf(facts, config) : undefined;
   return {
     format: 1,
     takenAt: facts.takenAt,
@@ -127,6 +133,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
     ...(facts.journal.known && { phase }),
     ...seen,
     ...(availability && { availability }),
+    ...(staleReads && { staleReads }),
     ...(waitsFor && { waitsFor }),
     next: nextAdvice(facts, config, seen),
     ...(wayBack && { wayBack }),
@@ -136,7 +143,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
 
 /** Returns the status as JSON, with each command formatted as the line that a user would type. */
 export function statusJson(status: Status): string {
-  const { diagnosis, availability, waitsFor, rehearsal, next, wayBack, duties } = status;
+  const { diagnosis, availability, staleReads, waitsFor, rehearsal, next, wayBack, duties } = status;
   const place = placeOf(status, status);
   const printed = (advice: Advice | undefined): object | undefined =>
     advice && { ...advice, commands: advice.commands.map((command) => commandLine(command, place)) };
@@ -148,6 +155,7 @@ export function statusJson(status: Status): string {
       ...availability,
       fix: availability.fix && remedyText(availability.fix, place),
     },
+    staleReads: staleReads && { ...staleReads, fix: remedyText(staleReads.fix, place) },
     waitsFor: printed(waitsFor),
     rehearsal: printed(rehearsal),
     next: printed(next),

@@ -5,6 +5,7 @@ import { commandLine, type Place } from "../config/commands";
 import { remedyLines } from "../config/remedy";
 import type { Advice } from "./advice";
 import { availabilitySentences } from "./availability/availability";
+import type { StaleReads } from "./availability/staleReads";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { DUTIES_TITLE } from "./duties";
 import { placeOf, type ServerStatus, type Status } from "./status";
@@ -78,6 +79,7 @@ export function statusLines(status: Status, paint = PLAIN, withNext = true): str
     ...(stages.length === 0 ? [] : prose(stages.join("  "), "  ")),
     ...status.servers.map((server) => `  ${server.pod.padEnd(width)}  ${describeServer(server, paint)}`),
     ...availabilityLines(status, place),
+    ...staleReadsLines(status.staleReads, place),
     "",
     ...(run === undefined ? [] : prose(`A run by ${run.holder} is in progress${at}.`)),
     ...diagnosisLines({ ...diagnosis, remedy }, place),
@@ -97,6 +99,15 @@ function availabilityLines({ availability }: Status, place: Place): string[] {
   if (availability === undefined) return [];
   const parts = [...availabilitySentences(availability), ...(availability.fix ?? [])];
   return remedyLines(parts, place, prose).map((line) => clean(line, 1000));
+}
+
+export function staleReadsLines(
+  staleReads: Omit<StaleReads, "affectsClients"> | undefined,
+  place: Place,
+): string[] {
+  if (staleReads === undefined) return [];
+  const lines = remedyLines([staleReads.effect, ...staleReads.fix], place, prose);
+  return ["", ...lines.map((line) => clean(line, 1000))];
 }
 
 /** Formats what the user must do after stage land as a numbered list. */

@@ -5,8 +5,9 @@ import { currentEntries, readJournalRun, isEntryOf, type JournalRun } from "../c
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
 import { boundPlanFile } from "../gate/approval/boundPlan";
+import { staleReadsOf } from "../gate/availability/staleReads";
 import { dutiesAfterLand } from "../gate/duties";
-import { dutyLines } from "../gate/statusText";
+import { dutyLines, staleReadsLines } from "../gate/statusText";
 import type { PassedGate } from "../gate/gate";
 import { valueOr } from "../gate/read/observed";
 import type { StackTarget } from "../gate/read/backup/readRehearsal";
@@ -62,7 +63,11 @@ export function dutiesOutput(
 ): { readonly whatYouMustDo?: pulumi.Output<string[]> } {
   if (config.stage !== "land") return {};
   const place = { stack: pulumi.getStack(), namespace: config.namespace };
-  return { whatYouMustDo: steps.apply(() => dutyLines(dutiesAfterLand(snapshot, config), place)) };
+  const lines = [
+    ...dutyLines(dutiesAfterLand(snapshot, config), place),
+    ...staleReadsLines(staleReadsOf(snapshot, config, true), place),
+  ];
+  return { whatYouMustDo: steps.apply(() => lines) };
 }
 
 /**

@@ -444,6 +444,14 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The command `restart` cannot safely roll out the applied Helm values. They have an older image, another seal or storage, or the update strategy RollingUpdate, or they changed while it ran.",
     "Do not restart a pod yourself. Correct the values as the message says, apply them, and run the command again.",
   ],
+  F112: [
+    "From OpenBao 2.5 on, a standby answers reads itself and lags behind the leader, so a client can miss its own latest write.",
+    "Add `disable_standby_reads = true` to the server config, and keep that config in one file: docs/concepts.md#what-changes-for-clients.",
+  ],
+  F113: [
+    "While the leader changes, a standby redirects clients to an address that the server's certificate does not cover, so their requests fail.",
+    "Let the servers advertise a name that the certificate covers: docs/concepts.md#what-changes-for-clients.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

@@ -3,8 +3,10 @@ import { ignoreOutput } from "../../cluster/gitIgnore";
 import { amount, clean } from "../../cluster/text";
 import { docsPath, own } from "../../config/commands";
 import { askToSet } from "../../config/remedy";
+import { staleReadsAfterRestart } from "../../gate/availability/staleReads";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/seal";
+import { staleReadsLines } from "../../gate/statusText";
 import { hasPermission } from "../../openbao/hardenNeeds";
 import { NoKey } from "../../openbao/keys/keySecret";
 import { keyPlace } from "../../openbao/keys/keySource";
@@ -132,7 +134,8 @@ async function prepare(
   if (method === "secret")
     requireEnoughShares(ctx, plan.leader, await waitForSealStatus(ctx, plan.leader), await ctx.keys());
   await requireToken(ctx, plan);
-  ctx.log(describePlan(ctx, plan, method).join("\n"));
+  const warning = staleReadsLines(staleReadsAfterRestart(facts, config, plan.image), ctx.place);
+  ctx.log([...describePlan(ctx, plan, method), ...warning, ""].join("\n"));
   return plan;
 }
 
@@ -177,7 +180,6 @@ function describePlan({ input }: StepContext, plan: RestartPlan, method: UnsealM
     plan.replicas < 3
       ? "No other node can take over, so OpenBao is NOT AVAILABLE until the new pod is unsealed."
       : "A working pod is replaced only while all others are healthy. Clients wait for an election when the leader steps down.",
-    "",
   ];
 }
 

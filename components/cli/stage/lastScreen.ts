@@ -4,7 +4,7 @@ import { own } from "../../config/commands";
 import type { JournalEntry } from "../../cluster/journal";
 import { awaitedMerge } from "../../gate/advice";
 import { placeOf, type Status } from "../../gate/status";
-import { dutyLines, statusLines, type Paint } from "../../gate/statusText";
+import { dutyLines, staleReadsLines, statusLines, type Paint } from "../../gate/statusText";
 import { runEnding } from "../report/lastComparison";
 
 interface EndedRun {
@@ -33,10 +33,13 @@ export function lastScreen(
   const showsDuties = name === "land" && afterUpdate && duties !== undefined;
   // The command has just written the report, which the status would advise next.
   const hasReported = showsDuties && isDeepStrictEqual(status.next.commands, [own("report")]);
+  const place = placeOf(status, status);
+  // The advice on old data comes last, so that the duties do not push it off the screen.
+  const { staleReads, ...rest } = status;
   return [
     "",
-    ...statusLines(status, paint, !hasReported),
+    ...statusLines(showsDuties ? rest : status, paint, !hasReported),
     ...runEnding(history, afterUpdate),
-    ...(showsDuties ? ["", ...dutyLines(duties, placeOf(status, status))] : []),
+    ...(showsDuties ? ["", ...dutyLines(duties, place), ...staleReadsLines(staleReads, place)] : []),
   ];
 }

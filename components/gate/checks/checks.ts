@@ -7,6 +7,7 @@ import { baseChecks } from "./cluster/baseChecks";
 import { budgetChecks } from "./raft/budgetChecks";
 import { carryChecks } from "./server/carryChecks";
 import type { Check } from "./check";
+import { clientChecks } from "./raft/clientChecks";
 import { configChecks } from "./server/configChecks";
 import { deliveryChecks } from "./deliveryChecks";
 import { evictionChecks } from "./raft/evictionChecks";
@@ -56,6 +57,7 @@ export const checks: readonly Check[] = [
   ...seLinuxChecks,
   ...networkChecks,
   ...raftStartChecks,
+  ...clientChecks,
   ...followerChecks,
   ...unsealerChecks,
   ...workloadChecks,

@@ -89,6 +89,7 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   "server.dataStorage.enabled": set(true, /^\+.*(?:volumeClaimTemplates|volumeMounts\[data\])/, {
     "server.dataStorage.enabled": false,
   }),
+  "server.extraArgs": set(null, /containers\[openbao\]\.args/, { "server.extraArgs": "-config=/more.hcl" }),
   "server.extraContainers": add([{ name: "added" }]),
   "server.extraEnvironmentVars": set({ NO_PROXY: ".openbao-internal" }, /^\+.*env\[NO_PROXY\]/),
   "server.extraInitContainers": add([{ name: "added" }]),

@@ -35,6 +35,8 @@ export interface FakeServer {
   seal: Record<string, unknown>;
   health: number;
   isLeader: boolean;
+  /** As a standby, it answers reads itself. @default false */
+  answersReads?: boolean;
   /** The last Raft index that it has applied. @default 1 */
   applied?: number;
   peers?: FakePeer[];
@@ -109,7 +111,8 @@ export class FakeOpenBao implements OpenBao {
         return { status: 200, body: server.seal };
       case "/v1/sys/health":
         return {
-          ...{ status: server.health, body: {} },
+          status: server.health,
+          body: { replication_performance_mode: server.answersReads === true ? "unknown" : "disabled" },
           ...(server.certificateNames !== undefined && { certificateNames: server.certificateNames }),
         };
       case "/v1/sys/leader":

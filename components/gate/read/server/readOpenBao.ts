@@ -7,10 +7,11 @@ import {
   type RaftPeer,
   type SealStatus,
 } from "../../../openbao/openBaoStatus";
+import { hasStandbyReads } from "../../../openbao/config/standbyReads";
 import { VOTE_PATHS } from "../../../openbao/raftVotes";
 import { closedNamespaces, type ClosedNamespace } from "../../../openbao/namespaces";
 import { mountsOfCopy } from "../../../openbao/passiveEngines";
-import { booleanAt, numberAt, textsAt } from "../../../cluster/fields";
+import { booleanAt, numberAt, textAt, textsAt } from "../../../cluster/fields";
 import { known, notKnown, observe, valueOr, type Observed } from "../observed";
 import type { Credential } from "../../../openbao/keys/concealed";
 
@@ -20,6 +21,8 @@ export interface NodeStatus {
   /** The HTTP status of sys/health: 200 active, 429 standby, 503 sealed, 501 uninitialised. */
   readonly health: number;
   readonly isLeader: boolean;
+  /** Present for a standby that answers reads itself, instead of forwarding them to the leader. */
+  readonly answersReads?: true;
   /**
    * The subject alternative names in the server's certificate, in the format of Node.js. Absent without TLS.
    */
@@ -84,6 +87,10 @@ export async function nodeStatus(bao: OpenBao): Promise<NodeStatus> {
     seal: truncateFields(seal),
     health: numberAt(health, "status") ?? 0,
     isLeader: leader.status === 200 && booleanAt(leader.body, "is_self") === true,
+    // Such a standby has the replication state "performance standby", for which sys/health has no name.
+    ...(health.status === 429 &&
+      textAt(health.body, "replication_performance_mode") === "unknown" &&
+      hasStandbyReads(seal.version) && { answersReads: true }),
     ...(health.certificateNames !== undefined && {
       certificateNames: health.certificateNames.slice(0, MAX_NAMES),
     }),

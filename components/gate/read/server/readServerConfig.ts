@@ -18,6 +18,7 @@ import {
   storageBlock,
 } from "../../../openbao/config/serverConfig";
 import { configBlocks, field, type ServerConfig } from "../../../openbao/config/configBlocks";
+import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads";
 import { missingPaths, type VolumePath } from "../../../openbao/config/volumePaths";
 import { effectiveValues, type DesiredValues } from "../../../release/release";
 import { at, textAt } from "../../../cluster/fields";
@@ -56,6 +57,7 @@ export interface ServerConfigView {
   readonly storePath?: string;
   /** The settings that are missing for followers. Present only if the config already uses Raft. */
   readonly raftLacks?: RaftLacks;
+  readonly standbyReads: StandbyReadsSetting;
   readonly tls?: boolean;
   /** True if the listener requires client certificates. */
   readonly clientCerts?: boolean;
@@ -124,6 +126,7 @@ export function serverConfigView(
       return ["file", "raft"].includes(type) ? path?.slice(0, 1000) : undefined;
     }).value,
     raftLacks: attempt(() => raftLacks(whole, { ...options, ...joinTrust(options.tls) })).value,
+    standbyReads: standbyReadsSetting(rendered === "" ? whole : running),
     tls: attempt(() => listenerTls(whole).enabled).value,
     clientCerts: attempt(() => listenerTls(whole).requireClientCert).value,
     certFile: attempt(() => listenerTls(whole).certFile).value,

@@ -7,6 +7,7 @@ import { clean } from "../../../cluster/text";
 import { configBlocks, field } from "../../../openbao/config/configBlocks";
 import { hasFurtherConfig } from "../../../openbao/config/configFiles";
 import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig";
+import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads";
 import { lacksFileStorage } from "../../../openbao/lacksFileStorage";
 import { renderedConfig, renderedStorage } from "../../../release/liveRelease";
 import { repeatedElections } from "../../../server/elections";
@@ -32,6 +33,9 @@ export interface NextPodView {
   readonly certFile?: string;
   /** The type of the auto-unseal, such as "transit". */
   readonly autoUnseal?: string;
+  readonly standbyReads?: StandbyReadsSetting;
+  /** True if the config in the ConfigMap is JSON, and not HCL. */
+  readonly isJson?: boolean;
 }
 
 interface Sources {
@@ -137,6 +141,8 @@ function nextPodView(text: string, set: KubeObject | undefined): NextPodView {
     ...(tls && { hasTls: tls.enabled }),
     ...(tls?.certFile !== undefined && { certFile: clean(tls.certFile) }),
     ...(seal !== undefined && { autoUnseal: clean(seal) }),
+    standbyReads: standbyReadsSetting(text),
+    ...(text.startsWith("{") && { isJson: true }),
   };
 }
 

@@ -41,6 +41,19 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, [SNAPSHOT, "delete 0", "key 0"]);
   });
 
+  for (const [tag, more, replicas, warns] of [
+    ["2.6.2", "", 3, true],
+    ["latest", "", 3, true],
+    ["2.6.2", "disable_standby_reads = true", 3, false],
+    ["2.4.4", "", 3, false],
+    ["2.6.2", "", 1, false],
+  ] as const)
+    it(`${warns ? "warns" : "does not warn"} of old data before it asks: ${replicas} on ${tag} ${more}`, async () => {
+      const cluster = new OperatedCluster(replicas).apply(tag, { more });
+      assert.equal(await run(cluster, { ask: () => Promise.resolve("no") }), 1);
+      assert.equal(/OLD\s+DATA[^]*disable_standby_reads = true/.test(cluster.said.join("\n")), warns);
+    });
+
   /** Leaves the Service as a killed run does. The result tells whether it is still narrowed. */
   function narrow(cluster: OperatedCluster): () => boolean {
     const { kube } = cluster.fixture;

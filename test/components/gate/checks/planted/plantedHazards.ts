@@ -7,6 +7,7 @@ import { backupHazards } from "./backupHazards";
 import { baseHazards } from "./baseHazards";
 import { budgetHazards } from "./budgetHazards";
 import { carryHazards } from "./carryHazards";
+import { clientHazards } from "./clientHazards";
 import { configHazards } from "./configHazards";
 import { deliveryHazards } from "./deliveryHazards";
 import { evictionHazards } from "./evictionHazards";
@@ -53,6 +54,7 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...seLinuxHazards,
   ...networkHazards,
   ...raftStartHazards,
+  ...clientHazards,
   ...followerHazards,
   ...unsealerHazards,
   ...workloadHazards,

@@ -1,0 +1,72 @@
+import {
+  DISABLE_STANDBY_READS,
+  DISABLE_STANDBY_READS_LINE,
+  losesSettingInMerge,
+} from "../../../openbao/config/standbyReads";
+import {
+  acceptStandbyReads,
+  addSetting,
+  LOST_IN_MERGE,
+  useOneConfigFile,
+} from "../../availability/staleReads";
+import { tagOf } from "../../imageTag";
+import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../progress";
+import { valueOr } from "../../read/observed";
+import { fail, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
+import { applyValues, restartServer } from "../remedyParts";
+
+/** Checks that clients get from several servers what they have got from the single one. */
+export const clientChecks: readonly Check[] = [
+  {
+    id: "standby-reads",
+    stage: "cutover",
+    hazard: {
+      ids: ["F112"],
+      loss: "from OpenBao 2.5 on, a standby answers reads with old data. A client may miss its own latest write, and can then overwrite that write without an error",
+    },
+    severity: "block",
+    waivable: true,
+    observe: `the setting ${DISABLE_STANDBY_READS} in the server config, the number of config files, and the version of OpenBao`,
+    judge: (state, config) => {
+      const expected = "standbys that forward every read to the leader";
+      if (config.standbyReads) return notApplicable("the config key standbyReads is true");
+      if (isPastOldServer(state) || hasValuesAheadOfStop(state))
+        return notApplicable("the Raft config is applied already");
+      return judgeObserved(state.serverConfig, expected, (server) => {
+        if (server === undefined)
+          return notApplicable("the server config was not found (see check server-config)");
+        if (server.standbyReads === "allowed")
+          return notApplicable(`the server config sets ${DISABLE_STANDBY_READS} to false`);
+        // This program writes no config for a server that is on Raft already.
+        const isOnRaft = !state.path.fromFileStorage && valueOr(state.release, undefined)?.mode === "raft";
+        const image = valueOr(state.statefulSet, undefined)?.image ?? "";
+        const version = tagOf(image) ?? server0(state)?.seal.version;
+        if (server.files.length > 0 && config.replicas > 1 && losesSettingInMerge(version))
+          return fail(
+            `${LOST_IN_MERGE}, and this server also reads ${shortList(server.files.map(({ path }) => path))}`,
+            expected,
+            [
+              ...useOneConfigFile(),
+              applyValues(config),
+              ...restartServer(config, state),
+              ...acceptStandbyReads(config),
+            ],
+          );
+        if (isOnRaft && server.standbyReads === "not-set")
+          return fail(
+            `the server is on Raft already, and its config lacks ${DISABLE_STANDBY_READS}`,
+            expected,
+          );
+        return pass(
+          `the Raft config has ${DISABLE_STANDBY_READS_LINE}, so that clients read their own writes`,
+          expected,
+        );
+      });
+    },
+    remedy: (config, _now, state) => [
+      ...addSetting(config, state !== undefined && valueOr(state.nextPod, undefined)?.isJson === true),
+      `${applyValues(config)} The migration restarts the server anyway.`,
+      ...acceptStandbyReads(config),
+    ],
+  },
+];

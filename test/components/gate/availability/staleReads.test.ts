@@ -1,0 +1,112 @@
+import assert from "node:assert/strict";
+import { lastScreen } from "../../../../components/cli/stage/lastScreen";
+import { readStatus } from "../../../../components/cli/statusCommand";
+import { staleReadsOf } from "../../../../components/gate/availability/staleReads";
+import { statusJson } from "../../../../components/gate/status";
+import { statusLines } from "../../../../components/gate/statusText";
+import {
+  configOf,
+  NS,
+  raftFixtureAfter,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import { rendered } from "../../../support/fixtures/sickServers";
+import { printed } from "../../../support/printed";
+import { withSecondFile } from "../checks/planted/clientHazards";
+
+const LINE = "disable_standby_reads = true";
+
+/** A cluster on this version, with these lines in its config. */
+function cluster(tag: string, more = "", stage: "land" | "verify" = "land"): GateFixture {
+  const fixture = rendered(raftFixtureAfter(stage), { storage: "raft", tag, more });
+  for (const { seal } of Object.values(fixture.servers)) seal["version"] = tag;
+  return fixture;
+}
+
+function answeringReads(fixture: GateFixture): GateFixture {
+  fixture.servers["openbao-1"]!.answersReads = true;
+  return fixture;
+}
+
+async function statusIn(fixture: GateFixture, values: Record<string, unknown> = {}) {
+  const status = await readStatus(configOf({ stage: "land", ...values }), fixture.access, "prod");
+  const text = statusLines(status).join(" ").replace(/\s+/g, " ");
+  return { status, text, json: JSON.parse(statusJson(status)).staleReads };
+}
+
+describe("what the status says about reads on standbys (F112)", () => {
+  it("says that clients get old data, and prints the line and the command restart", async () => {
+    const { status, text, json } = await statusIn(cluster("2.6.2"));
+    assert.match(text, /Clients can get OLD DATA from a standby, because the server config lacks/);
+    assert.ok(statusLines(status).includes(`  ${LINE}`));
+    assert.match(json.fix, /true\nHelm replaces .*\nLet Flux apply .*\n.*\n {2}npm run restart -- prod\n/);
+    assert.deepEqual([json.affectsClients, status.clients.served], [true, true]);
+  });
+
+  it("says what an upgrade will bring, and asks for no restart, on OpenBao 2.4", async () => {
+    const { text, json } = await statusIn(cluster("2.4.0"));
+    assert.match(text, /Once OpenBao is upgraded to 2\.5 or newer, clients can get old data/);
+    assert.deepEqual([json.affectsClients, json.fix.includes("npm run restart")], [false, false]);
+  });
+
+  it("says what more servers will bring, for a single one", async () => {
+    const fixture = cluster("2.6.2").patch(STATEFUL_SET, { spec: { replicas: 1 } });
+    assert.match((await statusIn(fixture, { replicas: 1 })).text, /Once there is more than one server, /);
+  });
+
+  for (const [values, words] of [
+    [{ delivery: "helm", valuesFile: "raft.yaml" }, /written to raft\.yaml: .* usual Helm upgrade/],
+    [{ delivery: "external", valuesFile: "asked.yaml" }, /raft\.config: .* the tool that deploys/],
+    [{ git: { checkout: ".", helmRelease: "bao.yaml", branch: "b" } }, /is in bao\.yaml in Git: .* Let Flux/],
+    [{ helmRelease: { dependency: "safe" } }, /server\.ha\.raft\.config below safe/],
+  ] as const)
+    it(`fits ${JSON.stringify(values)}`, async () => {
+      const advice = staleReadsOf(await cluster("2.6.2").snapshot(), configOf(values));
+      assert.match(printed(advice?.fix ?? []).replace(/\s+/g, " "), words);
+    });
+
+  it("prints JSON for a config in JSON", async () => {
+    const text = JSON.stringify({ storage: { raft: { path: "/openbao/data" } } });
+    const data = { "extraconfig-from-values.hcl": text };
+    const { json } = await statusIn(cluster("2.6.2").patch(`${NS}/configmaps/openbao-config`, { data }));
+    assert.match(json.fix, /\n {2}"disable_standby_reads": true/);
+  });
+
+  it("keeps warning until the pods have the changed config", async () => {
+    const { text } = await statusIn(answeringReads(cluster("2.6.2", LINE)));
+    assert.match(text, /OLD DATA from openbao-1, because the pods have not been replaced .* restart -- prod/);
+  });
+
+  it("says that OpenBao 2.6 ignores the line with a second config file", async () => {
+    const { text } = await statusIn(withSecondFile(cluster("2.6.2", LINE), "2.6.2"));
+    assert.match(text, /ignore disable_standby_reads if .* remove their -config arguments/);
+  });
+
+  it("asks for no change of the Helm values before stage land, which ends with the change", async () => {
+    const fixture = cluster("2.6.2", "", "verify");
+    assert.match((await statusIn(fixture)).json.fix, /^Do not change the Helm values yet\.[^\n]*$/);
+    assert.match(printed(staleReadsOf(await fixture.snapshot(), configOf(), true)!.fix), new RegExp(LINE));
+    const { status } = await statusIn(cluster("2.6.2"));
+    const run = { name: "land", afterUpdate: true, isWaiting: false };
+    const screen = lastScreen(status, [], run, (_, text) => text).join("\n");
+    assert.deepEqual(screen.match(/from now on|OLD DATA/g), ["from now on", "OLD DATA"]);
+  });
+
+  for (const [title, fixture, values] of [
+    ["the config has the line", () => cluster("2.6.2", LINE), {}],
+    ["OpenBao 2.7 has the line in a second file", () => withSecondFile(cluster("2.7.3"), "2.7.3"), {}],
+    [
+      "the user has allowed them",
+      () => answeringReads(cluster("2.6.2", "disable_standby_reads = false")),
+      {},
+    ],
+    ["the config key standbyReads is true", () => answeringReads(cluster("2.6.2")), { standbyReads: true }],
+    ["the server is on file storage", () => rendered(standaloneFixture()), { stage: "network" }],
+  ] as const)
+    it(`says nothing if ${title}`, async () => {
+      const { json, status } = await statusIn(fixture(), values);
+      assert.deepEqual([json, status.diagnosis.state], [undefined, "available"]);
+    });
+});
