@@ -59,6 +59,8 @@ export interface OpenBaoCall {
   readonly namespace?: string;
   /** Has OpenBao wrap the response, and keep it for this long. @default the response is not wrapped */
   readonly wrapSeconds?: number;
+  /** Has a standby redirect the request, if it would otherwise forward it to the leader. @default false */
+  readonly noForwarding?: boolean;
   /**
    * The request timeout. One is always needed, because a node that was given a wrong key never responds.
    * @default 15000
@@ -172,6 +174,7 @@ class HttpOpenBao implements StreamingOpenBao {
     const headers: http.OutgoingHttpHeaders = { "x-vault-request": "true" };
     if (call.token !== undefined) headers["x-vault-token"] = reveal(call.token);
     if (call.wrapSeconds !== undefined) headers["x-vault-wrap-ttl"] = `${call.wrapSeconds}s`;
+    if (call.noForwarding === true) headers["x-vault-no-request-forwarding"] = "true";
     if (payload !== undefined) {
       headers["content-type"] = "application/json";
       headers["content-length"] = payload.length;

@@ -96,6 +96,10 @@ export class FakeOpenBao implements OpenBao {
     const { server } = this;
     if (server.failure) throw new OpenBaoUnreachable(server.failure.message, { cause: server.failure });
     if (!server.up) throw new OpenBaoUnreachable(`${this.where}: ${method} ${path}: connection refused`);
+    if (path === "/v1/sys/internal/ui/mounts") {
+      const isLocal = server.isLeader || server.answersReads === true;
+      return { status: isLocal || call.noForwarding !== true ? 200 : 307, body: {} };
+    }
     const needsToken = !/\/sys\/(seal-status|health|leader)$/.test(path);
     if (needsToken && reveal(call.token) !== server.token)
       return { status: 403, body: { errors: ["permission denied"] } };
@@ -111,8 +115,7 @@ export class FakeOpenBao implements OpenBao {
         return { status: 200, body: server.seal };
       case "/v1/sys/health":
         return {
-          status: server.health,
-          body: { replication_performance_mode: server.answersReads === true ? "unknown" : "disabled" },
+          ...{ status: server.health, body: {} },
           ...(server.certificateNames !== undefined && { certificateNames: server.certificateNames }),
         };
       case "/v1/sys/leader":

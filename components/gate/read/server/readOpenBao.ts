@@ -11,7 +11,7 @@ import { hasStandbyReads } from "../../../openbao/config/standbyReads";
 import { VOTE_PATHS } from "../../../openbao/raftVotes";
 import { closedNamespaces, type ClosedNamespace } from "../../../openbao/namespaces";
 import { mountsOfCopy } from "../../../openbao/passiveEngines";
-import { booleanAt, numberAt, textAt, textsAt } from "../../../cluster/fields";
+import { booleanAt, numberAt, textsAt } from "../../../cluster/fields";
 import { known, notKnown, observe, valueOr, type Observed } from "../observed";
 import type { Credential } from "../../../openbao/keys/concealed";
 
@@ -83,18 +83,24 @@ export async function nodeStatus(bao: OpenBao): Promise<NodeStatus> {
     bao.request("GET", "/v1/sys/health"),
     bao.request("GET", "/v1/sys/leader"),
   ]);
+  const mayAnswerReads = health.status === 429 && hasStandbyReads(seal.version);
   return {
     seal: truncateFields(seal),
     health: numberAt(health, "status") ?? 0,
     isLeader: leader.status === 200 && booleanAt(leader.body, "is_self") === true,
-    // Such a standby has the replication state "performance standby", for which sys/health has no name.
-    ...(health.status === 429 &&
-      textAt(health.body, "replication_performance_mode") === "unknown" &&
-      hasStandbyReads(seal.version) && { answersReads: true }),
+    ...(mayAnswerReads && (await answersReads(bao)) && { answersReads: true }),
     ...(health.certificateNames !== undefined && {
       certificateNames: health.certificateNames.slice(0, MAX_NAMES),
     }),
   };
+}
+
+/**
+ * Asks a standby for something that needs no token, and forbids it to forward the request. A standby that does not
+ * answer reads itself responds with a redirect.
+ */
+async function answersReads(bao: OpenBao): Promise<boolean> {
+  return (await bao.request("GET", "/v1/sys/internal/ui/mounts", { noForwarding: true })).status === 200;
 }
 
 export async function tokenView(
