@@ -97,6 +97,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
         ? describeConnection(state, config)
         : undefined,
     ),
+    ...briefingRow("Failover", describeFailover(due, state, config)),
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),
   ];
@@ -301,6 +302,17 @@ function describeOutage(due: readonly Stage[], state: ClusterState, config: Migr
   return config.replicas === 1
     ? `while the only node restarts${people}`
     : "a moment, each time the leader changes";
+}
+
+/** Only a restart moves a standby's clients to the leader, and the failover test spares the key holders those restarts. */
+function describeFailover(
+  due: readonly Stage[],
+  state: ClusterState,
+  config: MigrationConfig,
+): string | undefined {
+  if (!due.includes("verify") || config.replicas === 1 || unsealMethodIn(state, config) !== "people")
+    return undefined;
+  return `in the test of stage verify, a client that has connected to one of the new nodes can lose requests for about a second. Clients of Service ${config.release}-active do not`;
 }
 
 /**

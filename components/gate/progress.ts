@@ -163,9 +163,21 @@ export function replicasWereAdded({ journal }: Pick<ClusterState, "journal">, re
  * be sealed, or unable to reach its key, until the step unseals it.
  */
 export function sealIsChanging(state: Pick<ClusterState, "journal">): boolean {
+  return isUnfinished(state, "seal-migration");
+}
+
+/** Returns true if a run has ended in step failover-drill, which restarts the standbys in turn. */
+export function standbysAreRestarting(state: Pick<ClusterState, "journal">): boolean {
+  return isUnfinished(state, "failover-drill");
+}
+
+function isUnfinished(
+  state: Pick<ClusterState, "journal">,
+  step: "seal-migration" | "failover-drill",
+): boolean {
   const entries = valueOr(state.journal, []);
-  const ended = entries.findLastIndex(isEntryOf("seal-migration", "done", "found"));
-  return entries.slice(ended + 1).some(isEntryOf("seal-migration", "act"));
+  const ended = entries.findLastIndex(isEntryOf(step, "done", "found"));
+  return entries.slice(ended + 1).some(isEntryOf(step, "act"));
 }
 
 /**

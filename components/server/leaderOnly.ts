@@ -1,6 +1,6 @@
 // Temporarily restricts the chart's main Service to the Raft leader, by narrowing its selector like that of the
-// Service NAME-active. A step-down always needs that (see stepDown.ts). Adding or restarting a server needs it
-// only if the Service would route to a sealed one.
+// Service NAME-active. A step-down and the restarts before it always need that (see stepDown.ts). Adding a server
+// needs it only if the Service would route to a sealed one.
 import type { V1Service } from "@kubernetes/client-node";
 import { disowningPatch } from "../cluster/fieldOwners";
 import { KubeError } from "../cluster/kubeClient";
@@ -29,10 +29,15 @@ export function isNarrowed(service: V1Service | undefined): boolean {
   return service?.metadata?.annotations?.[LEADER_ONLY_ANNOTATION] !== undefined;
 }
 
+/** Returns true if this program has narrowed the main Service. */
+export async function isLeaderOnly(ctx: StepContext): Promise<boolean> {
+  return isNarrowed(await serverService(ctx));
+}
+
 /** The contexts that are inside `withLeaderOnly`. Only the outermost call restores the Service. */
 const narrowing = new WeakSet<StepContext>();
 
-/** Runs `work`, which starts or restarts servers, while the main Service routes to no sealed server. */
+/** Runs `work`, which starts servers, while the main Service routes to no sealed server. */
 export async function withoutSealedServers<T>(ctx: StepContext, work: () => Promise<T>): Promise<T> {
   const [service, pods] = await Promise.all([serverService(ctx), serverPods(ctx)]);
   const routesToSealed =
@@ -89,7 +94,7 @@ async function narrow(ctx: StepContext): Promise<void> {
  */
 export async function untilLeaderOnly(ctx: StepContext): Promise<void> {
   const { release, podTimeoutSeconds } = ctx.input;
-  if (!isNarrowed(await serverService(ctx))) return;
+  if (!(await isLeaderOnly(ctx))) return;
   let since: number | undefined;
   const poll = async () => {
     const pods = podsBehind(await listEndpointSlices(ctx, release));

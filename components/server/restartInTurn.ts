@@ -10,7 +10,7 @@ import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { requireLeader } from "./leader";
 import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
-import { withLeaderOnly, withoutSealedServers } from "./leaderOnly";
+import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
 import { kubectl } from "../config/commands";
@@ -29,32 +29,26 @@ type PendingPods = (pods: ReadonlyMap<string, string>) => readonly string[] | Pr
 /** Waits for the new pod, and unseals it. */
 type BringUp = () => Promise<void>;
 
-interface RestartOptions {
-  /** @default the new pod gets the key that the migration has tested */
-  readonly bringUp?: BringUp;
-  /** True if the new pods run another image than the old ones. @default false */
-  readonly changesImage?: boolean;
-}
-
 /**
  * Restarts each node that needs it once, and waits until the node is unsealed before restarting the next.
  * @param pendingPods receives the current pods with their uids and restart counts, and returns the pods that
  * still need a restart
+ * @param bringUp by default, the new pod gets the key that the migration has tested
  * @returns the duration of the outage, if there is only one node
  * @throws Refused if a node still needs a restart after it was restarted
  */
 export async function rollingRestart(
   ctx: StepContext,
   pendingPods: PendingPods,
-  { bringUp, changesImage = false }: RestartOptions = {},
+  bringUp?: BringUp,
 ): Promise<Facts<"restart-nodes">> {
   // Do not narrow the Service for a single node. There is no other node to send clients to, and they would
   // only reach the restarted node later.
   const isAlone = (await podUids(ctx)).size === 1;
   const work = (): Promise<Facts<"restart-nodes">> => restartAll(ctx, pendingPods, bringUp);
-  if (isAlone) return work();
-  // A standby with a newer version than the leader may redirect writes, which not every client can follow.
-  return changesImage ? withLeaderOnly(ctx, work) : withoutSealedServers(ctx, work);
+  // The clients of each restarted standby connect to the leader, where its step-down cannot fail their requests. That
+  // also keeps them from a standby with a newer version than the leader, which may redirect their writes.
+  return isAlone ? work() : withLeaderOnly(ctx, work);
 }
 
 async function restartAll(

@@ -6,6 +6,9 @@
 // responds with 500 until it knows its successor, and then with another redirect until the successor has
 // loaded its mounts. The client fails on that second redirect. A client that reached the leader directly has
 // not used up its one redirect, and can follow it to the successor.
+//
+// Narrowing the Service does not move a connection that is already open. Only a restart of the standby does, so the
+// callers restart the standbys first where they can.
 import { mutatingOpenBao } from "../openbao/openBaoClient";
 import { sealStatusIfUp, unexpected } from "../openbao/openBaoStatus";
 import type { StepContext } from "../run/step";

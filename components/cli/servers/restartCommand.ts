@@ -207,6 +207,6 @@ async function replacePods(
     await replacePod(ctx, name, uid);
   }
   await bringUp();
-  await rollingRestart(ctx, pendingPods, { bringUp, changesImage: plan.changesImage });
+  await rollingRestart(ctx, pendingPods, bringUp);
   await untilSettled(ctx, [...(await podUids(ctx)).keys()]);
 }

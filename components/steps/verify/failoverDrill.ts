@@ -1,9 +1,11 @@
 // Before: all nodes are voters, and there is one leader.
 // After: the leader has stepped down, another node has taken over within the timeout, and all nodes are still
-// voters. With a single node, the test is skipped.
+// voters. The standbys were restarted first, which has moved their clients to the leader, unless key holders would
+// have had to unseal them. With a single node, the test is skipped.
 import { kubectl } from "../../config/commands";
 import { raftPeers } from "../../openbao/openBaoStatus";
 import { untilCaughtUp } from "../../server/catchUp";
+import { withLeaderOnly } from "../../server/leaderOnly";
 import { stepDown } from "../../server/stepDown";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
@@ -16,6 +18,7 @@ import {
 } from "../../server/serverState";
 import { until } from "../../run/until";
 import { SKIPPED } from "../../run/stepEvents";
+import { moveClientsToLeader } from "./moveClientsToLeader";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -29,6 +32,7 @@ declare module "../../cluster/stepFacts" {
         leader: string;
         voters: number;
         clusterId: string;
+        restartedPods: PodIdentities;
       };
     };
   }
@@ -67,7 +71,10 @@ export const failoverDrill: Step<"failover-drill", Facts<"failover-drill">> = {
       );
       return {};
     }
-    return handOver(ctx, pods);
+    return withLeaderOnly(ctx, async () => {
+      const restartedPods = await moveClientsToLeader(ctx);
+      return { ...(await handOver(ctx, pods)), restartedPods };
+    });
   },
 
   async verify(ctx, drill): Promise<Facts<"failover-drill">> {

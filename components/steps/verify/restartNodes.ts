@@ -1,6 +1,6 @@
 // Before: all nodes are voters, and each has started once on its Raft store.
 // After: each node has been restarted, one at a time and the leader last. This reveals problems that appear
-// only on a restart, while a rollback is still possible. A follower that stage replicas has already restarted is
+// only on a restart, while a rollback is still possible. A node that an earlier step has already restarted is
 // left out. If key holders unseal several nodes after a trial migration, the step restarts only the first server,
 // and not even that if the snapshot drill needs the last round. A pod with an outdated pod template or config is
 // always restarted. The journal records why the other nodes were not restarted. After stage land,

@@ -4,17 +4,20 @@ import { podUids } from "../../server/serverPods";
 import type { FewerRestarts } from "../restartStep";
 
 const WHY =
-  "Stage replicas has already restarted each of the other nodes on its own Raft store, with the same pod template and config, and they have run since then";
+  "Each of the other nodes has already been restarted on its own Raft store, with the same pod template and config, and they have run since then";
 
 /**
- * Leaves out the followers that still run since their test restart in stage replicas. Returns undefined if
- * there is no such follower.
+ * Leaves out the nodes that still run since their restart in stage replicas or in the failover test. Returns
+ * undefined if there is no such node.
  */
 export async function spareRestartedFollowers(ctx: StepContext): Promise<FewerRestarts | undefined> {
   const [entries, now] = await Promise.all([ctx.journal.entries(), podUids(ctx)]);
-  const tested = Array.from({ length: ctx.input.replicas - 1 }, (_, at) =>
+  const followers = Array.from({ length: ctx.input.replicas - 1 }, (_, at) =>
     lastDone<`follower-${number}`>(entries, `follower-${at + 1}`),
-  ).map((entry) => entry?.observed.restartedPods ?? {});
+  );
+  const tested = [...followers, lastDone(entries, "failover-drill")].map(
+    (entry) => entry?.observed.restartedPods ?? {},
+  );
   const pods = [...now].flatMap(([pod, identity]) =>
     tested.some((one) => one[pod] === identity) ? [] : pod,
   );

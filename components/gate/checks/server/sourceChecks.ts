@@ -12,6 +12,7 @@ import {
   type Check,
 } from "../check";
 import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
+import { unsealMethodIn } from "../../seal";
 import { diagnosePod } from "../../diagnosis/podDiagnosis";
 import { CHECK_RAFT_CONTENT } from "../remedyParts";
 import { revertChange } from "../../diagnosis/revertChange";
@@ -23,6 +24,7 @@ import {
   isDataMigrated,
   replicasAreUnderWay,
   sealIsChanging,
+  standbysAreRestarting,
 } from "../../progress";
 import { withServer } from "../../withServer";
 import { amount } from "../../../cluster/text";
@@ -294,6 +296,8 @@ export const sourceChecks: readonly Check[] = [
       if (replicasAreUnderWay(state)) return notApplicable("the replicas are being added");
       if (cutoverIsUnderWay(state) && !state.path.keepsStore)
         return notApplicable("step unseal-0 has not unsealed the server yet");
+      if (standbysAreRestarting(state) && unsealMethodIn(state, config) !== "people")
+        return notApplicable("step failover-drill was restarting the standbys, and unseals them");
       const pods = Object.keys(state.servers);
       const findings = pods.flatMap((pod) => diagnosePod(state, config, pod) ?? []);
       const remedy = findings.flatMap((finding) => [...finding.evidence, ...finding.remedy]);

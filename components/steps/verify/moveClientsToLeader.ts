@@ -1,0 +1,26 @@
+// Moves the clients' open connections from the standbys to the leader, before the leader steps down. A Service steers
+// only new connections, and OpenBao closes a connection only when it stops (see server/stepDown.ts).
+import type { PodIdentities } from "../../cluster/stepFacts";
+import { useKeyHolders } from "../../openbao/keys/keySource";
+import type { StepContext } from "../../run/step";
+import { requireLeader } from "../../server/leader";
+import { isLeaderOnly } from "../../server/leaderOnly";
+import { rollingRestart } from "../../server/restartInTurn";
+import { podUids } from "../../server/serverPods";
+import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
+
+/**
+ * Restarts the standbys in turn. Call it inside `withLeaderOnly`. It restarts nothing if their clients could connect to
+ * a standby again, or if each restart would need the key holders.
+ * @returns the pods that have been restarted
+ */
+export async function moveClientsToLeader(ctx: StepContext): Promise<PodIdentities> {
+  if (!(await isLeaderOnly(ctx)) || (await readUnsealMethod(ctx)) === "people") return {};
+  // Somebody with another copy of the key may have taken over since the last unseal.
+  if (!ctx.input.path.startsEmpty) await assertProven(ctx, useKeyHolders(ctx.input));
+  const [leader, before] = await Promise.all([requireLeader(ctx), podUids(ctx)]);
+  await rollingRestart(ctx, (now) =>
+    [...now].flatMap(([pod, identity]) => (pod !== leader && before.get(pod) === identity ? pod : [])),
+  );
+  return Object.fromEntries([...(await podUids(ctx))].filter(([pod]) => pod !== leader));
+}

@@ -1,0 +1,116 @@
+import assert from "node:assert/strict";
+import type { V1Service } from "@kubernetes/client-node";
+import { merged } from "../../../../components/release/values/mergeValues";
+import { rollingRestart } from "../../../../components/server/restartInTurn";
+import { runPhases } from "../../../../components/steps/runStep";
+import { failoverDrill } from "../../../../components/steps/verify/failoverDrill";
+import { restartNodes } from "../../../../components/steps/verify/restartNodes";
+import { fakeServer, intercepted, type FakePeer } from "../../../support/fakes/fakeOpenBao";
+import { configOf, raftFixtureAfter } from "../../../support/fixtures/gateFixture";
+import { sealed, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates";
+import {
+  PODS,
+  SERVER_LABELS,
+  STATEFUL_SET,
+  StepFixture,
+  type Input,
+} from "../../../support/fixtures/stepContext";
+import { simulateTime } from "../../../support/simulatedTime";
+
+const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
+const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
+const READY = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
+
+/** Three nodes behind a Service. Each event says whether the Service selected only the leader at that moment. */
+function cluster(leader: string, input: Input = {}) {
+  const fixture = new StepFixture("failover-drill").statefulSet(3);
+  const { kube, servers } = fixture;
+  const peers: FakePeer[] = NAMES.map((pod) => ({ node_id: pod, address: pod, leader: false, voter: true }));
+  const events: string[] = [];
+  const isNarrowed = () => kube.peek<V1Service>(SERVICE)?.spec?.selector?.["openbao-active"] === "true";
+  const record = (event: string) => events.push(isNarrowed() ? event : `${event}, with the whole Service`);
+  const start = (pod: string) => {
+    fixture.pod(pod, `${pod}-${events.length}`, READY);
+    const labels = { "openbao-active": String(pod === leader), "controller-revision-hash": "rev-1" };
+    kube.put(`${PODS}/${pod}`, merged(kube.peek(`${PODS}/${pod}`)!, { metadata: { labels } }));
+  };
+  kube.put(STATEFUL_SET, merged(kube.peek(STATEFUL_SET)!, { status: { updateRevision: "rev-1" } }));
+  kube.put(SERVICE, { metadata: { name: "openbao" }, spec: { selector: SERVER_LABELS } });
+  for (const pod of NAMES) {
+    servers[pod] = { ...fakeServer("raft", "test-token"), isLeader: pod === leader, peers };
+    start(pod);
+    kube.answer("remove", `${PODS}/${pod}`, () => {
+      record(`restart ${pod}`);
+      start(pod);
+      return {};
+    });
+  }
+  const context = fixture.with(input);
+  const bao = intercepted(context, ({ pod, path }) => {
+    if (path !== "/v1/sys/step-down") return undefined;
+    record(`step-down ${pod}`);
+    servers[pod]!.isLeader = false;
+    servers[NAMES.find((other) => other !== pod)!]!.isLeader = true;
+    return { status: 204, body: {} };
+  });
+  const run = (step: typeof failoverDrill | typeof restartNodes) =>
+    runPhases({ ...step, needsPause: false } as typeof failoverDrill, {
+      ...context,
+      bao,
+      input: { ...context.input, step: step.id },
+    });
+  return { context: { ...context, bao }, events, run, isNarrowed };
+}
+
+describe("a change of leader that the program plans", () => {
+  simulateTime();
+
+  it("comes after the standbys' clients have had to connect to the leader", async () => {
+    const { events, run, isNarrowed } = cluster("openbao-0");
+    await run(failoverDrill);
+    assert.deepEqual(events, ["restart openbao-1", "restart openbao-2", "step-down openbao-0"]);
+    assert.equal(isNarrowed(), false);
+  });
+
+  for (const leader of ["openbao-0", "openbao-2"])
+    it(`happens once in stage verify, in which each node restarts once, if ${leader} leads`, async () => {
+      const { events, run } = cluster(leader);
+      await run(failoverDrill);
+      await run(restartNodes);
+      assert.deepEqual(events.slice(2), [`step-down ${leader}`, `restart ${leader}`]);
+    });
+
+  it("costs the key holders no unseal round", async () => {
+    const { events, run } = cluster("openbao-0", { unseal: "people" });
+    await run(failoverDrill);
+    assert.deepEqual(events, ["step-down openbao-0"]);
+  });
+
+  it("finds no client on a standby in a rolling restart", async () => {
+    const { context, events } = cluster("openbao-0");
+    await rollingRestart(context, () =>
+      NAMES.filter((pod) => !events.some((one) => one.startsWith(`restart ${pod}`))),
+    );
+    assert.deepEqual(events, [
+      "restart openbao-1",
+      "restart openbao-2",
+      "step-down openbao-0",
+      "restart openbao-0",
+    ]);
+  });
+
+  for (const [beat, unseal, outcome] of [
+    ["act", "secret", "NONE"],
+    ["act", "people", "FAIL"],
+    ["done", "secret", "FAIL"],
+  ] as const)
+    it(`leaves a sealed standby to the step only if that was interrupted and unseals it: ${beat}, ${unseal}`, async () => {
+      const fixture = withJournal(sealed(raftFixtureAfter("replicas"), "openbao-1"), [
+        ...UNTIL_UNSEAL,
+        ...["unseal-0", "follower-2", "apply-replicas", "passed-replicas"].map((id) => [id, "done"] as const),
+        ["failover-drill", beat],
+      ]);
+      const { rows } = (await fixture.gate(configOf({ unseal }))).report;
+      assert.equal(rows.find(({ check }) => check.id === "servers-unsealed")?.outcome, outcome);
+    });
+});
