@@ -93,6 +93,8 @@ export interface StatefulSetView {
    * uses `valueFrom`.
    */
   readonly clusterAddress?: string;
+  /** The same for BAO_API_ADDR, which is the address to which standbys redirect clients. */
+  readonly apiAddress?: string;
   /** Names of the pod's sidecars and init containers. */
   readonly helpers: readonly string[];
   /** True if the pod template has the cutover's init container, which the other fields ignore. */
@@ -121,6 +123,13 @@ function mountViews(pod: unknown, server: unknown): MountView[] {
     const secret = textAt(volume, "secret", "secretName");
     return [{ path, kind: secret === undefined ? "other" : "secret", name: secret ?? "" }];
   });
+}
+
+function literalVariable(container: unknown, name: string): string | undefined {
+  return textAt(
+    listAt(container, "env").findLast((one) => textAt(one, "name") === name),
+    "value",
+  );
 }
 
 export function statefulSetView(live: unknown): StatefulSetView {
@@ -197,10 +206,8 @@ export function statefulSetView(live: unknown): StatefulSetView {
     dnsPolicy: textAt(pod, "dnsPolicy") ?? "ClusterFirst",
     dnsSearches: textsAt(pod, "dnsConfig", "searches"),
     hostAliases: listAt(pod, "hostAliases").flatMap((one) => textsAt(one, "hostnames")),
-    clusterAddress: textAt(
-      listAt(server, "env").findLast((one) => textAt(one, "name") === "BAO_CLUSTER_ADDR"),
-      "value",
-    ),
+    clusterAddress: literalVariable(server, "BAO_CLUSTER_ADDR"),
+    apiAddress: literalVariable(server, "BAO_API_ADDR"),
     mounts: mountViews(pod, server),
     securityContext: { pod: securityContextOf(pod), container: securityContextOf(server) },
   };

@@ -95,6 +95,7 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   "server.extraInitContainers": add([{ name: "added" }]),
   "server.extraSecretEnvironmentVars": add([{ envName: "added", secretName: "a", secretKey: "b" }]),
   "server.extraVolumes": add([{ type: "secret", name: "added" }]),
+  "server.ha.apiAddr": set("https://$(BAO_K8S_POD_NAME).openbao-internal:8200", /env\[BAO_API_ADDR\]/),
   "server.ha.clusterAddr": set(null, /env\[BAO_CLUSTER_ADDR\]/, {
     "server.ha.clusterAddr": "https://bao:8201",
   }),

@@ -40,6 +40,7 @@ export const PRINTED: readonly PrintedRemedy[] = [
     given: { "server.gid": 2000 },
     affects: /\.fsGroup=/,
   },
+  { ...ofCheck("raft/leaderAddress", "leader-address"), affects: /env\[BAO_API_ADDR\]/ },
   ofCheck("cluster/admissionChecks", "followers-admitted"),
   {
     ...ofCheck("raft/evictionChecks", "evictable-pods"),

@@ -12,7 +12,8 @@ import {
 import { tagOf } from "../../imageTag";
 import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../progress";
 import { valueOr } from "../../read/observed";
-import { fail, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
+import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
+import { advertiseCoveredName, uncoveredHost } from "./leaderAddress";
 import { applyValues, restartServer } from "../remedyParts";
 
 /** Checks that clients get from several servers what they have got from the single one. */
@@ -68,5 +69,32 @@ export const clientChecks: readonly Check[] = [
       `${applyValues(config)} The migration restarts the server anyway.`,
       ...acceptStandbyReads(config),
     ],
+  },
+  {
+    id: "leader-address",
+    stage: "cutover",
+    hazard: {
+      ids: ["F113"],
+      loss: 'at each change of leader, also in stage verify, requests can fail for a few seconds with "x509: certificate is valid for ...". The Go client does not retry them',
+    },
+    severity: "warn",
+    waivable: true,
+    followersOnly: true,
+    observe: "BAO_API_ADDR in the pod template, compared with the names in the first server's certificate",
+    judge: (state, config) => {
+      const expected = "a certificate that covers the address which each server advertises";
+      const names = server0(state)?.certificateNames;
+      if (names === undefined) return notApplicable("no server has presented a certificate");
+      return judgeExisting(state.statefulSet, "the StatefulSet", expected, ({ apiAddress = "" }) => {
+        const host = uncoveredHost(apiAddress, names, config);
+        return host === undefined
+          ? pass(apiAddress || "the address is not in the pod template", expected)
+          : fail(
+              `while the leader changes, clients are redirected to ${host}, which the certificate does not cover`,
+              expected,
+            );
+      });
+    },
+    remedy: (config, _now, state) => advertiseCoveredName(config, state && server0(state)?.certificateNames),
   },
 ];

@@ -3,6 +3,7 @@ import { base64, NS, RELEASE, type GateFixture } from "../../../../support/fixtu
 import { FILE, started } from "./configHazards";
 import { server } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
+import { withTls } from "./raftStartHazards";
 
 /** The server runs this version, and reads a second config file. */
 export function withSecondFile(fixture: GateFixture, tag: string, text = "ui = true"): GateFixture {
@@ -28,5 +29,12 @@ export const clientHazards: readonly PlantedHazard[] = [
     config: NONE,
     plant: (fixture) => rendered(fixture, RAFT_CONFIG.replace("disable_standby_reads = true", "")),
     found: /on Raft already, and its config lacks disable_standby_reads/,
+  },
+  {
+    check: "leader-address",
+    title: "a certificate that lacks the advertised pod address (F113)",
+    config: { tls: { caSecret: "bao-tls", serverName: "openbao.openbao.svc" } },
+    plant: (fixture) => withTls(fixture, "DNS:openbao.openbao.svc", "https://$(POD_IP):8200"),
+    found: /redirected to the leader's IP address, which the certificate does not cover/,
   },
 ];

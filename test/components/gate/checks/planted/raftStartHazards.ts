@@ -3,7 +3,7 @@ import { server, template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
 /** The server has a listener with TLS, and its files from one Secret. */
-function withTls(fixture: GateFixture, certificateNames: string): void {
+export function withTls(fixture: GateFixture, certificateNames: string, apiAddress?: string): void {
   const files = { tls_cert_file: "tls.crt", tls_key_file: "tls.key", tls_client_ca_file: "ca.crt" };
   const lines = Object.entries(files).map(([key, file]) => ` ${key} = "/openbao/tls/${file}"\n`);
   const listener = `listener "tcp" {\n address = "[::]:8200"\n${lines.join("")}}\n`;
@@ -12,6 +12,7 @@ function withTls(fixture: GateFixture, certificateNames: string): void {
   const openbao = {
     ...{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" },
     volumeMounts: [{ name: "tls", mountPath: "/openbao/tls" }],
+    ...(apiAddress !== undefined && { env: [{ name: "BAO_API_ADDR", value: apiAddress }] }),
   };
   const volumes = [{ name: "tls", secret: { secretName: "bao-tls" } }];
   fixture.patch(STATEFUL_SET, template({ containers: [openbao], volumes }));
