@@ -1,7 +1,7 @@
 import { lastDone, type JournalEntry } from "../../components/cluster/journal";
 import type { Failure } from "../failures/failures";
-import { LIMIT_MS, type ObservedFailure } from "../failures/observeFailure";
-import { failedRequests, isAnswered, type Attempt } from "../load/loadLog";
+import { LIMIT_MS, servedAgainMs, type ObservedFailure } from "../failures/observeFailure";
+import { longestOutage, ofClients, type LoadLog } from "../load/loadLog";
 import type { Claim } from "./claim";
 
 /** Checks that every write which was acknowledged before, during or after a failure is readable. */
@@ -42,39 +42,88 @@ export function routingClaim({ event }: Failure, { routing, services }: Observed
 }
 
 /**
- * Checks that no request failed after the limit, and that each Service acknowledged writes between the limit
- * and the repair. A request fails at the moment when its last attempt ends, however early it began.
+ * Checks that no request failed after the limit, and that each client had writes acknowledged between the limit and
+ * the repair. A request fails at the moment when the Go client gives up, however early it began.
+ *
+ * If the failure leaves connected clients stuck, this claim is about the clients that open new connections, and
+ * `freedClaims` is about the others. A request that has connected to that server is stuck as well, so it counts by
+ * the moment at which it began.
  */
-export function requestsClaim({ event, limitAfter }: Failure, observed: ObservedFailure): Claim {
-  const { load, services, injectedMs, sinceMs, undoneMs } = observed;
+export function requestsClaim({ event, limitAfter, frees }: Failure, observed: ObservedFailure): Claim {
+  const { injectedMs, sinceMs, undoneMs } = observed;
   const limitMs = limitAfter === undefined ? sinceMs : sinceMs + LIMIT_MS;
-  const through = (attempts: readonly Attempt[], service: string): Attempt[] =>
-    attempts.filter(({ sequence }) => services[sequence % services.length] === service);
-  const failed = failedRequests(load).map((first) =>
-    load.attempts.findLast(({ op, sequence }) => op === first.op && sequence === first.sequence)!,
-  );
-  const failedAttempts = load.attempts.filter((attempt) => !isAnswered(attempt));
-  const written = load.attempts.filter(
+  const clients = namesOf(observed, frees !== undefined);
+  const { attempts } = ofClients(observed.load, clients);
+  const late = attempts.filter(({ ok, startMs, endMs }) => {
+    if (frees !== undefined) return !ok && startMs > limitMs && startMs < undoneMs;
+    return !ok && (limitAfter === undefined || endMs > limitMs);
+  });
+  const written = attempts.filter(
     ({ op, ok, startMs, endMs }) => op === "write" && ok && startMs > limitMs && endMs < undoneMs,
   );
-  const silent = services.filter((service) => through(written, service).length === 0);
-  const after = (ms: number): string => `${((ms - injectedMs) / 1000).toFixed(1)} s`;
-  const last = (attempts: readonly Attempt[]): string =>
-    attempts.length === 0 ? "" : `, the last after ${after(Math.max(...attempts.map(({ endMs }) => endMs)))}`;
-  const requests = load.attempts.filter((attempt) => attempt.try === 1).length;
-  const byService = services.map((service) => `${service} ${through(failed, service).length}`).join(", ");
+  const silent = clients.filter((name) => !written.some(({ client }) => client === name));
+  const limit = `later than ${LIMIT_MS / 1000} s after ${limitAfter}`;
+  const which = frees === undefined ? limit : `that opened a new connection ${limit}`;
   return {
-    claim: `when ${event}, no request failed${limitAfter === undefined ? "" : ` later than ${LIMIT_MS / 1000} s after ${limitAfter}`}`,
+    claim: `when ${event}, no request failed${limitAfter === undefined ? "" : ` ${which}`}`,
     isAim: true,
-    holds: silent.length === 0 && failed.every(({ endMs }) => limitAfter !== undefined && endMs <= limitMs),
+    holds: silent.length === 0 && late.length === 0,
     seen: [
-      `${failed.length} of ${requests} requests failed (${byService})${last(failed)}`,
-      `failed attempts: ${failedAttempts.length}${last(failedAttempts)}`,
-      ...(limitAfter === "Kubernetes marked the pod as not ready"
-        ? [`not ready after ${after(sinceMs)}`]
-        : []),
-      `undone after ${after(undoneMs)}`,
-      ...silent.map((service) => `${service} acknowledged no write while the failure lasted`),
+      ...describeRequests(observed, clients),
+      ...(frees === undefined
+        ? []
+        : [`not ready after ${seconds(sinceMs - injectedMs)}`, `${late.length} failed after the limit`]),
+      `undone after ${seconds(undoneMs - injectedMs)}`,
+      ...silent.map((name) => `${name} had no write acknowledged while the failure lasted`),
     ].join("; "),
   };
+}
+
+/**
+ * Reports what the connected clients got, and checks that the undo freed them. The list is empty for a failure
+ * that closes the server's connections.
+ */
+export function freedClaims({ event, frees }: Failure, observed: ObservedFailure): Claim[] {
+  if (frees === undefined) return [];
+  const { load, injectedMs, undoneMs } = observed;
+  const clients = namesOf(observed, false);
+  const waitMs =
+    Math.max(...clients.map((name) => servedAgainMs(load, name, undoneMs) ?? Infinity)) - undoneMs;
+  return [
+    {
+      claim: `when ${event}, connected clients were served again within ${frees.seconds} s after ${frees.after}`,
+      isAim: true,
+      holds: waitMs <= frees.seconds * 1000,
+      seen: [
+        ...describeRequests(observed, clients),
+        `${frees.after} after ${seconds(undoneMs - injectedMs)}`,
+        waitMs === Infinity ? "a client was not served again" : `all were served ${seconds(waitMs)} later`,
+      ].join("; "),
+    },
+  ];
+}
+
+function namesOf({ clients }: ObservedFailure, withNewConnections: boolean): string[] {
+  return clients
+    .filter(({ newConnections = false }) => newConnections === withNewConnections)
+    .map(({ name }) => name);
+}
+
+/** A request that only waits does not fail, so the text also has each client's longest time without a write. */
+function describeRequests({ load, injectedMs }: ObservedFailure, clients: readonly string[]): string[] {
+  const failedOf = ({ attempts }: LoadLog) => attempts.filter(({ ok }) => !ok);
+  const all = ofClients(load, clients);
+  const lastMs = failedOf(all).at(-1)?.endMs;
+  const last = lastMs === undefined ? "" : `, the last after ${seconds(lastMs - injectedMs)}`;
+  const each = clients.map((name) => {
+    const own = ofClients(load, [name]);
+    // The reads would not tell, because the client skips them while earlier ones are stuck.
+    const pause = longestOutage({ ...own, attempts: own.attempts.filter(({ op }) => op === "write") });
+    return `${name}: ${failedOf(own).length} failed, no write for ${seconds(pause.lengthMs)}`;
+  });
+  return [`${failedOf(all).length} of ${all.attempts.length} requests failed${last}`, ...each];
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
 }

@@ -4,6 +4,7 @@ import { longestOutage, type LoadLog } from "../load/loadLog";
 import type { AcknowledgedCheck } from "../load/verifyAcknowledged";
 import type { Claim } from "./claim";
 import type { Hardening, SourceSeal } from "../options/seal";
+import { readsClaim } from "./readsClaim";
 import { noChangeClaim } from "./runClaims";
 import { failureReason } from "../pulumi/errorLines";
 import type { PulumiRun } from "../pulumi/pulumiStack";
@@ -81,6 +82,7 @@ export function hardenClaims(view: HardenView): Claim[] {
       holds: checked > 0 && lost.length + wrong.length === 0,
       seen: `${checked} checked, ${lost.length} lost, ${wrong.length} wrong; longest time without a write ${outage} s`,
     },
+    readsClaim(load, { when: "during stage harden" }),
     noChangeClaim(noChange, "a second pulumi up of stage harden changes nothing"),
   ];
 }
@@ -156,6 +158,7 @@ export function hardenRollbackClaims(view: HardenRollbackView): Claim[] {
       holds: checked > 0 && lost.length + wrong.length === 0,
       seen: `${checked} checked, ${lost.length} lost, ${wrong.length} wrong`,
     },
+    readsClaim(load, { when: "during the rollback" }),
     {
       claim: "during the rollback, clients waited no longer than for a change of leader",
       isAim: true,

@@ -19,7 +19,13 @@ import {
 } from "../../components/openbao/openBaoStatus";
 import { longestOutage, summarise, type LoadLog } from "../load/loadLog";
 import { serverLog, withServers, findActiveServer } from "../cluster/servers";
-import { onRaftBetween, sinceSnapshot, splitLost, type LostWrites } from "../load/lostByRollback";
+import {
+  onRaftBetween,
+  sinceSnapshot,
+  splitLost,
+  type LostWrites,
+  type Window,
+} from "../load/lostByRollback";
 import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
 import type { RehearsalOptions } from "../options/options";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
@@ -32,6 +38,7 @@ import { verifySource } from "../source/verifySource";
 import { readTls, tlsClaims, type TlsView } from "./tlsClaims";
 import { baoSession } from "../source/baoSession";
 import { ledgerClaims } from "./ledgerClaims";
+import { readsClaim } from "./readsClaim";
 import { rollbackClaim } from "./rollbackClaim";
 import type { Claim } from "./claim";
 import { noChangeClaim } from "./runClaims";
@@ -52,6 +59,8 @@ export interface Outcome {
    * only after a rollback that discards writes, or after restoring a snapshot file.
    */
   readonly givenUp?: LostWrites;
+  /** The period in which those writes were acknowledged. */
+  readonly discarded?: Window;
   /**
    * The source server's cluster id. Present only if the program restored a snapshot file, in which case it
    * never read that id itself.
@@ -110,6 +119,7 @@ export async function observeOutcome(
         wrong: checks.flatMap((check) => check.wrong),
       },
       ...(window !== undefined && {
+        discarded: window,
         givenUp: {
           inWindow,
           expected: givenUp.flatMap((one) => one.expected),
@@ -190,6 +200,10 @@ export function outcomeClaims(
       holds: acknowledged.checked > 0 && acknowledged.lost.length + acknowledged.wrong.length === 0,
       seen: `${acknowledged.checked} checked, ${acknowledged.lost.length} lost, ${acknowledged.wrong.length} wrong; longest outage ${(longestOutage(load).lengthMs / 1000).toFixed(1)} s, ${summary.failedWrites} failed`,
     },
+    readsClaim(load, {
+      discarded: outcome.discarded,
+      standbysSinceMs: replicas > 1 ? lastRestartMs(outcome.journal) : undefined,
+    }),
     ...outcome.ledger,
     ...abandonedStoreClaims(outcome, load),
     noChangeClaim(noChange),
@@ -200,6 +214,11 @@ export function outcomeClaims(
         "fault" in parsed ? parsed.fault : `run ${parsed.evidence.runId}: ${passed.join(", ") || "no stage"}`,
     },
   ];
+}
+
+/** Returns the time by which each server had restarted on Raft. Only then can a standby answer reads by itself. */
+function lastRestartMs(journal: readonly JournalEntry[]): number {
+  return Date.parse(journal.findLast(isEntryOf("restart-nodes", "done", "found"))?.time ?? "");
 }
 
 /** Returns the assertions about the program's last comparison with the live server. */

@@ -31,6 +31,9 @@ import {
 const EXEC_MS = 60_000;
 /** The script reports that it runs, and then waits for a line, so that the start of kubectl is not measured. */
 const SEND_SIGNAL = 'echo; read -r line; for pid in $(pidof bao); do kill "-$1" "$pid" || true; done';
+const LIST_SOCKETS = "cat /proc/net/tcp*";
+/** A line of that list for an established connection (01) to port 8200 (2008), which is not from 127.0.0.1. */
+const CLIENT_CONNECTION = /(?<!0100007F):2008 \w+:\w+ 01 /g;
 
 /** One way in which a server fails. All times are in milliseconds since the epoch. */
 export interface Failure {
@@ -38,9 +41,15 @@ export interface Failure {
   readonly event: string;
   /** The moment after which requests may fail for a limited time. If it is absent, no request may fail. */
   readonly limitAfter?: "the kill" | "Kubernetes marked the pod as not ready";
+  /**
+   * Set if the server stops answering without closing its connections, so that connected clients are stuck. They
+   * must be served again within `seconds` after the undo, which `after` describes.
+   */
+  readonly frees?: { readonly after: string; readonly seconds: number };
   /** Set if the failure affects a node, which the rehearsal does only on the cluster that it has built. */
   readonly ofNode?: true;
-  victim(members: Members, cluster: LandedCluster): ServerPod | Promise<ServerPod>;
+  /** Returns the leader that fails. If it is absent, a follower to which a client is connected fails. */
+  leader?(members: Members, cluster: LandedCluster): ServerPod | Promise<ServerPod>;
   /** Causes the failure. It returns the time of the failure if that is not the time of the call. */
   inject(cluster: LandedCluster, victim: ServerPod): Promise<number | void>;
   /** Returns true if `now`, the current pod of the victim's name, shows the failure. */
@@ -52,7 +61,6 @@ export interface Failure {
 export const FAILURE_KINDS: Readonly<Record<FailureName, Failure>> = {
   "sealed-follower": {
     event: "a follower restarted and stayed sealed",
-    victim: ({ followers }) => followers.at(-1)!,
     inject: async (cluster, victim) => {
       await setKeyOfHook(cluster, "withheld");
       await cluster.kube.remove(`${PODS}/${nameOf(victim)}`);
@@ -67,7 +75,6 @@ export const FAILURE_KINDS: Readonly<Record<FailureName, Failure>> = {
   "drained-node": {
     event: "a follower's node was drained",
     ofNode: true,
-    victim: ({ followers }) => followers[0]!,
     inject: ({ kube }, victim) => cordonAndEvict(kube, nodeOf(victim), SOURCE_NAMESPACE),
     shows: (now, victim) => isReplaced(now, victim) && !isReady(now),
     undo: ({ kube }) => uncordonFaultNodes(kube),
@@ -75,27 +82,29 @@ export const FAILURE_KINDS: Readonly<Record<FailureName, Failure>> = {
   "killed-leader": {
     event: "the leader was killed",
     limitAfter: "the kill",
-    victim: ({ leader }) => leader,
+    leader: ({ leader }) => leader,
     inject: (cluster, victim) => sendSignal(cluster, victim, "KILL"),
     shows: (now, victim) => exitsOf(now) > exitsOf(victim),
   },
   "frozen-leader": {
     event: "the leader's process froze",
     limitAfter: "Kubernetes marked the pod as not ready",
-    victim: ({ leader }) => leader,
+    // The chart gives a deleted pod 10 s to end, after which the kubelet kills it.
+    frees: { after: "the pod was deleted", seconds: 30 },
+    leader: ({ leader }) => leader,
     inject: (cluster, victim) => sendSignal(cluster, victim, "STOP"),
     // A liveness probe ends the freeze with a restart.
     shows: (now, victim) => !isReady(now) || exitsOf(now) > exitsOf(victim),
-    undo: (cluster, victim) =>
-      waitFor(`${nameOf(victim)} to accept SIGCONT`, EXEC_MS / 1000, () =>
-        sendSignal(cluster, victim, "CONT"),
-      ),
+    undo: ({ kube }, victim) => kube.remove(`${PODS}/${nameOf(victim)}`),
   },
   "lost-node": {
     event: "the leader's node was cut off",
     limitAfter: "Kubernetes marked the pod as not ready",
+    // Deleting the pod would close no connection, because no packet leaves the node. TCP waits up to 120 s
+    // before it sends a packet again.
+    frees: { after: "the node was back", seconds: 130 },
     ofNode: true,
-    victim: (_, cluster) => leaderAwayFromDns(cluster),
+    leader: (_, cluster) => leaderAwayFromDns(cluster),
     inject: (_, victim) =>
       cutNode(
         nodeLayouts().find(({ name }) => name === nodeOf(victim))!,
@@ -105,6 +114,22 @@ export const FAILURE_KINDS: Readonly<Record<FailureName, Failure>> = {
     undo: () => healPackets(),
   },
 };
+
+/** Returns the follower with the most open connections of clients, because its failure affects them most. */
+export async function busiestFollower(
+  { kube, options }: LandedCluster,
+  { followers }: Members,
+): Promise<ServerPod> {
+  const counts = await Promise.all(
+    followers.map(async (pod) => {
+      const [program, ...args] = shellInPod(kube, options.names, nameOf(pod));
+      const run = promisify(execFile)(program, [...args, "-c", LIST_SOCKETS], { timeout: EXEC_MS });
+      run.child.stdin?.end();
+      return (await run).stdout.match(CLIENT_CONNECTION)?.length ?? 0;
+    }),
+  );
+  return followers[counts.lastIndexOf(Math.max(...counts))]!;
+}
 
 export function nodeOf(pod: ServerPod): string {
   const node = pod.spec?.nodeName;
@@ -138,7 +163,7 @@ async function setKeyOfHook(
 async function sendSignal(
   { kube, options }: LandedCluster,
   pod: ServerPod,
-  signal: "KILL" | "STOP" | "CONT",
+  signal: "KILL" | "STOP",
 ): Promise<number> {
   const [program, ...args] = shellInPod(kube, options.names, nameOf(pod));
   const run = promisify(execFile)(program, [...args, "-ec", SEND_SIGNAL, "signal", signal], {

@@ -21,6 +21,8 @@ export type ServerPod = V1Pod & KubeObject;
 export interface LandedCluster {
   readonly kube: KubeClient;
   readonly options: RehearsalOptions;
+  /** OpenBao's image, from which the Go clients run. */
+  readonly image: string;
   /** As many key shares as unseal a server. The list is empty with auto-unseal. */
   readonly shares: readonly Credential[];
 }
@@ -53,10 +55,10 @@ export function recover({ kube, options, shares }: LandedCluster): Promise<Membe
   return waitFor("all servers to be unsealed and ready", POD_SECONDS, look, 2 * POLL_MS);
 }
 
-/** Returns the names of the main, active and UI Services, as far as they exist. */
+/** Returns the names of the main, active, standby and UI Services, as far as they exist. */
 export async function clientServices({ kube, options }: LandedCluster): Promise<string[]> {
   const all = await kube.list(`/api/v1/namespaces/${SOURCE_NAMESPACE}/services`);
-  return ["", "-active", "-ui"]
+  return ["", "-active", "-standby", "-ui"]
     .map((suffix) => `${options.names.statefulSet}${suffix}`)
     .filter((name) => all.some(({ metadata }) => metadata?.name === name));
 }

@@ -2,13 +2,15 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nameOf } from "../../components/cluster/fields";
 import { withServer } from "../cluster/servers";
 import { waitFor } from "../cluster/waitFor";
-import { startLoad } from "../load/clientLoad";
-import type { LoadLog } from "../load/loadLog";
+import { readLoadLog, startLoad } from "../load/clientLoad";
+import { ofClients, type LoadLog } from "../load/loadLog";
 import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
+import { GO_TIMEOUT_MS, type GoClient } from "../objects/goClients";
+import { serviceAddress } from "../objects/namespaces";
 import { PODS } from "../source/sourceServer";
 import { readSourceRootToken } from "../source/tokens";
 import { failureGuard } from "./failureGuard";
-import { nodeOf, type Failure } from "./failures";
+import { busiestFollower, nodeOf, type Failure } from "./failures";
 import {
   clientServices,
   POD_SECONDS,
@@ -36,9 +38,10 @@ interface Course {
 }
 
 export interface ObservedFailure extends Course {
-  /** The Services that the client used in turn. */
+  /** The Services that the clients used. */
   readonly services: readonly string[];
-  /** The client's requests, from before the failure until all servers were ready again. */
+  readonly clients: readonly GoClient[];
+  /** The clients' requests, from before the failure until all servers were ready again. */
   readonly load: LoadLog;
   readonly acknowledged: AcknowledgedCheck;
 }
@@ -51,21 +54,23 @@ export async function observeFailure(
 ): Promise<ObservedFailure> {
   const { kube, options } = cluster;
   const services = await clientServices(cluster);
-  const victim = await failure.victim(await recover(cluster), cluster);
+  const clients = await goClientsOf(cluster, services, failure);
+  const failing = await failure.leader?.(await recover(cluster), cluster);
   const running = await startLoad(runDir, {
     kube,
     names: options.names,
     tls: options.tls,
     intervalMs: INTERVAL_MS,
     byIngress: false,
-    services,
-    ...(failure.ofNode && { awayFrom: nodeOf(victim) }),
+    go: { image: cluster.image, clients },
+    ...(failure.ofNode && failing !== undefined && { awayFrom: nodeOf(failing) }),
   });
   let course: Course;
   let load: LoadLog;
   try {
-    const leads = nameOf((await recover(cluster)).leader) === nameOf(victim);
-    if (leads !== (failure.limitAfter !== undefined))
+    const members = await recover(cluster);
+    const victim = failing ?? (await busiestFollower(cluster, members));
+    if (failing !== undefined && nameOf(failing) !== nameOf(members.leader))
       throw new Error("the leader changed before the failure was caused, so the machine may be overloaded");
     const calledMs = Date.now();
     course = await failureGuard.during(
@@ -76,16 +81,61 @@ export async function observeFailure(
         await recover(cluster);
       },
     );
+    await untilFreed(running.file, clients, course.undoneMs, failure.frees?.seconds ?? 0);
   } finally {
     load = await running.stop();
   }
   const token = await readSourceRootToken(kube);
   const leader = nameOf((await recover(cluster)).leader);
   const acknowledged = await withServer(kube, options, (bao) => verifyAcknowledged(bao, token, load), leader);
-  return { ...course, services, load, acknowledged };
+  return { ...course, services, clients, load, acknowledged };
 }
 
-/** Waits until the failure shows, and leaves it in place until the limit has passed by `OBSERVED_MS`. */
+/**
+ * Lists one Go client with its defaults for each Service. If the failure leaves connected clients stuck, each Service
+ * also gets a client that opens a connection for each request, and so shows what a newly started client gets.
+ */
+async function goClientsOf(
+  { kube, options }: LandedCluster,
+  services: readonly string[],
+  { frees }: Failure,
+): Promise<GoClient[]> {
+  const connected = await Promise.all(
+    services.map(async (name) => ({ name, address: await serviceAddress(kube, options.names, name) })),
+  );
+  const connecting = connected.map(({ name, address }) => ({
+    name: `${name} (new connections)`,
+    address,
+    newConnections: true,
+  }));
+  return frees === undefined ? connected : [...connected, ...connecting];
+}
+
+/** Waits until each client has had a write acknowledged since the undo, but at most until `seconds` after it. */
+async function untilFreed(
+  file: string,
+  clients: readonly GoClient[],
+  undoneMs: number,
+  seconds: number,
+): Promise<void> {
+  while (Date.now() < undoneMs + seconds * 1000) {
+    const load = readLoadLog(file);
+    if (clients.every(({ name }) => servedAgainMs(load, name, undoneMs) !== undefined)) return;
+    await delay(2 * POLL_MS);
+  }
+}
+
+/** Returns the time at which the client first had a write acknowledged after `sinceMs`. */
+export function servedAgainMs(load: LoadLog, client: string, sinceMs: number): number | undefined {
+  return ofClients(load, [client]).attempts.find(
+    ({ op, ok, endMs }) => op === "write" && ok && endMs > sinceMs,
+  )?.endMs;
+}
+
+/**
+ * Waits until the failure shows, and leaves it in place until the limit has passed by `OBSERVED_MS`. If connected
+ * clients are stuck, it also outlasts their timeout, to show whether that frees them.
+ */
 async function follow(
   cluster: LandedCluster,
   failure: Failure,
@@ -101,7 +151,9 @@ async function follow(
   const pod = await waitFor(`${name} to show that ${event}`, POD_SECONDS, failedPod, POLL_MS);
   const sinceMs =
     limitAfter === undefined ? Date.now() : limitAfter === "the kill" ? injectedMs : notReadySince(pod);
-  await delay(Math.max(0, sinceMs + (limitAfter === undefined ? 0 : LIMIT_MS) + OBSERVED_MS - Date.now()));
+  const limitMs = sinceMs + (limitAfter === undefined ? 0 : LIMIT_MS);
+  const timeoutMs = failure.frees === undefined ? 0 : injectedMs + GO_TIMEOUT_MS;
+  await delay(Math.max(0, Math.max(limitMs, timeoutMs) + OBSERVED_MS - Date.now()));
   const routing = await servicesRoutingTo(cluster.kube, services, name);
   if ((await failedPod()) === false)
     throw new Error(`${name} recovered before the rehearsal undid the failure`);

@@ -48,7 +48,7 @@ export function whyNoLimit(
 ): string | undefined {
   const own = SERVICE_VALUES.filter((path) => at(ownValues, ...path.split(".")) === true);
   if (own.length > 0) return `your Helm values set ${own.join(" and ")} to true`;
-  // After the other failures, the server starts again and is sealed at first.
+  // During the other failures, the server starts again and is sealed at first.
   const staysUnsealed = name === "frozen-leader" || name === "lost-node";
   return staysUnsealed || readinessRejectsSealed(pod)
     ? undefined

@@ -13,6 +13,7 @@ import {
   LOAD_SCRIPT,
   type LoadSettings,
 } from "../objects/clientObjects";
+import { GO_TIMEOUT_MS, type GoClients } from "../objects/goClients";
 import { followPodLog, type FollowedPodLog } from "./followedPodLog";
 import { acknowledgedSequences, parseLoadLog, type LoadLog } from "./loadLog";
 import { placeScript } from "../cluster/placeProgram";
@@ -45,8 +46,8 @@ export interface LoadOptions {
   readonly byIngress?: boolean;
   /** Whether the client also deletes and recreates items, which needs `prepareServerInUse`. @default false */
   readonly deletes?: boolean;
-  /** The names of Services that the client uses in turn, for both writes and reads. @default none */
-  readonly services?: readonly string[];
+  /** Go clients that make the writes and reads in turn. @default none */
+  readonly go?: GoClients;
   /** A node on which the client must not run. @default none */
   readonly awayFrom?: string;
 }
@@ -73,18 +74,18 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   const kube = options.kube ?? kubeClient(loadKubeConfig());
   // Each load gets its own KV path and log file, because its sequence numbers start at 1 again.
   const id = Date.now().toString(36);
-  const { names = PLATFORM_NAMES, byIngress = true, services = [], awayFrom } = options;
+  const { names = PLATFORM_NAMES, byIngress = true, go, awayFrom } = options;
   // The user's own Helm values may disable the Ingress.
   const follows = byIngress && (await kube.find(`${INGRESSES}/${names.statefulSet}`)) !== undefined;
   const settings: LoadSettings = {
     address: await serviceAddress(kube, names),
     ...(follows && { ingress: names.statefulSet }),
-    inTurn: await Promise.all(services.map((service) => serviceAddress(kube, names, service))),
+    go,
     awayFrom,
     prefix: `secret/load/${id}`,
     ...(options.deletes === true && { changes: id }),
     intervalMs: options.intervalMs ?? (process.env[LIGHT_LOAD] === "1" ? 250 : 100),
-    timeoutMs: 5000,
+    timeoutMs: go === undefined ? 5000 : GO_TIMEOUT_MS + 5000,
     ...(options.tls === true && { tls: true }),
   };
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
@@ -97,10 +98,11 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   });
   const file = join(runDir, `load-${id}.jsonl`);
   let acknowledgedOne = false;
-  const log = followPodLog(kube, `${PODS}/${LOAD_POD}/log`, file, (line) => {
+  const onLine = (line: string): boolean => {
     acknowledgedOne ||= line.includes('"o":"W"') && line.includes('"ok":true');
     return line.includes('"o":"end"');
-  });
+  };
+  const log = followPodLog(kube, `${PODS}/${LOAD_POD}/log`, file, onLine, LOAD_SCRIPT);
   await waitForFirstWrite(kube, log, () => acknowledgedOne);
   return {
     file,

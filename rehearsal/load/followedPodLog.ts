@@ -28,12 +28,14 @@ export interface FollowedPodLog {
  * not lost.
  * @param path the API path of the pod's log
  * @param onLine receives each line, and returns true if that line is the last one
+ * @param container needed if the pod has several containers
  */
 export function followPodLog(
   kube: KubeClient,
   path: string,
   file: string,
   onLine: (line: string) => boolean,
+  container?: string,
 ): FollowedPodLog {
   const transport = new KubeTransport(kube.config);
   const target = openSync(file, "a", 0o600);
@@ -50,7 +52,11 @@ export function followPodLog(
   const copy = async (): Promise<void> => {
     while (!over) {
       const back = newestMs === 0 ? 0 : Math.ceil((Date.now() - newestMs) / 1000) + OVERLAP_SECONDS;
-      const query = { follow: "true", ...(back > 0 && { sinceSeconds: String(back) }) };
+      const query = {
+        follow: "true",
+        ...(container !== undefined && { container }),
+        ...(back > 0 && { sinceSeconds: String(back) }),
+      };
       const isLast = ended;
       try {
         await transport.lines({ method: "GET", path, query, timeoutMs: SILENCE_MS }, take);

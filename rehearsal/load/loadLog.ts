@@ -4,15 +4,24 @@ import type { ChangeAttempt } from "./client/changes";
 export interface Attempt {
   readonly op: "write" | "read";
   readonly sequence: number;
-  /** Number of this try, starting at 1. Each retry uses a new connection (client/retries.ts). */
+  /** Number of this try, starting at 1 (client/retries.ts). A Go client does not report its retries. */
   readonly try: number;
   readonly startMs: number;
   readonly endMs: number;
   readonly ok: boolean;
   /** HTTP status; 0 when no answer came. */
   readonly code: number;
-  /** The kind of failure: dns, refused, timeout, cut, status, lost or other-data. */
+  /**
+   * The kind of failure: dns, refused, timeout, certificate, cut or status. A read that does not show the
+   * acknowledged write has lost (no secret) or other-data (another value).
+   */
   readonly why?: string;
+  /** For a read, the sequence number of the acknowledged write that it must show. */
+  readonly expects?: number;
+  /** Set if the attempt used an open connection to a standby. */
+  readonly onStandby?: true;
+  /** The name of the Go client that made the request (objects/goClients.ts). */
+  readonly client?: string;
 }
 
 /** The parsed log of a client load. The attempts are sorted by their end time. */
@@ -38,7 +47,7 @@ export interface IngressBackend {
 }
 
 /**
- * A period without an acknowledged write, or without an answered read. It lasts from the end of one
+ * A period without an acknowledged write, or without a successful read. It lasts from the end of one
  * successful attempt to the end of the next.
  */
 export interface Outage {
@@ -71,6 +80,9 @@ interface Line {
   ok?: unknown;
   c?: unknown;
   why?: unknown;
+  w?: unknown;
+  onStandby?: unknown;
+  client?: unknown;
   acknowledged?: unknown;
   prefix?: unknown;
   address?: unknown;
@@ -118,7 +130,7 @@ export function acknowledgedSequences(log: LoadLog): number[] {
 }
 
 /**
- * Returns every period of at least `minimumMs` without an acknowledged write or without an answered read,
+ * Returns every period of at least `minimumMs` without an acknowledged write or without a successful read,
  * longest first. A period at the end of the log lasts until the last attempt. Only periods that overlap
  * `fromMs` to `toMs` are returned; by default that is the whole log.
  */
@@ -133,16 +145,13 @@ function gapsOf(attempts: readonly Attempt[]): Outage[] {
   const first = attempts.reduce((earliest, { startMs }) => Math.min(earliest, startMs), Infinity);
   const last = attempts.at(-1)?.endMs;
   if (last === undefined) return [];
-  const ends = [first, ...attempts.filter(isAnswered).map(({ endMs }) => endMs), last];
+  const ends = [first, ...attempts.filter(({ ok }) => ok).map(({ endMs }) => endMs), last];
   return ends.slice(1).map((endMs, at) => ({ startMs: ends[at]!, endMs, lengthMs: endMs - ends[at]! }));
 }
 
-/**
- * Returns true if the server answered the attempt. A read that finds no secret counts as answered, because
- * since OpenBao 2.5 a standby serves reads and may briefly lack the newest secret.
- */
-export function isAnswered({ ok, why }: Attempt): boolean {
-  return ok || why === "lost";
+/** Returns the part of the log that these Go clients made. */
+export function ofClients(log: LoadLog, names: readonly string[]): LoadLog {
+  return { ...log, attempts: log.attempts.filter(({ client = "" }) => names.includes(client)) };
 }
 
 /** Returns the longest outage that overlaps `fromMs` to `toMs`. Its length is 0 if there is no attempt. */
@@ -153,7 +162,7 @@ export function longestOutage(log: LoadLog, fromMs = -Infinity, toMs = Infinity)
 /** Returns the first attempt of each request for which every try failed. */
 export function failedRequests({ attempts }: LoadLog): Attempt[] {
   const idOf = ({ op, sequence }: Attempt) => `${op}/${sequence}`;
-  const served = new Set(attempts.filter(isAnswered).map(idOf));
+  const served = new Set(attempts.filter(({ ok }) => ok).map(idOf));
   return attempts.filter((attempt) => attempt.try === 1 && !served.has(idOf(attempt)));
 }
 
@@ -196,11 +205,16 @@ function parseLine(text: string): Line | undefined {
 }
 
 function attemptOf(line: Line): Attempt | undefined {
-  const { o, n, t, s, e, ok, c, why } = line;
+  const { o, n, t, s, e, ok, c, why, w, onStandby, client } = line;
   if ((o !== "W" && o !== "R") || typeof ok !== "boolean") return undefined;
   if (typeof n !== "number" || typeof t !== "number" || typeof s !== "number") return undefined;
   if (typeof e !== "number" || typeof c !== "number") return undefined;
   const op = o === "W" ? "write" : "read";
-  const reason = typeof why === "string" ? { why } : {};
-  return { op, sequence: n, try: t, startMs: s, endMs: e, ok, code: c, ...reason };
+  const details = {
+    ...(typeof why === "string" && { why }),
+    ...(typeof w === "number" && { expects: w }),
+    ...(onStandby === true && { onStandby: true as const }),
+    ...(typeof client === "string" && { client }),
+  };
+  return { op, sequence: n, try: t, startMs: s, endMs: e, ok, code: c, ...details };
 }

@@ -1,13 +1,14 @@
 import { gzipSync } from "node:zlib";
 import type { KubeObject } from "../../components/cluster/kubeObject";
+import { goClientFlags, goClientsCommand, type GoClients } from "./goClients";
 import { NODE_IMAGE } from "./names";
 import { SOURCE_NAMESPACE } from "./namespaces";
 
 export const LOAD_NAMESPACE = "openbao-client";
 export const LOAD_POD = "openbao-client";
 export const LOAD_SCRIPT = "client";
-/** How long the client may take to end. One request can last for six timeouts and four waits between retries. */
-export const END_SECONDS = 50;
+/** How long the client may take to end. A Go client gives up on a request after 60 s. */
+export const END_SECONDS = 75;
 /**
  * The Secret with the client load's restricted OpenBao token, under the key `token`. It is created when the
  * source server is installed.
@@ -32,6 +33,9 @@ const BESIDE_SERVER = {
   },
 };
 
+const CA_FILE = "/token/ca.crt";
+const TMP = { name: "tmp", emptyDir: {} };
+
 /** Size of each part of a program. A ConfigMap can contain at most 1 MiB. */
 const PART_BYTES = 700 * 1024;
 
@@ -44,8 +48,8 @@ export interface LoadSettings {
    * Service
    */
   readonly ingress?: string;
-  /** HOST:PORT of Services that receive the writes and reads in turn, instead of those above. @default none */
-  readonly inTurn?: readonly string[];
+  /** Go clients that make the writes and reads in turn, instead of the client itself. @default none */
+  readonly go?: GoClients | undefined;
   /** A node on which the client must not run. @default none */
   readonly awayFrom?: string | undefined;
   /** KV v2 path to write below, without `data/`: `secret/load/<run>`. */
@@ -104,18 +108,25 @@ export function clientAccount(): [collection: string, object: KubeObject & Recor
 
 /** Returns the client's pod. It is never restarted, so that its log covers exactly one run. */
 export function clientPod(settings: LoadSettings): KubeObject & { spec: object } {
+  const { go, tls = false } = settings;
   const [mount, ...rest] = settings.prefix.split("/");
   const args = [
     `--address=${settings.address}`,
     ...(settings.ingress === undefined ? [] : [`--ingress=${SOURCE_NAMESPACE}/${settings.ingress}`]),
-    ...(settings.inTurn ?? []).map((address) => `--in-turn=${address}`),
+    ...(go === undefined ? [] : goClientFlags(go)),
     `--prefix=${[mount, "data", ...rest].join("/")}`,
     ...(settings.changes === undefined ? [] : [`--changes=${settings.changes}`]),
     `--interval-ms=${settings.intervalMs}`,
     `--timeout-ms=${settings.timeoutMs}`,
-    ...(settings.tls === true ? ["--ca-file=/token/ca.crt"] : []),
+    ...(tls ? [`--ca-file=${CA_FILE}`] : []),
   ];
   const volumes = [{ name: "token", secret: { secretName: LOAD_TOKEN_SECRET, defaultMode: 0o440 } }];
+  const spec = scriptSpec({ name: LOAD_SCRIPT, args, volumes });
+  if (go !== undefined) {
+    const command = goClientsCommand(go, tls ? CA_FILE : undefined);
+    spec.containers.push(container("go-clients", go.image, command, [...volumes, TMP]));
+    spec.volumes.push(TMP);
+  }
   const otherNodes = {
     matchFields: [{ key: "metadata.name", operator: "NotIn", values: [settings.awayFrom] }],
   };
@@ -124,7 +135,7 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
     kind: "Pod",
     metadata: { name: LOAD_POD, namespace: LOAD_NAMESPACE, labels: { ...CLIENT_LABEL, app: LOAD_POD } },
     spec: {
-      ...scriptSpec({ name: LOAD_SCRIPT, args, volumes }),
+      ...spec,
       restartPolicy: "Never",
       serviceAccountName: LOAD_POD,
       terminationGracePeriodSeconds: END_SECONDS,
@@ -150,6 +161,7 @@ interface PodProgram {
 }
 
 type Volume = Readonly<Record<string, unknown>> & { readonly name: string };
+type PodSpec = Readonly<Record<string, unknown>> & { containers: object[]; volumes: Volume[] };
 
 /**
  * Returns a ConfigMap that contains a script, so that the cluster needs no container image from this project
@@ -161,7 +173,7 @@ export function scriptObject(name: string, text: string): KubeObject & { data: R
 }
 
 /** Returns the spec of a pod in which Node runs the script from `scriptObject` with this name. */
-export function scriptSpec({ name, args = [], volumes = [] }: PodProgram): object {
+export function scriptSpec({ name, args = [], volumes = [] }: PodProgram): PodSpec {
   const script = { name: "script", configMap: { name: `${name}-script` } };
   return podSpec(name, NODE_IMAGE, ["node", "/script/main.cjs", ...args], [...volumes, script]);
 }
@@ -174,10 +186,7 @@ export function scriptSpec({ name, args = [], volumes = [] }: PodProgram): objec
 export function programSpec(name: string, parts: readonly string[], image: string): object {
   const unpack = 'cat /parts/* | gunzip > "$1" && chmod 0755 "$1" && exec "$@"';
   const sources = parts.map((part) => ({ configMap: { name: part } }));
-  const volumes = [
-    { name: "parts", projected: { sources } },
-    { name: "tmp", emptyDir: {} },
-  ];
+  const volumes = [{ name: "parts", projected: { sources } }, TMP];
   return podSpec(name, image, ["/bin/sh", "-ec", unpack, "unpack", `/tmp/${name}`], volumes);
 }
 
@@ -186,23 +195,30 @@ function podSpec(
   image: string,
   command: readonly string[],
   volumes: readonly Volume[],
-): object {
+): PodSpec {
   return {
     enableServiceLinks: false,
     terminationGracePeriodSeconds: 1,
     securityContext: { runAsNonRoot: true, runAsUser: 100, runAsGroup: 1000, fsGroup: 1000 },
-    containers: [
-      {
-        name,
-        image,
-        imagePullPolicy: "IfNotPresent",
-        command,
-        resources: { requests: { cpu: "20m", memory: "32Mi" } },
-        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
-        volumeMounts: volumes.map((volume) => ({ name: volume.name, mountPath: `/${volume.name}` })),
-      },
-    ],
-    volumes,
+    containers: [container(name, image, command, volumes)],
+    volumes: [...volumes],
+  };
+}
+
+function container(
+  name: string,
+  image: string,
+  command: readonly string[],
+  volumes: readonly Volume[],
+): object {
+  return {
+    name,
+    image,
+    imagePullPolicy: "IfNotPresent",
+    command,
+    resources: { requests: { cpu: "20m", memory: "32Mi" } },
+    securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
+    volumeMounts: volumes.map((volume) => ({ name: volume.name, mountPath: `/${volume.name}` })),
   };
 }
 

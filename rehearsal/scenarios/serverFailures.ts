@@ -2,7 +2,14 @@ import { readJournal } from "../../components/cluster/journal";
 import { readUnsealKey } from "../../components/openbao/keys/keySecret";
 import { merged } from "../../components/release/values/mergeValues";
 import type { Claim } from "../claims/claim";
-import { keptWritesClaim, ownCheckClaims, requestsClaim, routingClaim } from "../claims/failureClaims";
+import {
+  freedClaims,
+  keptWritesClaim,
+  ownCheckClaims,
+  requestsClaim,
+  routingClaim,
+} from "../claims/failureClaims";
+import { readsClaim } from "../claims/readsClaim";
 import { FAILURE_KINDS } from "../failures/failures";
 import type { LandedCluster, ServerPod } from "../failures/landedCluster";
 import { observeFailure } from "../failures/observeFailure";
@@ -22,7 +29,7 @@ export interface SurvivedFailures {
 
 /** Lets one server of the landed cluster fail in each of the chosen ways. The program takes no part in this. */
 export async function rehearseFailures(run: Rehearsal): Promise<SurvivedFailures> {
-  const { kube, options, runDir, log } = run;
+  const { kube, options, runDir, image, log } = run;
   const { spec } = await kube.get<ServerPod>(`${PODS}/${firstPod(options.names)}`);
   const ownValues = merged(run.like?.values ?? {}, run.parts.values ?? {});
   const claims: Claim[] = [];
@@ -38,10 +45,15 @@ export async function rehearseFailures(run: Rehearsal): Promise<SurvivedFailures
     const failure = FAILURE_KINDS[name];
     log(`failure ${name}: begins`);
     try {
-      const observed = await observeFailure({ kube, options, shares: await sharesOf(run) }, failure, runDir);
+      const cluster = { kube, options, image, shares: await sharesOf(run) };
+      const observed = await observeFailure(cluster, failure, runDir);
       const requests = requestsClaim(failure, observed);
       const excuse = whyNoLimit(name, spec, ownValues);
-      claims.push(keptWritesClaim(failure, observed));
+      claims.push(
+        keptWritesClaim(failure, observed),
+        readsClaim(observed.load, { when: `when ${failure.event}` }),
+        ...freedClaims(failure, observed),
+      );
       if (excuse !== undefined)
         notChecked.push(`that ${requests.claim}, because ${excuse}: ${requests.seen}`);
       else claims.push(requests, ...(name === "sealed-follower" ? [routingClaim(failure, observed)] : []));

@@ -10,6 +10,7 @@ const LANDED = [
   "automatic sync stayed off until that commit was merged (F69)",
   "at the end, the Application is Synced and has its original sync policy",
   "every acknowledged write is readable",
+  "every read showed the write that was acknowledged before it",
 ];
 /** Only the real Argo CD has an app of apps, so this claim also shows that no stand-in was used. */
 const REAL = [

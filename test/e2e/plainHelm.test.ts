@@ -14,6 +14,7 @@ provesWay(
     "OpenBao was available through the Ingress until the server stopped",
     "each server has the same seal as the source server",
     "the rollback (keep-writes) kept every acknowledged write",
+    "every read showed the write that was acknowledged before it",
     `after the rollback, ${LEDGER}`,
     `at the end, ${LEDGER}`,
     "the comparison counted the client's deletes, and exempted no item",
@@ -21,6 +22,7 @@ provesWay(
     "the migration's own check of a sealed follower was right",
     "when a follower restarted and stayed sealed, no request failed",
     "when the leader was killed, no request failed later than 10 s after the kill",
+    "when the leader was killed, every read showed the write that was acknowledged before it",
     "cleanup removed the file storage that it was asked to, and left Raft's own files",
   ],
 );

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { MIGRATION_STAGES } from "../../components/config/configSchema";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
 import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
+import { PLATFORM_NAMES, PODS } from "../../rehearsal/objects/names";
 import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { kubeconfigPath } from "../../rehearsal/cluster/cluster";
@@ -10,6 +12,7 @@ import { changedNothing } from "../../rehearsal/pulumi/runStages";
 import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import type { RunReport } from "../../rehearsal/report/runReport";
 import { installSource, removeSource } from "../../rehearsal/source/install";
+import { shellInPod } from "../../rehearsal/source/tokens";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import {
   startHelmController,
@@ -83,6 +86,7 @@ describe("the rehearsal, killed once in each stage and started again (hazards F1
     "at the end, the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted",
     "the generated content is all there (checked by the rehearsal itself)",
     "every acknowledged write is readable",
+    "every read showed the write that was acknowledged before it",
     "OpenBao was available through the Ingress until the server stopped",
     "the old file storage still equals what was copied to Raft, file by file (hashed by the rehearsal itself)",
     "the old file storage is fenced",
@@ -108,6 +112,17 @@ describe("the rehearsal, killed once in each stage and started again (hazards F1
 });
 
 describe("the servers after that rehearsal", () => {
+  // OpenBao 2.4 serves no reads on a standby, so the client cannot show what an upgrade would bring.
+  it("run with a config that disables reads on standbys", () => {
+    for (const pod of PODS) {
+      const [program, ...args] = shellInPod(kubeClient(loadKubeConfig()), PLATFORM_NAMES, pod);
+      const config = execFileSync(program, [...args, "-c", "cat /tmp/storageconfig.hcl"], {
+        timeout: 60_000,
+      });
+      assert.match(config.toString(), /^\s*disable_standby_reads\s*=\s*true\b/m, pod);
+    }
+  });
+
   it("have all of the source's content once each was restarted twice, the leader too", async () => {
     const kube = kubeClient(loadKubeConfig());
     const leader = await restartServers(restartDeeds(kube), 2, console.log);

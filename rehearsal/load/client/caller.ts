@@ -1,6 +1,8 @@
 import { lookup } from "node:dns/promises";
-import { connect, type Socket } from "node:net";
-import { connect as connectTls, type SecureContext } from "node:tls";
+import { Agent, request, type IncomingMessage } from "node:http";
+import { Agent as TlsAgent } from "node:https";
+import { text } from "node:stream/consumers";
+import type { SecureContext } from "node:tls";
 
 const ADDRESS_LIFETIME_MS = 5_000;
 /**
@@ -8,17 +10,27 @@ const ADDRESS_LIFETIME_MS = 5_000;
  * connections would all arrive at once after an outage.
  */
 const CONNECT_MS = 500;
-const MAX_ANSWER = 64 * 1024;
+/** The Go client keeps one more idle connection to a host than its machine has cores. */
+const IDLE_CONNECTIONS = 3;
+const ERROR_KINDS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "refused",
+  ERR_TLS_CERT_ALTNAME_INVALID: "certificate",
+};
 
 /** The result of one HTTP call. */
 export interface Answer {
   /** HTTP status; 0 when no answer came. */
   readonly code: number;
   readonly body: string;
-  /** The kind of failure: dns, refused, timeout, cut (the connection broke) or status (not HTTP 200). */
+  /**
+   * The kind of failure: dns, refused, timeout, certificate (it does not cover the address), cut (the connection
+   * broke) or status (not HTTP 200).
+   */
   readonly why?: string;
   /** HOST:PORT of the server to which a standby redirects the client. */
   readonly redirect?: string;
+  /** Set if an earlier call has used the same connection. */
+  readonly isReused?: true;
 }
 
 export interface CallerOptions {
@@ -26,104 +38,97 @@ export interface CallerOptions {
   readonly timeoutMs: number;
   /** TLS context that trusts the CA of the server's certificate. Absent for a listener without TLS. */
   readonly trust?: SecureContext | undefined;
+  /** Whether each call opens a new connection. @default false */
+  readonly newConnections?: boolean;
 }
 
-/** Makes each HTTP call on a new connection, because a reused connection could hide part of an outage. */
+/** An HTTP client with its own pool of connections. As in OpenBao's Go client, these stay open between calls. */
 export class Caller {
-  private readonly host: string;
-  private readonly port: number;
-  private resolved: string | undefined;
-  private resolving: Promise<void> | undefined;
-  private resolvedAt = 0;
-  private session: Buffer | undefined;
+  private readonly agent: Agent;
 
   /** @param address HOST:PORT */
   constructor(
     readonly address: string,
     private readonly options: CallerOptions,
   ) {
-    const [host = "", port] = address.split(":");
-    this.host = host;
-    this.port = Number(port);
+    const pool = { keepAlive: options.newConnections !== true, maxFreeSockets: IDLE_CONNECTIONS };
+    const { trust } = options;
+    this.agent = trust === undefined ? new Agent(pool) : new TlsAgent({ ...pool, secureContext: trust });
   }
 
-  call(method: string, path: string, body = ""): Promise<Answer> {
-    const { token, timeoutMs } = this.options;
-    // With HTTP/1.0, the response ends when the connection closes, and is never chunked.
-    const request =
-      `${method} ${path} HTTP/1.0\r\nHost: ${this.address}\r\nX-Vault-Token: ${token}\r\nX-Vault-Request: true\r\n` +
-      `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
-    return new Promise((resolve) => {
-      let socket: Socket | undefined;
-      let connecting: NodeJS.Timeout | undefined;
-      let isOver = false;
-      let text = "";
-      const end = (answer: Answer) => {
-        isOver = true;
-        clearTimeout(timer);
-        clearTimeout(connecting);
-        socket?.destroy();
-        resolve(answer);
-      };
-      const fail = (why: string) => end({ code: 0, body: "", why });
-      const timer = setTimeout(() => fail(socket === undefined ? "dns" : "timeout"), timeoutMs);
-      void this.resolve().then((host) => {
-        if (host === undefined || isOver) return fail("dns");
-        socket = this.open(host).setEncoding("latin1");
-        // Check only after pending I/O events are handled: on a busy machine, the timer may fire before Node
-        // notices the established connection.
-        connecting = setTimeout(
-          () => setImmediate(() => socket?.connecting === true && fail("timeout")),
-          CONNECT_MS,
-        );
-        socket.on("data", (chunk: string) => (text = (text + chunk).slice(0, MAX_ANSWER)));
-        socket.on("end", () => end(parseResponse(text)));
-        socket.on("error", ({ code }: NodeJS.ErrnoException) =>
-          fail(code === "ECONNREFUSED" ? "refused" : "cut"),
-        );
-        socket.write(request);
-      });
-    });
-  }
-
-  private open(host: string): Socket {
-    const { trust } = this.options;
-    const { port, host: servername, session } = this;
-    if (trust === undefined) return connect(port, host);
-    // Resume the TLS session, which saves both sides a full handshake many times a second.
-    const socket = connectTls({ host, port, servername, secureContext: trust, session });
-    return socket.on("session", (next: Buffer) => (this.session = next));
-  }
-
-  /**
-   * Returns the cached IP address, and refreshes it in the background. A Service keeps its address, so a call
-   * waits only for the first lookup.
-   */
-  private async resolve(): Promise<string | undefined> {
-    if (this.resolved === undefined || Date.now() - this.resolvedAt > ADDRESS_LIFETIME_MS) {
-      this.resolving ??= lookup(this.host, { family: 4 })
-        .then(({ address }) => void (this.resolved = address))
-        .catch(() => undefined)
-        .finally(() => {
-          this.resolvedAt = Date.now();
-          this.resolving = undefined;
-        });
+  /** @param address the HOST:PORT to call after a redirect */
+  async call(
+    method: string,
+    path: string,
+    body: string = "",
+    address: string = this.address,
+  ): Promise<Answer> {
+    const { token, timeoutMs, trust } = this.options;
+    const { protocol, hostname, port } = new URL(`${trust === undefined ? "http" : "https"}://${address}`);
+    const host = await resolve(hostname);
+    if (host === undefined) return { code: 0, body: "", why: "dns" };
+    // Node checks the certificate against the name in the Host header.
+    const headers = { host: address, "x-vault-token": token, "x-vault-request": "true" };
+    const call = request({ agent: this.agent, protocol, host, port, method, path, headers });
+    let hasTimedOut = false;
+    const timeOut = (): void => {
+      hasTimedOut = true;
+      call.destroy();
+    };
+    const timers = [
+      setTimeout(timeOut, timeoutMs),
+      // Check only after pending I/O events are handled: on a busy machine, the timer may fire before Node
+      // notices the established connection.
+      setTimeout(() => setImmediate(() => call.socket?.connecting === true && timeOut()), CONNECT_MS),
+    ];
+    try {
+      const response = await new Promise<IncomingMessage>((answered, failed) =>
+        call.on("response", answered).on("error", failed).end(body),
+      );
+      return { ...(await answerOf(response)), ...(call.reusedSocket && { isReused: true }) };
+    } catch (error) {
+      const kind = ERROR_KINDS[(error as NodeJS.ErrnoException).code ?? ""] ?? "cut";
+      return { code: 0, body: "", why: hasTimedOut ? "timeout" : kind };
+    } finally {
+      timers.forEach(clearTimeout);
     }
-    if (this.resolved === undefined) await this.resolving;
-    return this.resolved;
+  }
+
+  /** Closes all connections. The next call opens a new one. */
+  disconnect(): void {
+    this.agent.destroy();
   }
 }
 
-function parseResponse(text: string): Answer {
-  const code = Number(/^HTTP\/1\.\d (\d{3})/.exec(text)?.[1]);
-  const headEnd = text.indexOf("\r\n\r\n");
-  if (Number.isNaN(code) || headEnd < 0) return { code: 0, body: "", why: "cut" };
-  const redirect =
-    code === 307 ? /^location: https?:\/\/([^/\r]+)/im.exec(text.slice(0, headEnd))?.[1] : undefined;
+async function answerOf(response: IncomingMessage): Promise<Answer> {
+  const { statusCode: code = 0, headers } = response;
+  const redirect = code === 307 ? /^https?:\/\/([^/]+)/.exec(headers.location ?? "")?.[1] : undefined;
   return {
     code,
-    body: text.slice(headEnd + 4),
+    body: await text(response),
     ...(code !== 200 && { why: "status" }),
     ...(redirect !== undefined && { redirect }),
   };
+}
+
+const resolved = new Map<string, { address?: string; lookup?: Promise<void> | undefined; atMs: number }>();
+
+/**
+ * Returns the cached IP address, and refreshes it in the background. A Service keeps its address, so a call
+ * waits only for the first lookup.
+ */
+async function resolve(host: string): Promise<string | undefined> {
+  const known = resolved.get(host) ?? { atMs: 0 };
+  resolved.set(host, known);
+  if (known.address === undefined || Date.now() - known.atMs > ADDRESS_LIFETIME_MS) {
+    known.lookup ??= lookup(host, { family: 4 })
+      .then(({ address }) => void (known.address = address))
+      .catch(() => undefined)
+      .finally(() => {
+        known.atMs = Date.now();
+        known.lookup = undefined;
+      });
+  }
+  if (known.address === undefined) await known.lookup;
+  return known.address;
 }

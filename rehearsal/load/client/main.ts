@@ -1,8 +1,13 @@
 // The client load: a program that writes to and reads from OpenBao at a steady rate, and prints one JSON line
-// for each attempt (../loadLog.ts parses them). It writes through the Service that the Ingress currently
-// names, as clients behind an ingress controller do. It reads through OpenBao's main Service, as clients in
-// the cluster do. With --changes, it also deletes and recreates items. It runs in a pod that has only Node.
-// With --in-turn, it uses the given Services in turn instead: request N goes to number N modulo their count.
+// for each attempt (../loadLog.ts parses them). It runs in a pod that has only Node.
+//
+// - It reads through OpenBao's main Service, on connections that it keeps open, as clients in the cluster do.
+//   With --changes, it also deletes and recreates items on these connections.
+// - It writes through the Service that the Ingress currently names, as clients behind an ingress controller do.
+//   Each of these writes opens a new connection, because an open one would hide a Service without endpoints.
+// - It keeps one more connection to a standby, on which it reads each secret as soon as it has written it.
+//
+// With --go-client NAME=HOST:PORT, it instead hands its requests to these Go clients in turn (objects/goClients.ts).
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
@@ -23,12 +28,17 @@ const MAX_IN_FLIGHT = 1000;
 const MAX_OPEN_READS = 16;
 /** The client makes one change of changes.ts for this many writes. */
 const WRITES_PER_CHANGE = 4;
+/** The client uses its connection to a standby once for this many writes, and at least every two seconds. */
+const [WRITES_PER_STANDBY_ROUND, LONGEST_STANDBY_PAUSE_MS] = [5, 2000];
+/** The status with which an unsealed standby answers sys/health. */
+const STANDBY = 429;
+const MAX_ERROR_LENGTH = 300;
 
 const { values: flags } = parseArgs({
   options: {
     address: { type: "string", default: "" },
     ingress: { type: "string" },
-    "in-turn": { type: "string", multiple: true, default: [] },
+    "go-client": { type: "string", multiple: true, default: [] },
     prefix: { type: "string", default: "" },
     changes: { type: "string" },
     "interval-ms": { type: "string" },
@@ -44,15 +54,27 @@ const options = {
     flags["ca-file"] === undefined ? undefined : createSecureContext({ ca: readFileSync(flags["ca-file"]) }),
 };
 
+const intervalMs = Number(flags["interval-ms"]);
+
 /** Calls OpenBao's main Service. */
 const server = new Caller(flags.address, options);
 /** Calls the Service to which writes go. Undefined until the Ingress has been read. */
-let writeTarget = flags.ingress === undefined ? server : undefined;
-const inTurn = flags["in-turn"].map((address) => new Caller(address, options));
-const inFlight = new Set<Promise<void>>();
+let writeTarget = flags.ingress === undefined ? writerTo(flags.address) : undefined;
+/** Also calls the main Service, one request at a time, so that it has a single connection to it. */
+const standby = new Caller(flags.address, options);
+/** The callers of the Go clients, each with its name. */
+const goClients = new Map(
+  flags["go-client"].map((flag) => {
+    const [name = "", address = ""] = flag.split("=");
+    return [new Caller(address, { ...options, trust: undefined }), name];
+  }),
+);
+const openReads = new Map<Caller, number>();
+const inFlight = new Set<Promise<unknown>>();
 const ended = new AbortController();
 const ending = { signal: ended.signal };
-let openReads = 0;
+let ticker: NodeJS.Timeout | undefined;
+let sequence = 0;
 let acknowledged = 0;
 /** Sequence number of the newest acknowledged write, which a faulty migration would lose first. */
 let newest = 0;
@@ -61,27 +83,39 @@ function print(line: object): void {
   process.stdout.write(`${JSON.stringify(line)}\n`);
 }
 
+function writerTo(address: string): Caller {
+  return new Caller(address, { ...options, newConnections: true });
+}
+
 /**
  * Makes one request with retries, prints a line for each attempt, and returns true if the last answer was
  * HTTP 200.
+ * @param fields identify the request in the log
  * @param judge returns the reason why an answer counts as a failure, or undefined
  */
 async function request(
-  o: "W" | "R",
-  n: number,
-  call: (redirected?: Caller) => Promise<Answer>,
+  to: Caller,
+  fields: { readonly o: "W" | "R"; readonly n: number; readonly w?: number },
+  call: (redirect?: string) => Promise<Answer>,
   judge = (answer: Answer) => answer.why,
 ): Promise<boolean> {
   let t = 0;
-  const attempt = async (address?: string) => {
+  const client = goClients.get(to);
+  const attempt = async (redirect?: string) => {
     const s = Date.now();
-    const answer = await call(address === undefined ? undefined : new Caller(address, options));
+    const answer = await call(redirect);
+    const { code: c, body, isReused } = answer;
     const why = judge(answer);
-    print({ o, n, t: ++t, s, e: Date.now(), ok: why === undefined, c: answer.code, why });
+    // A retry or a new connection may have reached another server than the one that said it is a standby.
+    const onStandby = (to === standby && t === 0 && isReused) || undefined;
+    const error = c >= 500 ? body.slice(0, MAX_ERROR_LENGTH) : undefined;
+    print({ ...fields, t: ++t, s, e: Date.now(), ok: why === undefined, c, why, client, onStandby, error });
     return answer;
   };
-  // A request keeps its retries while the client ends, because it would otherwise count as failed.
-  return (await withRetries(attempt, (ms) => delay(ms, true))).code === 200;
+  // A Go client retries by itself. Other requests keep their retries while the client ends, because they would
+  // otherwise count as failed.
+  const { code } = await (client === undefined ? withRetries(attempt, (ms) => delay(ms, true)) : attempt());
+  return code === 200;
 }
 
 /** Waits, and returns false if the client is ending. */
@@ -97,37 +131,55 @@ async function makeChanges(id: string): Promise<void> {
   let n = 0;
   for (const change of plannedChanges(id)) {
     const attempt = async (address?: string): Promise<Answer> => {
-      const to = address === undefined ? (writeTarget ?? server) : new Caller(address, options);
-      const answer = await to.call(...requestOf(change));
+      const [method, path, body] = requestOf(change);
+      const answer = await server.call(method, path, body, address);
       print({ o: "change", attempt: { ...change, n: ++n, endMs: Date.now(), code: answer.code } });
       return answer;
     };
     do {
-      if (!(await pause(WRITES_PER_CHANGE * Number(flags["interval-ms"])))) return;
+      if (!(await pause(WRITES_PER_CHANGE * intervalMs))) return;
     } while (!isAcknowledged(await withRetries(attempt, pause)));
   }
 }
 
-async function write(seq: number): Promise<void> {
+/** Returns true if the write was acknowledged. */
+async function write(to: Caller, seq: number): Promise<boolean> {
   const body = JSON.stringify({ data: { seq, value: `${MARK}-${seq.toString(16).padStart(16, "0")}` } });
-  const call = (to = inTurn[seq % inTurn.length] ?? writeTarget ?? server) =>
-    to.call("POST", `/v1/${flags.prefix}/${seq}`, body);
-  if (!(await request("W", seq, call))) return;
+  const call = (redirect?: string) => to.call("POST", `/v1/${flags.prefix}/${seq}`, body, redirect);
+  if (!(await request(to, { o: "W", n: seq }, call))) return false;
   acknowledged++;
   newest = Math.max(newest, seq);
+  return true;
 }
 
-async function read(n: number, seq: number): Promise<void> {
+/** Reads the secret of the acknowledged write `seq`. */
+async function read(to: Caller, n: number, seq: number): Promise<void> {
   const judge = ({ code, body, why }: Answer) =>
     code === 404 ? "lost" : code === 200 && !body.includes(`"seq":${seq},`) ? "other-data" : why;
-  const call = (to = inTurn[n % inTurn.length] ?? server) => {
-    openReads++;
-    return to.call("GET", `/v1/${flags.prefix}/${seq}`).finally(() => openReads--);
+  const count = (change: number) => openReads.set(to, (openReads.get(to) ?? 0) + change);
+  const call = (redirect?: string) => {
+    count(1);
+    return to.call("GET", `/v1/${flags.prefix}/${seq}`, "", redirect).finally(() => count(-1));
   };
-  await request("R", n, call, judge);
+  await request(to, { o: "R", n, w: seq }, call, judge);
 }
 
-function start(work: () => Promise<void>): void {
+/**
+ * Acts as a client whose connection the main Service has led to a standby. It asks the server for its role before
+ * each round, and reconnects until it has a standby, so it finds one again after each restart and election.
+ */
+async function useStandby(): Promise<void> {
+  while (await pause(Math.min(WRITES_PER_STANDBY_ROUND * intervalMs, LONGEST_STANDBY_PAUSE_MS))) {
+    if ((await standby.call("GET", "/v1/sys/health")).code !== STANDBY) {
+      standby.disconnect();
+      continue;
+    }
+    const seq = ++sequence;
+    if (await write(standby, seq)) await read(standby, seq, seq);
+  }
+}
+
+function start(work: () => Promise<unknown>): void {
   // Skip this request: so many are already waiting for their timeout that one more would add no information.
   if (inFlight.size >= MAX_IN_FLIGHT) return;
   const running = work().finally(() => inFlight.delete(running));
@@ -138,10 +190,26 @@ function start(work: () => Promise<void>): void {
  * Starts a write, and a read if possible, without waiting for earlier requests. Otherwise a hung server would
  * distort the measured outage.
  */
-function tick(seq: number): void {
+function tick(): void {
   if (writeTarget === undefined) return;
-  start(() => write(seq));
-  if (newest > 0 && openReads < MAX_OPEN_READS) start(() => read(seq, newest));
+  const seq = ++sequence;
+  const goClient = [...goClients.keys()][seq % goClients.size];
+  const [writer, reader] = [goClient ?? writeTarget, goClient ?? server];
+  start(() => write(writer, seq));
+  // Each Go client has its own share of the limit, so that a stuck one does not stop the reads of the others.
+  const mayRead = (openReads.get(reader) ?? 0) < MAX_OPEN_READS / Math.max(1, goClients.size);
+  if (newest > 0 && mayRead) start(() => read(reader, seq, newest));
+}
+
+/** Starts the requests, as soon as each Go client is up and has connected to a server. */
+async function begin(): Promise<void> {
+  for (const goClient of goClients.keys())
+    while ((await goClient.call("GET", "/v1/sys/health?standbyok=true")).code !== 200)
+      if (!(await pause(intervalMs))) return;
+  if (ended.signal.aborted) return;
+  ticker = setInterval(tick, intervalMs);
+  if (flags.changes !== undefined) inFlight.add(makeChanges(flags.changes));
+  if (goClients.size === 0) inFlight.add(useStandby());
 }
 
 async function end(): Promise<void> {
@@ -149,19 +217,18 @@ async function end(): Promise<void> {
   ended.abort();
   await Promise.all(inFlight);
   print({ o: "end", s: Date.now(), acknowledged });
+  for (const goClient of goClients.keys()) await goClient.call("POST", "/proxy/v1/quit");
   // Wait, so that the rehearsal receives the last log line before the container is removed.
   await delay(1000);
   process.exit(0);
 }
 
 print({ o: "start", s: Date.now(), prefix: flags.prefix });
-let ticks = 0;
-const ticker = setInterval(() => tick(++ticks), Number(flags["interval-ms"]));
-if (flags.changes !== undefined) inFlight.add(makeChanges(flags.changes));
+void begin();
 process.once("SIGTERM", () => void end());
 if (flags.ingress !== undefined)
   void followIngress(flags.ingress, (address) => {
     if (writeTarget?.address === address) return;
-    writeTarget = new Caller(address, options);
+    writeTarget = writerTo(address);
     print({ o: "road", s: Date.now(), address });
   });

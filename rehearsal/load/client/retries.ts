@@ -25,10 +25,11 @@ export async function withRetries(
     if (answer.redirect !== undefined && address === undefined)
       return withRetries(attempt, pause, answer.redirect);
     const ms = tries * (LEAST_PAUSE_MS + Math.random() * (MOST_PAUSE_MS - LEAST_PAUSE_MS));
-    if (tries === TRIES || !isRetryable(answer.code) || !(await pause(ms))) return answer;
+    if (tries === TRIES || !isRetryable(answer) || !(await pause(ms))) return answer;
   }
 }
 
-function isRetryable(code: number): boolean {
+function isRetryable({ code, why }: Answer): boolean {
+  if (why === "certificate") return false;
   return [0, 412, 429].includes(code) || (code >= 500 && code !== 501);
 }

@@ -1,43 +1,70 @@
 import assert from "node:assert/strict";
-import { keptWritesClaim, requestsClaim, routingClaim } from "../../../rehearsal/claims/failureClaims";
+import {
+  freedClaims,
+  keptWritesClaim,
+  requestsClaim,
+  routingClaim,
+} from "../../../rehearsal/claims/failureClaims";
 import { resultOf } from "../../../rehearsal/claims/claim";
 import { FAILURE_KINDS } from "../../../rehearsal/failures/failures";
 import type { ObservedFailure } from "../../../rehearsal/failures/observeFailure";
 import type { Attempt } from "../../../rehearsal/load/loadLog";
 
-const { "sealed-follower": SEALED, "killed-leader": KILLED, "lost-node": LOST } = FAILURE_KINDS;
+const { "sealed-follower": SEALED, "killed-leader": KILLED, "frozen-leader": FROZEN } = FAILURE_KINDS;
 
-function write(sequence: number, endMs: number, code: number, attempt: number = 1): Attempt {
-  return { op: "write", sequence, try: attempt, startMs: endMs - 5, endMs, ok: code === 200, code };
+function write(client: string, startMs: number, endMs: number, code: number): Attempt {
+  return { op: "write", client, sequence: startMs, try: 1, startMs, endMs, ok: code === 200, code };
 }
 
-/** A failure from 0 s to 90 s, near whose end both Services acknowledge a write. */
+/** A failure from 0 s to 90 s, near whose end each client has a write acknowledged. */
 function observed(...attempts: Attempt[]): ObservedFailure {
+  const clients = [
+    { name: "main", address: "" },
+    { name: "ui", address: "" },
+    { name: "new", address: "", newConnections: true },
+  ];
+  const last = clients.map(({ name }) => write(name, 79_995, 80_000, 200));
   return {
     injectedMs: 0,
     sinceMs: 0,
     undoneMs: 90_000,
     routing: [],
     services: ["main", "ui"],
-    load: { prefix: "", attempts: [...attempts, write(100, 80_000, 200), write(101, 80_000, 200)] },
+    clients,
+    load: { prefix: "", attempts: [...attempts, ...last].sort((a, b) => a.endMs - b.endMs) },
     acknowledged: { checked: 2, lost: [], wrong: [] },
   };
 }
 
 describe("the claims about a failed server", () => {
-  it("allow a retry for a follower, but no failed request", () => {
-    assert.equal(requestsClaim(SEALED, observed(write(1, 10, 503), write(1, 1200, 200, 2))).holds, true);
-    const { holds, seen } = requestsClaim(SEALED, { ...observed(write(1, 1200, 503)), sinceMs: 9000 });
+  it("allow a slow request for a follower, but no failed request", () => {
+    assert.equal(requestsClaim(SEALED, observed(write("ui", 5, 1200, 200))).holds, true);
+    const { holds, seen } = requestsClaim(SEALED, { ...observed(write("ui", 5, 1200, 503)), sinceMs: 9000 });
     assert.equal(holds, false);
-    assert.match(seen, /^1 of 3 requests failed \(main 0, ui 1\), the last after 1\.2 s/);
+    assert.match(seen, /^1 of 3 requests failed, the last after 1\.2 s; main: 0 failed, .*; ui: 1 failed, /);
   });
 
-  it("date a failed request by the end of its last attempt, and allow exactly 10 s", () => {
-    const endingAt = (ms: number): ObservedFailure => observed(write(1, 100, 0), write(1, ms, 0, 2));
-    assert.equal(requestsClaim(KILLED, endingAt(10_000)).holds, true);
-    assert.equal(requestsClaim(KILLED, endingAt(10_001)).holds, false);
-    assert.equal(requestsClaim(LOST, { ...endingAt(60_000), sinceMs: 50_000 }).holds, true);
-    assert.equal(requestsClaim(LOST, { ...endingAt(60_001), sinceMs: 50_000 }).holds, false);
+  it("date a failed request by its end, and allow exactly 10 s after a kill", () => {
+    assert.equal(requestsClaim(KILLED, observed(write("ui", 100, 10_000, 500))).holds, true);
+    assert.equal(requestsClaim(KILLED, observed(write("ui", 100, 10_001, 500))).holds, false);
+  });
+
+  it("limit the start of a failed request on a new connection, if the server hangs", () => {
+    const holdsFor = (startMs: number): boolean =>
+      requestsClaim(FROZEN, { ...observed(write("new", startMs, 85_000, 500)), sinceMs: 12_000 }).holds;
+    assert.deepEqual([holdsFor(22_000), holdsFor(22_001)], [true, false]);
+  });
+
+  it("show how long connected clients were stuck, and require that the undo frees each of them", () => {
+    const stuck = [write("ui", 0, 5, 200), write("ui", 100, 60_100, 500), write("main", 91_000, 91_005, 200)];
+    const freedAt = (ms: number) => freedClaims(FROZEN, observed(...stuck, write("ui", 85_000, ms, 200)))[0]!;
+    assert.deepEqual([freedAt(120_000).holds, freedAt(120_001).holds], [true, false]);
+    assert.match(
+      freedAt(102_000).seen,
+      /ui: 1 failed, no write for 80\.0 s; .*all were served 12\.0 s later$/,
+    );
+    assert.match(freedClaims(FROZEN, observed(...stuck))[0]!.seen, /a client was not served again$/);
+    assert.deepEqual(freedClaims(KILLED, observed()), []);
   });
 
   it("do not hold if a Service answered only after the repair", () =>

@@ -4,10 +4,11 @@ import { parseLoadLog } from "../../../rehearsal/load/loadLog";
 import { parseOptions } from "../../../rehearsal/options/options";
 import { ONE_KEY } from "../../../rehearsal/options/seal";
 
-/** A write each second, and one more after `gap` ms. */
-function load(gap: number): HardenRollbackView["load"] {
-  const ends = [1000, 2000, 2000 + gap];
-  return parseLoadLog(ends.map((e, n) => JSON.stringify({ o: "W", n, t: 1, s: e - 1, e, ok: true, c: 200 })));
+/** A write each second, one more after `gap` ms, and a read that fails if `why` is given. */
+function load(gap: number, why?: string): HardenRollbackView["load"] {
+  const writes = [1000, 2000, 2000 + gap].map((e, n) => ({ o: "W", n, t: 1, s: e - 1, e, ok: true, c: 200 }));
+  const read = { ...writes[0], o: "R", ok: why === undefined, why };
+  return parseLoadLog([...writes, read].map((line) => JSON.stringify(line)));
 }
 
 const OPEN = { type: "shamir", sealed: false, shares: 1, threshold: 1 };
@@ -50,13 +51,14 @@ describe("the rehearsed way back from stage harden (I45)", () => {
     assert.deepEqual(broken({ isReverted: false }), [1]);
     assert.deepEqual(broken({ differences: ["secret/a: gone"] }), [2]);
     assert.deepEqual(broken({ acknowledged: { checked: 3, lost: [2], wrong: [] } }), [3]);
-    assert.deepEqual(broken({ load: load(5001) }), [4]);
+    assert.deepEqual(broken({ load: load(5001) }), [5]);
+    assert.deepEqual(broken({ load: load(1000, "lost") }), [4]);
   });
 
   it("does not hold where the run at stage land fails, makes something or restarts a pod", () => {
-    assert.deepEqual(broken({ up: { code: 255, output: "no" } }), [5]);
-    assert.deepEqual(broken({ up: { code: 0, output: "    + 1 created\n" } }), [5]);
-    assert.deepEqual(broken({ isUntouched: false }), [5]);
+    assert.deepEqual(broken({ up: { code: 255, output: "no" } }), [6]);
+    assert.deepEqual(broken({ up: { code: 0, output: "    + 1 created\n" } }), [6]);
+    assert.deepEqual(broken({ isUntouched: false }), [6]);
   });
 
   it("is asked for by --rollback harden, with a stage harden that has a way back", () => {

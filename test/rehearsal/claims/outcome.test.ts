@@ -1,12 +1,23 @@
 import assert from "node:assert/strict";
 import { outcomeClaims, type Outcome } from "../../../rehearsal/claims/outcome";
-import type { LoadLog } from "../../../rehearsal/load/loadLog";
+import type { Attempt, LoadLog } from "../../../rehearsal/load/loadLog";
 import { unheldWords } from "../../faults/oracles";
 import { summaryOf } from "../../faults/summary";
 import { evidence } from "../../support/fixtures/evidenceBuilder";
 
 const AT = "2026-11-24T08:30:00.000Z";
-const LOAD: LoadLog = { prefix: "secret/data/load/x", attempts: [] };
+const LATER = Date.parse(AT) + 1;
+const READ: Attempt = {
+  op: "read",
+  sequence: 1,
+  try: 1,
+  startMs: LATER,
+  endMs: LATER,
+  ok: true,
+  code: 200,
+  onStandby: true,
+};
+const LOAD: LoadLog = { prefix: "secret/data/load/x", attempts: [READ] };
 
 function done(step: string, observed: Record<string, unknown>): Outcome["journal"][number] {
   return { time: AT, holder: "tester", step, beat: "done", observed };
@@ -28,6 +39,7 @@ const WELL: Outcome = {
   journal: [
     done("inventory-cutover", { clusterId: "source" }),
     done("carry", { entries: 5, copied: 5 }),
+    done("restart-nodes", {}),
     done("compare-restarted", { equal: 5, lost: 0, regressed: 0, changed: 0, sameDigest: true }),
   ],
 };
@@ -62,6 +74,11 @@ describe("what a rehearsal and each run of a fault campaign are held against", (
       "a client that wrote nothing, which proves nothing",
       "every acknowledged write is readable",
       { acknowledged: { checked: 0, lost: [], wrong: [] } },
+    ],
+    [
+      "no read through a standby since the last restart, which proves nothing",
+      "every read showed the write that was acknowledged before it",
+      { journal: [...WELL.journal, { ...done("restart-nodes", {}), time: "2026-11-24T08:31:00.000Z" }] },
     ],
     [
       "two leaders after a partition (F47)",
@@ -157,7 +174,7 @@ describe("what a rehearsal that restores a snapshot at hand is held against", ()
     journal: [
       done("snapshot", { sha256: "a", keyProved: true }),
       done("restore", { sha256: "a" }),
-      ...WELL.journal.filter(({ step }) => step === "compare-restarted"),
+      ...WELL.journal.filter(({ step }) => step.includes("restart")),
     ],
   };
   const brokenIn = (outcome: Partial<Outcome>) => broken({ ...restored, ...outcome }, true, "restore-file");

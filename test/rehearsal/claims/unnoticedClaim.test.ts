@@ -28,17 +28,18 @@ function request(o: "W" | "R", second: number, ...codes: number[]): string[] {
 const claimOf = (...requests: string[][]) => unnoticedClaim(parseLoadLog(requests.flat()), STAGES);
 
 describe("the claim that no request failed outside the cutover", () => {
-  it("holds if retries have saved the others, or a standby lacked the newest entry", () => {
+  it("holds if retries have saved the others", () => {
     const { holds, seen } = claimOf(
       request("W", 19, 0, 0, 0),
       request("W", 21, 503, 0, 200),
-      request("R", 22, 404),
+      request("R", 22, 200),
     );
     assert.deepEqual([holds, seen], [true, "failed of 3: backup 0, cutover 1, replicas 0"]);
   });
 
   it("fails for one read, whatever became of the write beside it, and where nobody asked", () => {
     assert.equal(claimOf(request("W", 25, 200), request("R", 25, 503, 503, 0)).holds, false);
+    assert.equal(claimOf(request("W", 25, 200), request("R", 25, 404)).holds, false);
     assert.equal(claimOf().holds, false);
   });
 

@@ -3,14 +3,17 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
+import { createServer as createTlsServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { createSecureContext } from "node:tls";
 import { scriptText } from "../../../rehearsal/tools/ownPrograms";
 import { Caller } from "../../../rehearsal/load/client/caller";
 import { withRetries } from "../../../rehearsal/load/client/retries";
-import { acknowledgedSequences, parseLoadLog } from "../../../rehearsal/load/loadLog";
+import { acknowledgedSequences, parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog";
 import { CANARY } from "../../../rehearsal/source/content";
+import { newCertificate } from "../../../rehearsal/source/sourceTls";
 import { tempFolder } from "../../support/tempFolder";
 
 async function withServer<T>(listener: RequestListener, work: (address: string) => Promise<T>): Promise<T> {
@@ -23,7 +26,93 @@ async function withServer<T>(listener: RequestListener, work: (address: string) 
   }
 }
 
+/** Runs the client's script against a server, and ends it once it has printed a line with this text. */
+async function runClient(listener: RequestListener, lastText: string, ...flags: string[]): Promise<LoadLog> {
+  const folder = tempFolder("client");
+  writeFileSync(join(folder, "main.cjs"), scriptText("load/client/main"));
+  writeFileSync(join(folder, "token"), "example\n");
+  return withServer(listener, async (address) => {
+    const all = [
+      "--address=ADDRESS",
+      "--prefix=secret/data/a",
+      "--interval-ms=5",
+      "--timeout-ms=20000",
+      ...flags,
+    ];
+    const args = ["main.cjs", "--token-file=token", ...all.map((flag) => flag.replace("ADDRESS", address))];
+    const child = spawn(process.execPath, args, { cwd: folder, timeout: 30_000 });
+    const printed: string[] = [];
+    for await (const line of createInterface({ input: child.stdout })) {
+      printed.push(line);
+      if (line.includes(lastText) && !child.killed) child.kill("SIGTERM");
+    }
+    return parseLoadLog(printed);
+  });
+}
+
 describe("the writing client", () => {
+  it("keeps its connection open, unless it is told to open one for each call", async () => {
+    const connections = async (newConnections: boolean): Promise<number> => {
+      const sockets = new Set<unknown>();
+      const counting: RequestListener = (request, response) =>
+        void (sockets.add(request.socket), response.end());
+      await withServer(counting, async (address) => {
+        const caller = new Caller(address, { token: "t", timeoutMs: 20_000, newConnections });
+        for (let calls = 0; calls < 3; calls++)
+          assert.equal((await caller.call("POST", "/", "{}")).code, 200);
+      });
+      return sockets.size;
+    };
+    assert.deepEqual([await connections(false), await connections(true)], [1, 3]);
+  });
+
+  it("checks the certificate against the name that it calls, and does not retry if that fails", async () => {
+    const files = await newCertificate("openbao", ["DNS:localhost"]);
+    const server = createTlsServer({ cert: files["tls.crt"], key: files["tls.key"] }, (_, to) => to.end());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    try {
+      const { port } = server.address() as AddressInfo;
+      const trust = createSecureContext({ ca: files["ca.crt"] });
+      const caller = new Caller(`localhost:${port}`, { token: "t", timeoutMs: 20_000, trust });
+      assert.equal((await caller.call("GET", "/")).code, 200);
+      const redirected = () => caller.call("GET", "/", "", `127.0.0.1:${port}`);
+      assert.equal((await withRetries(redirected, () => assert.fail("retried"))).why, "certificate");
+    } finally {
+      server.close().closeAllConnections();
+    }
+  });
+
+  it("reconnects until it has a standby, also after a restart, and reads its own write there", async function () {
+    this.timeout(60_000);
+    // Every third connection that asks for the role has a standby. The first standby ends before its first write,
+    // and the second one lacks each secret.
+    const roles = new Map<unknown, number>();
+    const service: RequestListener = ({ socket, url = "", method }, response) => {
+      if (url === "/v1/sys/health") {
+        if (!roles.has(socket)) roles.set(socket, roles.size + 1);
+        const role = roles.get(socket)!;
+        response.writeHead(role % 3 === 0 ? 429 : 200, role === 3 ? { connection: "close" } : {}).end();
+      } else if (method === "GET" && roles.get(socket) === 6) response.writeHead(404).end();
+      else response.end(`{"seq":${url.split("/").at(-1)},}`);
+    };
+    const { attempts } = await runClient(service, '"lost"');
+    const stale = attempts.filter(({ why }) => why === "lost");
+    assert.ok(stale.length > 0 && stale.every((read) => read.onStandby && read.expects === read.sequence));
+  });
+
+  it("hands its requests to the Go clients in turn, without retries of its own, and ends them", async function () {
+    this.timeout(60_000);
+    let quits = 0;
+    const proxy: RequestListener = ({ url = "" }, response) => {
+      if (url === "/proxy/v1/quit") quits++;
+      response.writeHead(url.includes("secret") ? 500 : 200).end();
+    };
+    const { attempts } = await runClient(proxy, '"n":4', "--go-client=a=ADDRESS", "--go-client=b=ADDRESS");
+    assert.ok(attempts.length >= 4);
+    assert.ok(attempts.every((one) => one.try === 1 && one.client === ["a", "b"][one.sequence % 2]));
+    assert.equal(quits, 2);
+  });
+
   it("tells an answer from a refusal, a cut and a silence", async () => {
     const call = (address: string, timeoutMs = 20_000) =>
       new Caller(address, { token: "t", timeoutMs }).call("GET", "/");
@@ -83,33 +172,14 @@ describe("the writing client", () => {
 
   it("is one file without the mark of a secret, whose log has each write that it counts, and each lost one", async function () {
     this.timeout(60_000);
-    const folder = tempFolder("client");
-    const script = scriptText("load/client/main");
-    assert.ok(!script.includes(CANARY));
-    writeFileSync(join(folder, "main.cjs"), script);
-    writeFileSync(join(folder, "token"), "example\n");
+    assert.ok(!scriptText("load/client/main").includes(CANARY));
     const bodies: string[] = [];
     const forgetful: RequestListener = (request, response) => {
       request.on("data", (chunk: Buffer) => bodies.push(chunk.toString()));
       const isTaken = request.method === "POST" && request.headers["x-vault-token"] === "example";
       request.on("end", () => response.writeHead(isTaken ? 200 : 404).end());
     };
-    const lines = await withServer(forgetful, async (address) => {
-      const flags = [
-        `--address=${address}`,
-        "--prefix=secret/data/a",
-        "--interval-ms=5",
-        "--timeout-ms=20000",
-      ];
-      const child = spawn(process.execPath, ["main.cjs", ...flags, "--token-file=token"], { cwd: folder });
-      const printed: string[] = [];
-      for await (const line of createInterface({ input: child.stdout })) {
-        printed.push(line);
-        if (line.includes('"lost"') && !child.killed) child.kill("SIGTERM");
-      }
-      return printed;
-    });
-    const log = parseLoadLog(lines);
+    const log = await runClient(forgetful, '"lost"');
     assert.equal(log.prefix, "secret/data/a");
     assert.ok(bodies.length > 0 && bodies.every((body) => body.includes(CANARY)));
     assert.deepEqual([acknowledgedSequences(log).length, log.counted], [bodies.length, bodies.length]);
