@@ -97,6 +97,8 @@ export interface StatefulSetView {
   readonly apiAddress?: string;
   /** Names of the pod's sidecars and init containers. */
   readonly helpers: readonly string[];
+  /** The name of a sidecar that declares TCP port 8201, which Raft needs. */
+  readonly sidecarOnClusterPort?: string | undefined;
   /** True if the pod template has the cutover's init container, which the other fields ignore. */
   readonly copiesAtStart: boolean;
   /** The volume mounts of the server container, except those from volumeClaimTemplates. */
@@ -148,6 +150,10 @@ export function statefulSetView(live: unknown): StatefulSetView {
     copiesAtStart: hasCopyContainer(at(live, "spec", "template")),
     helpers: [...listAt(pod, "initContainers"), ...listAt(pod, "containers")].flatMap((one) =>
       one === server ? [] : (textAt(one, "name") ?? ""),
+    ),
+    sidecarOnClusterPort: textAt(
+      sidecarsOf(pod, server).find((one) => listAt(one, "ports").some(isClusterPort)),
+      "name",
     ),
     replicas: numberAt(spec, "replicas") ?? 1,
     readyReplicas: numberAt(object, "status", "readyReplicas") ?? 0,
@@ -211,6 +217,16 @@ export function statefulSetView(live: unknown): StatefulSetView {
     mounts: mountViews(pod, server),
     securityContext: { pod: securityContextOf(pod), container: securityContextOf(server) },
   };
+}
+
+/** Returns the containers that run next to the server, including init containers that keep running. */
+function sidecarsOf(pod: unknown, server: unknown): unknown[] {
+  const lasting = listAt(pod, "initContainers").filter((one) => textAt(one, "restartPolicy") === "Always");
+  return [...lasting, ...listAt(pod, "containers")].filter((one) => one !== server);
+}
+
+function isClusterPort(port: unknown): boolean {
+  return numberAt(port, "containerPort") === 8201 && (textAt(port, "protocol") ?? "TCP") === "TCP";
 }
 
 function securityContextOf(owner: unknown): Record<string, unknown> {

@@ -57,7 +57,43 @@ export function unreachableListener(config: ServerConfig): string | undefined {
   const addresses = tcpListeners(config).map(({ fields }) => textField(fields, "address") ?? DEFAULT_ADDRESS);
   if (!addresses.some(isReachableByEveryPod)) return `the server listens on ${addresses.join(" and ")} only`;
   const cluster = unreachableClusterAddress(config);
-  return cluster === undefined ? undefined : `the listener has cluster_address ${cluster}`;
+  return cluster === undefined ? clusterPortProblem(config) : `the listener has cluster_address ${cluster}`;
+}
+
+/** The end of the reason for a cluster port that another listener has taken. */
+export const PORT_TAKEN = "so Raft cannot listen on its cluster port 8201";
+
+/**
+ * Returns the reason why Raft will not listen on port 8201. The server binds the `address` of all listeners first, and
+ * then their cluster addresses in order. If one of the latter is taken, it only logs an error, so a collision does no
+ * harm unless it is on port 8201.
+ */
+function clusterPortProblem(config: ServerConfig): string | undefined {
+  const listeners = tcpListeners(config).map(({ fields }) => {
+    const api = splitAddress(textField(fields, "address") || DEFAULT_ADDRESS);
+    const declared = textField(fields, "cluster_address");
+    return { api, cluster: declared ? splitAddress(declared) : { host: api.host, port: api.port + 1 } };
+  });
+  const clusters = listeners.map(({ cluster }) => cluster);
+  const raft = clusters.find(({ host, port }) => port === 8201 && isReachableByEveryPod(`${host}:8201`));
+  if (raft === undefined)
+    return clusters.some(({ port }) => Number.isNaN(port))
+      ? undefined
+      : "no listener has a cluster_address on port 8201 that other pods can reach";
+  const isWildcard = (host: string) => ["", "[::]", "0.0.0.0"].includes(host);
+  // A name or a template may stand for any address of the pod, except a loopback address.
+  const collides = ({ host, port }: typeof raft) =>
+    port === 8201 && (isWildcard(raft.host) || !isLoopback(host.replace(/^\[|\]$/g, "")));
+  const api = listeners.find((one) => collides(one.api))?.api;
+  if (api !== undefined) return `a listener has the address ${api.host}:8201, ${PORT_TAKEN}`;
+  const earlier = clusters.slice(0, clusters.indexOf(raft)).find(collides);
+  return earlier && `an earlier listener has the cluster address ${earlier.host}:8201, ${PORT_TAKEN}`;
+}
+
+/** The port is NaN if a template provides it. */
+function splitAddress(address: string): { host: string; port: number } {
+  const [, host = address, port] = /^(.*):(\d+)$/.exec(address) ?? [];
+  return { host, port: Number(port) };
 }
 
 /**

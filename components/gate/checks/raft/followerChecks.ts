@@ -1,12 +1,13 @@
 import { failsStandby } from "../../../cluster/readinessProbe";
 import type { StatefulSetView } from "../../../cluster/readWorkload";
 import { own } from "../../../config/commands";
+import { PORT_TAKEN } from "../../../openbao/config/clusterAddress";
 import { usesProxy, routeBypassingProxy } from "../../../openbao/config/joinRoute";
 import { podHost } from "../../../openbao/config/retryJoin";
 import { missingVotePaths, VOTE_PATHS } from "../../../openbao/raftVotes";
 import { clientServices, isUnprotected } from "../../availability/clientServices";
 import { protectClients } from "../../availability/protectClients";
-import { isDown, migrationHasBegun, hasLanded } from "../../progress";
+import { hasLeftOldStore, isDown, migrationHasBegun, hasLanded } from "../../progress";
 import { userServiceValues } from "../../servicePlan";
 import { valueOr } from "../../read/observed";
 import { withFollowersDue } from "../../withFollowersDue";
@@ -67,12 +68,29 @@ export const followerChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "the listener's addresses in the server config, and BAO_CLUSTER_ADDR of the server's container",
+    observe:
+      "the listeners' addresses in the server config, the ports of sidecars, and BAO_CLUSTER_ADDR of the server's container",
     judge: withFollowersDue((state, config) => {
       const { serverConfig, statefulSet } = state;
       const expected =
         "a listener that other pods can reach, and each pod's own name with port 8201 as its cluster address";
       const listener = valueOr(serverConfig, undefined)?.unreachable;
+      const sidecar = valueOr(statefulSet, undefined)?.sidecarOnClusterPort;
+      const isListener = listener?.endsWith(PORT_TAKEN) === true;
+      if (isListener || sidecar !== undefined) {
+        const remedy = [
+          `Move that ${isListener ? "listener" : "sidecar"} to a free port, such as 8210, and let its clients use the new port.`,
+          applyValues(config),
+          // Until the cutover, nothing needs the port, and the cutover restarts the server.
+          ...(hasLeftOldStore(state) ? restartServer(config, state) : []),
+          ...stayWithOneNode(),
+        ];
+        return fail(
+          isListener ? listener : `sidecar ${sidecar} declares port 8201, ${PORT_TAKEN}`,
+          expected,
+          remedy,
+        );
+      }
       if (listener !== undefined) {
         const remedy = [
           'In the server config, give the listener address = "[::]:8200" and cluster_address = "[::]:8201". Without IPv6, use 0.0.0.0 in place of [::].',

@@ -107,7 +107,30 @@ export const followerHazards: readonly PlantedHazard[] = [
     plant: (fixture) => withListener(fixture, 'address = "192.168.1.10:8200"'),
     found: /listens on 192\.168\.1\.10:8200 only/,
   },
-  ...["https://bao.example.test:8201", "https://$(POD_IP):8201"].map((address): PlantedHazard => ({
+  {
+    check: "server-addresses",
+    title: "a second listener on the cluster port (I15)",
+    plant: (fixture) =>
+      withListener(fixture, 'address = "[::]:8200"\n}\nlistener "tcp" {\naddress = ":8201"'),
+    found: /^a listener has the address :8201, so Raft cannot listen/,
+  },
+  {
+    check: "server-addresses",
+    title: "a sidecar on the cluster port (I15)",
+    plant: (fixture) =>
+      fixture.patch(
+        STATEFUL_SET,
+        template({
+          initContainers: [{ name: "proxy", restartPolicy: "Always", ports: [{ containerPort: 8201 }] }],
+        }),
+      ),
+    found: /^sidecar proxy declares port 8201/,
+  },
+  ...[
+    "https://$(HOSTNAME).openbao-internal:8202",
+    "https://bao.example.test:8201",
+    "https://$(POD_IP):8201",
+  ].map((address): PlantedHazard => ({
     check: "server-addresses",
     title: `the cluster address ${address} (I15)`,
     plant: (fixture) => withServer(fixture, variables({ BAO_CLUSTER_ADDR: address })),
