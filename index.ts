@@ -18,7 +18,11 @@ import {
 } from "./components/stages/stackOutputs";
 import { shareSettings } from "./components/stages/shareSettings";
 import { readLiveConfig } from "./components/stages/liveConfig";
-import { restrictedDirections, unusualLabels } from "./components/stages/restrictedDirections";
+import {
+  policiesDigest,
+  restrictedDirections,
+  unusualLabels,
+} from "./components/stages/restrictedDirections";
 import { BackupStage, keySecretVersion } from "./components/stages/backupStage";
 import { CleanupStage } from "./components/stages/cleanupStage";
 import { CutoverStage } from "./components/stages/cutoverStage";
@@ -89,7 +93,7 @@ async function plan() {
   };
 
   stage("network", (name, o) => {
-    const args = { config, restricted: restrictedDirections(state) };
+    const args = { config, restricted: restrictedDirections(state), ...policiesDigest(state) };
     return new NetworkStage(name, { ...args, ...unusualLabels(state, config.release) }, o);
   });
   stage(

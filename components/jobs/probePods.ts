@@ -5,6 +5,7 @@ import { serverContainer } from "../cluster/serverContainer";
 import { CONTAINER_SECURITY, podSecurity } from "./podSecurity";
 import { meshMetadata, OUTSIDE_MESH, bypassProxyFor, type MeshMetadata } from "./serviceMesh";
 import { OUR_LABELS } from "../cluster/fieldOwners";
+import { PROBE_LABEL } from "../cluster/networkPolicies";
 import type { StepInput } from "../run/stepInput";
 
 export type Resources = StepInput["jobResources"];
@@ -14,9 +15,6 @@ export type Resources = StepInput["jobResources"];
  * both directions (hazard H4).
  */
 export const PROBE_PORTS = [8200, 8201] as const;
-
-/** Label of every probe pod; its value is the pod's role. */
-export const PROBE_LABEL = "openbao-raft-migration/probe";
 
 /**
  * Name of the container of a probe pod, which tests network connections. A probe is finished when this
@@ -52,7 +50,8 @@ const NETWORK_SECONDS = 20;
 /**
  * The script of a probe client. It runs `bao status` against each target, and prints whether the target
  * answered. Exit codes 0 and 2 mean that an OpenBao server answered. The Kubernetes API server does not have
- * that path, so any HTTP status code in bao's error counts as its answer. No token is sent.
+ * that path, so any HTTP status code in bao's error counts as its answer. No token is sent. If no server can be
+ * reached by its name, the API server's name tests DNS. BusyBox's tr may lack character classes, so it gets a range.
  */
 const CLIENT_SCRIPT = `
 end=$(($(date +%s) + PROBE_SECONDS))
@@ -66,7 +65,7 @@ api_answers() {
   if answers "$@"; then return 0; fi
   case "$said" in *"Code: "[1-5][0-9][0-9]*) return 0 ;; *) return 1 ;; esac
 }
-reason() { printf '%s' "$said" | tr -c '[:print:]' ' ' | tail -c 300; }
+reason() { printf '%s' "$said" | tr -c ' -~' ' ' | tail -c 300; }
 for address in $PROBE_TARGETS; do
   if in_time answers -address="http://$address"; then echo "open $address"; else echo "blocked $address"; fi
 done
@@ -75,12 +74,21 @@ if [ -n "$PROBE_NAME" ]; then
   if [ -n "$PROBE_SERVER_NAME" ]; then set -- "$@" -ca-cert=/tls/ca.crt -tls-server-name="$PROBE_SERVER_NAME"; fi
   if in_time answers "$@"; then echo "named $PROBE_NAME"; else echo "unnamed $PROBE_NAME $(reason)"; fi
 fi
-if [ -f "$PROBE_API_CA" ]; then
-  case "$KUBERNETES_SERVICE_HOST" in *:*) host="[$KUBERNETES_SERVICE_HOST]" ;; *) host=$KUBERNETES_SERVICE_HOST ;; esac
-  api="https://$host:$KUBERNETES_SERVICE_PORT"
-  if in_time api_answers -address="$api" -ca-cert="$PROBE_API_CA"; then echo "api-open $api"; else echo "api-closed $api $(reason)"; fi
+if [ -n "$PROBE_API_NAME" ]; then
+  api="https://$PROBE_API_NAME:$KUBERNETES_SERVICE_PORT"
+  if in_time api_answers -address="$api" -ca-cert="$PROBE_API_CA"; then echo "named $api"; else echo "unnamed $api $(reason)"; fi
 fi
+case "$KUBERNETES_SERVICE_HOST" in *:*) host="[$KUBERNETES_SERVICE_HOST]" ;; *) host=$KUBERNETES_SERVICE_HOST ;; esac
+api="https://$host:$KUBERNETES_SERVICE_PORT"
+if in_time api_answers -address="$api" -ca-cert="$PROBE_API_CA"; then echo "api-open $api"; else echo "api-closed $api $(reason)"; fi
 echo complete`;
+
+interface ProbeTargets {
+  readonly targets: readonly string[];
+  readonly server?: NamedServer | undefined;
+  /** True if DNS must be tested even without `server`. */
+  readonly needsDns?: boolean;
+}
 
 export interface ProbePod {
   readonly name: string;
@@ -98,8 +106,8 @@ export interface NamedServer {
 
 /**
  * Builds `count` probe server pods for the nodes on which the StatefulSet's pods can run, each on a different
- * node as long as there are enough. They have the server's labels, so that network policies treat them like
- * the server. Only `component` is omitted, because every Service selects it: with publishNotReadyAddresses,
+ * node as long as there are enough. They have the server's labels, so that most network policies treat them like
+ * the server, and probePolicies.ts covers the others. Only `component` is omitted, because every Service selects it: with publishNotReadyAddresses,
  * even an unready pod would become an endpoint and receive client traffic.
  */
 export function probePods(
@@ -134,7 +142,7 @@ export function probeClient(
   statefulSet: V1StatefulSet,
   ordinal: number,
   node: string,
-  { targets, server }: { readonly targets: readonly string[]; readonly server?: NamedServer | undefined },
+  { targets, server, needsDns }: ProbeTargets,
   resources?: Resources,
 ): V1Pod {
   return probePod(statefulSet, `openbao-raft-probe-client-${ordinal}`, node, {
@@ -149,6 +157,7 @@ export function probeClient(
       PROBE_TARGETS: targets.join(" "),
       PROBE_NAME: server?.url ?? "",
       PROBE_SERVER_NAME: server?.tls?.serverName ?? "",
+      PROBE_API_NAME: server === undefined && needsDns === true ? "kubernetes.default.svc" : "",
       PROBE_API_CA: "/api/ca.crt",
       PROBE_SECONDS: String(NETWORK_SECONDS),
       // Bypass any HTTP proxy that a webhook configures for all pods. The check join-proxy makes sure that a
@@ -187,10 +196,17 @@ interface Probe {
   readonly certificates?: readonly { readonly path: string; readonly volume: Omit<V1Volume, "name"> }[];
 }
 
+/** Returns the labels of a probe pod, given those of the server's pod template. */
+export function probeLabels(
+  { component: _component, ...labels }: Readonly<Record<string, string>>,
+  role: Probe["role"],
+): Record<string, string> {
+  return { ...labels, [PROBE_LABEL]: role, ...OUR_LABELS };
+}
+
 function probePod(statefulSet: V1StatefulSet, name: string, node: string, probe: Probe): V1Pod {
   const template = statefulSet.spec?.template;
   const server = serverContainer(template?.spec?.containers);
-  const { component: _component, ...labels } = template?.metadata?.labels ?? {};
   const { role, script, certificates = [] } = probe;
   const env: V1EnvVar[] = Object.entries(probe.environment).map(([key, value]) => ({ name: key, value }));
   const folder = (path: string) => path.slice(1);
@@ -200,12 +216,7 @@ function probePod(statefulSet: V1StatefulSet, name: string, node: string, probe:
     kind: "Pod",
     metadata: {
       name,
-      labels: {
-        ...labels,
-        ...probe.mesh.labels,
-        [PROBE_LABEL]: role,
-        ...OUR_LABELS,
-      },
+      labels: probeLabels({ ...template?.metadata?.labels, ...probe.mesh.labels }, role),
       annotations: probe.mesh.annotations,
     },
     spec: {

@@ -69,6 +69,8 @@ const schema = z.strictObject({
    * if the Secret changes.
    */
   keySecretVersion: z.string().optional(),
+  /** A digest of the user's network policies. Set only for step network-probe, so that it runs again if they change. */
+  policiesDigest: z.string().optional(),
   /** The migration method, by its name. */
   path: z
     .enum(METHOD_NAMES)

@@ -12,6 +12,8 @@ export interface NetworkStageArgs extends StageArgs {
    * this release name.
    */
   readonly podLabels?: Readonly<Record<string, string>>;
+  /** A digest of the user's policies for the server. If it changes, the connections are tested again. */
+  readonly policiesDigest?: string;
 }
 
 /**
@@ -30,7 +32,9 @@ export class NetworkStage extends MigrationStage {
       new RaftCiliumPolicy(`${name}-cilium`, { ...pods, directions: cilium }, { parent: this }),
     ];
     this.stepsBefore("network-probe");
-    this.remainingSteps({ dependsOn: policies });
+    const { policiesDigest } = args;
+    const inputs = { "network-probe": policiesDigest === undefined ? {} : { policiesDigest } };
+    this.remainingSteps({ inputs, dependsOn: policies });
     this.registerOutputs({});
   }
 }

@@ -1,4 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
+import { specsFor } from "../cluster/networkPolicies";
+import { digest } from "../gate/approval/previewedState";
+import { policiesOf } from "../gate/raftPorts";
 import { valueOr } from "../gate/read/observed";
 import type { PolicyView } from "../gate/read/raft/readPolicies";
 import { type Direction, POLICY_NAME, serverLabels } from "../cluster/raftPolicyObjects";
@@ -36,6 +39,20 @@ export function unusualLabels(
 ): { readonly podLabels?: Readonly<Record<string, string>> } {
   const own = serverLabels(release, valueOr(statefulSet, undefined)?.podLabels);
   return isDeepStrictEqual(own, serverLabels(release)) ? {} : { podLabels: own };
+}
+
+/**
+ * Returns a digest of the user's policies that select a server. As part of the probe's input, it makes Pulumi repeat
+ * the probe before the later stages if one of those policies has changed.
+ */
+export function policiesDigest(state: ClusterState): { readonly policiesDigest?: string } {
+  const servers = valueOr(state.policySubjects, undefined)?.servers ?? [];
+  const own = policiesOf(state)
+    .filter(
+      (policy) => policy.name !== POLICY_NAME && servers.some((pod) => specsFor(policy, pod).length > 0),
+    )
+    .map(({ specs }) => specs);
+  return own.length === 0 ? {} : { policiesDigest: digest(own) };
 }
 
 function isolatedBy(policies: readonly PolicyView[]): Direction[] {

@@ -194,7 +194,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F49: [
     "A server's DNS name does not resolve, or requests to it are sent through a proxy.",
-    "Check the cluster's DNS, the headless Service `RELEASE-internal`, and the server's `NO_PROXY` variable.",
+    "Check the cluster's DNS, the servers' egress to it, the headless Service `RELEASE-internal`, and the server's `NO_PROXY` variable.",
   ],
   F50: [
     "A request through a Service reaches a different pod than intended.",
@@ -518,7 +518,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I10: [
     "With service registration, the server does not start while it cannot reach the Kubernetes API server.",
-    "Allow the servers' pods to reach the API server.",
+    "Allow the servers' pods to reach the API server. A network policy must name the port on which the API server listens, often 6443, and not the port 443 of its Service.",
   ],
   I11: [
     "OpenBao cannot start on the migrated store. For example, version 2.5.0 cannot unseal a store that was migrated to Raft.",
@@ -537,8 +537,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "If the message reports the lock, remove it with `bao operator migrate -reset -config FILE`, where FILE is the config file of the killed command. Then run the stage again, which copies the data from the start.",
   ],
   I15: [
-    "A Raft node's `cluster_addr` or node id is missing, or differs from what the pod will have.",
-    "Remove your own `cluster_addr`, and let the chart set it.",
+    "A Raft node's `cluster_addr` or node id is missing or differs from what the pod will have, or something else in the pod uses port 8201.",
+    "Remove your own `cluster_addr`, and let the chart set it. Move other listeners and sidecars to another port.",
   ],
   I16: [
     "A plain `bao operator migrate` from Raft to file storage loses mounts.",

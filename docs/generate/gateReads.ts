@@ -1,6 +1,13 @@
 import type { KubePermission } from "../../components/cluster/permission";
 import { QUOTA_PERMISSIONS } from "../../components/gate/permissions/permissions";
 
+/** The reads of the gate that step network-probe repeats. The step does without those that are forbidden. */
+export const POLICY_READS: readonly KubePermission[] = [
+  ...permissions("get", "namespaces"),
+  ...permissions("list", "networkpolicies", "networking.k8s.io"),
+  ...permissions("list", "ciliumnetworkpolicies ciliumclusterwidenetworkpolicies", "cilium.io"),
+];
+
 /**
  * The read permissions that the gate needs in OpenBao's namespace, in addition to `PERMISSIONS`. If one is
  * missing, the checks that depend on it report "unknown" and block the run. Resource types that may not be
@@ -78,7 +85,8 @@ export const CLUSTER_READS: readonly KubePermission[] = [
  * file-copy measures it instead. Without listing the claims of all namespaces, the gate cannot conclude from
  * the number of snapshots that a Velero backup is complete. Without listing the workloads of all namespaces, it
  * looks for unsealers only in OpenBao's namespace, and says so. Without listing OpenEBS's volumes, it judges by
- * their StorageClass whether a second pod can mount them.
+ * their StorageClass whether a second pod can mount them. Without the EndpointSlice of the API server, it does not know
+ * on which port that server listens, and leaves the question to step network-probe.
  */
 export const SPARED_READS: readonly KubePermission[] = [
   ...permissions("get", "nodes/proxy"),
@@ -87,6 +95,7 @@ export const SPARED_READS: readonly KubePermission[] = [
   ...permissions("list", "deployments statefulsets daemonsets", "apps"),
   ...permissions("list", "zfsvolumes", "zfs.openebs.io"),
   ...permissions("list", "lvmvolumes", "local.openebs.io"),
+  ...permissions("get", "endpointslices", "discovery.k8s.io"),
 ];
 
 function permissions(verb: string, resources: string, group = ""): KubePermission[] {

@@ -18,13 +18,14 @@ import { planSteps } from "../../components/run/plan";
 import type { PlanStage } from "../../components/run/stepRecord";
 import { StepFixture } from "../support/fixtures/stepContext";
 import { carryFixtures, RESEED, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
-import { LABEL_PERMISSIONS } from "../../docs/generate/gateReads";
+import { LABEL_PERMISSIONS, POLICY_READS } from "../../docs/generate/gateReads";
 import { recordingPermissions } from "../support/usedPermissions";
 
 const COMMON = [
   ...PERMISSIONS,
   ...DIAGNOSIS_PERMISSIONS,
   ...LABEL_PERMISSIONS,
+  ...POLICY_READS,
   ...QUOTA_PERMISSIONS,
   ...fluxFacts.permissions,
 ];

@@ -125,7 +125,7 @@ export const MUTATIONS: readonly Mutation[] = [
     bug: "#1985",
     says: "the policies read well, and a firewall between the nodes drops 8201",
     guard: "components/steps/network/networkProbe.ts",
-    find: '...(blocked.length > 0 ? [{ text: ports, id: "F44" }] : []),',
+    find: '...(blocked.length > 0 ? [new Refused(ports, "F44", allow)] : []),',
     by: "",
     test: "test/components/steps/network/networkProbe.test.ts",
     red: /refuses all that does not answer, at once/,

@@ -60,6 +60,8 @@ function note(
   const sub = parts["sub"] === undefined ? "" : `/${parts["sub"].split("/")[0]}`;
   const kind = `${parts["kind"]}${sub}${parts["group"] === undefined ? "" : `.${parts["group"]}`}`;
   // One namespace is asked for like an object in it.
-  const place = parts["space"] !== undefined || parts["kind"] === "namespaces" ? "namespace" : "cluster";
+  const isNamespaced = parts["space"] !== undefined || parts["kind"] === "namespaces";
+  // The program has no Role in the namespace "default", so only a ClusterRole could grant a right there.
+  const place = isNamespaced && parts["space"] !== "/namespaces/default" ? "namespace" : "cluster";
   used.add(`${verb === "get" && parts["name"] === undefined ? "list" : verb} ${kind}`, place);
 }

@@ -20,6 +20,7 @@ import { hardenChecks } from "./keys/hardenChecks";
 import { keyChecks } from "./keys/keyChecks";
 import { networkChecks } from "./raft/networkChecks";
 import { outsideCopyChecks } from "./backup/outsideCopyChecks";
+import { policyChecks } from "./raft/policyChecks";
 import { raftChecks } from "./raft/raftChecks";
 import { raftStartChecks } from "./raft/raftStartChecks";
 import { raftWriteChecks } from "./raft/raftWriteChecks";
@@ -56,6 +57,7 @@ export const checks: readonly Check[] = [
   ...storeChecks,
   ...seLinuxChecks,
   ...networkChecks,
+  ...policyChecks,
   ...raftStartChecks,
   ...clientChecks,
   ...followerChecks,

@@ -31,7 +31,7 @@ import type { ServerRevision } from "./server/readRevisions";
 import { readSymptoms, type Elections, type NextPodView } from "./server/readSymptoms";
 import type { PodTrouble } from "../../server/podTrouble";
 import type { TokenView } from "./server/readOpenBao";
-import type { PolicyView } from "./raft/readPolicies";
+import type { PolicySubjects, PolicyView } from "./raft/readPolicies";
 import type { JobView } from "./workloads/readJobs";
 import type { ReleaseView } from "./readRelease";
 import type { ServerConfigView } from "./server/readServerConfig";
@@ -134,6 +134,7 @@ export interface ClusterState extends FluxState {
   readonly policies: Observed<readonly PolicyView[]>;
   /** The Cilium network policies. Undefined if Cilium is not installed. */
   readonly ciliumPolicies: Observed<readonly PolicyView[] | undefined>;
+  readonly policySubjects: Observed<PolicySubjects>;
   readonly lease: Observed<LeaseView | undefined>;
   readonly journal: Observed<readonly JournalEntry[]>;
   /** The settings that the last update has stored. Undefined if there are none. */

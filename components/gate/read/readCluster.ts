@@ -1,6 +1,6 @@
 import { CLAIM_NAME, readClaim } from "../../openbao/initClaim";
 import { currentEntries, JOURNAL_NAME, readJournalRun } from "../../cluster/journal";
-import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
+import type { KubeClient } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { isDeadLocalProcess, leasePath } from "../../cluster/lease";
 import { serverTime } from "../../cluster/link/serverTime";
@@ -18,7 +18,7 @@ import { keyProofView, keySecretView } from "./keys/keySecretView";
 import { tokenInFile } from "./server/readServers";
 import { endpointsView, podWebhooks, serviceView, type EndpointsView } from "./raft/readNetwork";
 import { budgetView } from "../../cluster/budget";
-import { ciliumPolicyView, networkPolicyView } from "./raft/readPolicies";
+import { readPolicies } from "./raft/readPolicies";
 import { storePlace, volumeUsers } from "./storage/readDataVolume";
 import { jobView } from "./workloads/readJobs";
 import { releaseView } from "./readRelease";
@@ -129,16 +129,7 @@ export function readNamespaced(reader: Reader) {
         (items) => items.map((item) => budgetView(item, labels)),
       ),
     ),
-    policies: then(
-      list("the NetworkPolicies", `/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`),
-      async (items) => {
-        const [labels, spaces] = await Promise.all([podLabels, spaceLabels]);
-        return items.map((item) => networkPolicyView(item, labels, spaces));
-      },
-    ),
-    ciliumPolicies: reader.read("the CiliumNetworkPolicies", async (kube) =>
-      readCilium(kube, namespace, await podLabels),
-    ),
+    ...readPolicies(reader, set, space, podLabels),
     lease: then(find("the Lease", leasePath(namespace)), (object) =>
       object === undefined ? undefined : leaseView(object, isDeadLocalProcess),
     ),
@@ -218,22 +209,6 @@ async function serverLabels(
     "app.kubernetes.io/instance": release,
     component: "server",
   };
-}
-
-async function readCilium(kube: KubeClient, namespace: string, labels: Readonly<Record<string, string>>) {
-  const root = "/apis/cilium.io/v2";
-  const paths = [
-    `${root}/namespaces/${namespace}/ciliumnetworkpolicies`,
-    `${root}/ciliumclusterwidenetworkpolicies`,
-  ];
-  const [own, wide] = await Promise.all(paths.map((path) => kube.find<KubeObject>(path)));
-  if (own === undefined) return undefined;
-  return [
-    ...itemsOf(paths[0]!, own).map((one) => ciliumPolicyView(one, "CiliumNetworkPolicy", namespace, labels)),
-    ...itemsOf(paths[1]!, wide).map((one) =>
-      ciliumPolicyView(one, "CiliumClusterwideNetworkPolicy", namespace, labels),
-    ),
-  ];
 }
 
 export function readNodes(reader: Reader, pods: Promise<Observed<readonly PodView[]>>) {

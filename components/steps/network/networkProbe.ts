@@ -1,17 +1,28 @@
 // Before: if other network policies restrict the server, the policies openbao-raft are applied. They open
 // only the restricted directions.
-// After: probe pods with the server's labels have reached each other across the nodes on ports 8200 and 8201,
+// After: probe pods under the server's network policies have reached each other across the nodes on ports 8200 and 8201,
 // the running server by its DNS name, and the API server. With one Raft node, only the API server is tested.
-// The probe pods are removed.
+// The probe pods and their temporary policies are removed. The step runs again if a policy for the server changes.
 import type { V1Node } from "@kubernetes/client-node";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { allowEgress, deleteBoth, readApiServerPort, type Destination } from "../../cluster/apiServerEgress";
+import { POLICY_NAME } from "../../cluster/raftPolicyObjects";
+import { kubectl, pulumi } from "../../config/commands";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { factsWhileDown } from "../../server/stoppedServer";
+import { readProbeAccess, type ProbeAccess } from "./probeAccess";
 import { readProbe, removeProbes, startProbes, type ProbeResult } from "./probeRun";
 import { probeResources } from "../../jobs/start/podResources";
 import { withImageUser } from "../../jobs/podSecurity";
 import { probePods, PROBE_PORTS } from "../../jobs/probePods";
-import { logProgress, Refused, throwAll, type Step, type Facts, type Observation } from "../../run/step";
+import {
+  logProgress,
+  Refused,
+  throwAll,
+  type Step,
+  type StepContext,
+  type Facts,
+  type Observation,
+} from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import { amount } from "../../cluster/text";
 import { labelAheadOfValues } from "../../server/activeLabel";
@@ -36,7 +47,7 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const networkProbe: Step<"network-probe"> = {
+export const networkProbe: Step<"network-probe", ProbeAccess> = {
   id: "network-probe",
 
   async observe(ctx): Promise<Observation<"network-probe">> {
@@ -56,7 +67,7 @@ export const networkProbe: Step<"network-probe"> = {
     return { state: "todo", observed: { ports: PROBE_PORTS } };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<ProbeAccess> {
     const { replicas } = ctx.input;
     await labelAheadOfValues(ctx);
     await removeProbes(ctx);
@@ -86,8 +97,10 @@ export const networkProbe: Step<"network-probe"> = {
         NOTE,
       );
     else logProgress(ctx, `probing ${PROBE_PORTS.join(" and ")} between pods on ${probed.join(", ")}`);
+    const access = await readProbeAccess(ctx, statefulSet);
     try {
-      await startProbes(ctx, probes);
+      await startProbes(ctx, probes, access);
+      return access;
     } catch (error) {
       // Remove the probe pods, because the user's policies and Services treat them as servers. A failure to
       // remove them must not hide the original error.
@@ -96,61 +109,62 @@ export const networkProbe: Step<"network-probe"> = {
     }
   },
 
-  async verify(ctx): Promise<Facts<"network-probe">> {
+  async verify(ctx, access): Promise<Facts<"network-probe">> {
     try {
       const result = await readProbe(ctx);
-      const faults = describeFailures(result, await selectsComponent(ctx.kube, ctx.input.namespace, result));
-      const refusals = faults.map(({ text, id }) => new Refused(text, id));
-      throwAll(refusals, ". ");
       const { open: connections, nodes, named, api } = result;
-      return { connections, nodes, named, api };
+      if (access.testsEgress) {
+        throwAll([...describePorts(result), ...(await describeEgress(ctx, result, access))], ". ");
+        return { connections, nodes, named, api };
+      }
+      throwAll(describePorts(result), ". ");
+      ctx.log(
+        "the connections to the API server and DNS are not tested, because the probe pods cannot be given the server's network policies. Check server-egress decides from those policies instead",
+      );
+      return { connections, nodes, named: [], api: [] };
     } finally {
       await removeProbes(ctx);
     }
   },
 };
 
-/**
- * Returns a message and a hazard code for each kind of connection that failed.
- * @param byComponent true if a policy selects pods by the label `component`, so that the results for DNS and
- * the API server prove nothing
- */
-function describeFailures(result: ProbeResult, byComponent: boolean): { text: string; id: string }[] {
-  const { blocked, unnamed, apiClosed } = result;
-  const ports = `the network blocks ports that Raft needs between the servers: ${blocked.join("; ")}. Ports ${PROBE_PORTS.join(" and ")} must be open from every node to every node. To fix it: allow openbao <-> openbao on both ports, ingress and egress, in every policy and firewall between the nodes`;
-  const names = `the running server does not answer under the name that followers use to join: ${unnamed.join("; ")}. Without it no follower can join. To fix it: allow egress to the cluster's DNS (port 53, UDP and TCP), and check the Service's endpoints`;
-  const api = `the server's pods cannot reach the API server: ${apiClosed.join("; ")}. OpenBao needs it to label the active pod for the Services. To fix it: allow egress to the API server (both the port of its Service and the port that it listens on)`;
+/** Returns the refusals for probes that did not finish, and for ports that are closed between the nodes. */
+function describePorts({ blocked, unfinished }: ProbeResult): Refused[] {
+  const ports = `the network blocks ports that Raft needs between the servers: ${blocked.join("; ")}. Ports ${PROBE_PORTS.join(" and ")} must be open from every node to every node`;
+  const allow = [
+    `Allow both ports between the server's pods, for ingress and egress, in every policy and firewall between the nodes. If somebody has changed or deleted the policy ${POLICY_NAME}, let Pulumi notice that, so that the next run restores it:`,
+    pulumi("refresh"),
+  ];
+  const ended = `the probe on ${unfinished.join(", ")} did not finish, so it proves nothing`;
+  const findCause = ["The events may say why its pod was stopped:", kubectl(["get", "events"])];
   return [
-    ...(blocked.length > 0 ? [{ text: ports, id: "F44" }] : []),
-    ...(unnamed.length > 0 && !byComponent ? [{ text: names, id: "F49" }] : []),
-    ...(apiClosed.length > 0 && !byComponent ? [{ text: api, id: "I10" }] : []),
+    ...(unfinished.length > 0 ? [new Refused(ended, "F44", findCause)] : []),
+    ...(blocked.length > 0 ? [new Refused(ports, "F44", allow)] : []),
   ];
 }
 
-/**
- * Returns true if a network policy selects pods by the label `component`, which the probe pods do not have
- * (ADR 3). Such a policy may allow the server a connection that it denies a probe pod, so a failed connection
- * to DNS or to the API server proves nothing.
- */
-async function selectsComponent(kube: KubeClient, namespace: string, result: ProbeResult) {
-  if (result.unnamed.length + result.apiClosed.length === 0) return false;
-  const selectors = await Promise.all([
-    selectorsAt(kube, `/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`),
-    selectorsAt(kube, `/apis/cilium.io/v2/namespaces/${namespace}/ciliumnetworkpolicies`),
-  ]);
-  // Cilium may prefix the label with its source, such as "k8s:".
-  return selectors.flat().some((selector) => /"(?:k8s:|any:)?component"/.test(JSON.stringify(selector)));
-}
-
-async function selectorsAt(kube: KubeClient, path: string): Promise<object[]> {
-  try {
-    const policies = await kube.list<
-      KubeObject & { spec?: { podSelector?: object; endpointSelector?: object } }
-    >(path);
-    return policies.map(({ spec }) => spec?.podSelector ?? spec?.endpointSelector ?? {});
-  } catch (error) {
-    // An error in listing the policies must not hide the blocked connections that the probe found.
-    if (error instanceof KubeError) return [];
-    throw error;
-  }
+/** Returns the refusals for DNS and the API server. */
+async function describeEgress(
+  { kube, input }: StepContext,
+  { unnamed, apiClosed }: ProbeResult,
+  { restricting, ours }: ProbeAccess,
+): Promise<Refused[]> {
+  const closed: Destination[] = [];
+  if (apiClosed.length > 0) closed.push("the API server");
+  if (unnamed.length > 0) closed.push("DNS");
+  if (closed.length === 0) return [];
+  const remedy = [
+    ...allowEgress(closed, restricting, await readApiServerPort(kube)),
+    ...(restricting.length > 0 ? deleteBoth(ours) : []),
+  ];
+  const endpoints = [
+    "If the name does resolve, check that the headless Service lists the server, and that the server accepts connections from other pods:",
+    kubectl(["describe", "service", `${input.release}-internal`]),
+  ];
+  const names = `the server's pods get no answer under a DNS name: ${unnamed.join("; ")}. Followers join by name, so none could join`;
+  const api = `the server's pods cannot reach the API server: ${apiClosed.join("; ")}. On Raft, OpenBao labels its own pod, and hangs at its start if it cannot`;
+  return [
+    ...(unnamed.length > 0 ? [new Refused(names, "F49", [...remedy, ...endpoints])] : []),
+    ...(apiClosed.length > 0 ? [new Refused(api, "I10", remedy)] : []),
+  ];
 }

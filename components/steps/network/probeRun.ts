@@ -1,11 +1,11 @@
 import type { V1Pod } from "@kubernetes/client-node";
 import { removeIfExists } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
+import { PROBE_LABEL } from "../../cluster/networkPolicies";
 import { clean } from "../../cluster/text";
 import {
   probeClient,
   PROBE_CONTAINER,
-  PROBE_LABEL,
   PROBE_PORTS,
   type NamedServer,
   type ProbePod,
@@ -20,6 +20,7 @@ import type { StepInput } from "../../run/stepInput";
 import { podsPath } from "../../cluster/paths";
 import { until, adviseOnTimeout } from "../../run/until";
 import { findPod, readStatefulSet } from "../../server/serverPods";
+import { addProbePolicies, type ProbeAccess } from "./probeAccess";
 
 /** The results of the client pods that test the network connections for Raft. */
 export interface ProbeResult {
@@ -38,18 +39,26 @@ export interface ProbeResult {
   /** The nodes from which the API server is reachable. */
   api: string[];
   apiClosed: string[];
+  /** The nodes whose client has not printed a result for everything that it had to test. */
+  unfinished: string[];
 }
 
 /**
- * Starts the listening probe pods and waits for their addresses. Then starts one client pod per node, which
- * connects to all the other addresses.
+ * Starts the listening probe pods, adds the temporary policies, and waits for the pods' addresses. Then starts one
+ * client pod per node, which connects to all the other addresses.
  */
-export async function startProbes(ctx: StepContext, probes: readonly ProbePod[]): Promise<void> {
+export async function startProbes(
+  ctx: StepContext,
+  probes: readonly ProbePod[],
+  { added, reachesServer }: Pick<ProbeAccess, "added" | "reachesServer"> = { added: [], reachesServer: true },
+): Promise<void> {
   const pods = podsPath(ctx.input.namespace);
-  await createAll(
+  const [first] = await createAll(
     ctx,
     probes.map(({ pod }) => pod),
   );
+  // The CNI applies the policies while the listening pods start, so they are in force for the clients' first attempt.
+  await addProbePolicies(ctx, added, { name: first?.metadata?.name ?? "", uid: first?.metadata?.uid ?? "" });
   const running = await Promise.all(
     probes.map((probe) =>
       ctx.kube.waitFor<V1Pod & KubeObject>(pods, probe.name, (pod) => isReady(pod, "ContainersReady"), {
@@ -63,7 +72,8 @@ export async function startProbes(ctx: StepContext, probes: readonly ProbePod[])
     .catch(adviseOnTimeout("If a node has no room for its probe pod, cordon that node."));
   const addresses = running.map((pod) => bracketed(pod?.status?.podIP ?? ""));
   const statefulSet = await withImageUser(ctx.kube, await readStatefulSet(ctx));
-  const server = ctx.input.replicas === 1 ? undefined : await runningServer(ctx);
+  const needsDns = ctx.input.replicas > 1;
+  const server = needsDns && reachesServer ? await runningServer(ctx) : undefined;
   await createAll(
     ctx,
     probes.map((probe, i) => {
@@ -74,7 +84,7 @@ export async function startProbes(ctx: StepContext, probes: readonly ProbePod[])
         statefulSet,
         i,
         probe.node,
-        { targets, server },
+        { targets, server, needsDns },
         probe.pod.spec?.containers[0]?.resources,
       );
     }),
@@ -97,11 +107,14 @@ function explainPendingProbe(ctx: StepContext): (error: unknown) => Promise<neve
  * Creates the pods. If one request fails, it still waits for the others, because the cleanup after a failure
  * would miss a pod that is created later.
  */
-async function createAll({ kube, input }: StepContext, pods: readonly V1Pod[]): Promise<void> {
+async function createAll({ kube, input }: StepContext, pods: readonly V1Pod[]): Promise<V1Pod[]> {
   const results = await Promise.allSettled(
     pods.map((pod) => kube.create(podsPath(input.namespace), pod as V1Pod & KubeObject)),
   );
-  for (const result of results) if (result.status === "rejected") throw result.reason;
+  return results.map((result) => {
+    if (result.status === "rejected") throw result.reason;
+    return result.value;
+  });
 }
 
 /**
@@ -152,6 +165,7 @@ export async function readProbe(ctx: StepContext): Promise<ProbeResult> {
     unnamed: [],
     api: [],
     apiClosed: [],
+    unfinished: [],
   };
   for (const pod of all.filter((p) => p.metadata?.labels?.[PROBE_LABEL] === "client")) {
     const log = await ctx.kube.text(`${pods}/${pod.metadata?.name}/log`, { container: PROBE_CONTAINER });
@@ -169,12 +183,16 @@ function addFindings(
 ): void {
   result.nodes.push(from);
   const lines = log.split("\n");
-  const hasTried = !hasTargets || lines.some((line) => /^(open|blocked) /.test(line));
-  if (!lines.includes("complete") || !hasTried) result.blocked.push(`the probe on ${from} did not finish`);
+  const due = [
+    /^api-(open|closed) /,
+    /^complete$/,
+    ...(hasTargets ? [/^(open|blocked) /, /^(un)?named /] : []),
+  ];
+  if (!due.every((verdict) => lines.some((line) => verdict.test(line)))) result.unfinished.push(from);
   for (const line of lines) {
     const [verdict = "", address = "", ...words] = line.split(" ");
     const cut = address.lastIndexOf(":");
-    const why = `${from} -> ${address}: ${clean(words.join(" ") || "no answer", 300)}`;
+    const why = `${from} -> ${address}: ${clean(causeOf(words.join(" ")), 300)}`;
     if (verdict === "open") result.open++;
     if (verdict === "blocked") {
       const to = nodeOf.get(address.slice(0, cut)) ?? "?";
@@ -185,6 +203,11 @@ function addFindings(
     if (verdict === "api-open") result.api.push(from);
     if (verdict === "api-closed") result.apiClosed.push(why);
   }
+}
+
+/** Returns bao's error without its introduction, which repeats the address and speaks of a seal status. */
+function causeOf(error: string): string {
+  return error.replace(/^(.*Get "[^"]*": |Error checking seal status: )/, "").trim() || "no answer";
 }
 
 /** Removes all probe pods and waits until they are gone. */

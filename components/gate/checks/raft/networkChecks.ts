@@ -309,7 +309,7 @@ export const networkChecks: readonly Check[] = [
   },
   {
     id: "host-network",
-    stage: "network",
+    stage: "every",
     hazard: {
       ids: ["H4"],
       loss: "network policies do not apply to pods on the host network, so a host firewall may block port 8201",
@@ -318,12 +318,12 @@ export const networkChecks: readonly Check[] = [
     waivable: true,
     followersOnly: true,
     observe: "hostNetwork of the StatefulSet's template",
-    judge: ({ statefulSet }) => {
+    judge: withFollowersDue(({ statefulSet }) => {
       const expected = "pods on the pod network";
       return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
         set.hostNetwork ? fail("hostNetwork: true", expected) : pass("pod network", expected),
       );
-    },
+    }),
     remedy:
       "Open the TCP ports 8200 and 8201 between the nodes in the host firewall. On Talos, use a NetworkRuleConfig.",
   },

@@ -5,7 +5,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import { migrationHasBegun, isPastStage } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
-import { restrictsEgressOf } from "../../read/raft/readPolicies";
+import { isolates } from "../../../cluster/networkPolicies";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
 import { unsealsItself } from "../../unsealers";
 import {
@@ -188,7 +188,9 @@ function isPastPolicy(state: ClusterState): boolean {
  */
 function isolatedUnsealers(state: ClusterState, config: MigrationConfig): string[] {
   const policies = policiesOf(state);
-  if (config.replicas === 1 || !policies.some(({ isolates }) => isolates.includes("egress"))) return [];
+  const server = valueOr(state.policySubjects, undefined)?.servers[0];
+  if (config.replicas === 1 || server === undefined) return [];
+  if (!policies.some((one) => one.isolates.includes("egress"))) return [];
   const { podSelector } = raftPolicySpec(
     config.release,
     [],
@@ -198,7 +200,10 @@ function isolatedUnsealers(state: ClusterState, config: MigrationConfig): string
   return ofThisServer(state)
     .filter((one) => one.unseals && one.part === undefined && one.namespace === config.namespace)
     .filter(({ podLabels }) => selectorMatchesLabels(podSelector, podLabels))
-    .filter(({ podLabels }) => !ofUser.some((one) => restrictsEgressOf(one, config.namespace, podLabels)))
+    .filter(
+      ({ podLabels }) =>
+        !ofUser.some((one) => isolates(one, { ...server, serviceAccount: "", labels: podLabels }, "egress")),
+    )
     .map((one) => `the policy ${POLICY_NAME} also selects the unsealer ${titleOf(one, config)}`);
 }
 

@@ -1,192 +1,162 @@
-import { isDeepStrictEqual } from "node:util";
-import { at, booleanAt, listAt, nameOf, numberAt, textAt, textsAt } from "../../../cluster/fields";
+import { at, labelsAt, listAt, numberAt, textAt, textsAt } from "../../../cluster/fields";
 import { selectorMatchesLabels } from "../../../cluster/selector";
 import { RAFT_PORTS } from "../../../cluster/raftPolicyObjects";
+import { readApiServerPort } from "../../../cluster/apiServerEgress";
+import {
+  allowRules,
+  denyRules,
+  DIRECTIONS,
+  endpointMatches,
+  isolates,
+  listPolicies,
+  serverIdentities,
+  templateIdentity,
+  type Direction,
+  type PodIdentity,
+  type Policy,
+} from "../../../cluster/networkPolicies";
+import { probeIdentity } from "../../../jobs/probePolicies";
+import { known, valueOr, type Observed } from "../observed";
+import type { Reader } from "../reader";
 
-export type Direction = "ingress" | "egress";
-
-/** The effect of one network policy on traffic between two server pods. */
-export interface PolicyView {
-  readonly kind: "NetworkPolicy" | "CiliumNetworkPolicy" | "CiliumClusterwideNetworkPolicy";
-  readonly name: string;
-  /** The directions in which the policy isolates the server's pods. */
+/** A network policy, with its effect on traffic between the server pods. */
+export interface PolicyView extends Policy {
+  /** The directions in which the policy isolates every server pod. */
   readonly isolates: readonly Direction[];
-  /** The traffic that the policy allows between server pods, as entries such as "ingress 8201". */
+  /** The traffic that the policy allows between all server pods, as entries such as "ingress 8201". */
   readonly allows: readonly string[];
-  /**
-   * True if the policy has a deny rule, which overrides every allow rule. An empty Cilium deny rule does not
-   * count, because it only isolates the pods, like an empty allow rule.
-   */
+  /** True if the policy has a deny rule for a server, which overrides every allow rule. */
   readonly denies: boolean;
-  /** The selectors of the pods whose egress the policy restricts, whether or not they are servers. */
-  readonly egressSelectors: readonly unknown[];
 }
 
-type Labels = Readonly<Record<string, string>>;
-
-/** Returns true if the policy restricts the egress of a pod with these labels in the server's namespace. */
-export function restrictsEgressOf(policy: PolicyView, namespace: string, labels: Labels): boolean {
-  return policy.egressSelectors.some((one) => endpointMatches(one, withNamespace(labels, namespace)));
+/** The pods and the port against which the policies are evaluated. */
+export interface PolicySubjects {
+  readonly servers: readonly [PodIdentity, ...PodIdentity[]];
+  readonly probe: PodIdentity;
+  /** The port on which the API server listens, if it could be read. */
+  readonly apiPort?: number | undefined;
 }
 
-function withNamespace(labels: Labels, namespace: string): Labels {
+/**
+ * Starts reading the network policies.
+ * @param labels the labels of the server's pod template
+ */
+export function readPolicies(
+  reader: Reader,
+  set: Promise<Observed<unknown>>,
+  space: Promise<Observed<unknown>>,
+  labels: Promise<Readonly<Record<string, string>>>,
+) {
+  const { namespace, release, replicas } = reader.config;
+  const pods = Promise.all([set, space, labels]).then(([one, own, podLabels]) => {
+    const namespaceLabels = labelsAt(valueOr(own, undefined), "metadata", "labels");
+    const found = templateIdentity(valueOr(one, undefined), namespace, namespaceLabels);
+    const template = { ...found, name: release, labels: podLabels };
+    return { servers: serverIdentities(template, replicas), probe: probeIdentity(template) };
+  });
+  const views = async (policies: readonly Policy[] = []) => {
+    const { servers } = await pods;
+    return policies.map((policy) => policyView(policy, servers));
+  };
   return {
-    ...labels,
-    "k8s:io.kubernetes.pod.namespace": namespace,
-    "io.kubernetes.pod.namespace": namespace,
+    policies: reader.read("the NetworkPolicies", async (kube) =>
+      views(await listPolicies(kube, "NetworkPolicy", namespace)),
+    ),
+    ciliumPolicies: reader.read("the CiliumNetworkPolicies", async (kube) => {
+      const [own, wide = []] = await Promise.all([
+        listPolicies(kube, "CiliumNetworkPolicy", namespace),
+        listPolicies(kube, "CiliumClusterwideNetworkPolicy", namespace),
+      ]);
+      return own && views([...own, ...wide]);
+    }),
+    policySubjects: reader
+      .read("the API server's port", readApiServerPort)
+      .then(async (port) => known<PolicySubjects>({ ...(await pods), apiPort: valueOr(port, undefined) })),
   };
 }
 
-export function networkPolicyView(
-  object: unknown,
-  labels: Readonly<Record<string, string>>,
-  namespaceLabels: Readonly<Record<string, string>>,
-): PolicyView {
-  const spec = at(object, "spec");
-  const selected = selectorMatchesLabels(at(spec, "podSelector") ?? {}, labels);
-  const types = textsAt(spec, "policyTypes");
-  const isolates: Direction[] = [];
-  if (selected && (types.length === 0 || types.includes("Ingress"))) isolates.push("ingress");
-  const hasEgress = types.includes("Egress") || (types.length === 0 && listAt(spec, "egress").length > 0);
-  if (selected && hasEgress) isolates.push("egress");
-  const egressSelectors = hasEgress ? [at(spec, "podSelector") ?? {}] : [];
-  const allows = isolates.flatMap((direction) =>
+function policyView(policy: Policy, servers: readonly PodIdentity[]): PolicyView {
+  const isolated = DIRECTIONS.filter((direction) => servers.every((pod) => isolates(policy, pod, direction)));
+  const allows = isolated.flatMap((direction) =>
     RAFT_PORTS.filter((port) =>
-      listAt(spec, direction).some(
-        (rule) =>
-          allowsPort(rule, port) &&
-          allowsPeer(rule, direction === "ingress" ? "from" : "to", labels, namespaceLabels),
-      ),
+      servers.every((pod) => servers.every((peer) => allowsPeer(policy, pod, direction, peer, port))),
     ).map((port) => `${direction} ${port}`),
   );
-  return { kind: "NetworkPolicy", name: nameOf(object), isolates, allows, denies: false, egressSelectors };
-}
-
-function allowsPort(rule: unknown, port: number): boolean {
-  const ports = listAt(rule, "ports");
-  return (
-    ports.length === 0 ||
-    ports.some((one) => {
-      if ((textAt(one, "protocol") ?? "TCP") !== "TCP") return false;
-      const first = at(one, "port");
-      if (first === undefined) return true;
-      if (first === port) return true;
-      if (first === "http" || first === "https") return port === 8200;
-      if (first === "https-internal") return port === 8201;
-      const last = numberAt(one, "endPort");
-      return typeof first === "number" && last !== undefined && first <= port && port <= last;
-    })
-  );
-}
-
-function allowsPeer(
-  rule: unknown,
-  key: "from" | "to",
-  labels: Readonly<Record<string, string>>,
-  namespaceLabels: Readonly<Record<string, string>>,
-): boolean {
-  const peers = listAt(rule, key);
-  return (
-    peers.length === 0 ||
-    peers.some((peer) => {
-      // An ipBlock does not count as allowing the traffic, because the addresses of future pods are not known
-      // yet.
-      if (at(peer, "ipBlock") !== undefined) return false;
-      const space = at(peer, "namespaceSelector");
-      const pods = at(peer, "podSelector");
-      return (
-        (space === undefined || selectorMatchesLabels(space, namespaceLabels)) &&
-        (pods === undefined || selectorMatchesLabels(pods, labels))
-      );
-    })
-  );
+  const denies = servers.some((pod) => DIRECTIONS.some((one) => denyRules(policy, pod, one).length > 0));
+  return { ...policy, isolates: isolated, allows, denies };
 }
 
 /**
- * Evaluates a Cilium network policy for traffic between server pods. A rule that this function does not
- * understand counts as allowing nothing.
+ * Returns true if the policy allows a pod TCP traffic with another server. A rule that this function does not
+ * understand counts as allowing nothing. So does an ipBlock, because the addresses of future pods are not known.
  */
-export function ciliumPolicyView(
-  object: unknown,
-  kind: PolicyView["kind"],
-  namespace: string,
-  labels: Readonly<Record<string, string>>,
-): PolicyView {
-  const specs = [at(object, "spec"), ...listAt(object, "specs")].filter((spec) => spec !== undefined);
-  const own = withNamespace(labels, namespace);
-  const mine = specs.filter((spec) => endpointMatches(at(spec, "endpointSelector"), own));
-  const isolates = (["ingress", "egress"] as const).filter((direction) =>
-    mine.some((spec) => ciliumIsolates(spec, direction)),
-  );
-  const allows = isolates.flatMap((direction) =>
-    RAFT_PORTS.filter((port) =>
-      mine
-        .flatMap((spec) => listAt(spec, direction))
-        .some((rule) => ciliumRuleAllows(rule, direction, port, own)),
-    ).map((port) => `${direction} ${port}`),
-  );
-  const denies = mine
-    .flatMap((spec) => [...listAt(spec, "ingressDeny"), ...listAt(spec, "egressDeny")])
-    .some((rule) => !isDeepStrictEqual(rule, {}));
-  const egressSelectors = specs
-    .filter((spec) => ciliumIsolates(spec, "egress"))
-    .map((spec) => at(spec, "endpointSelector"));
-  return { kind, name: nameOf(object), isolates, allows, denies, egressSelectors };
-}
-
-/**
- * Returns true if the policy isolates the pods in this direction. As in Cilium (pkg/policy/api, Sanitize),
- * enableDefaultDeny takes precedence, and an empty list of rules isolates nothing.
- */
-function ciliumIsolates(spec: unknown, direction: Direction): boolean {
-  const said = booleanAt(spec, "enableDefaultDeny", direction);
-  return said ?? (listAt(spec, direction).length > 0 || listAt(spec, `${direction}Deny`).length > 0);
-}
-
-function endpointMatches(selector: unknown, labels: Readonly<Record<string, string>>): boolean {
-  if (selector === undefined) return false;
-  const plain = Object.fromEntries(
-    Object.entries(labels).flatMap(([key, value]) => [
-      [key, value],
-      [`k8s:${key}`, value],
-      [`any:${key}`, value],
-    ]),
-  );
-  return selectorMatchesLabels(selector, plain);
-}
-
-function ciliumRuleAllows(
-  rule: unknown,
+export function allowsPeer(
+  policy: Policy,
+  pod: PodIdentity,
   direction: Direction,
+  peer: PodIdentity,
   port: number,
-  labels: Readonly<Record<string, string>>,
 ): boolean {
   const side = direction === "ingress" ? "from" : "to";
-  const endpoints = at(rule, `${side}Endpoints`);
-  const entities = textsAt(rule, `${side}Entities`);
-  const others = [
-    `${side}CIDR`,
-    `${side}CIDRSet`,
-    `${side}FQDNs`,
-    `${side}Services`,
-    `${side}Groups`,
-    `${side}Nodes`,
-  ];
-  const anyPeer =
-    endpoints === undefined && entities.length === 0 && others.every((key) => at(rule, key) === undefined);
-  const named =
-    entities.some((entity) => entity === "all" || entity === "cluster") ||
-    listAt(rule, `${side}Endpoints`).some((selector) => endpointMatches(selector, labels));
-  // As in Cilium (pkg/policy, mergeIngress), a rule without ports allows only the peers that it names, so the
-  // empty rule {} allows nothing.
-  if (at(rule, "toPorts") === undefined) return named && at(rule, "icmps") === undefined;
-  const ports = listAt(rule, "toPorts").flatMap((one) => listAt(one, "ports"));
+  const names = port === 8200 ? ["http", "https"] : ["https-internal"];
+  return allowRules(policy, pod, direction).some((rule) => {
+    const ports = portsOf(policy, rule, "TCP");
+    if (!ports.some((one) => covers(one, port) || names.includes(one.name ?? ""))) return false;
+    if (hasAnyPeer(policy, rule, side)) return true;
+    if (policy.kind === "NetworkPolicy") return listAt(rule, side).some((one) => peerMatches(one, peer));
+    return (
+      textsAt(rule, `${side}Entities`).some((entity) => entity === "all" || entity === "cluster") ||
+      listAt(rule, `${side}Endpoints`).some((selector) => endpointMatches(selector, peer))
+    );
+  });
+}
+
+/** Returns true if the selectors of a NetworkPolicy's peer match the pod. */
+export function peerMatches(peer: unknown, pod: PodIdentity): boolean {
   return (
-    (named || anyPeer) &&
-    ports.some(
-      (one) =>
-        ["TCP", "ANY", undefined].includes(textAt(one, "protocol")) &&
-        ["0", String(port)].includes(textAt(one, "port") ?? ""),
-    )
+    at(peer, "ipBlock") === undefined &&
+    selectorMatchesLabels(at(peer, "namespaceSelector") ?? {}, pod.namespaceLabels) &&
+    selectorMatchesLabels(at(peer, "podSelector") ?? {}, pod.labels)
   );
+}
+
+const CILIUM_PEERS = ["Endpoints", "Entities", "CIDR", "CIDRSet", "FQDNs", "Services", "Groups", "Nodes"];
+
+/**
+ * Returns true if a rule names no peer, and so allows all. As in Cilium (pkg/policy, mergeIngress), that needs ports in
+ * a Cilium rule: the empty rule {} allows nothing.
+ */
+export function hasAnyPeer({ kind }: Policy, rule: unknown, side: "from" | "to"): boolean {
+  if (kind === "NetworkPolicy") return listAt(rule, side).length === 0;
+  return at(rule, "toPorts") !== undefined && CILIUM_PEERS.every((key) => at(rule, side + key) === undefined);
+}
+
+/** A range of ports, or a named port, whose range is empty. */
+export interface PortRange {
+  readonly first: number;
+  readonly last: number;
+  readonly name?: string;
+}
+
+const ALL_PORTS: PortRange = { first: 1, last: 65535 };
+
+export function covers({ first, last }: PortRange, port: number): boolean {
+  return first <= port && port <= last;
+}
+
+/** Returns the ports of a protocol that a rule allows. */
+export function portsOf({ kind }: Policy, rule: unknown, protocol: "TCP" | "UDP"): PortRange[] {
+  const isCilium = kind !== "NetworkPolicy";
+  const ports = isCilium
+    ? listAt(rule, "toPorts").flatMap((one) => listAt(one, "ports"))
+    : listAt(rule, "ports");
+  if (ports.length === 0) return at(rule, "icmps") === undefined ? [ALL_PORTS] : [];
+  return ports
+    .filter((one) => [protocol, "ANY"].includes(textAt(one, "protocol") ?? (isCilium ? "ANY" : "TCP")))
+    .map((one) => {
+      const port = numberAt(one, "port") ?? textAt(one, "port") ?? 0;
+      const first = Number(port);
+      if (Number.isNaN(first)) return { first: 0, last: -1, name: String(port) };
+      return first === 0 ? ALL_PORTS : { first, last: numberAt(one, "endPort") || first };
+    });
 }

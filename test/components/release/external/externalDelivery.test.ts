@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { externalFacts } from "../../../../components/release/external/externalFacts";
 import { QUOTA_PERMISSIONS, PERMISSIONS } from "../../../../components/gate/permissions/permissions";
-import { CLUSTER_READS, LABEL_PERMISSIONS } from "../../../../docs/generate/gateReads";
+import { CLUSTER_READS, LABEL_PERMISSIONS, POLICY_READS } from "../../../../docs/generate/gateReads";
 import { permissionName } from "../../../../components/cluster/permission";
 import type { Step } from "../../../../components/run/step";
 import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
@@ -61,6 +61,7 @@ describe("delivery by another tool", () => {
         ...ARGO_PERMISSIONS,
         ...CLUSTER_READS,
         ...LABEL_PERMISSIONS,
+        ...POLICY_READS,
       ].map(permissionName);
       assert.deepEqual([...used].filter((right) => !granted.includes(right)).sort(), []);
     });

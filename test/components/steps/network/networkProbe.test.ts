@@ -6,6 +6,8 @@ import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError } from "../../../../components/cluster/kubeClient";
 import { selectorMatchesLabels } from "../../../../components/cluster/selector";
 import { networkPolicyObject } from "../../../../components/cluster/raftPolicyObjects";
+import { remedyOf, remedyText } from "../../../../components/config/remedy";
+import type { ProbeAccess } from "../../../../components/steps/network/probeAccess";
 import { readProbe, startProbes } from "../../../../components/steps/network/probeRun";
 import { probeClient, probePods } from "../../../../components/jobs/probePods";
 import { runPhases } from "../../../../components/steps/runStep";
@@ -13,6 +15,8 @@ import { networkProbe } from "../../../../components/steps/network/networkProbe"
 import { StepFixture, STATEFUL_SET, PODS, oneNode } from "../../../support/fixtures/stepContext";
 import { LABELS, node, statefulSet } from "../../../support/fixtures/workloadObjects";
 import { tempFolder } from "../../../support/tempFolder";
+import { PLACE } from "../../../support/printed";
+import { ALL_CLOSED, ALL_OPEN, API_CLOSED } from "./probeLogs";
 import { rejection } from "../../../support/refuses";
 
 const SET = statefulSet(1) as never;
@@ -115,8 +119,8 @@ describe("the pods of the probe", () => {
       status: { phase: "Running", containerStatuses },
     });
     kube.text = (_path, query) =>
-      Promise.resolve(query?.["container"] === "probe" ? "open 10.0.0.1:8200\ncomplete" : "of the proxy");
-    assert.equal((await readProbe(context)).open, 1);
+      Promise.resolve(query?.["container"] === "probe" ? ALL_OPEN : "of the proxy");
+    assert.equal((await readProbe(context)).open, 2);
   });
 
   it("are never ready, so that no Service of the user's own sends clients there by fewer labels (I7)", async () => {
@@ -247,6 +251,12 @@ Code: 403. Raw Message:
     ]);
   });
 
+  it("tests DNS by the API server's name if no server can be reached by its own (F49)", () => {
+    const pod = probeClient(SET, 0, "node-0", { targets: [], needsDns: true });
+    assert.equal(run(API_ANSWERS, pod)[0], "named https://kubernetes.default.svc:443");
+    assert.match(run("*) ;;", pod)[0] ?? "", /^unnamed /);
+  });
+
   it("trusts a TLS listener only by its own CA and name (F61), and mounts both", () => {
     const tls = { serverName: "bao.example", caSecret: "bao-ca", caKey: "tls.crt" };
     const pod = probeClient(SET, 0, "node-0", { targets: [], server: { url: NAME, tls } });
@@ -260,8 +270,15 @@ Code: 403. Raw Message:
 });
 
 describe("what the probe found", () => {
-  function fixture(...lines: readonly string[]): StepFixture {
-    const step = new StepFixture("network-probe");
+  const TESTED: ProbeAccess = {
+    added: [],
+    testsEgress: true,
+    reachesServer: true,
+    restricting: [],
+    ours: [],
+  };
+
+  function logged(log: string, step = new StepFixture("network-probe")): StepFixture {
     const labels = { "openbao-raft-migration/probe": "client" };
     step.kube
       .put(`${PODS}/openbao-raft-probe-client-0`, {
@@ -269,72 +286,53 @@ describe("what the probe found", () => {
         spec: { nodeName: "node-0" },
         status: { phase: "Succeeded" },
       })
-      .answer("text", /probe-client-0\/log$/, () => ["open 10.0.0.1:8200", ...lines, "complete"].join("\n"));
+      .answer("text", /probe-client-0\/log$/, () => log);
     return step;
   }
-  const verify = (step: StepFixture) => networkProbe.verify(step.context);
+  const verify = (step: StepFixture, access: Partial<ProbeAccess> = {}) =>
+    networkProbe.verify(step.context, { ...TESTED, ...access });
 
   it("is told with the nodes from which name and API server answered", async () => {
-    const found = await verify(fixture(`named ${NAME}`, "api-open https://10.96.0.1:443"));
-    assert.deepEqual(found, { connections: 1, nodes: ["node-0"], named: ["node-0"], api: ["node-0"] });
+    const found = await verify(logged(ALL_OPEN));
+    assert.deepEqual(found, { connections: 2, nodes: ["node-0"], named: ["node-0"], api: ["node-0"] });
   });
 
   it("refuses all that does not answer, at once (F44, F49, I10)", async () => {
-    const step = fixture(
-      "blocked 10.0.0.1:8201",
-      `unnamed ${NAME} no such host`,
-      "api-closed https://10.96.0.1:443 timeout",
-    );
-    const error = await rejection(verify(step));
+    const error = await rejection(verify(logged(ALL_CLOSED)));
     for (const part of [
       /port 8201.*\[F44\]/,
-      /node-0 -> http:\/\/openbao-0.openbao-internal:8200: no such host.*\[F49\]/,
-      /node-0 -> https:\/\/10.96.0.1:443: timeout.*\[I10\]/,
+      /node-0 -> http:\/\/openbao-0.openbao-internal:8200: context deadline exceeded.*\[F49\]/,
+      /node-0 -> https:\/\/[\d.]+:443: context deadline exceeded.*\[I10\]/,
     ])
       assert.match(error.message, part);
   });
 
-  it("refuses no API server that policies open by the label which probes leave out (I10)", async () => {
-    const step = fixture("api-closed https://10.96.0.1:443 timeout");
-    step.kube.put("/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/api", {
-      spec: { podSelector: { matchLabels: { component: "server" } } },
-    });
-    await verify(step);
+  it("refuses a log that lacks any one result", async () => {
+    for (const result of [/^open .*$/gm, /^named .*$/m, /^api-open .*$/m, /^complete$/m])
+      await assert.rejects(verify(logged(ALL_OPEN.replace(result, ""))), /on node-0 did not finish/);
   });
 
-  const policies = {
-    "a NetworkPolicy": [
-      "networking.k8s.io/v1/namespaces/openbao/networkpolicies",
-      { podSelector: { matchLabels: { component: "server" } } },
-    ],
-    "a CiliumNetworkPolicy": [
-      "cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies",
-      { endpointSelector: { matchLabels: { "k8s:component": "server" } } },
-    ],
-  } as const;
-  for (const [kind, [path, spec]] of Object.entries(policies)) {
-    it(`refuses neither DNS nor API server where ${kind} opens them by that label (F49, I10)`, async () => {
-      const step = fixture(`unnamed ${NAME} no such host`, "api-closed https://10.96.0.1:443 timeout");
-      step.kube.put(`/apis/${path}/egress`, { spec });
-      await verify(step);
-    });
-  }
-});
+  it("asks one node only for the API server (I10)", async () => {
+    const log = ALL_OPEN.replace(/^(open|named) .*\n/gm, "");
+    assert.deepEqual((await verify(logged(log, oneNode("network-probe"))))["api"], ["node-0"]);
+    await assert.rejects(verify(logged(API_CLOSED, oneNode("network-probe"))), /\[I10\]$/);
+  });
 
-describe("a move that ends with one node", () => {
-  it("asks only for the way to the API server, and refuses where that is closed (I10)", async () => {
-    const one = oneNode("network-probe");
-    const said = (...lines: readonly string[]) =>
-      one.kube
-        .put(`${PODS}/openbao-raft-probe-client-0`, {
-          metadata: { labels: { "openbao-raft-migration/probe": "client" } },
-          spec: { nodeName: "node-0" },
-          status: { phase: "Succeeded" },
-        })
-        .answer("text", /probe-client-0\/log$/, () => [...lines, "complete"].join("\n"));
-    said("api-open https://10.96.0.1:443");
-    assert.deepEqual((await networkProbe.verify(one.context))["api"], ["node-0"]);
-    said("api-closed https://10.96.0.1:443 timeout");
-    await assert.rejects(networkProbe.verify(one.context), /\[I10\]/);
+  it("prints the missing rule for the user's policy, and how not to leave openbao-raft alone", async () => {
+    const policy = (name: string) => [{ kind: "NetworkPolicy" as const, name, specs: [] }];
+    const access = { restricting: policy("keep-inside"), ours: policy("openbao-raft") };
+    const error = await rejection(verify(logged(API_CLOSED, oneNode("network-probe")), access));
+    assert.match(
+      remedyText(remedyOf(error), PLACE),
+      /NetworkPolicy keep-inside.*\n {2}- ports: .*port: 6443[^]*delete networkpolicy openbao-raft/,
+    );
+  });
+
+  it("records no success of probes that lack the server's policies, and says so", async () => {
+    const step = logged(ALL_OPEN);
+    const { named, api } = await verify(step, { testsEgress: false });
+    assert.deepEqual([named, api], [[], []]);
+    assert.match(step.said.join(), /the API server and DNS are not tested/);
+    await assert.rejects(verify(logged(ALL_CLOSED), { testsEgress: false }), /\[F44\]$/);
   });
 });

@@ -45,7 +45,12 @@ function cluster(network: Network): StepFixture {
         return `${network.drops(own, to, port) ? "blocked" : "open"} ${target}`;
       });
     const named = network.resolves ? "named" : "unnamed";
-    const said = [...found, `${named} ${valueOf("PROBE_NAME")}`, "complete"].join("\n");
+    const said = [
+      ...found,
+      `${named} ${valueOf("PROBE_NAME")}`,
+      "api-open https://10.96.0.1:443",
+      "complete",
+    ].join("\n");
     kube.answer("text", `${PODS}/${name}/log`, () => said);
   });
   return fixture;

@@ -20,6 +20,7 @@ import { helmHazards } from "./helmHazards";
 import { keyHazards } from "./keyHazards";
 import { networkHazards } from "./networkHazards";
 import { outsideCopyHazards } from "./outsideCopyHazards";
+import { policyHazards } from "./policyHazards";
 import { raftHazards } from "./raftHazards";
 import { raftStartHazards } from "./raftStartHazards";
 import { raftWriteHazards } from "./raftWriteHazards";
@@ -53,6 +54,7 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...storeHazards,
   ...seLinuxHazards,
   ...networkHazards,
+  ...policyHazards,
   ...raftStartHazards,
   ...clientHazards,
   ...followerHazards,

@@ -1,4 +1,9 @@
-import { BATCH, POLICIES, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import {
+  BATCH,
+  DNS_AND_API_SERVER,
+  POLICIES,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
 import { job } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
@@ -30,6 +35,7 @@ export function plantLabelledUnsealer({ kube }: GateFixture): void {
       spec: {
         podSelector: { matchLabels: { component: "server" } },
         policyTypes: ["Egress"],
+        egress: [DNS_AND_API_SERVER],
       },
     });
 }

@@ -1,0 +1,69 @@
+// What a network policy must allow so that a server reaches the Kubernetes API server and DNS.
+import { kubectl } from "../config/commands";
+import { snippetOf, type RemedyPart } from "../config/remedy";
+import { listAt, numberAt } from "./fields";
+import type { KubeClient } from "./kubeClient";
+import type { KubeObject } from "./kubeObject";
+import type { Policy } from "./networkPolicies";
+import { POLICY_NAME } from "./raftPolicyObjects";
+import { clean } from "./text";
+
+export type Destination = "the API server" | "DNS";
+
+/**
+ * Returns the port on which the API server listens. Policies see that port, because they apply after the Service's
+ * port 443 was translated. Returns undefined if it cannot be read, because the permission is optional.
+ */
+export async function readApiServerPort(kube: KubeClient): Promise<number | undefined> {
+  const path = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
+  const slice = await kube.find<KubeObject>(path).catch(() => undefined);
+  return numberAt(listAt(slice, "ports")[0], "port");
+}
+
+/**
+ * Returns the rules that the user has to add. They name ports and no addresses, because addresses change, and
+ * because Cilium does not match an ipBlock against a node.
+ * @param restricting the user's policies that restrict the server's egress
+ */
+export function allowEgress(
+  destinations: readonly Destination[],
+  restricting: readonly Policy[],
+  apiPort: number | undefined,
+): RemedyPart[] {
+  const [first] = restricting;
+  if (first === undefined)
+    return [
+      `No NetworkPolicy or Cilium policy of yours restricts the server's egress. Allow it to reach ${destinations.join(" and ")} in your firewall, service mesh or other policies.`,
+    ];
+  const isCilium = first.kind !== "NetworkPolicy";
+  const port = (number: number, protocol = "TCP") =>
+    `{ port: ${isCilium ? `"${number}"` : number}, protocol: ${protocol} }`;
+  const rule = (ports: string[]) =>
+    isCilium ? `- toPorts: [{ ports: [${ports.join(", ")}] }]` : `- ports: [${ports.join(", ")}]`;
+  const rules = {
+    "the API server": isCilium
+      ? "- toEntities: [kube-apiserver]"
+      : rule((apiPort === undefined ? [443, 6443] : [apiPort]).map((one) => port(one))),
+    DNS: rule([port(53, "UDP"), port(53)]),
+  };
+  return [
+    `Add this to spec.egress of ${first.kind} ${clean(first.name)}, or of another policy of yours that selects the server's pods:`,
+    snippetOf(destinations.map((one) => rules[one]).join("\n")),
+    ...(isCilium ? ["A rule in egressDeny overrides this, so it must not cover these connections."] : []),
+    ...(isCilium || !destinations.includes("the API server")
+      ? []
+      : [
+          'A policy sees the addresses and the port behind the Service "kubernetes", not those of the Service. If you limit the rule with an ipBlock, cover all addresses that this shows:',
+          kubectl(["get", "endpointslice", "kubernetes"], { namespace: "default" }),
+        ]),
+  ];
+}
+
+/** The advice for a user who would rather delete a policy than extend it, once this program's policy exists. */
+export function deleteBoth(ours: readonly Policy[]): RemedyPart[] {
+  if (ours.length === 0) return [];
+  return [
+    `If you delete your policies instead, delete ${POLICY_NAME}, too, because it would then restrict the server alone:`,
+    ...ours.map(({ kind }) => kubectl(["delete", kind.toLowerCase(), POLICY_NAME])),
+  ];
+}

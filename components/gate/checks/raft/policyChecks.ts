@@ -1,0 +1,177 @@
+import { allowEgress, deleteBoth, type Destination } from "../../../cluster/apiServerEgress";
+import { denyRules, DIRECTIONS, isolates, specsFor, type Policy } from "../../../cluster/networkPolicies";
+import { POLICY_NAME, RAFT_PORTS } from "../../../cluster/raftPolicyObjects";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { restrictsAll, testedServers } from "../../../jobs/probePolicies";
+import { isPastOldServer, isPastStage } from "../../progress";
+import { policiesOf } from "../../raftPorts";
+import type { ClusterState } from "../../read/clusterState";
+import { valueOr } from "../../read/observed";
+import { allowsPeer, type PolicySubjects } from "../../read/raft/readPolicies";
+import { allowsEgress } from "../../serverEgress";
+import { waive } from "../../waivers";
+import { withFollowersDue } from "../../withFollowersDue";
+import {
+  fail,
+  judgeObserved,
+  notApplicable,
+  pass,
+  shortList,
+  unclear,
+  type Check,
+  type Judgement,
+} from "../check";
+
+/**
+ * Evaluates the network policies against the labels that each server will really have. These checks name a certain
+ * cause in the first preview, and decide what the probe pods of stage network cannot test.
+ */
+export const policyChecks: readonly Check[] = [
+  // See openbao serviceregistration/kubernetes, setInitialState.
+  {
+    id: "server-egress",
+    stage: "every",
+    hazard: {
+      ids: ["I10", "F49"],
+      loss: "on Raft, a server that cannot reach the API server hangs at its start, so the cutover's outage does not end. Without DNS, no follower joins",
+    },
+    severity: "block",
+    waivable: true,
+    observe:
+      "whether the NetworkPolicies and Cilium policies that select each server allow its egress to the API server and, with followers, to DNS",
+    judge: (state, config) => {
+      const destinations: Destination[] =
+        config.replicas === 1 ? ["the API server"] : ["the API server", "DNS"];
+      const expected = `network policies that let every server reach ${destinations.join(" and ")}`;
+      const judge = withPolicies(expected, (policies, subjects) =>
+        judgeEgress(policies, subjects, { destinations, expected, state, config }),
+      );
+      // A server that is on Raft already is restarted by the cutover, too.
+      const isRestartDue = !isPastOldServer(state) && !isPastStage(state, "replicas");
+      if (!isRestartDue && config.replicas === 1) return notApplicable("the server is past its cutover");
+      return (isRestartDue ? judge : withFollowersDue(judge))(state, config);
+    },
+    remedy:
+      "In a network policy of your own that selects the server's pods, allow egress to the port on which the API server listens, and to DNS. The finding prints the rules.",
+  },
+  // See kubernetes.io, StatefulSets: Pod Name Label.
+  {
+    id: "policies-per-pod",
+    stage: "every",
+    hazard: { ids: ["F44", "F45", "F46"], loss: "the servers cannot reach each other, so no follower joins" },
+    severity: "block",
+    waivable: true,
+    followersOnly: true,
+    observe:
+      "whether policies that select only some of the servers, for example by the pod's name, allow ports 8200 and 8201, and deny rules that the probe pods cannot test",
+    judge: withFollowersDue((state, config) => {
+      const expected = "ports 8200 and 8201 open between all servers";
+      return withPolicies(expected, (policies, subjects) => {
+        const closed = closedPerPod(policies, subjects);
+        if (closed.length > 0) return fail(shortList(closed), expected);
+        const denying = untestedDenials(policies, subjects);
+        return denying.length > 0
+          ? unclear(`the probe pods cannot test the deny rules of ${titles(denying)}`, expected)
+          : pass("no policy closes a port for single servers", expected);
+      })(state, config);
+    }),
+    remedy: (config, now) => [
+      "Let the policy select all servers, by the labels of the StatefulSet's selector. Stage network then opens the ports between them.",
+      "If you know that the ports are open, waive this check:",
+      waive("policies-per-pod", "The ports are open between all servers", config, now),
+    ],
+  },
+];
+
+/** Gives `judge` the user's own policies. The policy openbao-raft only covers what they restrict already. */
+function withPolicies(
+  expected: string,
+  judge: (policies: readonly Policy[], subjects: PolicySubjects) => Judgement,
+): Check["judge"] {
+  return (state) => {
+    if (valueOr(state.statefulSet, undefined)?.hostNetwork === true)
+      return notApplicable("network policies do not apply to pods on the host network");
+    const own = policiesOf(state).filter(({ name }) => name !== POLICY_NAME);
+    return judgeObserved(state.policies, expected, () =>
+      judgeObserved(state.ciliumPolicies, expected, () =>
+        judgeObserved(state.policySubjects, expected, (subjects) => judge(own, subjects)),
+      ),
+    );
+  };
+}
+
+interface EgressQuestion {
+  readonly destinations: readonly Destination[];
+  readonly expected: string;
+  readonly state: ClusterState;
+  readonly config: MigrationConfig;
+}
+
+function judgeEgress(
+  policies: readonly Policy[],
+  { servers, probe, apiPort }: PolicySubjects,
+  { destinations, expected, state, config }: EgressQuestion,
+): Judgement {
+  const tested = testedServers(policies, servers, probe);
+  const answers = servers.flatMap((pod) =>
+    destinations.map((to) => ({ pod, to, allowed: allowsEgress(policies, pod, to, apiPort) })),
+  );
+  const blocked = answers.filter(({ allowed }) => allowed === "no");
+  const uncertain = answers.filter(({ allowed }) => allowed === "perhaps");
+  const found = blocked.length > 0 ? blocked : uncertain.filter(({ pod }) => !tested.includes(pod));
+  if (found.length === 0)
+    return uncertain.length > 0
+      ? notApplicable("stage network tests these connections")
+      : pass("the policies allow it", expected);
+  const lacking = destinations.filter((one) => found.some(({ to }) => to === one));
+  const restricting = policies.filter((policy) =>
+    found.some(({ pod }) => isolates(policy, pod, "egress") || denyRules(policy, pod, "egress").length > 0),
+  );
+  const port = apiPort === undefined ? "" : ` (port ${apiPort})`;
+  const targets = lacking.map((to) => (to === "DNS" ? to : to + port)).join(" or ");
+  const pods = shortList([...new Set(found.map(({ pod }) => pod.name))]);
+  const remedy = [
+    ...allowEgress(lacking, restricting, apiPort),
+    ...deleteBoth(policiesOf(state).filter(({ name }) => name === POLICY_NAME)),
+    "If you know that the server has this access, waive this check:",
+    waive("server-egress", "The server has this access", config, state.takenAt),
+  ];
+  if (blocked.length > 0)
+    return fail(
+      `no rule lets ${pods} reach ${targets}. Egress is restricted by ${titles(restricting)}`,
+      expected,
+      remedy,
+    );
+  const why = `it is not certain that ${titles(restricting)} lets ${pods} reach ${targets}, and the probe pods cannot test it`;
+  return { ...unclear(why, expected), remedy };
+}
+
+/** Describes the Raft ports that are closed in a direction which the policy openbao-raft does not cover. */
+function closedPerPod(policies: readonly Policy[], { servers }: PolicySubjects): string[] {
+  const closed = DIRECTIONS.filter((one) => !restrictsAll(policies, servers, one)).flatMap((direction) =>
+    servers.flatMap((pod) => {
+      const restricting = policies.filter((policy) => isolates(policy, pod, direction));
+      const peers = servers.filter(({ name }) => name !== pod.name);
+      const ports = RAFT_PORTS.filter((port) =>
+        peers.some((peer) => !policies.some((policy) => allowsPeer(policy, pod, direction, peer, port))),
+      );
+      return restricting.length === 0 || ports.length === 0
+        ? []
+        : [`${titles(restricting)} closes ${direction} ${ports.join(" and ")} of ${pod.name}`];
+    }),
+  );
+  return [...new Set(closed)];
+}
+
+/** Returns the policies with a deny rule for a server that neither apply to the probe pods nor are copied for them. */
+function untestedDenials(policies: readonly Policy[], { servers, probe }: PolicySubjects): Policy[] {
+  return policies.filter((policy) => {
+    const isCopied = policy.kind === "CiliumNetworkPolicy" && specsFor(policy, servers[0]).length > 0;
+    const denies = servers.some((pod) => DIRECTIONS.some((one) => denyRules(policy, pod, one).length > 0));
+    return denies && !isCopied && specsFor(policy, probe).length === 0;
+  });
+}
+
+function titles(policies: readonly Policy[]): string {
+  return shortList(policies.map(({ kind, name }) => `${kind} ${name}`));
+}

@@ -1,0 +1,106 @@
+// The probe pods lack some labels of the server (ADR 3). This file builds the temporary policies with which they are
+// restricted exactly as the first server is, and says for which servers their results then hold.
+import { isDeepStrictEqual } from "node:util";
+import { OUR_LABELS } from "../cluster/fieldOwners";
+import {
+  allowRules,
+  denyRules,
+  DIRECTIONS,
+  isolates,
+  PROBE_LABEL,
+  specsFor,
+  type Direction,
+  type PodIdentity,
+  type Policy,
+} from "../cluster/networkPolicies";
+import { POLICY_NAME } from "../cluster/raftPolicyObjects";
+import { PROBE_PORTS, probeLabels } from "./probePods";
+
+type Servers = readonly [PodIdentity, ...PodIdentity[]];
+
+const PROBES = { matchExpressions: [{ key: PROBE_LABEL, operator: "Exists" }] };
+
+/** Returns the identity of a probe pod that connects to the others. */
+export function probeIdentity(template: PodIdentity): PodIdentity {
+  return { ...template, name: "probe", labels: probeLabels(template.labels, "client") };
+}
+
+/**
+ * Returns the policies to add for the probe pods: a copy of each policy that selects the first server but not the
+ * probes, and an exception for what restricts only the probes. A cluster-wide policy is not copied, because its rules
+ * mean something else in a namespace.
+ */
+export function probePolicies(policies: readonly Policy[], servers: Servers, probe: PodIdentity): Policy[] {
+  const copies = policies.flatMap((policy) => {
+    const shared = specsFor(policy, probe);
+    const missing = specsFor(policy, servers[0]).filter((spec) => !shared.includes(spec));
+    if (missing.length === 0 || policy.kind === "CiliumClusterwideNetworkPolicy") return [];
+    const selector = policy.kind === "NetworkPolicy" ? "podSelector" : "endpointSelector";
+    return [{ ...policy, specs: missing.map((spec) => ({ ...(spec as object), [selector]: PROBES })) }];
+  });
+  const exceptions = DIRECTIONS.flatMap((direction): Policy[] => {
+    const isProbeIsolated = [...policies, ...copies].some((one) => isolates(one, probe, direction));
+    if (!isProbeIsolated || restrictsAll(policies, servers, direction)) return [];
+    // The policy openbao-raft does not cover this direction, and a rule that admits servers by their labels does
+    // not admit a probe. Check policies-per-pod evaluates such rules.
+    const peers = { [direction === "ingress" ? "from" : "to"]: [{ podSelector: PROBES }] };
+    const raftOnly = { ...peers, ports: PROBE_PORTS.map((port) => ({ protocol: "TCP", port })) };
+    const rule = policies.some((one) => isolates(one, servers[0], direction)) ? raftOnly : {};
+    const policyTypes = [direction === "ingress" ? "Ingress" : "Egress"];
+    const spec = { podSelector: PROBES, policyTypes, [direction]: [rule] };
+    return [{ kind: "NetworkPolicy", name: direction, specs: [spec] }];
+  });
+  return [...copies, ...exceptions];
+}
+
+/** Returns true if one of the user's policies isolates every server, so that stage network opens the Raft ports. */
+export function restrictsAll(policies: readonly Policy[], servers: Servers, direction: Direction): boolean {
+  return policies.some(
+    (one) => one.name !== POLICY_NAME && servers.every((server) => isolates(one, server, direction)),
+  );
+}
+
+/** Returns the servers for which the probes' connections to DNS and the API server prove something. */
+export function testedServers(all: readonly Policy[], servers: Servers, probe: PodIdentity): PodIdentity[] {
+  // The policy openbao-raft and the exception for the Raft ports allow neither of the two.
+  const policies = all.filter(({ name }) => name !== POLICY_NAME);
+  const ofProbe = egressOf([...policies, ...probePolicies(policies, servers, probe)], probe);
+  return servers.filter((server) => isDeepStrictEqual(egressOf(policies, server), ofProbe));
+}
+
+/** Returns the egress rules of a pod in a form that can be compared. */
+function egressOf(policies: readonly Policy[], pod: PodIdentity): Set<string> {
+  const texts = (rulesOf: typeof allowRules, from: readonly Policy[]) =>
+    from.flatMap((one) => rulesOf(one, pod, "egress")).map((rule) => JSON.stringify(rule));
+  const allowsAll =
+    !policies.some((one) => isolates(one, pod, "egress")) ||
+    texts(
+      allowRules,
+      policies.filter(({ kind }) => kind === "NetworkPolicy"),
+    ).includes("{}");
+  const allowed = allowsAll
+    ? ["all"]
+    : texts(allowRules, policies).filter((text) => !text.includes(PROBE_LABEL));
+  return new Set([...allowed, ...texts(denyRules, policies).map((text) => `deny ${text}`)]);
+}
+
+/**
+ * Returns the object for one of `probePolicies`. Kubernetes deletes it together with the pod that owns it, so the
+ * program needs no permission to delete policies.
+ */
+export function probePolicyObject(
+  { kind, specs }: Policy,
+  index: number,
+  owner: { name: string; uid: string },
+) {
+  return {
+    apiVersion: kind === "NetworkPolicy" ? "networking.k8s.io/v1" : "cilium.io/v2",
+    kind,
+    metadata: {
+      name: `openbao-raft-probe-${index}`,
+      labels: { [PROBE_LABEL]: "policy", ...OUR_LABELS },
+      ownerReferences: [{ apiVersion: "v1", kind: "Pod", ...owner }],
+    },
+    ...(kind === "NetworkPolicy" ? { spec: specs[0] } : { specs }),
+  };
+}

@@ -1,0 +1,27 @@
+import { POLICIES } from "../../../../support/fixtures/gateFixture";
+import type { PlantedHazard } from "./plantedHazard";
+
+export const policyHazards: readonly PlantedHazard[] = [
+  {
+    check: "server-egress",
+    title: "a policy that lets the server reach DNS and nothing else (I10)",
+    plant: (fixture) =>
+      fixture.patch(`${POLICIES}/default-deny`, {
+        spec: { egress: [{ ports: [{ port: 53, protocol: "UDP" }] }] },
+      }),
+    found:
+      /^no rule lets openbao-0, openbao-1, openbao-2 reach the API server\. .* NetworkPolicy default-deny$/,
+  },
+  {
+    check: "policies-per-pod",
+    title: "a policy that isolates only the first server (F46)",
+    plant: ({ kube }) =>
+      kube.drop(`${POLICIES}/default-deny`).put(`${POLICIES}/first`, {
+        spec: {
+          podSelector: { matchLabels: { "statefulset.kubernetes.io/pod-name": "openbao-0" } },
+          ingress: [{ ports: [{ port: 8200 }] }],
+        },
+      }),
+    found: /^NetworkPolicy first closes ingress 8201 of openbao-0$/,
+  },
+];

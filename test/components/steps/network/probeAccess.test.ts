@@ -1,0 +1,48 @@
+import assert from "node:assert/strict";
+import { PROBE_LABEL } from "../../../../components/cluster/networkPolicies";
+import { addProbePolicies, readProbeAccess } from "../../../../components/steps/network/probeAccess";
+import { POLICIES } from "../../../support/fixtures/gateFixture";
+import { StepFixture } from "../../../support/fixtures/stepContext";
+import { statefulSet } from "../../../support/fixtures/workloadObjects";
+
+const CILIUM = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
+const CLUSTER_WIDE = "/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies";
+const SERVERS = { matchLabels: { component: "server" } };
+const PROBES = { matchExpressions: [{ key: PROBE_LABEL, operator: "Exists" }] };
+const RULES = { policyTypes: ["Egress"], egress: [{ ports: [{ port: 6443 }] }] };
+const OWNER = { name: "openbao-raft-probe-0", uid: "uid-1" };
+
+async function accessWith(path: string, spec: object) {
+  const fixture = new StepFixture("network-probe");
+  fixture.kube.put(`${path}/own`, { spec });
+  return { fixture, ...(await readProbeAccess(fixture.context, statefulSet(1))) };
+}
+
+describe("the network access of the probe pods (I10)", () => {
+  it("needs no policy if the user's select the probes like the server", async () => {
+    const { added, testsEgress } = await accessWith(POLICIES, { podSelector: {}, ...RULES });
+    assert.deepEqual([added, testsEgress], [[], true]);
+  });
+
+  it("comes from a copy that selects only the probes, and that Kubernetes deletes with a probe pod", async () => {
+    const { fixture, added, testsEgress } = await accessWith(POLICIES, { podSelector: SERVERS, ...RULES });
+    await addProbePolicies(fixture.context, added, OWNER);
+    const copy = fixture.kube.peek<{ spec: object; metadata: { ownerReferences: object } }>(
+      `${POLICIES}/openbao-raft-probe-0`,
+    );
+    assert.deepEqual(copy?.spec, { podSelector: PROBES, ...RULES });
+    assert.deepEqual(copy.metadata.ownerReferences, [{ apiVersion: "v1", kind: "Pod", ...OWNER }]);
+    assert.equal(testsEgress, true);
+    // The copy of an earlier probe is not taken for a policy of the user, and no probe runs next to it.
+    assert.deepEqual((await readProbeAccess(fixture.context, statefulSet(1))).added, added);
+    await assert.rejects(addProbePolicies(fixture.context, added, OWNER), /earlier probe to be gone/);
+  });
+
+  it("copies a CiliumNetworkPolicy, but proves nothing under a cluster-wide policy that it lacks", async () => {
+    const egress = [{ toEntities: ["kube-apiserver"] }];
+    const own = await accessWith(CILIUM, { endpointSelector: SERVERS, egress });
+    assert.deepEqual([own.added[0]?.specs, own.testsEgress], [[{ endpointSelector: PROBES, egress }], true]);
+    const wide = await accessWith(CLUSTER_WIDE, { endpointSelector: SERVERS, egress });
+    assert.deepEqual([wide.added, wide.testsEgress], [[], false]);
+  });
+});
