@@ -76,7 +76,10 @@ export function formatReport(report: GateReport, verbose = false): string {
   const more = verbose ? "" : ` To list all checks, use --verbose or set ${VERBOSE}=1.`;
   const help = `${docsPath("checks.md")} explains each check, and ${docsPath("codes.md")} the error codes of the steps.${more}`;
   const seal = report.seal.flatMap((line) => prose(line, line.startsWith(" ") ? "    " : "  ", IN_PULUMI));
-  const passed = report.unhealthy === undefined ? ["", "Checks that passed:", ...stageLines(report)] : [];
+  const passed =
+    report.unhealthy === undefined
+      ? ["", "Checks that passed:", ...stageLines(report), ...announcedLines(report)]
+      : [];
   return [
     ...headLines(report),
     ...(seal.length === 0 ? [] : ["", "How the servers are unsealed:", ...seal]),
@@ -168,6 +171,12 @@ function stageLines({ rows, blind, status }: GateReport): string[] {
     const none = isPassed ? "the stage is done" : "nothing to check";
     return `  ${name.padEnd(10)}  ${judged.length === 0 ? none : `${passed} of ${judged.length}`}`;
   });
+}
+
+function announcedLines({ rows }: GateReport): string[] {
+  return rows
+    .filter(({ check, outcome }) => check.isAnnounced === true && outcome === "PASS")
+    .flatMap(({ check, judgement }) => prose(`${check.id}: ${judgement.found}`, "  ", IN_PULUMI));
 }
 
 function checkTable(rows: readonly Row[]): string[] {

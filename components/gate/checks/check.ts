@@ -53,6 +53,8 @@ export interface Check {
    * what was found, and the full report has the rest. @default false
    */
   readonly isReminder?: boolean;
+  /** True if the full report shows what the check has found even if it passes. @default false */
+  readonly isAnnounced?: boolean;
   /**
    * True if the check also runs before a rollback. Most checks do not, because a problem that blocks the
    * migration must not block the rollback.

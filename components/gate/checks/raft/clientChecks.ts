@@ -27,6 +27,7 @@ export const clientChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
+    isAnnounced: true,
     observe: `the setting ${DISABLE_STANDBY_READS} in the server config, the number of config files, and the version of OpenBao`,
     judge: (state, config) => {
       const expected = "standbys that forward every read to the leader";
@@ -59,7 +60,7 @@ export const clientChecks: readonly Check[] = [
             expected,
           );
         return pass(
-          `the Raft config has ${DISABLE_STANDBY_READS_LINE}, so that clients read their own writes`,
+          `the Raft config will have ${DISABLE_STANDBY_READS_LINE}, so that clients read their own writes`,
           expected,
         );
       });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { parse, stringify } from "yaml";
 import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
+import { formatReport } from "../../../../components/gate/report";
 import { raftConfig } from "../../../../components/openbao/config/raftConfig";
 import {
   hasStandbyReads,
@@ -79,6 +80,12 @@ describe("reads on standbys in the Raft config (F112)", () => {
       const options = { ...NAMES, file: "values.yaml", plainValues: true, runningConfig: config };
       assert.equal(haRaftConfig(parse(helmReleaseEdit(stringify(values), options))), config);
     });
+
+  it("are in the report of a plain preview, with the reason", async () => {
+    const { report } = await standaloneFixture().gate(configOf({ stage: "network" }));
+    const text = formatReport(report).replace(/\s+/g, " ");
+    assert.match(text, /will have disable_standby_reads = true, so that clients read their own writes/);
+  });
 
   it("exist from OpenBao 2.5 on, and in a version that is not known", () => {
     const versions = ["2.4.4", "2.5.1", "2.6.2", "2.7.0", "2.10.0", "2.50.0", "2", undefined];
