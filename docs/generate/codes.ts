@@ -446,11 +446,11 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F112: [
     "From OpenBao 2.5 on, a standby answers reads itself and lags behind the leader, so a client can miss its own latest write.",
-    "Add `disable_standby_reads = true` to the server config, and keep that config in one file: docs/concepts.md#what-changes-for-clients.",
+    "Add `disable_standby_reads = true` to the server config, and keep that config in one file: docs/concepts.md#reads-on-standbys.",
   ],
   F113: [
     "While the leader changes, a standby redirects clients to an address that the server's certificate does not cover, so their requests fail.",
-    "Let the servers advertise a name that the certificate covers: docs/concepts.md#what-changes-for-clients.",
+    "Let the servers advertise a name that the certificate covers: docs/concepts.md#a-change-of-leader.",
   ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
