@@ -1,4 +1,5 @@
 # The rights in OpenBao of the token that the program uses: no more is needed for any stage, and a root token is not either.
+# Set BAO_ADDR, BAO_TOKEN and, with a private CA, BAO_CACERT. Then run:
 #
 #   bao policy write raft-migration docs/openbao-policy.hcl
 #   bao token create -orphan -policy=raft-migration -period=72h -field=token

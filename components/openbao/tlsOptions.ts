@@ -2,6 +2,7 @@
 import { posix } from "node:path";
 import type { V1PodSpec } from "@kubernetes/client-node";
 import { serverContainer } from "../cluster/serverContainer";
+import { kubectl, type Command } from "../config/commands";
 import { tlsSchema, type TlsConfig } from "../config/platformConfig";
 import { expectedServerName, type TrustedServer } from "./podTrust";
 
@@ -18,6 +19,14 @@ export function tlsOptions(
   if (tls === undefined) return [];
   if (caFile === undefined) return ["-tls-skip-verify"];
   return [`-ca-cert=${caFile}`, `-tls-server-name=${expectedServerName(release, tls, pod)}`];
+}
+
+/**
+ * Returns the command that runs `bao` in the pod of a server. The chart sets BAO_ADDR there, but no CA. The pod may not
+ * exist yet, so the CA file is taken from the config. The check join-ca tests that it is mounted.
+ */
+export function baoInPod(server: TrustedServer, pod: string, ...args: readonly string[]): Command {
+  return kubectl(["exec", "-it", pod, "--", "bao", ...args, ...tlsOptions(server, pod, server.tls?.caFile)]);
 }
 
 /**

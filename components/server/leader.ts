@@ -1,7 +1,7 @@
 import { Refused, type StepContext } from "../run/step";
 import { activePod } from "./serverState";
 import { podUids } from "./serverPods";
-import { kubectl } from "../config/commands";
+import { baoInPod } from "../openbao/tlsOptions";
 import { withRemedy } from "../config/remedy";
 
 /**
@@ -18,9 +18,9 @@ export async function requireLeader(ctx: StepContext): Promise<string> {
 }
 
 /** Returns the error for a cluster in which none of `pods` reports that it is the leader. */
-export function noActiveNode(pods: readonly string[]): Error {
+export function noActiveNode({ input }: StepContext, pods: readonly string[]): Error {
   return withRemedy(new Error("no OpenBao pod reports that it is the active node"), [
     "Check the status of each server:",
-    ...pods.map((pod) => kubectl(["exec", pod, "--", "bao", "status"])),
+    ...pods.map((pod) => baoInPod(input, pod, "status")),
   ]);
 }

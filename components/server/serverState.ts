@@ -13,7 +13,8 @@ import type { StepContext } from "../run/step";
 import { wantsRaft, type Release } from "../release/release";
 import { untilServer, withServerLog } from "./crashLog";
 import { statefulSetsPath, podsPath } from "../cluster/paths";
-import { kubectl, keyHolderKubectl } from "../config/commands";
+import { kubectl } from "../config/commands";
+import { baoInPod } from "../openbao/tlsOptions";
 import { adviseOnTimeout } from "../run/until";
 import type { RemedyPart } from "../config/remedy";
 import { deletePod, findPod, readStatefulSet, waitUntilGone, type ServerPod } from "./serverPods";
@@ -118,7 +119,7 @@ export function waitForSealStatus(ctx: StepContext, pod: string): Promise<SealSt
 export function waitForUnsealedStatus(ctx: StepContext, pod: string): Promise<SealStatus> {
   const byHand = [
     "If the server is sealed and no hook unseals it, unseal it by hand:",
-    keyHolderKubectl(["exec", "-it", pod, "--", "bao", "operator", "unseal"]),
+    baoInPod(ctx.input, pod, "operator", "unseal"),
   ];
   return untilServer<SealStatus>(
     ctx,

@@ -184,7 +184,7 @@ export async function takeInventoryFromLeader(
 ): Promise<Inventory> {
   for (let left = MAX_LEADERS; ; left--) {
     const leader = await activePod(ctx, pods);
-    if (leader === undefined) throw noActiveNode(pods);
+    if (leader === undefined) throw noActiveNode(ctx, pods);
     try {
       const read = await takeInventoryFromPod(ctx, leader, before && { before, addedByName: true });
       // Discard the result if the node is no longer the leader. Since OpenBao 2.5 a standby answers reads

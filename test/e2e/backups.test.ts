@@ -208,7 +208,7 @@ describe("backups that outlive the volume (hazards F28, F38)", () => {
   it("give a server back from the snapshot, on a new volume, as docs/day-after.md says", async () => {
     await loseVolume();
     await install(...ON_RAFT);
-    await run("sh", "-c", commandsOf("day-after.md", "Restore a snapshot"));
+    await run("sh", "-c", commandsOf("day-after.md", "Onto empty volumes"));
     await open();
     await assertContent();
     assert.equal(textAt(await call("GET", "kv/late"), "data", "is"), "on Raft");

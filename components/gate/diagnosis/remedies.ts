@@ -6,7 +6,7 @@ import { kubectl, own, type Command } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { requestedRollbackMode } from "../../config/rollbackMode";
-import { tlsOptions } from "../../openbao/tlsOptions";
+import { baoInPod } from "../../openbao/tlsOptions";
 import { rollbackState, currentRollbackMode } from "../../run/rollbackState";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
@@ -23,9 +23,7 @@ export function showLog(pod: string, run: "current" | "previous"): Command {
 }
 
 export function unsealCommand(pod: string, config: MigrationConfig): Command {
-  // The pod may not exist yet, so the CA file is taken from the config. The check join-ca tests that it is mounted.
-  const trust = tlsOptions(config, pod, config.tls?.caFile);
-  return kubectl(["exec", "-it", pod, "--", "bao", "operator", "unseal", ...trust]);
+  return baoInPod(config, pod, "operator", "unseal");
 }
 
 export interface SealedServer {

@@ -14,7 +14,7 @@ import { removeOwnJob, runJob } from "../../jobs/nodeJob";
 import { Refused, type StepContext, type Facts } from "../../run/step";
 import { recordedSnapshot, keyFacts } from "../snapshotFile";
 import { keyProofJob } from "../../jobs/stepJobs";
-import { bao as baoCommand } from "../../config/commands";
+import { baoInPod } from "../../openbao/tlsOptions";
 import { partsOf, type Remedy } from "../../config/remedy";
 import { keyPlace, keyPlaceNoun, useKeyHolders } from "../../openbao/keys/keySource";
 import { currentLeader, readServerState } from "../serverState";
@@ -190,7 +190,7 @@ export async function testKeyAfterKeyHolders(ctx: StepContext): Promise<void> {
  */
 export async function provenKey(
   ctx: StepContext,
-  rekeyed: Remedy = ["Unseal the sealed server by hand:", baoCommand("operator", "unseal")],
+  rekeyed: Remedy = unsealByHand(ctx, `${ctx.input.release}-0`),
 ): Promise<UnsealKey> {
   const proof: Facts<"key-proof"> | undefined = (await proofEntry(ctx))?.observed;
   if (typeof proof?.store !== "string" || proof.opener === "people") return ctx.keys();
@@ -224,4 +224,8 @@ export async function provenKey(
       ...partsOf(rekeyed),
     ],
   );
+}
+
+export function unsealByHand({ input }: StepContext, pod: string): Remedy {
+  return ["Unseal the sealed server by hand:", baoInPod(input, pod, "operator", "unseal")];
 }

@@ -6,7 +6,7 @@ import type { UnsealKey } from "../../openbao/keys/keySecret";
 import { Refused, type StepContext } from "../../run/step";
 import { untilServer, quoteLogOnTimeout } from "../crashLog";
 import { untilKeyHoldersUnseal, type ServerInJob } from "./keyHolders";
-import { provenKey, testKeyAfterKeyHolders } from "./provenKey";
+import { provenKey, testKeyAfterKeyHolders, unsealByHand } from "./provenKey";
 import { sendUnsealKey, unsealPod } from "./giveKey";
 import { setConfig } from "../../config/commands";
 import { adviseOnTimeout } from "../../run/until";
@@ -36,7 +36,7 @@ export async function ensureUnsealed(
   ctx: StepContext,
   pod: string,
   status: SealStatus,
-  { key = () => provenKey(ctx), againAfter = 0 }: UnsealOptions = {},
+  { key = () => provenKey(ctx, unsealByHand(ctx, pod)), againAfter = 0 }: UnsealOptions = {},
 ): Promise<void> {
   switch (unsealMethodOf(ctx.input.unseal, status)) {
     case "itself":

@@ -102,7 +102,7 @@ export const applyReplicas: Step<"apply-replicas"> = {
   async verify(ctx): Promise<Facts<"apply-replicas">> {
     const { statefulSet } = await readServerState(ctx);
     const leader = await activePod(ctx, podNames(statefulSet));
-    if (leader === undefined) throw noActiveNode(podNames(statefulSet));
+    if (leader === undefined) throw noActiveNode(ctx, podNames(statefulSet));
     const peers = await raftPeers(ctx.bao(leader), await ctx.token());
     const voters = peers.filter((peer) => peer.voter).length;
     const leaders = peers.filter((peer) => peer.leader).length;
