@@ -14,6 +14,7 @@ import type { StatusFacts } from "./read/readStatusFacts";
 import { unsealMethodIn } from "./seal";
 import { describeKeyFile } from "../openbao/keys/keyFile";
 import { mergeInstructions } from "../run/awaitedMerge";
+import { isFirstClaimReplaced } from "./replacedVolume";
 import { hasLanded } from "./progress";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
@@ -183,6 +184,11 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
     };
   const isBegun = config.rollback !== false && !isRolledBack(journal, config);
   if (isBegun || state.underWay || !journal.some(isEntryOf("pause"))) return undefined;
+  if (isFirstClaimReplaced(facts))
+    return {
+      text: `The old store was lost with the earlier volume of ${config.release}-0, so a rollback to it is no longer possible.`,
+      commands: [],
+    };
   const advice = (text: string, way: RollbackMode): Advice => ({ text, commands: [rollback(way)] });
   if (pathRefusal(facts.path, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
     return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1

@@ -294,6 +294,22 @@ export function isOwnJob({ metadata }: KubeObject): boolean {
 }
 
 /**
+ * Deletes this program's finished Jobs with their pods, because such a pod blocks the deletion of its
+ * PersistentVolumeClaim. Returns the number of Jobs.
+ */
+export async function removeFinishedJobs({ kube, input, lease }: StepContext): Promise<number> {
+  const jobs = `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
+  const finished = (await kube.list<V1Job & KubeObject>(jobs)).filter(
+    (job) => isOwnJob(job) && hasEnded(job),
+  );
+  for (const { metadata } of finished) {
+    await lease.assertHeld();
+    await removeIfExists(kube, `${jobs}/${metadata?.name}`, { propagationPolicy: "Background" });
+  }
+  return finished.length;
+}
+
+/**
  * Starts the Job, after removing an earlier Job of the same name. The caller removes it with removeOwnJob.
  */
 export async function startJob(ctx: StepContext, job: NodeJob): Promise<KubeObject> {

@@ -2,8 +2,10 @@
 // Before: the steps of the stage have run.
 // After: the journal records that the stage was passed, with its plan and the id of the migration. Other
 // stacks read this record as proof of a rehearsal. The record is not written unless this version of the
-// program did every step in this migration.
+// program did every step in this migration. With the record of stage replicas, the program's finished Jobs are
+// removed.
 import type { JournalRun } from "../cluster/journal";
+import { removeFinishedJobs } from "../jobs/nodeJob";
 import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from "../run/evidence/evidence";
 import { planDigest } from "../run/evidence/planDigest";
 import { STAGES, type Stage } from "../config/configSchema";
@@ -43,9 +45,11 @@ export const passed: Step<`passed-${Stage}`> = {
     return { state: "done", observed: { evidence: "none", why, ...rehearsalFacts(ctx) } };
   },
 
-  // The step has nothing to change. Its only effect is the journal entry with the facts that `verify`
-  // returns.
-  act: () => Promise.resolve(),
+  // From stage replicas on, a node can be rebuilt on a new volume, which the pod of a finished Job would prevent.
+  // The journal has the results of those Jobs, and the steps that ran them have succeeded.
+  async act(ctx) {
+    if (stageOf(ctx) === "replicas") await removeFinishedJobs(ctx);
+  },
 
   async verify(ctx): Promise<Facts<`passed-${Stage}`>> {
     const run = await ctx.journal.run();

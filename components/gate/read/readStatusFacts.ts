@@ -17,6 +17,7 @@ import { leaseView } from "./cluster/readLease";
 import { serviceView } from "./raft/readNetwork";
 import { readEach } from "./server/readServers";
 import { readSymptoms } from "./server/readSymptoms";
+import { claimView } from "./storage/readStorage";
 import { readUnsealers } from "./workloads/readUnsealers";
 
 export type StatusFacts = Pick<
@@ -25,6 +26,7 @@ export type StatusFacts = Pick<
   | "path"
   | "statefulSet"
   | "pods"
+  | "claims"
   | "servers"
   | "journal"
   | "lease"
@@ -94,6 +96,11 @@ export async function readStatusFacts(
   const services = reader.read("the Services", async (kube) =>
     (await kube.list<KubeObject>(`/api/v1/namespaces/${namespace}/services`)).map(serviceView),
   );
+  const claims = reader.read("the PersistentVolumeClaims", async (kube) =>
+    (await kube.list<KubeObject>(`/api/v1/namespaces/${namespace}/persistentvolumeclaims`)).flatMap(
+      (claim) => claimView(claim, release) ?? [],
+    ),
+  );
   const activeEndpoints = readActiveEndpoints(reader);
   const application = reader.read("the server's Argo CD Application", (kube) =>
     readApplication(kube, config),
@@ -103,6 +110,7 @@ export async function readStatusFacts(
     path: migrationMethod(config),
     statefulSet: await mapObserved(set, "the StatefulSet", (object) => object && statefulSetView(object)),
     pods: await pods,
+    claims: await claims,
     servers: await servers,
     journal: await journal,
     lease: await mapObserved(lease, "the Lease", (object) => object && leaseView(object, hasEnded)),

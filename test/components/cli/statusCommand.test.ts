@@ -101,6 +101,16 @@ describe("npm run status", () => {
     assert.match((await statusIn(fixture, PEOPLE)).wayBack?.text ?? "", /keep every write/);
   });
 
+  it("offers no rollback to the old store once the first server has a new volume", async () => {
+    const fixture = withJournal(standaloneFixture(), UNTIL_UNSEAL).patch(
+      "/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0",
+      { metadata: { creationTimestamp: "2026-11-25T00:00:00Z" } },
+    );
+    const { wayBack } = await statusIn(fixture, PEOPLE);
+    assert.match(wayBack?.text ?? "", /old store was lost with the earlier volume of openbao-0/);
+    assert.deepEqual(wayBack?.commands, []);
+  });
+
   it("asks people to unseal Raft for a way back that keeps the writes", async () => {
     const { lines, next } = await statusIn(sealedInCutover(), { ...PEOPLE, rollback: "keep-writes" });
     assert.ok(lines.includes(UNSEAL));

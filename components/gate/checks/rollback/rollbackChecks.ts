@@ -33,6 +33,7 @@ import { deliveryOf } from "../../../release/deliveryOf";
 import { keyPlaceNoun } from "../../../openbao/keys/keySource";
 import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks";
 import { newestProof } from "../../../openbao/keys/unsealMethod";
+import { isFirstClaimReplaced } from "../../replacedVolume";
 import { waive } from "../../waivers";
 import { activePod } from "../../read/server/readServers";
 
@@ -231,6 +232,30 @@ export const rollbackChecks: readonly Check[] = [
     remedy: ({ release }) => [
       "The rollback needs the file storage on this PersistentVolumeClaim. This shows its state:",
       kubectl(["describe", "pvc", `data-${release}-0`]),
+    ],
+  },
+  {
+    id: "rollback-same-volume",
+    stage: "rollback",
+    rollbackModes: TO_FILE_STORAGE,
+    hazard: {
+      ids: ["I18", "F38"],
+      loss: "the rollback would stop OpenBao, and then find no file storage on the volume",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "when the claim data-<release>-0 was created, and when the cutover stopped the old server",
+    judge: (state, { release }) => {
+      const expected = "the claim on which the old server ran";
+      return isFirstClaimReplaced(state)
+        ? fail(`claim data-${release}-0 was created after the cutover`, expected)
+        : pass("no sign of a newer claim", expected);
+    },
+    remedy: (config, now) => [
+      "The old file storage was lost with the earlier volume. The data on Raft is not affected, so stay on Raft, and turn the rollback off:",
+      setConfig({ rollback: "false" }),
+      "Only if the new claim has all files of the earlier volume, confirm that instead:",
+      waive("rollback-same-volume", "The new claim has all files of the earlier volume", config, now),
     ],
   },
   {

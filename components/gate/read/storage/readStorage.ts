@@ -14,6 +14,8 @@ export interface ClaimView {
   readonly size: string;
   readonly accessModes: readonly string[];
   readonly terminating: boolean;
+  /** RFC 3339. */
+  readonly createdAt?: string;
 }
 
 /**
@@ -25,6 +27,7 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
   for (const template of ["data", "audit"]) {
     const ordinal = ordinalOf(name, `${template}-${release}`);
     if (ordinal === undefined) continue;
+    const createdAt = textAt(object, "metadata", "creationTimestamp");
     return {
       name,
       uid: textAt(object, "metadata", "uid") ?? "",
@@ -36,6 +39,7 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
       size: textAt(object, "spec", "resources", "requests", "storage") ?? "",
       accessModes: textsAt(object, "spec", "accessModes"),
       terminating: at(object, "metadata", "deletionTimestamp") !== undefined,
+      ...(createdAt !== undefined && { createdAt }),
     };
   }
   return undefined;

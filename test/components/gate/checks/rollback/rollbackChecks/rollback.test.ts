@@ -202,6 +202,15 @@ describe("the gate of a rollback (hazard F67)", () => {
       ({ kube }) => kube.drop(`${NS}/persistentvolumeclaims/data-openbao-0`),
     ],
     [
+      "rollback-same-volume",
+      "a first server that has joined again on a new volume (F38)",
+      /claim data-openbao-0 was created after the cutover/,
+      (fixture) =>
+        fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
+          metadata: { creationTimestamp: "2099-01-01T00:00:00Z" },
+        }),
+    ],
+    [
       "rollback-file-data",
       "a file storage that cleanup has removed",
       /cleanup has deleted the file storage/,

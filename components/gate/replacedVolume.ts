@@ -1,0 +1,13 @@
+import { rollbackState } from "../run/rollbackState";
+import type { ClusterState } from "./read/clusterState";
+import { valueOr } from "./read/observed";
+
+/**
+ * Returns true if the first server's data claim was created after the cutover had stopped the old server. The old
+ * store was on the earlier claim, and a node that joins gets only Raft's data.
+ */
+export function isFirstClaimReplaced({ claims, journal }: Pick<ClusterState, "claims" | "journal">): boolean {
+  const claim = valueOr(claims, []).find(({ template, ordinal }) => template === "data" && ordinal === 0);
+  const stoppedAt = rollbackState(valueOr(journal, [])).fileDataAsOf;
+  return Date.parse(claim?.createdAt ?? "") > Date.parse(stoppedAt ?? "");
+}
