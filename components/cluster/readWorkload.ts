@@ -274,7 +274,13 @@ export interface PodView {
   readonly node: string;
   readonly phase: string;
   readonly ready: boolean;
+  /** True if the running server was ready, and its readiness probe now fails. */
+  readonly hasLostReadiness: boolean;
+  /** True if the pod is not ready because its node has stopped reporting to the control plane. */
+  readonly isOnLostNode: boolean;
   readonly terminating: boolean;
+  /** The name of the server's container. */
+  readonly container: string;
   /**
    * The reason why the server container is waiting, such as ImagePullBackOff. It is absent once the container
    * has started.
@@ -315,10 +321,9 @@ export function podView(object: unknown, release: string): PodView | undefined {
     revision: revisionOf(object) ?? "",
     node: textAt(object, "spec", "nodeName") ?? "",
     phase: textAt(object, "status", "phase") ?? "",
-    ready: listAt(object, "status", "conditions").some(
-      (one) => textAt(one, "type") === "Ready" && textAt(one, "status") === "True",
-    ),
+    ...readinessOf(object, status),
     terminating: at(object, "metadata", "deletionTimestamp") !== undefined,
+    container: textAt(server, "name") ?? "",
     ...(waitingFor !== undefined && { waitingFor }),
     isCrashing: isCrashing(status),
     ...(copy !== undefined && { copy }),
@@ -400,5 +405,30 @@ export function nodeView(object: unknown): NodeView {
       value: textAt(one, "value") ?? "",
       effect: textAt(one, "effect") ?? "",
     })),
+  };
+}
+
+/** The kubelet may report the end of a container a moment after it has started the next one. */
+const RESTART_REPORT_MS = 3_000;
+
+/** @param status the status of the server's container */
+function readinessOf(
+  pod: unknown,
+  status: unknown,
+): Pick<PodView, "ready" | "hasLostReadiness" | "isOnLostNode"> {
+  const conditions = listAt(pod, "status", "conditions");
+  const [all, containers] = ["Ready", "ContainersReady"].map((type) =>
+    conditions.find((one) => textAt(one, "type") === type),
+  );
+  const ready = textAt(all, "status") === "True";
+  const startedAt = Date.parse(textAt(status, "state", "running", "startedAt") ?? "");
+  const changedAt = Date.parse(textAt(all, "lastTransitionTime") ?? "");
+  return {
+    ready,
+    hasLostReadiness:
+      !ready && booleanAt(status, "ready") === false && changedAt - startedAt > RESTART_REPORT_MS,
+    // The node controller changes only the condition Ready. The kubelet changes both, except for a readiness gate.
+    isOnLostNode:
+      !ready && textAt(containers, "status") === "True" && textAt(all, "reason") !== "ReadinessGatesNotReady",
   };
 }

@@ -33,6 +33,12 @@ const CAUSE = new RegExp(`^(?:panic|fatal error): |${SEAL_UNREACHABLE.source}`, 
  */
 const CONTACTS_FOLLOWER = /failed to get raft challenge.*\/\/[\w-]+-[1-9]\./;
 
+/** Only the service registration comes between these two lines of a server's start. It logs nothing while it waits. */
+const [CONFIGURED, STARTED] = ["==> OpenBao server configuration:", "==> OpenBao server started!"];
+/** Matches the line with which the service registration gives up, before it tries again. */
+const NO_API_SERVER =
+  /service_registration\.kubernetes.*nil response|nil response.*service_registration\.kubernetes/;
+
 /** The problems of a server pod. Every text in it is a single line from which secrets have been removed. */
 export interface PodTrouble extends PodWarnings {
   /** Init containers and sidecars that have failed. Their logs are not read, because one that unseals may print a key. */
@@ -45,6 +51,8 @@ export interface PodTrouble extends PodWarnings {
     readonly sealIsOutOfReach: boolean;
     readonly lacksSeal: boolean;
     readonly showsStuckFollower: boolean;
+    /** True if the server's service registration gets no answer from the Kubernetes API server. */
+    readonly waitsForApiServer: boolean;
     /**
      * True if the server is blocked by the fence file, which this program puts into the old file storage so
      * that no server starts on it. A blocked server neither exits nor opens a port.
@@ -116,6 +124,8 @@ function summariseLog(log: string): NonNullable<PodTrouble["log"]> {
     sealIsOutOfReach: lines.some((line) => SEAL_UNREACHABLE.test(line)),
     lacksSeal: last.some((line) => SEAL_MISSING.test(line)),
     showsStuckFollower: logShowsStuckFollower(log),
+    waitsForApiServer:
+      log.lastIndexOf(CONFIGURED) > log.lastIndexOf(STARTED) || last.some((line) => NO_API_SERVER.test(line)),
     showsFence: last.some((line) => line.includes(FENCE_TEXT)),
     lacksFileStorage: last.some((line) => /unknown storage type file\b/i.test(line)),
   };

@@ -122,6 +122,7 @@ function actionFor(
   finding: Finding,
 ): PendingServer["action"] {
   if (finding.acceptsKey === true) return "unseal";
+  if (finding.state === "hanging") return finding.endsByItself === true ? "wait" : "leave";
   const answer = facts.servers[pod];
   if (answer?.known === true) {
     const { initialized, migrating } = answer.value.seal;

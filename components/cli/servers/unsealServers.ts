@@ -110,6 +110,7 @@ function nextSealedServer(
   const { config, log } = command;
   let explainAt = performance.now() + EXPLAIN_AFTER_MS;
   let announced: string | undefined;
+  let hasShownHang = false;
   let findings: readonly Finding[] = [];
   const poll = async (): Promise<{ value: SealedPod | undefined } | { seen: string }> => {
     const facts = await command.readFacts();
@@ -123,7 +124,9 @@ function nextSealedServer(
     }
     if (pending.length === 0 && diagnosis.served === true) return { value: undefined };
     findings =
-      pending.length === 0 || (diagnosis.needsNoRun === true && failed.size === 0)
+      pending.length === 0 ||
+      diagnosis.state === "cut-off" ||
+      (diagnosis.needsNoRun === true && failed.size === 0)
         ? [diagnosis]
         : pending.map(({ finding }) => finding);
     const awaited =
@@ -132,7 +135,11 @@ function nextSealedServer(
     if (awaited !== announced) log(`waiting for ${awaited}`);
     announced = awaited;
     const seen = findings.map(({ cause }) => cause).join("; ");
-    if (performance.now() >= explainAt) {
+    const hanging = findings.filter(({ hangs }) => hangs === true);
+    if (hanging.length > 0 && !hasShownHang) {
+      hasShownHang = true;
+      log(hanging.map(({ cause }) => cause).join("; "), adviceOf(hanging));
+    } else if (performance.now() >= explainAt) {
       explainAt = Infinity;
       log(
         `${describeAvailability(diagnosis)} Still waiting, for at most ${config.podTimeoutSeconds} s: ${seen}`,

@@ -6,12 +6,13 @@ import type { Diagnosis } from "../diagnosis/diagnosis";
 import { replicasWereAdded } from "../progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import { isCutOff } from "../read/server/readPeerLogs";
 import { clientServices, isUnprotected } from "./clientServices";
 
 export interface Availability {
   /** The number of servers that count for the quorum. */
   readonly members: number;
-  /** The number of servers that answer, are unsealed, and have the leader's store. */
+  /** The number of servers that answer, are unsealed, are not cut off from the others, and have the leader's store. */
   readonly working: number;
   /** How many more servers may fail before the quorum is lost. */
   readonly failuresTolerated: number;
@@ -39,8 +40,12 @@ export function availabilityOf(
   { served }: Diagnosis,
 ): Availability | undefined {
   if (served !== true || !replicasWereAdded(facts, config.replicas)) return undefined;
-  const answers = Object.values(facts.servers).flatMap((one) => (one.known ? one.value : []));
-  const store = answers.find(({ health }) => health === 200)?.seal.clusterId;
+  const answers = Object.entries(facts.servers).flatMap(([pod, one]) =>
+    one.known && !isCutOff(facts.peerLogs, pod) ? one.value : [],
+  );
+  const store = Object.values(facts.servers)
+    .flatMap((one) => (one.known ? one.value : []))
+    .find(({ health }) => health === 200)?.seal.clusterId;
   const working = answers.filter(({ seal }) => !seal.sealed && seal.clusterId === store).length;
   // Raft still counts the servers that a lower replica count has stopped.
   const members = Math.max(config.replicas, valueOr(facts.statefulSet, undefined)?.replicas ?? 0);

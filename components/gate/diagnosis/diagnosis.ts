@@ -5,6 +5,7 @@ import type { RemedyPart } from "../../config/remedy";
 import { sealIsChanging, phaseIn } from "../progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import { cutOffServer } from "./cutOffServer";
 import { earlyValuesEvidence, heldByGuard, missingActiveLabel } from "./earlyValues";
 import type { Diagnosis, Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
@@ -70,17 +71,37 @@ function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string)
       remedy: [...(unlabelled?.remedy ?? []), ...revertChange(facts, config)],
     };
   if (unlabelled !== undefined) return unlabelled;
-  // Only the first server is diagnosed. The steps add and restart the other nodes themselves, but they all
-  // expect the first server to be unsealed.
-  const first = sealIsChanging(facts) ? undefined : diagnosePod(facts, config, `${config.release}-0`);
+  // The steps add, restart and unseal the other nodes themselves, so those are a problem only if they hang or are cut
+  // off. But all steps expect the first server to be unsealed.
+  const [first, ...others] = sealIsChanging(facts)
+    ? []
+    : podNames(facts, config).map((name) => diagnosePod(facts, config, name));
+  const hanging = mainHang([first, ...others]);
+  const unconfirmed = others.flatMap((one) =>
+    one?.state === "unknown"
+      ? `${one.cause}. It may be starting, slow, or out of this machine's reach. If clients get timeouts, check the status again in a minute.`
+      : [],
+  );
   return (
+    hanging ??
+    cutOffServer(facts, config) ??
     first ?? {
       state: "available",
       cause: `${leader} is the active node`,
-      evidence: [...unrecordedEvidence(facts), ...unblockedEvidence(facts), ...evidence],
+      evidence: [...unrecordedEvidence(facts), ...unblockedEvidence(facts), ...evidence, ...unconfirmed],
       remedy: [],
     }
   );
+}
+
+/** A server that waits for the API server comes first, because that cause makes a running server hang, too. */
+function mainHang(findings: readonly (Finding | undefined)[]): Finding | undefined {
+  return findings.find((one) => one?.endsByItself === true) ?? findings.find((one) => one?.hangs === true);
+}
+
+/** Returns the names of the servers' pods. The first comes first, even if it does not exist. */
+function podNames({ pods }: StatusFacts, { release }: MigrationConfig): string[] {
+  return [...new Set([`${release}-0`, ...valueOr(pods, []).map(({ name }) => name)])];
 }
 
 /**
@@ -93,15 +114,18 @@ function changesStorage(facts: StatusFacts): boolean {
 }
 
 function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
-  const first = `${config.release}-0`;
   const pods = valueOr(facts.pods, []);
-  const names = [...new Set([first, ...pods.map(({ name }) => name)])];
+  const names = podNames(facts, config);
   const findings = names.flatMap((name) => diagnosePod(facts, config, name) ?? []);
   const since = phaseIn(facts).outage?.since;
   // A server that gives no answer may be the active one.
   const silent = findings.find(({ state }) => state === "unknown");
-  if (silent !== undefined && (since === undefined || !isStarting(facts))) return { ...silent, served: null };
+  const hanging = mainHang(findings);
+  if (silent !== undefined && (since === undefined || !isStarting(facts)))
+    return { ...(hanging ?? silent), served: null };
   const [main] = findings;
+  const blocked = hanging?.state === "hanging" ? hanging : cutOffServer(facts, config);
+  if (blocked !== undefined) return { ...blocked, served: false, ...(since && { since }) };
   const restart = cutoverRestart(facts, config, main);
   if (restart !== undefined) return { ...restart, served: false, since };
   if (since !== undefined || sealIsChanging(facts)) {

@@ -3,6 +3,8 @@ import type { RemedyPart } from "../../config/remedy";
 /**
  * The states that the diagnosis distinguishes. The less obvious ones are:
  * - `unknown`: the server is slow or unreachable from here. It may still be serving its clients.
+ * - `hanging`: the server runs, but is known to answer nobody.
+ * - `cut-off`: the server answers, but cannot exchange Raft's messages with the other servers.
  * - `empty`: the server runs, but has found no initialised store.
  * - `stopped`: this program has stopped or sealed the server, and has not finished yet.
  * - `breaks-on-restart`: the server is available, but its next pod would not open the store.
@@ -14,6 +16,8 @@ import type { RemedyPart } from "../../config/remedy";
 export type DiagnosedState =
   | "available"
   | "unknown"
+  | "hanging"
+  | "cut-off"
   | "sealed"
   | "crashing"
   | "not-running"
@@ -43,6 +47,10 @@ export interface Finding {
   readonly acceptsKey?: true;
   /** Set if the state is `stopped`, and only time and the unseal key are needed to end the outage. */
   readonly needsNoRun?: true;
+  /** Set if more than this program's own request shows that the server does not answer. */
+  readonly hangs?: true;
+  /** Set if the server continues without a restart once the cause is removed. */
+  readonly endsByItself?: true;
 }
 
 export interface Diagnosis extends Finding {

@@ -12,6 +12,7 @@ import { crashingServer } from "./crashingServer";
 import { emptyServer } from "./emptyServer";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
+import { hangingServer, serverOnLostNode } from "./hangingServer";
 import { nextStartOf } from "./nextStart";
 import { serversToUnseal, showLog, unsealRemedy } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
@@ -40,6 +41,8 @@ function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): F
     if (!seal.initialized) return emptyServer(facts, config, pod, seal);
     return seal.sealed ? sealedServer(facts, config, pod, seal) : undefined;
   }
+  const isEvicted = pod.terminating && activePod(facts.servers) === undefined;
+  if (pod.isOnLostNode && !isEvicted) return serverOnLostNode(facts, pod);
   if (pod.phase !== "Running" || pod.terminating) return notRunning(facts, config, pod);
   const { why = "no answer in time", requestFailure = { kind: "timeout" } as const } = answer ?? {};
   // Only a failed connection suggests that the process is down. A server that presents a certificate, or
@@ -51,7 +54,10 @@ function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): F
   if (isClosed && pod.waitingFor !== undefined) return notRunning(facts, config, pod);
   if (requestFailure.kind === "timeout" && trouble?.log?.showsStuckFollower === true)
     return stuckFollower(name);
-  return silentServer(facts, config, { pod: name, requestFailure, why, seen: evidenceOf(trouble) });
+  return (
+    (requestFailure.kind === "timeout" ? hangingServer(facts, config, pod) : undefined) ??
+    silentServer(facts, config, { pod: name, requestFailure, why, seen: evidenceOf(trouble) })
+  );
 }
 
 function fencedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
@@ -66,6 +72,7 @@ function fencedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView)
 function stuckFollower(name: string): Finding {
   return {
     state: "not-running",
+    hangs: true,
     cause: `${name} hangs, because it was restarted before it had received all data from the leader`,
     evidence: [],
     remedy: [

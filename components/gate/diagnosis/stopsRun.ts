@@ -59,5 +59,7 @@ export function isOnlyFinding({ state, remedy }: Diagnosis, rows: readonly Row[]
   if (judged.some((id) => SERVER_CHECKS.includes(id))) return true;
   // A rollback does not require a healthy server, but some of its checks cannot run unless the server
   // answers.
-  return state === "unknown" && remedy.length > 0 && blocking.length > 0 && judged.length === 0;
+  return (
+    ["unknown", "hanging"].includes(state) && remedy.length > 0 && blocking.length > 0 && judged.length === 0
+  );
 }

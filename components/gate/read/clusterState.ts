@@ -28,6 +28,7 @@ import { readRaftWrites, type RaftWritesView } from "./raft/readRaftWrites";
 import type { RehearsalView, StackTarget } from "./backup/readRehearsal";
 import { readServers, type ServerAnswers } from "./server/readServers";
 import type { ServerRevision } from "./server/readRevisions";
+import type { PeerLogs } from "./server/readPeerLogs";
 import { readSymptoms, type Elections, type NextPodView } from "./server/readSymptoms";
 import type { PodTrouble } from "../../server/podTrouble";
 import type { TokenView } from "./server/readOpenBao";
@@ -116,6 +117,7 @@ export interface ClusterState extends FluxState {
   /** Events and log lines of each server that is not unsealed, by pod name. */
   readonly troubles: Observed<Readonly<Record<string, PodTrouble>>>;
   readonly elections: Observed<Elections>;
+  readonly peerLogs: Observed<PeerLogs>;
   /**
    * The earlier revisions of the Helm release or StatefulSet. Read only if a restarted server pod might not
    * be able to open the existing store.

@@ -34,6 +34,7 @@ export type StatusFacts = Pick<
   | "nextPod"
   | "troubles"
   | "elections"
+  | "peerLogs"
   | "revisions"
   | "services"
   | "activeEndpoints"
@@ -85,7 +86,7 @@ export async function readStatusFacts(
   const journal = reader.read("the journal", async (kube) =>
     currentEntries(await readJournal(kube, namespace)),
   );
-  const { nextPod, troubles, elections, revisions } = readSymptoms(reader, {
+  const { nextPod, troubles, elections, peerLogs, revisions } = readSymptoms(reader, {
     set,
     configMap,
     pods,
@@ -122,6 +123,7 @@ export async function readStatusFacts(
     nextPod: await nextPod,
     troubles: await troubles,
     elections: await elections,
+    peerLogs: await peerLogs,
     revisions: await revisions,
     services: await services,
     activeEndpoints: await activeEndpoints,

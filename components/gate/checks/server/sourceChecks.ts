@@ -25,6 +25,7 @@ import {
   replicasAreUnderWay,
   sealIsChanging,
   standbysAreRestarting,
+  server0,
 } from "../../progress";
 import { withServer } from "../../withServer";
 import { amount } from "../../../cluster/text";
@@ -54,7 +55,10 @@ export const sourceChecks: readonly Check[] = [
           const { state: serverState, cause } = diagnosis;
           const remedy = remedyWithWarning(diagnosis);
           // The run itself sets the label that the Service for the active node lacks.
-          if (serverState === "available" || serverState === "no-endpoint")
+          // The checks of the later stages judge the other servers.
+          const isOfOther = diagnosis.hangs === true || serverState === "cut-off";
+          const isFirstWell = isOfOther && diagnosis.served === true && server0(state)?.seal.sealed === false;
+          if (serverState === "available" || serverState === "no-endpoint" || isFirstWell)
             return pass(`${config.release}-0 is unsealed`, expected);
           if (serverState === "old-values")
             return notApplicable("check old-values-again reports this problem");

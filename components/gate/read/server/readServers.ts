@@ -63,13 +63,23 @@ export async function readEach(
   pods: readonly PodView[],
   openBao: (pod: string) => OpenBao,
 ): Promise<ServerAnswers> {
+  const ask = async (some: readonly PodView[]): Promise<ServerAnswers> =>
+    Object.fromEntries(
+      await Promise.all(some.map(async (pod) => [pod.name, await readOne(reader, pod, openBao)] as const)),
+    );
+  let answers = await ask(pods);
+  // A server that hangs takes the whole time limit, during which the others may have elected a leader. So the time for
+  // the election counts from here, and that server is not asked again.
   const end = performance.now() + reader.retryMs;
-  for (;;) {
-    const entries = pods.map(async (pod) => [pod.name, await readOne(reader, pod, openBao)] as const);
-    const answers = Object.fromEntries(await Promise.all(entries));
-    if (!isElecting(Object.values(answers)) || performance.now() + RETRY_PAUSE_MS >= end) return answers;
+  while (isElecting(Object.values(answers)) && performance.now() + RETRY_PAUSE_MS < end) {
     await delay(RETRY_PAUSE_MS);
+    answers = { ...answers, ...(await ask(pods.filter(({ name }) => !hasTimedOut(answers[name])))) };
   }
+  return answers;
+}
+
+function hasTimedOut(answer: ServerAnswer | undefined): boolean {
+  return answer?.known === false && answer.requestFailure?.kind === "timeout";
 }
 
 /** Returns the name of the pod whose server is active, or undefined if none answered as active. */

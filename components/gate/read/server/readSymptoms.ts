@@ -17,6 +17,7 @@ import { tagOf } from "../../imageTag";
 import { known, valueOr, mapObserved, type Observed } from "../observed";
 import { storePlace } from "../storage/readDataVolume";
 import type { Reader } from "../reader";
+import { readPeerLogs } from "./readPeerLogs";
 import { readRevisions } from "./readRevisions";
 import type { ServerAnswers } from "./readServers";
 
@@ -52,6 +53,9 @@ export function readSymptoms(reader: Reader, { set, configMap, pods, servers, jo
       map === undefined ? {} : nextPodView(renderedConfig(map), valueOr(await set, undefined)),
     ),
     elections: servers.then((answers) => readElections(reader, answers)),
+    peerLogs: Promise.all([pods, servers]).then(([seen, answers]) =>
+      readPeerLogs(reader, valueOr(seen, []), answers),
+    ),
     revisions: Promise.all([set, configMap, servers, journal]).then(([template, map, answers, entries]) =>
       servesAsRendered(valueOr(template, undefined), valueOr(map, undefined), answers, valueOr(entries, []))
         ? known([])

@@ -1,0 +1,124 @@
+// Diagnoses a server that hangs. A missing answer alone may be the fault of the port-forward, so Kubernetes, the leader
+// or the server's own log has to confirm it.
+import { isForward } from "../../cluster/journal";
+import type { PodView } from "../../cluster/readWorkload";
+import { clean } from "../../cluster/text";
+import { docsPath, kubectl, own } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import { replicasWereAdded } from "../progress";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { isCutOff } from "../read/server/readPeerLogs";
+import { activePod } from "../read/server/readServers";
+import { unsealMethodIn } from "../seal";
+import { troubleOf } from "./evidence";
+import type { Finding } from "./finding";
+import { serversToUnseal, showLog } from "./remedies";
+import { isOutdated, mayReplace } from "./replacePod";
+
+const STUCK =
+  "Clients that are connected to it are stuck, because they keep their connection after a timeout.";
+
+/** Returns undefined unless the server, which has accepted a request without answering it, is known to hang. */
+export function hangingServer(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  pod: PodView,
+): Finding | undefined {
+  const { name } = pod;
+  if (troubleOf(facts, name)?.log?.waitsForApiServer === true) return withoutApiServer(name);
+  const leader = activePod(facts.servers);
+  const missed = leader && valueOr(facts.peerLogs, undefined)?.[leader]?.failures[name];
+  // A server that has not been ready yet is starting, or is receiving the data.
+  if (!pod.hasLostReadiness && !(pod.ready && missed !== undefined)) return undefined;
+  const witness = pod.ready ? `the leader ${leader}` : "its readiness probe";
+  const evidence = [`Neither this program nor ${witness} gets an answer from ${name}.`];
+  const obstacle = whyKeepPod(facts, config, pod);
+  if (obstacle !== undefined)
+    return {
+      state: "unknown",
+      hangs: true,
+      cause: `${name} hangs, or is very slow`,
+      evidence: [...evidence, STUCK],
+      remedy: [
+        ...(serversToUnseal(facts, config).length > 0
+          ? ["First unseal the other servers:", own("unseal")]
+          : []),
+        `Do not delete the pod yet, because ${obstacle}. Its log shows whether it still works, and ${docsPath("troubleshooting.md#a-server-hangs")} says what to do if it does not:`,
+        showLog(name, "current"),
+      ],
+    };
+  const pending = isOutdated(facts, pod) ? " The new pod gets the pending changes of the StatefulSet." : "";
+  return {
+    state: "hanging",
+    hangs: true,
+    cause: `${name} hangs`,
+    evidence: [...evidence, STUCK],
+    remedy: [
+      `Delete the pod to free them. The other servers keep the quorum, and its data stays on its volume.${pending}`,
+      kubectl(["delete", "pod", name]),
+      ...(unsealMethodIn(facts, config) === "itself" ? [] : ["Then unseal the new pod:", own("unseal")]),
+    ],
+  };
+}
+
+/** Diagnoses a server that gives no answer, and whose node has stopped reporting to Kubernetes. */
+export function serverOnLostNode(facts: StatusFacts, { name, node }: PodView): Finding {
+  // Without another leader, the server may be cut off only from the control plane, and still serve its clients.
+  const isReplaced = activePod(facts.servers) !== undefined;
+  const restartClients: RemedyPart[] = [
+    "To free them, restart each application that gets timeouts, with its own namespace and name:",
+    kubectl(["rollout", "restart", "deployment", "NAME"], { namespace: "NAMESPACE" }),
+  ];
+  return {
+    state: isReplaced ? "hanging" : "unknown",
+    hangs: true,
+    cause: `${name} gives no answer, and its node ${clean(node)} no longer reports to Kubernetes`,
+    evidence: [
+      STUCK,
+      "Deleting the pod does not help, because nothing on that node would close the connections.",
+    ],
+    remedy: [
+      ...(isReplaced ? restartClients : []),
+      `Bring the node back, or see ${docsPath("troubleshooting.md#a-server-hangs")} if it is gone for good. This shows its state:`,
+      kubectl(["describe", "node", node], "cluster"),
+    ],
+  };
+}
+
+function withoutApiServer(pod: string): Finding {
+  return {
+    state: "hanging",
+    hangs: true,
+    endsByItself: true,
+    cause: `${pod} hangs, because it cannot reach the Kubernetes API server`,
+    evidence: [
+      "On Raft, the block service_registration makes the server label its own pod before it answers any request. The data is intact, and a restart does not help.",
+    ],
+    remedy: [
+      "In the network policy or firewall that restricts the servers' egress, allow the API server's own addresses and port. The server then continues by itself, within about two minutes. These commands show the policies, and those addresses:",
+      kubectl(["get", "networkpolicy"]),
+      kubectl(["get", "endpointslice", "kubernetes"], { namespace: "default" }),
+    ],
+  };
+}
+
+/** Says why it is not safe to delete the pod. A server that is only slow may still be part of the quorum. */
+function whyKeepPod(facts: StatusFacts, config: MigrationConfig, pod: PodView): string | undefined {
+  const members = Math.max(
+    valueOr(facts.statefulSet, undefined)?.replicas ?? 1,
+    valueOr(facts.pods, []).length,
+  );
+  if (members === 1) return "it is the only server";
+  const voting = Object.entries(facts.servers).filter(
+    ([name, one]) => one.known && !one.value.seal.sealed && !isCutOff(facts.peerLogs, name),
+  );
+  if (2 * voting.length <= Math.max(members, config.replicas))
+    return "the other servers have no quorum without it";
+  if (activePod(facts.servers) === undefined) return "the other servers have not elected a leader yet";
+  const { journal } = facts;
+  if (!journal.known || (journal.value.some(isForward) && !replicasWereAdded(facts, config.replicas)))
+    return "the other servers are not known to be voters";
+  return mayReplace(facts, pod) ? undefined : "a new pod is not known to open its store";
+}

@@ -1,0 +1,93 @@
+// Reads from the servers' logs which of them cannot reach each other. A server's own status does not show that.
+import { podsPath } from "../../../cluster/paths";
+import type { PodView } from "../../../cluster/readWorkload";
+import { redactLine } from "../../../jobs/start/podWarnings";
+import { READ_LINES } from "../../../server/podTrouble";
+import { known, valueOr, type Observed } from "../observed";
+import type { Reader } from "../reader";
+import type { ServerAnswers } from "./readServers";
+
+/** Raft and retry_join repeat a failed request within this time, so an older line describes no present fault. */
+const RECENT_SECONDS = 45;
+/** A server opens its cluster port once, when it is unsealed, which is near the start of its log. */
+const START_BYTES = 128 * 1024;
+const FAILED_REQUEST = /failed to (?:heartbeat to|make requestVote RPC|get raft challenge)/;
+const FOUND_LEADER = /entering (?:follower|leader) state/;
+const FAILED_ELECTION = /Election timeout reached/;
+
+export interface PeerLog {
+  /** The newest line about a failed request to each other server, by pod name. Secrets are removed. */
+  readonly failures: Readonly<Record<string, string>>;
+  /** True if the server has called an election in vain, and has not heard from a leader since. */
+  readonly seeksLeader: boolean;
+  /** Present if the server could not open its cluster port, because it was in use. */
+  readonly takenPort?: { readonly port: string; readonly line: string };
+}
+
+/** The logs of the servers that answer, by pod name. */
+export type PeerLogs = Readonly<Record<string, PeerLog>>;
+
+/** Returns true if the server's log shows that it takes no part in the quorum, although it may be unsealed. */
+export function isCutOff(logs: Observed<PeerLogs>, pod: string): boolean {
+  const log = valueOr(logs, undefined)?.[pod];
+  return log?.seeksLeader === true || log?.takenPort !== undefined;
+}
+
+export async function readPeerLogs(
+  reader: Reader,
+  pods: readonly PodView[],
+  answers: ServerAnswers,
+): Promise<Observed<PeerLogs>> {
+  if (pods.length < 2) return known({});
+  const names = pods.map(({ name }) => name);
+  return reader.read("the servers' logs", async (kube) => {
+    const entries = pods
+      .filter(({ name }) => answers[name]?.known === true)
+      .map(async ({ name, container }) => {
+        const read = async (query: Record<string, string>): Promise<string[]> => {
+          const path = `${podsPath(reader.config.namespace)}/${name}/log`;
+          return (await kube.text(path, { container, ...query }).catch(() => "")).split("\n");
+        };
+        const [start, recent] = await Promise.all([
+          read({ limitBytes: String(START_BYTES) }),
+          read({ sinceSeconds: String(RECENT_SECONDS), tailLines: READ_LINES }),
+        ]);
+        const peers = names.filter((one) => one !== name);
+        return [name, { ...summarise(joinEntries(recent), peers), ...findTakenPort(start) }] as const;
+      });
+    return Object.fromEntries(await Promise.all(entries));
+  });
+}
+
+/** OpenBao logs an error of several lines below its entry, indented. */
+function joinEntries(lines: readonly string[]): string[] {
+  return lines
+    .join("\n")
+    .replace(/\n +(?:\| )?/g, " ")
+    .split("\n");
+}
+
+function summarise(lines: readonly string[], peers: readonly string[]): PeerLog {
+  const failed = lines.filter((line) => FAILED_REQUEST.test(line));
+  const failures = peers.flatMap((peer) => {
+    const line = failed.findLast((one) => one.split(/[^\w-]/).includes(peer));
+    return line === undefined ? [] : [[peer, redactLine(line, 500)] as const];
+  });
+  const lastOf = (pattern: RegExp): number => lines.findLastIndex((line) => pattern.test(line));
+  return {
+    failures: Object.fromEntries(failures),
+    seeksLeader: lastOf(FAILED_ELECTION) > lastOf(FOUND_LEADER),
+  };
+}
+
+/** A server with several listeners opens a cluster port for each. Only the port that it advertises matters. */
+function findTakenPort(lines: readonly string[]): Pick<PeerLog, "takenPort"> {
+  const port =
+    lines.flatMap((line) => /^\s*Cluster Address: .*:(\d+)\s*$/.exec(line)?.[1] ?? [])[0] ?? "8201";
+  const ofPort = lines.filter(
+    (line) => line.includes("cluster-listener") && new RegExp(`:${port}\\b`).test(line),
+  );
+  const line = ofPort.find((one) => one.includes("address already in use"));
+  const isServed = ofPort.some((one) => one.includes("serving cluster requests"));
+  return line === undefined || isServed ? {} : { takenPort: { port, line: redactLine(line) } };
+}
