@@ -2,12 +2,10 @@
 // After: the program's finished Jobs are removed. The step has printed which copies of the data and the keys
 // remain, and what could still cause the loss of the store. If it cannot read the volumes, it reports that
 // instead of failing a completed migration.
-import type { V1Job } from "@kubernetes/client-node";
 import { textAt } from "../../cluster/fields";
 import { lastDone, type JournalEntry } from "../../cluster/journal";
-import { KubeError, removeIfExists } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
-import { hasEnded, isOwnJob } from "../../jobs/nodeJob";
+import { KubeError } from "../../cluster/kubeClient";
+import { removeFinishedJobs } from "../../jobs/nodeJob";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import {
   verifiedByAct,
@@ -69,22 +67,6 @@ export const ending: Step<"ending", Facts<"ending">> = {
 
   verify: verifiedByAct,
 };
-
-/**
- * Deletes this program's finished Jobs with their pods, because such a pod blocks the deletion of its
- * PersistentVolumeClaim. Returns the number of Jobs.
- */
-async function removeFinishedJobs({ kube, input, lease }: StepContext): Promise<number> {
-  const jobs = `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
-  const finished = (await kube.list<V1Job & KubeObject>(jobs)).filter(
-    (job) => isOwnJob(job) && hasEnded(job),
-  );
-  for (const { metadata } of finished) {
-    await lease.assertHeld();
-    await removeIfExists(kube, `${jobs}/${metadata?.name}`, { propagationPolicy: "Background" });
-  }
-  return finished.length;
-}
 
 /** Says which copies of the data and of the keys remain. The report lists the other objects. */
 function remainingCopies(
