@@ -1,4 +1,4 @@
-import { rollbackState } from "../run/rollbackState";
+import { isNewerThanOldStore } from "../run/rollbackState";
 import type { ClusterState } from "./read/clusterState";
 import { valueOr } from "./read/observed";
 
@@ -8,6 +8,5 @@ import { valueOr } from "./read/observed";
  */
 export function isFirstClaimReplaced({ claims, journal }: Pick<ClusterState, "claims" | "journal">): boolean {
   const claim = valueOr(claims, []).find(({ template, ordinal }) => template === "data" && ordinal === 0);
-  const stoppedAt = rollbackState(valueOr(journal, [])).fileDataAsOf;
-  return Date.parse(claim?.createdAt ?? "") > Date.parse(stoppedAt ?? "");
+  return isNewerThanOldStore(claim?.createdAt, valueOr(journal, []));
 }

@@ -232,3 +232,11 @@ export function landedRefusal(state: RollbackState, now: Date): string {
   const since = state.landedAt === undefined ? "" : ` at ${state.landedAt}`;
   return `the migration was made permanent by stage land${since}, so it can no longer be rolled back: the file storage was last written at ${formatAge(state.fileDataAsOf, now)}, and every write since then would be lost`;
 }
+
+/** Returns true if a claim was created after the cutover had stopped the old server, and so cannot have its store. */
+export function isNewerThanOldStore(
+  createdAt: string | undefined,
+  entries: readonly JournalEntry[],
+): boolean {
+  return Date.parse(createdAt ?? "") > Date.parse(rollbackState(entries).fileDataAsOf ?? "");
+}

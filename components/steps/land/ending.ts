@@ -6,6 +6,8 @@ import { textAt } from "../../cluster/fields";
 import { lastDone, type JournalEntry } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
 import { removeFinishedJobs } from "../../jobs/nodeJob";
+import { isNewerThanOldStore } from "../../run/rollbackState";
+import { findDataClaim } from "../../server/serverPods";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import {
   verifiedByAct,
@@ -49,7 +51,7 @@ export const ending: Step<"ending", Facts<"ending">> = {
     const removedJobs = await removeFinishedJobs(ctx);
     const entries = await ctx.journal.entries();
     const lines = [
-      ...remainingCopies(ctx, entries),
+      ...(await remainingCopies(ctx, entries)),
       `Before you upgrade to OpenBao 2.7, read ${docsPath("day-after.md#upgrade-openbao")}`,
       ...(lastVerifiedSnapshot(entries) === undefined
         ? [
@@ -69,15 +71,17 @@ export const ending: Step<"ending", Facts<"ending">> = {
 };
 
 /** Says which copies of the data and of the keys remain. The report lists the other objects. */
-function remainingCopies(
-  { input: { release, path } }: StepContext,
-  entries: readonly JournalEntry[],
-): string[] {
+async function remainingCopies(ctx: StepContext, entries: readonly JournalEntry[]): Promise<string[]> {
+  const { release, path } = ctx.input;
   const keyCopies = new Set(entries.flatMap(({ observed }) => textAt(observed, "keyCopy") ?? []));
   const onVolume = path.fromFileStorage
     ? `The old file storage stays on claim data-${release}-0 until you set the config key cleanup.fileData.`
     : `The old store stays on claim data-${release}-0, in .openbao-raft-migration, until you remove it.`;
-  const isGone = path.keepsStore || lastDone(entries, "cleanup-file-data") !== undefined;
+  const claim = await findDataClaim(ctx, `${release}-0`).catch(() => undefined);
+  const isGone =
+    path.keepsStore ||
+    lastDone(entries, "cleanup-file-data") !== undefined ||
+    isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), entries);
   return [
     ...(isGone ? [] : [onVolume]),
     ...[...keyCopies].map((name) => `Secret ${name} keeps a copy of your keys.`),

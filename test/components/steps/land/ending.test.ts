@@ -26,6 +26,15 @@ describe("step ending", () => {
     await findsDone(ending, fixture);
   });
 
+  it("does not promise the old file storage on a claim that has replaced the first one", async () => {
+    const fixture = oneNode("ending").rendered("raft");
+    for (const step of ["pause", "stop", "carry", "unseal-0", "resume"]) await fixture.done(step);
+    const metadata = { creationTimestamp: new Date(Date.now() + 60_000).toISOString() };
+    fixture.kube.put("/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0", { metadata });
+    await fixture.run(ending);
+    assert.doesNotMatch(fixture.said.join("\n"), /old file storage/);
+  });
+
   it("says what stays, which volume goes with its claim, that no snapshot is proved, and where to read about 2.7 (hazard F38)", async () => {
     const fixture = await landed();
     for (const [template, policy] of [
