@@ -51,9 +51,8 @@ export function hasPlannedOutages({
  * causes outages on purpose, or if availability depends on something that the program does not control.
  */
 export function expectsNoFailedRequests(options: RehearsalOptions): boolean {
-  // With `delivery: external`, another tool starts the followers. With TLS, a redirect leads to a pod's
-  // address, which the certificate may not cover.
-  const isOutsideOurControl = deliveryInfo(options).userAppliesValues || options.tls;
+  // With `delivery: external`, another tool starts the followers.
+  const isOutsideOurControl = deliveryInfo(options).userAppliesValues;
   const hasUserValues = options.like !== undefined || options.values !== undefined;
   return (
     REHEARSED_PATHS[options.carry].fromFileStorage &&

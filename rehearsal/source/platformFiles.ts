@@ -112,7 +112,7 @@ export function sourceRelease({ elsewhere, around }: SourceVariant): HelmRelease
 export function releaseText(text: string, variant: SourceVariant): string {
   const { storage, tls, smallVolumes, randomIds, openbao, chart, values, names = PLATFORM_NAMES } = variant;
   const opened = withSeal(withPods(text, variant), variant);
-  const placed = tls === true ? withTls(opened) : opened;
+  const placed = tls === true ? withTls(opened, names, "openbao") : opened;
   const raft =
     storage === "raft"
       ? helmReleaseEdit(placed, {

@@ -27,7 +27,8 @@ function serverNames(release: string, namespace: string, replicas: number): stri
     `${one}.${namespace}.svc`,
     `${one}.${namespace}.svc.cluster.local`,
   ]);
-  return [...[...nodes, ...services, "localhost"].map((name) => `DNS:${name}`), "IP:127.0.0.1"];
+  const advertised = `*.${release}-internal.${namespace}.svc`;
+  return [...[...nodes, advertised, ...services, "localhost"].map((name) => `DNS:${name}`), "IP:127.0.0.1"];
 }
 
 /** A certificate, its private key and its CA, under the key names of a TLS Secret. */
@@ -57,8 +58,11 @@ export async function newCertificate(commonName: string, names: readonly string[
   }
 }
 
-/** Enables TLS on the listener in the Helm values in the text of the HelmRelease file, as a user would. */
-export function withTls(text: string): string {
+/**
+ * Enables TLS on the listener in the Helm values in the text of the HelmRelease file, as a user would who has followed
+ * the remedy of the check leader-address.
+ */
+export function withTls(text: string, { statefulSet }: SourceNames, namespace: string): string {
   const document = parseDocument(text);
   const values = ["spec", "values"];
   const server = [...values, "server"];
@@ -69,6 +73,8 @@ export function withTls(text: string): string {
   document.setIn([...server, "standalone", "config"], secured);
   document.setIn([...values, "global"], { tlsDisable: false });
   document.setIn([...server, "extraEnvironmentVars", "BAO_CACERT"], TLS_CA_FILE);
+  const apiAddr = `https://$(BAO_K8S_POD_NAME).${statefulSet}-internal.${namespace}.svc:8200`;
+  document.setIn([...server, "ha", "apiAddr"], apiAddr);
   const add = (list: string, item: object): void =>
     (document.getIn([...server, list]) as YAMLSeq).add(document.createNode(item));
   add("volumes", { name: "tls", secret: { secretName: TLS_SECRET } });
