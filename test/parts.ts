@@ -62,7 +62,7 @@ const ON_THE_CLUSTER: readonly TestPart[] = [
     name: "contracts on the cluster",
     command: mocha("test/e2e/contract/*.test.ts"),
     from: "--long",
-    usual: 2.5,
+    usual: 3.5,
   },
   { name: "the walk of the manual", command: mocha("test/e2e/walk.test.ts"), from: "--all" },
   { name: "five failures of a server", command: mocha("test/e2e/failures.test.ts"), from: "--all" },
@@ -75,7 +75,7 @@ const ON_THE_CLUSTER: readonly TestPart[] = [
     name: "a migration that is killed in each stage",
     command: mocha("test/e2e/rehearsal.test.ts"),
     required: "migration",
-    usual: 11,
+    usual: 12,
   },
   {
     name: "a plain Helm release, rolled back once",
