@@ -83,7 +83,12 @@ function policyView(policy: Policy, servers: readonly PodIdentity[]): PolicyView
     ).map((port) => `${direction} ${port}`),
   );
   const denies = servers.some((pod) => DIRECTIONS.some((one) => denyRules(policy, pod, one).length > 0));
-  return { ...policy, isolates: isolated, allows, denies };
+  return { ...policy, specs: withShortTexts(policy.specs), isolates: isolated, allows, denies };
+}
+
+/** The state keeps the specs, so their texts get the same limit as every other text that is read from the cluster. */
+function withShortTexts(specs: readonly unknown[]): unknown[] {
+  return JSON.parse(JSON.stringify(specs), (_, value: unknown) => textAt(value) ?? value) as unknown[];
 }
 
 /**
