@@ -96,7 +96,7 @@ export class FakeOpenBao implements OpenBao {
     const { server } = this;
     if (server.failure) throw new OpenBaoUnreachable(server.failure.message, { cause: server.failure });
     if (!server.up) throw new OpenBaoUnreachable(`${this.where}: ${method} ${path}: connection refused`);
-    if (path === "/v1/sys/internal/ui/mounts") {
+    if (path === "/v1/sys/internal/ui/mounts" && call.token === undefined) {
       const isLocal = server.isLeader || server.answersReads === true;
       return { status: isLocal || call.noForwarding !== true ? 200 : 307, body: {} };
     }

@@ -32,13 +32,14 @@ export const clientChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "standbys that forward every read to the leader";
       if (config.standbyReads) return notApplicable("the config key standbyReads is true");
-      if (isPastOldServer(state) || hasValuesAheadOfStop(state))
-        return notApplicable("the Raft config is applied already");
+      if (isPastOldServer(state)) return notApplicable("the old server has been stopped");
       return judgeObserved(state.serverConfig, expected, (server) => {
         if (server === undefined)
           return notApplicable("the server config was not found (see check server-config)");
         if (server.standbyReads === "allowed")
           return notApplicable(`the server config sets ${DISABLE_STANDBY_READS} to false`);
+        if (server.standbyReads === "not-set" && hasValuesAheadOfStop(state))
+          return notApplicable("a Raft config without the setting is applied already");
         // This program writes no config for a server that is on Raft already.
         const isOnRaft = !state.path.fromFileStorage && valueOr(state.release, undefined)?.mode === "raft";
         const image = valueOr(state.statefulSet, undefined)?.image ?? "";

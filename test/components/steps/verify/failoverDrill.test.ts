@@ -97,7 +97,7 @@ describe("the failover drill (F70)", () => {
     const { seal } = servers["openbao-2"]!;
     servers["openbao-2"]!.seal = { ...seal, sealed: true, cluster_id: undefined };
     const stays = prints(
-      /for openbao-2 to be unsealed[^]*\n {2}kubectl -n openbao exec -it openbao-2 -- bao operator unseal/,
+      /for openbao-2 to be unsealed[^]*\n {2}kubectl --context eu -n openbao exec -it openbao-2 -- bao operator unseal/,
     );
     await assert.rejects(Promise.resolve(failoverDrill.verify(context, {})), stays);
     setTimeout(() => (servers["openbao-2"]!.seal = seal), 300);

@@ -160,6 +160,6 @@ export const backupHazards: readonly PlantedHazard[] = [
         },
       }),
     found:
-      /daily contains 1 of 1 volume snapshot for 0 bound claims, so the volume of openbao-0 may be missing/,
+      /daily contains 1 of 1 volume snapshot for 2 bound claims, so the volume of openbao-0 may be missing/,
   },
 ];
