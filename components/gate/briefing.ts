@@ -312,7 +312,7 @@ function describeFailover(
 ): string | undefined {
   if (!due.includes("verify") || config.replicas === 1 || unsealMethodIn(state, config) !== "people")
     return undefined;
-  return `in the test of stage verify, a client that has connected to one of the new nodes can lose requests for about a second. Clients of Service ${config.release}-active do not`;
+  return `in the test of stage verify, a client that has connected to one of the new nodes can lose requests for one or two seconds. Clients of Service ${config.release}-active do not`;
 }
 
 /**

@@ -148,6 +148,17 @@ describe("what stage says before its question", () => {
     );
   });
 
+  it("says what the failover test can cost clients, only if it spares key holders the restarts", async () => {
+    const says = async (values: Record<string, unknown>) => {
+      const config = configOf(values);
+      return briefingOf(await beforeCutover().snapshot(config), config)
+        .lines.join()
+        .includes("Failover");
+    };
+    const configs = [{ unseal: "people" }, { unseal: "people", replicas: 1 }, {}];
+    assert.deepEqual(await Promise.all(configs.map(says)), [true, false, false]);
+  });
+
   it("shows the changes of the values and of the server config", async () => {
     const [fixture, config] = [beforeCutover(), configOf({ stage: "cutover" })];
     const lines = await readChanges(fixture.kube, await fixture.snapshot(config), config);
