@@ -22,7 +22,7 @@ import type { ClusterState } from "./read/clusterState";
 import type { ArgoView } from "./deliveries/argocd/readArgo";
 import { valueOr } from "./read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "../run/growth";
-import { isDataMigrated, server0, hasStopped } from "./progress";
+import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "./progress";
 import { nodesToRestart, sealOf, unsealMethodIn, unsealRounds } from "./seal";
 import { stagesOf } from "./status";
 import { prose } from "./statusText";
@@ -304,14 +304,16 @@ function describeOutage(due: readonly Stage[], state: ClusterState, config: Migr
     : "a moment, each time the leader changes";
 }
 
-/** Only a restart moves a standby's clients to the leader, and the failover test spares the key holders those restarts. */
+/** Warns if the failover test does not restart the standbys first (see steps/verify/moveClientsToLeader.ts). */
 function describeFailover(
   due: readonly Stage[],
   state: ClusterState,
   config: MigrationConfig,
 ): string | undefined {
-  if (!due.includes("verify") || config.replicas === 1 || unsealMethodIn(state, config) !== "people")
-    return undefined;
+  const lacksSetting = valueOr(state.serverConfig, undefined)?.standbyReads === "not-set";
+  const isOfEarlierRelease = hasLeftOldStore(state) && lacksSetting && !config.standbyReads;
+  const restartsStandbys = unsealMethodIn(state, config) !== "people" && !isOfEarlierRelease;
+  if (!due.includes("verify") || config.replicas === 1 || restartsStandbys) return undefined;
   return `in the test of stage verify, a client that has connected to one of the new nodes can lose requests for one or two seconds. Clients of Service ${config.release}-active do not`;
 }
 

@@ -80,12 +80,17 @@ function valuesFileInput({ valuesFile }: MigrationConfig): Partial<WrittenInput>
   return valuesFile === undefined ? {} : { valuesFile };
 }
 
-function stopInput({ performanceMultiplier, standbyReads, waivers }: MigrationConfig): Partial<WrittenInput> {
+function standbyReadsInput({ standbyReads }: MigrationConfig): Partial<WrittenInput> {
+  return standbyReads ? { standbyReads } : {};
+}
+
+function stopInput(config: MigrationConfig): Partial<WrittenInput> {
+  const { performanceMultiplier, waivers } = config;
   const isWaived = waivers.some(({ check }) => check === NEXT_POD_CHECK);
   return {
     ...raftTiming(performanceMultiplier),
     ...(isWaived && { nextPodWaived: true }),
-    ...(standbyReads && { standbyReads }),
+    ...standbyReadsInput(config),
   };
 }
 
@@ -153,7 +158,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   ],
   verify: [
     ["compare-verify",       "compareVerify",     "keys", EVERY,    "F23"],
-    ["failover-drill",       "failoverDrill",     "keys", EVERY,    "I28 F70"],
+    ["failover-drill",       "failoverDrill",     "keys", EVERY,    "I28 F70", { input: standbyReadsInput }],
     ["restart-nodes",        "restartNodes",      "keys", EVERY,    "F23 F70 I50"],
     ["compare-restarted",    "compareRestarted",  "keys", EVERY,    "F23"],
     ["external-secrets",     "externalSecrets",   "",     EVERY,    "I7 I9",

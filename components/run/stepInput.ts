@@ -130,7 +130,7 @@ const schema = z.strictObject({
    * default.
    */
   performanceMultiplier: z.number().int().optional(),
-  /** True if the Raft config does not disable reads on standbys. Set only for step stop. */
+  /** True if the Raft config does not disable reads on standbys. Set only for steps stop and failover-drill. */
   standbyReads: z.boolean().optional(),
   /** The name and version of the chart that the preflight gate found. Set only for step zero-drift. */
   chart: z.string().optional(),

@@ -1,7 +1,7 @@
 // Before: all nodes are voters, and there is one leader.
 // After: the leader has stepped down, another node has taken over within the timeout, and all nodes are still
 // voters. The standbys were restarted first, which has moved their clients to the leader, unless key holders would
-// have had to unseal them. With a single node, the test is skipped.
+// have had to unseal them, or an earlier release has done the cutover. With a single node, the test is skipped.
 import { kubectl } from "../../config/commands";
 import { raftPeers } from "../../openbao/openBaoStatus";
 import { untilCaughtUp } from "../../server/catchUp";

@@ -1,21 +1,27 @@
 // Moves the clients' open connections from the standbys to the leader, before the leader steps down. A Service steers
 // only new connections, and OpenBao closes a connection only when it stops (see server/stepDown.ts).
 import type { PodIdentities } from "../../cluster/stepFacts";
+import { standbyReadsSetting } from "../../openbao/config/standbyReads";
 import { useKeyHolders } from "../../openbao/keys/keySource";
 import type { StepContext } from "../../run/step";
 import { requireLeader } from "../../server/leader";
 import { isLeaderOnly } from "../../server/leaderOnly";
+import { serverConfig } from "../../server/renderedConfig";
 import { rollingRestart } from "../../server/restartInTurn";
 import { podUids } from "../../server/serverPods";
 import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
 
 /**
  * Restarts the standbys in turn. Call it inside `withLeaderOnly`. It restarts nothing if their clients could connect to
- * a standby again, or if each restart would need the key holders.
+ * a standby again, or if each restart would need the key holders. A migration that an earlier release took past the
+ * cutover does not get more restarts than that release has announced.
  * @returns the pods that have been restarted
  */
 export async function moveClientsToLeader(ctx: StepContext): Promise<PodIdentities> {
   if (!(await isLeaderOnly(ctx)) || (await readUnsealMethod(ctx)) === "people") return {};
+  // Today's cutover leaves the setting out only if the config key standbyReads says so.
+  if (ctx.input.standbyReads !== true && standbyReadsSetting(await serverConfig(ctx)) === "not-set")
+    return {};
   // Somebody with another copy of the key may have taken over since the last unseal.
   if (!ctx.input.path.startsEmpty) await assertProven(ctx, useKeyHolders(ctx.input));
   const [leader, before] = await Promise.all([requireLeader(ctx), podUids(ctx)]);

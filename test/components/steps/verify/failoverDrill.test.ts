@@ -14,7 +14,7 @@ const PODS = ["openbao-0", "openbao-1", "openbao-2"];
 
 /** Three nodes under openbao-1; each step-down is followed by an election that the next of `winners` wins. */
 function cluster(...winners: string[]) {
-  const fixture = new StepFixture("failover-drill").statefulSet(3);
+  const fixture = new StepFixture("failover-drill").statefulSet(3).rendered("raft");
   const { servers, context } = fixture;
   const peers: FakePeer[] = PODS.map((pod) => ({ node_id: pod, address: pod, leader: false, voter: true }));
   for (const pod of PODS)

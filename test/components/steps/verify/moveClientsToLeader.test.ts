@@ -22,7 +22,7 @@ const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
 const READY = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
 
 /** Three nodes behind a Service. Each event says whether the Service selected only the leader at that moment. */
-function cluster(leader: string, input: Input = {}) {
+function cluster(leader: string, input: Input = {}, setting = "disable_standby_reads = true") {
   const fixture = new StepFixture("failover-drill").statefulSet(3);
   const { kube, servers } = fixture;
   const peers: FakePeer[] = NAMES.map((pod) => ({ node_id: pod, address: pod, leader: false, voter: true }));
@@ -35,6 +35,9 @@ function cluster(leader: string, input: Input = {}) {
     kube.put(`${PODS}/${pod}`, merged(kube.peek(`${PODS}/${pod}`)!, { metadata: { labels } }));
   };
   kube.put(STATEFUL_SET, merged(kube.peek(STATEFUL_SET)!, { status: { updateRevision: "rev-1" } }));
+  kube.put("/api/v1/namespaces/openbao/configmaps/openbao-config", {
+    data: { "extraconfig-from-values.hcl": `storage "raft" { path = "/openbao/data" }\n${setting}` },
+  });
   kube.put(SERVICE, { metadata: { name: "openbao" }, spec: { selector: SERVER_LABELS } });
   for (const pod of NAMES) {
     servers[pod] = { ...fakeServer("raft", "test-token"), isLeader: pod === leader, peers };
@@ -84,6 +87,15 @@ describe("a change of leader that the program plans", () => {
     const { events, run } = cluster("openbao-0", { unseal: "people" });
     await run(failoverDrill);
     assert.deepEqual(events, ["step-down openbao-0"]);
+  });
+
+  it("adds no restart to a migration that an earlier release took past the cutover", async () => {
+    const [earlier, chosen] = [
+      cluster("openbao-0", {}, ""),
+      cluster("openbao-0", { standbyReads: true }, ""),
+    ];
+    for (const { run } of [earlier, chosen]) await run(failoverDrill);
+    assert.deepEqual([earlier.events, chosen.events.length], [["step-down openbao-0"], 3]);
   });
 
   it("finds no client on a standby in a rolling restart", async () => {
