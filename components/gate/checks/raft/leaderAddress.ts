@@ -46,8 +46,7 @@ export function advertiseCoveredName(config: MigrationConfig, names = ""): Remed
       : ["Let each server advertise its own name, which the certificate covers:"]),
     ...serverValues(config, ["ha:", `  apiAddr: https://${host}:8200`]),
     `${applyValues(config)} Do not restart the server. The migration does that, and until then check pod-revision reports the pending change.`,
-    "Or change nothing here, and give each Go client this environment variable. Vault's client calls it VAULT_TLS_SERVER_NAME:",
-    { snippet: [`BAO_TLS_SERVER_NAME=${serverNameAmong(dnsNames, config) ?? "A_NAME_IN_THE_CERTIFICATE"}`] },
+    `Or change nothing here, and set BAO_TLS_SERVER_NAME=${serverNameAmong(dnsNames, config) ?? "A_NAME_IN_THE_CERTIFICATE"} in the environment of each Go client. Vault's client calls that variable VAULT_TLS_SERVER_NAME.`,
   ];
 }
 

@@ -41,7 +41,7 @@ describe("the address to which standbys redirect clients (F113)", () => {
     });
 
   it("offers the Service's name for the clients' environment", async () =>
-    assert.match((await judged(SERVICE, BY_IP)).fix, /^ +BAO_TLS_SERVER_NAME=openbao\.openbao\.svc$/m));
+    assert.match((await judged(SERVICE, BY_IP)).fix, / BAO_TLS_SERVER_NAME=openbao\.openbao\.svc /));
 
   it("is not judged for a single node, or for an address that all servers share", async () => {
     assert.equal((await judged(SERVICE, BY_IP, { replicas: 1 })).verdict, "not-applicable");
