@@ -62,7 +62,7 @@ export function restrictsAll(policies: readonly Policy[], servers: Servers, dire
 
 /** Returns the servers for which the probes' connections to DNS and the API server prove something. */
 export function testedServers(all: readonly Policy[], servers: Servers, probe: PodIdentity): PodIdentity[] {
-  // The policy openbao-raft and the exception for the Raft ports allow neither of the two.
+  // The policy openbao-raft is left out, because it allows neither DNS nor the API server.
   const policies = all.filter(({ name }) => name !== POLICY_NAME);
   const ofProbe = egressOf([...policies, ...probePolicies(policies, servers, probe)], probe);
   return servers.filter((server) => isDeepStrictEqual(egressOf(policies, server), ofProbe));
