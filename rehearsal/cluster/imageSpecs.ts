@@ -5,7 +5,7 @@ import { NODE_IMAGE, OPENBAO_VERSION, openBaoImage } from "../objects/names";
 import type { OpenBaoBuild } from "./openBaoBuild";
 import { toolPath } from "../tools/tools";
 import type { TarEntry } from "./tar";
-import { UBI_APPLETS, UBI_PROGRAMS, ubiProgramPath } from "./ubiPrograms";
+import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "./ubiPrograms";
 
 /**
  * Describes a container image that the rehearsal assembles itself: the files of its single layer, and how to
@@ -104,30 +104,35 @@ function corednsImage(): ImageSpec {
  */
 function serverImages(builds: readonly OpenBaoBuild[]): ImageSpec[] {
   return builds.flatMap((build) => {
-    const image = serverImage(build);
-    return build.ubi === true ? [image, ubiImage(image)] : [image];
+    const image = serverImage(build, alpinePrograms());
+    if (build.ubi !== true) return [image];
+    return [image, { ...serverImage(build, ubiPrograms()), name: image.name.replace(":", "-ubi:") }];
   });
 }
 
-/** Imitates the openbao-ubi image, by replacing BusyBox's programs with those of ubiPrograms.ts. */
-function ubiImage(image: ImageSpec): ImageSpec {
-  const isBusyBox = (entry: TarEntry): boolean =>
-    basename(entry.kind === "link" ? entry.target : entry.path) === "busybox";
-  const entries = [
-    ...image.entries.filter((entry) => !isBusyBox(entry)),
+/** Returns the entries for these programs of this machine, with the libraries that they load. */
+function machinePrograms(names: readonly string[]): TarEntry[] {
+  return [
     directory("usr/lib"),
-    ...UBI_PROGRAMS.map((name) => copy(`bin/${name}`, ubiProgramPath(name))),
-    ...sharedLibraries(UBI_PROGRAMS.map(ubiProgramPath)),
-    ...UBI_APPLETS.map((name) => copy(`bin/${name}`, toolPath("busybox"))),
+    ...names.map((name) => copy(`bin/${name}`, programPath(name))),
+    ...sharedLibraries(names.map(programPath)),
   ];
-  return { ...image, name: image.name.replace(":", "-ubi:"), entries };
 }
 
-/**
- * Imitates the official OpenBao image: the user openbao (100:1000), the busybox tools, the entry point
- * script, and bao on PATH.
- */
-function serverImage({ version, binary = toolPath("bao") }: OpenBaoBuild): ImageSpec {
+/** The official image's BusyBox has flock, with which the Jobs detect a running server. Debian's does not. */
+function alpinePrograms(): TarEntry[] {
+  const busybox = toolPath("busybox");
+  const applets = appletLinks(busybox).filter(({ path }) => basename(path) !== "flock");
+  return [copy("bin/busybox", busybox), ...applets, ...machinePrograms(["flock"])];
+}
+
+function ubiPrograms(): TarEntry[] {
+  const applets = UBI_APPLETS.map((name) => copy(`bin/${name}`, toolPath("busybox")));
+  return [...machinePrograms(UBI_PROGRAMS), ...applets];
+}
+
+/** Imitates an official OpenBao image: the user openbao (100:1000), the entry point script, and bao on PATH. */
+function serverImage({ version, binary = toolPath("bao") }: OpenBaoBuild, programs: TarEntry[]): ImageSpec {
   const owned = { uid: 100, gid: 1000 };
   const dataFolders = ["config", "data", "file", "logs", "audit"].map((name) =>
     directory(`openbao/${name}`, 0o755, owned),
@@ -159,8 +164,7 @@ function serverImage({ version, binary = toolPath("bao") }: OpenBaoBuild): Image
     text("etc/group", "root:x:0:\nopenbao:x:1000:openbao\n"),
     text("etc/nsswitch.conf", "hosts: files dns\n"),
     text("usr/local/bin/docker-entrypoint.sh", ENTRYPOINT, 0o755),
-    copy("bin/busybox", toolPath("busybox")),
-    ...appletLinks(toolPath("busybox")),
+    ...programs,
     copy("bin/bao", binary),
     { kind: "link", path: "usr/local/bin/bao", target: "/bin/bao", mode: 0o777 },
   ];

@@ -23,11 +23,11 @@ export const UBI_PROGRAMS: readonly string[] = [
 /** The programs of procps and util-linux that BusyBox stands in for. */
 export const UBI_APPLETS: readonly string[] = ["kill", "pidof", "ps", "su"];
 
-/** Returns the file on this machine that the imitation has under `name`. */
-export function ubiProgramPath(name: string): string {
+/** Returns the file on this machine that an imitated image has under `name`. */
+export function programPath(name: string): string {
   const program = { sh: "bash", awk: "gawk" }[name] ?? name;
   const [path] = executablesOnPath(program);
   if (path === undefined)
-    throw new Error(`the imitation of the UBI image needs the program "${program}"; install it on your PATH`);
+    throw new Error(`the imitation of OpenBao's image needs the program "${program}"; install it on your PATH`);
   return path;
 }

@@ -11,7 +11,7 @@ import { backupFileJob } from "../../../components/jobs/stepJobs";
 import { archiveProblem } from "../../../components/openbao/backupArchive";
 import { announcedSender, receiveArchive } from "../../../components/openbao/backupDownload";
 import { until } from "../../../components/run/until";
-import { UBI_APPLETS, UBI_PROGRAMS, ubiProgramPath } from "../../../rehearsal/cluster/ubiPrograms";
+import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "../../../rehearsal/cluster/ubiPrograms";
 import { freePort } from "../../../rehearsal/tools/freePort";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
 import { commandsOf } from "../../support/newUser/documentedCommands";
@@ -45,7 +45,7 @@ describe("the backup file, with only the programs of the UBI image (hazard F82)"
     fs.mkdirSync(bin);
     // A machine that has never built the imitation of the image may have another awk than GNU's.
     for (const name of UBI_PROGRAMS)
-      fs.symlinkSync(name === "awk" ? executablesOnPath(name)[0]! : ubiProgramPath(name), join(bin, name));
+      fs.symlinkSync(name === "awk" ? executablesOnPath(name)[0]! : programPath(name), join(bin, name));
     for (const [name, text] of Object.entries(ENTRIES)) {
       fs.mkdirSync(dirname(join(keep, "backup", name)), { recursive: true });
       fs.writeFileSync(join(keep, "backup", name), text);
