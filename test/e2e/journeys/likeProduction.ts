@@ -4,33 +4,33 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { lastDone, readJournal } from "../../components/cluster/journal";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { VERBOSE } from "../../components/gate/report";
-import { filesWith, encodingsOf, textsWith } from "../../rehearsal/claims/leaks/leakScan";
-import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { chartDigest, readChartFolder } from "../../rehearsal/like/likeChart";
-import { OFFICIAL_CHARTS } from "../../rehearsal/like/officialCharts";
-import { SAME_CLUSTER } from "../../rehearsal/like/likeness";
-import { OPENBAO_VERSION } from "../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { listIfKnown } from "../../rehearsal/objects/requests";
-import type { RunReport } from "../../rehearsal/report/runReport";
-import { SOURCE_NAMESPACES } from "../../rehearsal/source/install";
-import { executablesOnPath } from "../../rehearsal/tools/locate";
-import { clientBinaries, ensureTools, pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
-import { laptopUser, type User } from "../support/laptopUser";
+import { lastDone, readJournal } from "../../../components/cluster/journal";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { VERBOSE } from "../../../components/gate/report";
+import { filesWith, encodingsOf, textsWith } from "../../../rehearsal/claims/leaks/leakScan";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
+import { chartDigest, readChartFolder } from "../../../rehearsal/like/likeChart";
+import { OFFICIAL_CHARTS } from "../../../rehearsal/like/officialCharts";
+import { SAME_CLUSTER } from "../../../rehearsal/like/likeness";
+import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
+import { listIfKnown } from "../../../rehearsal/objects/requests";
+import type { RunReport } from "../../../rehearsal/report/runReport";
+import { SOURCE_NAMESPACES } from "../../../rehearsal/source/install";
+import { executablesOnPath } from "../../../rehearsal/tools/locate";
+import { clientBinaries, ensureTools, pulumiEnv, toolPath } from "../../../rehearsal/tools/tools";
+import { laptopUser, type User } from "../../support/laptopUser";
 import {
   argoCdProduction,
   fluxProduction,
   helmProduction,
   removeProduction,
   type ProductionServer,
-} from "../support/productionServer";
-import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
-import { assertEveryClaimHolds } from "../support/rehearsedRun";
-import { tempFolder } from "../support/tempFolder";
+} from "../../support/productionServer";
+import { LIGHT_LOAD } from "../../../rehearsal/load/clientLoad";
+import { assertEveryClaimHolds } from "../../support/rehearsedRun";
+import { tempFolder } from "../../support/tempFolder";
 
 /** A folder with the official chart; without it production runs the stand-in. */
 const CHART = process.env["OPENBAO_CHART"];

@@ -6,11 +6,11 @@ import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "nod
 import { delimiter, dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parse, stringify } from "yaml";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { kubeconfigPath } from "../../rehearsal/cluster/cluster";
-import { pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
-import { tempFolder } from "../support/tempFolder";
-import { atTerminal } from "../support/newUser/atTerminal";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { kubeconfigPath } from "../../../rehearsal/cluster/cluster";
+import { pulumiEnv, toolPath } from "../../../rehearsal/tools/tools";
+import { tempFolder } from "../../support/tempFolder";
+import { atTerminal } from "../../support/newUser/atTerminal";
 
 const CHART = process.env["OPENBAO_CHART"] ?? join(PROJECT_ROOT, "rehearsal/standins/chart/openbao");
 const VALUES = {

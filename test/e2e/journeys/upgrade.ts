@@ -2,32 +2,32 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { currentEntries, readJournal } from "../../components/cluster/journal";
-import { FAILPOINT } from "../../components/cluster/failpoint";
-import { at } from "../../components/cluster/fields";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
-import { sealStatus } from "../../components/openbao/openBaoStatus";
-import { cacheDir } from "../../rehearsal/tools/cache";
-import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { fileStorageClaims } from "../../rehearsal/claims/fileStorageClaim";
-import { changedNothing, summaryOf } from "../../rehearsal/pulumi/runStages";
-import { PulumiStack, type PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
-import { uidsOf } from "../../rehearsal/scenarios/replacedPods";
-import { installSource, removeSource } from "../../rehearsal/source/install";
-import { PLATFORM_NAMES, PODS } from "../../rehearsal/objects/names";
-import { makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { connectToServer } from "../../rehearsal/cluster/servers";
-import { readSourceRootToken } from "../../rehearsal/source/tokens";
-import { verifySource } from "../../rehearsal/source/verifySource";
-import { stackConfig } from "../../rehearsal/scenarios/stackConfig";
-import { installCrds } from "../../rehearsal/standins/crds/installCrds";
+import { currentEntries, readJournal } from "../../../components/cluster/journal";
+import { FAILPOINT } from "../../../components/cluster/failpoint";
+import { at } from "../../../components/cluster/fields";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
+import { MIGRATION_STAGES, type Stage } from "../../../components/config/configSchema";
+import { sealStatus } from "../../../components/openbao/openBaoStatus";
+import { cacheDir } from "../../../rehearsal/tools/cache";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
+import { fileStorageClaims } from "../../../rehearsal/claims/fileStorageClaim";
+import { changedNothing, summaryOf } from "../../../rehearsal/pulumi/runStages";
+import { PulumiStack, type PulumiRun } from "../../../rehearsal/pulumi/pulumiStack";
+import { uidsOf } from "../../../rehearsal/scenarios/replacedPods";
+import { installSource, removeSource } from "../../../rehearsal/source/install";
+import { PLATFORM_NAMES, PODS } from "../../../rehearsal/objects/names";
+import { makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
+import { connectToServer } from "../../../rehearsal/cluster/servers";
+import { readSourceRootToken } from "../../../rehearsal/source/tokens";
+import { verifySource } from "../../../rehearsal/source/verifySource";
+import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import {
   startHelmController,
   type RunningHelmController,
-} from "../../rehearsal/standins/helmController/start";
-import { toolPath } from "../../rehearsal/tools/tools";
+} from "../../../rehearsal/standins/helmController/start";
+import { toolPath } from "../../../rehearsal/tools/tools";
 
 const ROOT = resolve(__dirname, "../..");
 

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { textAt } from "../../components/cluster/fields";
-import { COMPARE_OPTIONS } from "../../components/release/argocd/comparison";
-import { NOTICE_TYPE } from "../../components/release/argocd/syncBlock";
-import { until } from "../../components/run/until";
+import { textAt } from "../../../components/cluster/fields";
+import { COMPARE_OPTIONS } from "../../../components/release/argocd/comparison";
+import { NOTICE_TYPE } from "../../../components/release/argocd/syncBlock";
+import { until } from "../../../components/run/until";
 import {
   IGNORE_SYNC_POLICY,
   isSynced,
@@ -14,17 +14,17 @@ import {
   refresh,
   SERVER_APPLICATION,
   waitForApplication,
-} from "../../rehearsal/argoCd/applications";
-import { USE_OLDEST } from "../../rehearsal/argoCd/controller";
-import { ArgoCdReview } from "../../rehearsal/claims/argoCdReview";
-import type { Claim } from "../../rehearsal/claims/claim";
-import { unnoticedClaim } from "../../rehearsal/claims/unnoticedClaim";
-import { readLoadLog } from "../../rehearsal/load/clientLoad";
-import { failedRequests } from "../../rehearsal/load/loadLog";
-import { APPLICATIONS } from "../../rehearsal/objects/gitOps";
-import { VALUES_FILE } from "../../rehearsal/source/platformFiles";
-import { executablesOnPath } from "../../rehearsal/tools/locate";
-import { ArgoCdUser } from "../support/argoCdUser";
+} from "../../../rehearsal/argoCd/applications";
+import { USE_OLDEST } from "../../../rehearsal/argoCd/controller";
+import { ArgoCdReview } from "../../../rehearsal/claims/argoCdReview";
+import type { Claim } from "../../../rehearsal/claims/claim";
+import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim";
+import { readLoadLog } from "../../../rehearsal/load/clientLoad";
+import { failedRequests } from "../../../rehearsal/load/loadLog";
+import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
+import { VALUES_FILE } from "../../../rehearsal/source/platformFiles";
+import { executablesOnPath } from "../../../rehearsal/tools/locate";
+import { ArgoCdUser } from "../../support/argoCdUser";
 
 const hasMicromamba = executablesOnPath("micromamba").length > 0;
 

@@ -1,32 +1,32 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { MIGRATION_STAGES } from "../../components/config/configSchema";
-import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
-import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
-import { PLATFORM_NAMES, PODS } from "../../rehearsal/objects/names";
-import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { cacheDir } from "../../rehearsal/tools/cache";
-import { kubeconfigPath } from "../../rehearsal/cluster/cluster";
-import { loudEnv, watchLeaks, type LeakWatch } from "../support/leakWatch";
-import { changedNothing } from "../../rehearsal/pulumi/runStages";
-import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import type { RunReport } from "../../rehearsal/report/runReport";
-import { installSource, removeSource } from "../../rehearsal/source/install";
-import { shellInPod } from "../../rehearsal/source/tokens";
-import { installCrds } from "../../rehearsal/standins/crds/installCrds";
+import { MIGRATION_STAGES } from "../../../components/config/configSchema";
+import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
+import { PLATFORM_NAMES, PODS } from "../../../rehearsal/objects/names";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
+import { cacheDir } from "../../../rehearsal/tools/cache";
+import { kubeconfigPath } from "../../../rehearsal/cluster/cluster";
+import { loudEnv, watchLeaks, type LeakWatch } from "../../support/leakWatch";
+import { changedNothing } from "../../../rehearsal/pulumi/runStages";
+import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
+import type { RunReport } from "../../../rehearsal/report/runReport";
+import { installSource, removeSource } from "../../../rehearsal/source/install";
+import { shellInPod } from "../../../rehearsal/source/tokens";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import {
   startHelmController,
   type RunningHelmController,
-} from "../../rehearsal/standins/helmController/start";
-import { toolPath } from "../../rehearsal/tools/tools";
+} from "../../../rehearsal/standins/helmController/start";
+import { toolPath } from "../../../rehearsal/tools/tools";
 import {
   assertEveryClaimHolds,
   leaksNothing,
   rehearse,
   reportOf,
   type RehearsedRun,
-} from "../support/rehearsedRun";
-import { missingContent, restartDeeds, restartServers } from "../support/restartServers";
+} from "../../support/rehearsedRun";
+import { missingContent, restartDeeds, restartServers } from "../../support/restartServers";
 
 /** Of the three OpenBao namespaces, one lies in another. */
 const CONTENT = { keys: 1000, seed: "1", namespaces: 3 };

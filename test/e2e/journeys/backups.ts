@@ -3,25 +3,25 @@ import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, statSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { textAt, textsAt } from "../../components/cluster/fields";
-import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import type { OpenBao } from "../../components/openbao/openBaoClient";
+import { textAt, textsAt } from "../../../components/cluster/fields";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import type { OpenBao } from "../../../components/openbao/openBaoClient";
 import {
   health,
   openBaoInPod,
   sealStatus,
   sealStatusIfUp,
   unseal,
-} from "../../components/openbao/openBaoStatus";
-import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
-import { until } from "../../components/run/until";
-import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { OPENBAO_VERSION } from "../../rehearsal/objects/names";
-import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import { cacheDir } from "../../rehearsal/tools/cache";
-import { toolPath } from "../../rehearsal/tools/tools";
-import { commandsOf } from "../support/newUser/documentedCommands";
+} from "../../../components/openbao/openBaoStatus";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
+import { until } from "../../../components/run/until";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
+import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
+import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
+import { cacheDir } from "../../../rehearsal/tools/cache";
+import { toolPath } from "../../../rehearsal/tools/tools";
+import { commandsOf } from "../../support/newUser/documentedCommands";
 
 /** Not the rehearsal's, so that this test can run beside one. */
 const NS = `backups-${process.pid}`;
