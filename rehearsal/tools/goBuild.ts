@@ -61,7 +61,9 @@ export async function buildGoPart(part: ToolPart, source: GoSource, onHeartbeat:
     copyBesideMain(source, workDir, env);
     const output = part.binaries.length === 1 ? join(partial, part.binaries[0] ?? "") : `${partial}/`;
     const ldflags = `-s -w ${source.ldflags}`;
-    await run(["build", "-trimpath", "-ldflags", ldflags, "-o", output, ...source.packages]);
+    // The linker drops the debug information, so the compiler need not make it.
+    const flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags", ldflags];
+    await run(["build", ...flags, "-o", output, ...source.packages]);
     if (source.keepFolder) keepFolder(source.keepFolder, workDir, env, partial, target);
     for (const binary of part.binaries) renameSync(join(partial, binary), join(target, binary));
   } finally {
