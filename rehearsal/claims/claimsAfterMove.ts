@@ -3,6 +3,7 @@ import type { JournalEntry } from "../../components/cluster/journal";
 import type { LoadLog } from "../load/loadLog";
 import { servedClaim } from "./servedClaim";
 import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
+import { includesStage } from "../options/lastStage";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
 import type { ArgoCdKind } from "../argoCd/chartApplier";
 import { syncedClaim } from "./argoCdClaims";
@@ -26,8 +27,8 @@ export interface AfterMigration {
 }
 
 /**
- * Checks the cluster and Git after the migration has been made permanent (stage land), and returns the
- * assertions that apply to these options. Add any new assertion about the end state here.
+ * Checks the cluster and Git after the last stage, and returns the assertions that apply to these options.
+ * Add any new assertion about the end state here.
  */
 export async function claimsAfterMove(
   { options, kube, checkout, review, argoCd }: AfterMigration,
@@ -37,12 +38,16 @@ export async function claimsAfterMove(
   const { names } = options;
   // Only a migration from file storage changes which Service the Ingress points to.
   const isRerouted = REHEARSED_PATHS[options.carry].fromFileStorage && (load.roads ?? []).length > 0;
-  return [
+  const sinceCutover = [
     ...(isRerouted ? [servedClaim(load, journal)] : []),
+    ...(keepsFileStorage(options) ? await fileStorageClaims(kube, names) : []),
+  ];
+  if (!includesStage(options, "land")) return sinceCutover;
+  return [
+    ...sinceCutover,
     ...(rehearsesWithArgoCd(options) ? [] : await landedClaims(kube, checkout, options.replicas)),
     ...(options.cleanup ? await cleanupClaims(kube, names) : []),
     ...(options.context === undefined ? [await alertClaim(kube, names)] : []),
-    ...(keepsFileStorage(options) ? await fileStorageClaims(kube, names) : []),
     ...((await review?.claims()) ??
       (argoCd === undefined
         ? await unreviewedClaims(kube, checkout, options)

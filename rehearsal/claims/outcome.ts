@@ -1,5 +1,5 @@
 import type { Facts } from "../../components/cluster/stepFacts";
-import { MIGRATION_STAGES } from "../../components/config/configSchema";
+import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import {
   readJournal,
@@ -28,6 +28,7 @@ import {
 } from "../load/lostByRollback";
 import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
 import type { RehearsalOptions } from "../options/options";
+import { finalServers, includesStage } from "../options/lastStage";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
 import type { SourceContent } from "../source/content";
 import { spellCount } from "../objects/names";
@@ -45,7 +46,9 @@ import { noChangeClaim } from "./runClaims";
 
 /** The end state of a migration, as the rehearsal reads it independently of the program. */
 export interface Outcome {
-  /** Desired number of Raft nodes. @default 3 */
+  /** The last stage that has run. @default land */
+  readonly until?: Stage;
+  /** The number of Raft nodes that must run after that stage. @default 3 */
   readonly replicas?: number;
   readonly peers: readonly RaftPeer[];
   readonly clusterIds: readonly string[];
@@ -85,9 +88,11 @@ export async function observeOutcome(
   kube: KubeClient,
   loads: readonly LoadLog[],
   content: SourceContent,
-  { names, tls, replicas }: Pick<RehearsalOptions, "names" | "tls" | "replicas">,
+  options: Pick<RehearsalOptions, "names" | "tls" | "replicas" | "until">,
   sourceId?: string,
 ): Promise<Outcome> {
+  const { names, tls, until } = options;
+  const replicas = finalServers(options);
   const rootToken = await readSourceRootToken(kube);
   return await withServers(kube, { names, tls, replicas }, async (servers) => {
     const [pods, nodes] = [[...servers.keys()], [...servers.values()]];
@@ -107,6 +112,7 @@ export async function observeOutcome(
     }
     const inWindow = givenUp.reduce((sum, one) => sum + one.inWindow, 0);
     return {
+      ...(until !== undefined && { until }),
       replicas,
       ledger,
       peers: await raftPeers(active, rootToken),
@@ -202,14 +208,15 @@ export function outcomeClaims(
     },
     readsClaim(load, {
       discarded: outcome.discarded,
-      standbysSinceMs: replicas > 1 ? lastRestartMs(outcome.journal) : undefined,
+      standbysSinceMs:
+        replicas > 1 && includesStage(outcome, "verify") ? lastRestartMs(outcome.journal) : undefined,
     }),
     ...outcome.ledger,
     ...abandonedStoreClaims(outcome, load),
     noChangeClaim(noChange),
     {
       claim: "the stack exports the evidence of every stage, bound to this run and plan",
-      holds: MIGRATION_STAGES.every((stage) => passed.includes(stage)),
+      holds: MIGRATION_STAGES.every((stage) => passed.includes(stage) === includesStage(outcome, stage)),
       seen:
         "fault" in parsed ? parsed.fault : `run ${parsed.evidence.runId}: ${passed.join(", ") || "no stage"}`,
     },
@@ -221,9 +228,13 @@ function lastRestartMs(journal: readonly JournalEntry[]): number {
   return Date.parse(journal.findLast(isEntryOf("restart-nodes", "done", "found"))?.time ?? "");
 }
 
-/** Returns the assertions about the program's last comparison with the live server. */
+/** Returns the results of the program's last comparison with the live server. */
+export function lastComparison(outcome: Outcome): Facts<"compare-restarted"> {
+  return recordedFacts(outcome, includesStage(outcome, "verify") ? "compare-restarted" : "compare-cutover");
+}
+
 function comparisonClaims(outcome: Outcome, load: LoadLog): Claim[] {
-  const compared = recordedFacts(outcome, "compare-restarted");
+  const compared = lastComparison(outcome);
   const { equal, newer, lost, regressed, deleted, changed, added, excused } = compared;
   return [
     {

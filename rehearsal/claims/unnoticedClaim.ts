@@ -58,6 +58,8 @@ export function expectsNoFailedRequests(options: RehearsalOptions): boolean {
     REHEARSED_PATHS[options.carry].fromFileStorage &&
     !hasPlannedOutages(options) &&
     !isOutsideOurControl &&
-    !hasUserValues
+    !hasUserValues &&
+    // One run of all stages does not show when the cutover began and ended.
+    options.atOnce !== true
   );
 }

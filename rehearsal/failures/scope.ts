@@ -6,6 +6,7 @@ import { serverContainer } from "../../components/cluster/serverContainer";
 import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
 import { nodeLayouts } from "../cluster/layout";
 import type { FailureName } from "../options/failures";
+import { includesStage } from "../options/lastStage";
 import type { RehearsalOptions } from "../options/options";
 import { isAutoUnseal } from "../options/seal";
 import { FAILURE_KINDS } from "./failures";
@@ -18,6 +19,7 @@ export function whyNotCaused(
 ): string | undefined {
   const ofNode = FAILURE_KINDS[name].ofNode === true;
   const reasons: readonly (readonly [applies: boolean, reason: string])[] = [
+    [!includesStage(options, "land"), "the rehearsal ended before stage land"],
     [options.replicas === 1, "a single server cannot survive a failure"],
     [
       ofNode && options.context !== undefined,

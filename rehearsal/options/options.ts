@@ -22,6 +22,7 @@ import {
 } from "./seal";
 import { USAGE } from "./usage";
 import { roundTripProblem } from "./roundTrip";
+import { LAST_STAGES, untilProblems } from "./lastStage";
 
 const BEFORE_LAND: readonly Stage[] = STAGES.slice(0, STAGES.indexOf("land"));
 
@@ -94,6 +95,10 @@ export interface RehearsalOptions {
   readonly probe: (typeof PROBES)[number];
   /** The failures of single servers that the rehearsal causes after stage land. */
   readonly failures: readonly FailureName[];
+  /** The last stage. @default land, and each stage is a command of its own */
+  readonly until?: Stage;
+  /** One plain `pulumi up` runs all stages up to `until`. @default false */
+  readonly atOnce?: boolean;
   /** Kill the run once in each stage, and start it again. */
   readonly kill: boolean;
   /** Migrate up to this stage, roll back, and migrate again. @default no rollback */
@@ -159,6 +164,7 @@ const FLAGS = {
   release: { type: "string", default: PLATFORM_NAMES.helm },
   probe: { type: "string" },
   failures: { type: "string", default: DEFAULT_FAILURES.join() },
+  until: { type: "string" },
   kill: { type: "boolean", default: false },
   rollback: { type: "string" },
   "failed-cutover": { type: "boolean", default: false },
@@ -186,7 +192,18 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     return found;
   };
   const { keys, namespaces, replicas, delivery, rollback, storage, history, harden, ...others } = values;
-  const { seal, hook, token, release, probe, way, failures, "round-trip": roundTrip, ...more } = others;
+  const {
+    seal,
+    hook,
+    token,
+    release,
+    probe,
+    way,
+    failures,
+    until,
+    "round-trip": roundTrip,
+    ...more
+  } = others;
   const { "random-ids": randomIds, "made-by": madeBy, "failed-cutover": failedCutover, ...same } = more;
   // An invalid value is replaced by its default only so that parsing can continue. The function throws at the
   // end.
@@ -228,6 +245,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     ...(rollbackStage === "harden"
       ? { hardenRollback: true }
       : rollbackStage !== undefined && { rollback: rollbackStage }),
+    ...(until !== undefined && { until: oneOf("until", until, LAST_STAGES) ?? "land", atOnce: true }),
     ...(way !== undefined && { way: oneOf("way", way, WRITE_KEEPING_MODES) ?? "keep-writes" }),
   };
   if (!/^\d+$/.test(keys) || read.keys < 10 || read.keys > MOST_KEYS)
@@ -253,6 +271,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     problems.push(
       ...conflictProblems(read),
       ...failedCutoverProblems(read),
+      ...untilProblems(read),
       ...sealProblems(read),
       ...hardenRollbackProblems(read),
     );

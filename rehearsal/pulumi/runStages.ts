@@ -24,6 +24,7 @@ export interface StageRun {
   readonly name: RunStage;
   readonly startedAt: string;
   readonly endedAt: string;
+  /** NaN if one plain `pulumi up` has run this stage together with those before it. */
   readonly previewSeconds: number;
   readonly upSeconds: number;
   /**
@@ -72,6 +73,7 @@ const KILL_WAIT_SECONDS = 240;
 const RETRIES_AFTER_CHANGE = 5;
 /** How many times a stage is retried because the preflight checks' reads of the cluster timed out. */
 const RETRIES_AFTER_TIMEOUT = 3;
+const NO_PREVIEW: PulumiRun = { code: 0, seconds: NaN, output: "" };
 const NO_ANSWER = /- (?:server|not read): .*no answer within/;
 
 /**
@@ -95,6 +97,7 @@ const KILLED_ALONE = { replicas: "apply-replicas", verify: "restart-nodes" } as 
  * evidence.
  * - With `rollback`, it first migrates up to that stage and rolls back.
  * - With `cleanup`, the cleanup runs last.
+ * - With `atOnce`, one plain `pulumi up` replaces the commands of consecutive stages.
  * - With `kill`, each stage starts with a plain `pulumi up` that is killed, and ends with another that must
  *   change nothing. If key holders have the key shares, one run of stage cutover also gets one share too few.
  * @param reviewed merges the branch that stage land pushed. It receives the first `pulumi up` of that stage,
@@ -113,6 +116,7 @@ export async function runStages(
     /** Called after a rollback in any mode has succeeded. */
     readonly rolledBack?: () => Promise<void>;
     readonly until?: Stage;
+    readonly atOnce?: boolean;
     readonly cleanup?: boolean;
     readonly keyHolders?: Pick<KeyHolders, "withoutOne"> | undefined;
     /**
@@ -175,13 +179,15 @@ export async function runStages(
     if (killsEach) await killOnce(stack, kube, name, victims[name], log);
     if (killsEach && name === "cutover" && !REHEARSED_PATHS[how.carry].keepsStore)
       await how.keyHolders?.withoutOne(() => expectUnsealTimeout(stack, log));
+    const runner =
+      how.atOnce === true ? { stage: async () => [NO_PREVIEW, await stack.up()] as const } : stack;
     const [preview, up = preview] = await runStageWithRetries(
-      stack,
+      runner,
       how.kill ? RETRIES_AFTER_CHANGE : 0,
       log,
     );
     requireSuccess(name, "preview", preview);
-    log(`${name}: previewed in ${preview.seconds.toFixed(1)} s`);
+    if (preview !== NO_PREVIEW) log(`${name}: previewed in ${preview.seconds.toFixed(1)} s`);
     requireSuccess(name, "up", up);
     log(`${name}: done in ${up.seconds.toFixed(1)} s (${summaryOf(up)})`);
     await rollbackHooks?.after();
@@ -189,15 +195,16 @@ export async function runStages(
     if (name !== "rollback" && name !== "cleanup") requireEvidence(name, await stack.outputs());
     // After the last stage, the caller runs this second `pulumi up` itself.
     if (killsEach && name !== order.at(-1)) requireNoChange(name, await stack.up());
+    const checked = preview === NO_PREVIEW ? up : preview;
     return {
       name,
       startedAt,
       endedAt: new Date().toISOString(),
       previewSeconds: preview.seconds,
       upSeconds: up.seconds,
-      lookSeconds: lookSeconds(preview.output),
+      lookSeconds: lookSeconds(checked.output),
       summary: summaryOf(up),
-      gate: gateLines(preview),
+      gate: gateLines(checked),
     };
   }
 }
@@ -240,23 +247,27 @@ export async function runStageWithRetries(
   return await runStageWithRetries(stack, changeRetries, log, timeoutRetries - 1);
 }
 
-/** Returns the stages to run, in order. A stage that is rolled back appears twice. */
+/**
+ * Returns the runs, in order. A stage that is rolled back appears twice. With `atOnce`, the last of several
+ * consecutive stages stands for all of them.
+ */
 export function stageOrder({
   rollback,
   until,
   cleanup,
   hardenBy,
+  atOnce = false,
 }: {
+  readonly atOnce?: boolean;
   readonly hardenBy?: object;
   readonly rollback?: Stage;
   readonly until?: Stage;
   readonly cleanup?: boolean;
 }): RunStage[] {
   if (hardenBy !== undefined) return ["harden"];
-  const stages = STAGES.slice(0, STAGES.indexOf(until ?? "land") + 1);
-  const there: RunStage[] = cleanup === true ? [...stages, "cleanup"] : stages;
-  if (rollback === undefined) return there;
-  return [...STAGES.slice(0, STAGES.indexOf(rollback) + 1), "rollback", ...there];
+  const upTo = (last: Stage): Stage[] => (atOnce ? [last] : STAGES.slice(0, STAGES.indexOf(last) + 1));
+  const back: RunStage[] = rollback === undefined ? [] : [...upTo(rollback), "rollback"];
+  return [...back, ...upTo(until ?? "land"), ...(cleanup === true ? ["cleanup" as const] : [])];
 }
 
 /**

@@ -4,6 +4,7 @@ import { availability, longestOutage, summarise, type LoadLog } from "../load/lo
 import type { SourceParts } from "../source/sourceParts";
 import type { StageFailed, StageRun } from "../pulumi/runStages";
 import type { RehearsalOptions } from "../options/options";
+import { finalServers } from "../options/lastStage";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
 import { spellCount } from "../objects/names";
 import { partOf } from "../tools/toolList";
@@ -70,6 +71,9 @@ export function bareReport(run: {
   const failed = failedByStage(load, [...passed, ...afterLast(passed)]);
   // Without any request from the client, there is no outage to report.
   const measured = outage.lengthMs > 0;
+  // Stage harden begins after this client has stopped, and a run of several stages may include the cutover.
+  const hasOwnCount = ({ startedAt, previewSeconds }: Pick<StageRun, "startedAt" | "previewSeconds">) =>
+    Date.parse(startedAt) < (load.attempts.at(-1)?.endMs ?? 0) && !Number.isNaN(previewSeconds);
   return {
     ...facts,
     endedAt: new Date().toISOString(),
@@ -77,9 +81,7 @@ export function bareReport(run: {
     measures: measuresOf(passed),
     stages: passed.map(({ gate: _gate, lookSeconds: _look, ...stage }, at) => ({
       ...stage,
-      // A stage that began after this client stopped has no count. That is stage harden, which runs a
-      // separate client.
-      failedRequests: Date.parse(stage.startedAt) < (load.attempts.at(-1)?.endMs ?? 0) ? failed[at]! : NaN,
+      failedRequests: hasOwnCount(stage) ? failed[at]! : NaN,
     })),
     gate: passed.flatMap((stage) => [`stage ${stage.name}`, ...stage.gate]),
     peers: [],
@@ -116,7 +118,7 @@ export function runFacts(
   who: Pick<UsedParts, "helmController" | "argoCd">,
 ): RunFacts {
   return {
-    title: `OpenBao: ${REHEARSED_PATHS[options.carry].startsFrom} to ${spellCount(options.replicas, "Raft node")}, rehearsal`,
+    title: `OpenBao: ${REHEARSED_PATHS[options.carry].startsFrom} to ${spellCount(finalServers(options), "Raft node")}, rehearsal`,
     startedAt,
     keys: options.keys,
     seed: options.seed,

@@ -3,7 +3,7 @@ import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import type { LoadLog } from "../load/loadLog";
 import type { StageRun } from "../pulumi/runStages";
 import type { RehearsalOptions } from "../options/options";
-import { outcomeClaims, recordedFacts, type Outcome } from "../claims/outcome";
+import { lastComparison, outcomeClaims, recordedFacts, type Outcome } from "../claims/outcome";
 import type { Claim } from "../claims/claim";
 import { eventsOf, type RunFacts, bareReport } from "./failedReport";
 import { stagesClaim } from "../claims/runClaims";
@@ -49,7 +49,7 @@ export function movedReport({
       before: String(outcome.sourceId ?? inventory.clusterId ?? "?"),
       after: outcome.clusterIds.join(", "),
     },
-    inventory: recordedFacts(outcome, "compare-restarted") as RunReport["inventory"],
+    inventory: lastComparison(outcome) as RunReport["inventory"],
     comparison: closingLines(outcome.journal).slice(0, -1),
     lastLine: lastComparisonLine(outcome.journal),
     manifest: {

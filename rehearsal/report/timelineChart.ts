@@ -36,7 +36,9 @@ export function timelineChart(report: RunReport, fromMs: number, toMs: number): 
     ...events,
     label(WIDTH - RIGHT, floor + 32, "minutes:seconds since the start", "end", "tick"),
   ].join("\n");
-  const about = report.stages.map((s) => `${s.name}: ${seconds(s.previewSeconds + s.upSeconds)}`).join("; ");
+  const about = report.stages
+    .map((s) => `${s.name}: ${seconds((s.previewSeconds || 0) + s.upSeconds)}`)
+    .join("; ");
   return figure("timeline", floor + 40, "Timeline of stages and journal events", about, body);
 }
 

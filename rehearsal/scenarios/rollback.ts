@@ -12,6 +12,7 @@ import { readLoadLog } from "../load/clientLoad";
 import { longestOutage } from "../load/loadLog";
 import { verifyAcknowledged } from "../load/verifyAcknowledged";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { finalServers } from "../options/lastStage";
 import { failureReason } from "../pulumi/errorLines";
 import type { RollbackHooks } from "../pulumi/runStages";
 import { baoSession, type BaoSession } from "../source/baoSession";
@@ -95,8 +96,8 @@ export class KeepingRollback implements RollbackHooks {
 
   /** Checks that the administrator's changes also survived the second migration. */
   async end(): Promise<void> {
-    const { replicas } = this.run.options;
-    this.claims.push(await this.asRoot(replicas, (root) => changesClaim(root, "after the second migration")));
+    const servers = finalServers(this.run.options);
+    this.claims.push(await this.asRoot(servers, (root) => changesClaim(root, "after the second migration")));
   }
 
   private async checkLongNameIsRefused(servers: number): Promise<Claim> {

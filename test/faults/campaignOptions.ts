@@ -42,6 +42,7 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
       rollback: { type: "string" },
       cleanup: { type: "boolean", default: false },
       "at-once": { type: "boolean", default: false },
+      until: { type: "string" },
       pairs: { type: "boolean", default: false },
       "small-volumes": { type: "boolean", default: false },
       continue: { type: "boolean", default: false },

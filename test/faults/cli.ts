@@ -4,7 +4,7 @@
 //
 // The way: `--carry PATH` takes another migration method than migrate, with `--storage file` a reseed of file storage, with
 // `--sops` one whose keys go to Git; `--rollback STAGE` goes there, and back, before the faults; `--cleanup` comes last;
-// `--at-once` goes through all stages in one `pulumi up`, with one fault in it.
+// `--at-once` goes through all stages in one `pulumi up`, with one fault in it; `--until STAGE` ends after that stage.
 //
 // One run alone: `--faults "TEXT TEXT"` with the faults that a summary names (`--list` tells of the forms);
 // `--leader-kills N` kills whoever leads N times, after a move without a fault; in `--every-call all` a step dies before

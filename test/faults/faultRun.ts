@@ -7,13 +7,14 @@ import type { FaultProxy } from "./inject/faultProxy";
 import { healInjected } from "./inject/heal";
 import { startLoad } from "../../rehearsal/load/clientLoad";
 import { summarise } from "../../rehearsal/load/loadLog";
-import { changedNothing, selectRunStage, type RunStage } from "../../rehearsal/pulumi/runStages";
+import { changedNothing, selectRunStage, stageOrder, type RunStage } from "../../rehearsal/pulumi/runStages";
 import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
 import { installSource, removeSource } from "../../rehearsal/source/install";
 import { makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
 import type { SourceVariant } from "../../rehearsal/source/platformFiles";
-import { PLATFORM_NAMES } from "../../rehearsal/objects/names";
+import { PLATFORM_NAMES, podsOf } from "../../rehearsal/objects/names";
+import { finalServers } from "../../rehearsal/options/lastStage";
 import { installReseedJob } from "../../rehearsal/source/reseedJob";
 import { ONE_KEY, isAutoUnseal } from "../../rehearsal/options/seal";
 import { stackConfig } from "../../rehearsal/scenarios/stackConfig";
@@ -27,7 +28,7 @@ import { parseRecord, type RecordedCall } from "./chooseFaults";
 import { faultText, resourcesOf, type Fault } from "./fault";
 import { keyProblems, lookBefore, unheldClaims, untilServersAreReady } from "./oracles";
 import { failoversOf, killLeaders, leaderDeeds } from "./killLeaders";
-import { runsOf, type MovePath } from "./movePath";
+import type { MovePath } from "./movePath";
 import { killAtEveryCall } from "./everyCall";
 import { pastGate, runFaultedStage, type FaultedStage } from "./faultedStage";
 import type { KubeObject } from "../../components/cluster/kubeObject";
@@ -178,7 +179,7 @@ async function moveWithFaults(
 ): Promise<{ stages: FaultedStage[]; failures: string[]; noChange: boolean }> {
   const stages: FaultedStage[] = [];
   try {
-    const runStages = runsOf(path);
+    const runStages = stageOrder(path);
     for (const [at, name] of runStages.entries()) {
       await selectRunStage(stack, name, path);
       // A stage that comes again after a way back has its faults then.
@@ -198,9 +199,10 @@ async function moveWithFaults(
       phases.end(name);
     }
     // The gate stops a run while a server is away: that it does says nothing of what a second run would change.
-    await untilServersAreReady(kube);
+    const pods = podsOf(PLATFORM_NAMES, finalServers({ ...path, replicas: 3 }));
+    await untilServersAreReady(kube, pods);
     // All that were evicted at once are Ready as followers before they elect a leader.
-    await wholeCluster(healthOfServers(kube), "the last run");
+    await wholeCluster(healthOfServers(kube, pods), "the last run");
     return { stages, failures: [], noChange: changedNothing(await pastGate(() => stack.up())) };
   } catch (error) {
     return { stages, failures: [textOf(error)], noChange: false };

@@ -1,6 +1,7 @@
 import { METHOD_NAMES, type MethodName } from "../../components/config/migrationMethod";
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
-import { stageOrder, type RunStage } from "../../rehearsal/pulumi/runStages";
+import { LAST_STAGES } from "../../rehearsal/options/lastStage";
+import type { RunStage } from "../../rehearsal/pulumi/runStages";
 import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
 import { sealProblems } from "../../rehearsal/options/options";
 import { parseSeal, sealText, type SourceSeal } from "../../rehearsal/options/seal";
@@ -24,13 +25,8 @@ export interface MovePath {
   readonly seal?: SourceSeal;
   /** One `pulumi up` goes through all stages, as of a stack that starts with its last one. @default a run a stage */
   readonly atOnce?: boolean;
-}
-
-/** Every run of a move in its order, by the furthest stage that it reaches. */
-export function runsOf(path: MovePath): RunStage[] {
-  const runStages = stageOrder(path);
-  if (path.atOnce !== true) return runStages;
-  return runStages.filter((runStage, at) => !isStage(runStage) || !isStage(runStages[at + 1]));
+  /** The last stage. @default land */
+  readonly until?: Stage;
 }
 
 /** The run that does a stage's steps: at once, the one that goes to the last stage. */
@@ -43,7 +39,7 @@ function isStage(runStage: RunStage | undefined): boolean {
 }
 
 /** As options of `npm run faults`; "" for a plain migrate. */
-export function pathText({ carry, storage, sops, rollback, cleanup, seal, atOnce }: MovePath): string {
+export function pathText({ carry, storage, sops, rollback, cleanup, seal, atOnce, until }: MovePath): string {
   return [
     carry === "migrate" ? "" : ` --carry ${carry}`,
     storage === undefined ? "" : ` --storage ${storage}`,
@@ -52,6 +48,7 @@ export function pathText({ carry, storage, sops, rollback, cleanup, seal, atOnce
     cleanup ? " --cleanup" : "",
     seal === undefined ? "" : ` --seal ${sealText(seal)}`,
     atOnce === true ? " --at-once" : "",
+    until === undefined ? "" : ` --until ${until}`,
   ].join("");
 }
 
@@ -64,6 +61,7 @@ export function movePathOf(values: {
   readonly cleanup: boolean;
   readonly seal?: string | undefined;
   readonly "at-once": boolean;
+  readonly until?: string | undefined;
 }): MovePath {
   const carry = oneOf("carry", values.carry, METHOD_NAMES);
   const rollback =
@@ -85,6 +83,11 @@ export function movePathOf(values: {
     throw new Error(
       `--carry ${carry} with --rollback: only a move from file storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
     );
+  const until = values.until === undefined ? undefined : oneOf("until", values.until, LAST_STAGES);
+  if (until !== undefined && (atOnce || cleanup || !fromFileStorage))
+    throw new Error(
+      `--until ${until} with --at-once, --cleanup or --carry: leave --until out, or the others`,
+    );
   const seal = values.seal === undefined ? undefined : parseSeal(values.seal);
   if (values.seal !== undefined && (seal === undefined || seal.kind === "people" || seal.kind === "file"))
     throw new Error(
@@ -100,6 +103,7 @@ export function movePathOf(values: {
     ...(rollback !== undefined && { rollback }),
     cleanup,
     ...(atOnce && { atOnce }),
+    ...(until !== undefined && { until }),
   };
 }
 

@@ -8,7 +8,7 @@ import { outcomeClaims, observeOutcome } from "../../rehearsal/claims/outcome";
 import type { Claim } from "../../rehearsal/claims/claim";
 import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
-import { KEY_SECRET, PLATFORM_NAMES, PODS } from "../../rehearsal/objects/names";
+import { KEY_SECRET, PLATFORM_NAMES } from "../../rehearsal/objects/names";
 import { KEYS_PATH } from "../../rehearsal/source/initialise";
 import type { MovePath } from "./movePath";
 import { untilReady } from "../support/podReady";
@@ -71,7 +71,7 @@ async function claimsOfMove({
   kube,
   seed,
   keys,
-  path: { carry, cleanup, seal },
+  path: { carry, cleanup, seal, until },
   stack,
   before,
   seen,
@@ -83,7 +83,7 @@ async function claimsOfMove({
     return await claimsOfReseed(kube, keys, before.clusterId, noChange, SOURCE);
   }
   const sourceId = REHEARSED_PATHS[carry].fromSnapshotFile ? before.clusterId : undefined;
-  const outcome = await observeOutcome(kube, [seen], { seed, keys }, SOURCE, sourceId);
+  const outcome = await observeOutcome(kube, [seen], { seed, keys }, { ...SOURCE, until }, sourceId);
   const { evidence } = await stack.outputs();
   const claims = outcomeClaims(outcome, seen, noChange, evidence, carry, seal);
   if (!REHEARSED_PATHS[carry].fromFileStorage) return claims;
@@ -112,6 +112,6 @@ export async function keyProblems({
  * ended, and what the fault took away is to come back by itself.
  * @throws Error that names the server that does not, after 2 minutes
  */
-export async function untilServersAreReady(kube: KubeClient): Promise<void> {
-  for (const pod of PODS) await untilReady(kube, pod, `pod ${pod} to be Ready after the last run`);
+export async function untilServersAreReady(kube: KubeClient, pods: readonly string[]): Promise<void> {
+  for (const pod of pods) await untilReady(kube, pod, `pod ${pod} to be Ready after the last run`);
 }

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { parseOptions } from "../../../rehearsal/options/options";
+import { stageOrder } from "../../../rehearsal/pulumi/runStages";
 import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
 import { USAGE } from "../../../rehearsal/options/usage";
 import {
@@ -37,6 +38,15 @@ describe("the rehearsal's options", () => {
     for (const wrong of ["", "-1", "0.5", "100ms", "1e2", "1001"])
       assert.throws(() => parseOptions([`--round-trip=${wrong}`]), /milliseconds from 0 to 1000/);
     assert.throws(() => parseOptions(["--round-trip=1", "--context=mine"]), /--round-trip with --context/);
+  });
+
+  it("end after the stage that --until names, with one run up to a rollback and one after it", () => {
+    const order = (text: string) => stageOrder(parseOptions(text.split(" ")));
+    assert.deepEqual(order("--until cutover --rollback replicas"), ["replicas", "rollback", "cutover"]);
+    assert.deepEqual(order("--until land --cleanup"), ["land", "cleanup"]);
+    for (const other of ["--kill", "--cleanup", "--like prod", "--harden static", "--carry restore"])
+      assert.throws(() => order(`--until verify ${other}`), /^Error: --until verify with --/);
+    assert.throws(() => order("--until backup"), /expected one of cutover, replicas, verify, land/);
   });
 
   it("have one finding for a wrong value, and none for what clashes with its default", () => {

@@ -1,0 +1,40 @@
+// The option --until, which ends a rehearsal early and runs its stages in one `pulumi up`.
+import { reaches, type Stage } from "../../components/config/configSchema";
+import { REHEARSED_PATHS } from "./rehearsedPath";
+import type { RehearsalOptions } from "./options";
+
+/** The stages with which a rehearsal can end. Before the cutover, there is nothing to check. */
+export const LAST_STAGES: readonly Stage[] = ["cutover", "replicas", "verify", "land"];
+
+type Ending = Pick<RehearsalOptions, "until">;
+
+/** Returns true if the rehearsal runs this stage. */
+export function includesStage({ until = "land" }: Ending, stage: Stage): boolean {
+  return reaches(until, stage);
+}
+
+/** Returns the number of servers that run at the end of the rehearsal. */
+export function finalServers(options: Ending & Pick<RehearsalOptions, "replicas">): number {
+  return includesStage(options, "replicas") ? options.replicas : 1;
+}
+
+/** Returns a message for each option that does not work with `--until`. */
+export function untilProblems(options: RehearsalOptions): string[] {
+  const { until, kill, way, like, carry, harden, cleanup, flux } = options;
+  const endsEarly = !includesStage(options, "land");
+  const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
+    [kill && way === undefined, "--kill", "that option needs a run for each stage"],
+    [endsEarly && like !== undefined, "--like", "production needs the evidence of every stage"],
+    [endsEarly && harden !== undefined, "--harden", "that option needs stage land"],
+    [endsEarly && cleanup, "--cleanup", "that option needs stage land"],
+    [endsEarly && flux, "--flux", "that option needs stage land"],
+    [
+      endsEarly && !REHEARSED_PATHS[carry].fromFileStorage,
+      `--carry ${carry}`,
+      "only --carry migrate can end before stage land",
+    ],
+  ];
+  return table
+    .filter(([isGiven]) => until !== undefined && isGiven)
+    .map(([, option, why]) => `--until ${until} with ${option}: ${why}; leave one of the two out`);
+}
