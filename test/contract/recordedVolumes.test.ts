@@ -1,0 +1,44 @@
+import assert from "node:assert/strict";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
+import { verifySource } from "../../rehearsal/source/verifySource";
+import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
+import { JobScript } from "../support/jobScript";
+import { RealBao } from "../support/realBao";
+import { tempFolder } from "../support/tempFolder";
+import { CONTENT, readRecord, recordedCommits } from "../upgrades/record";
+import { keyOf } from "../upgrades/recordedCluster";
+import { writeVolume } from "../upgrades/volumeFiles";
+
+const SUM = ".openbao-raft-migration/carried.sum";
+
+describe("a volume that a release has left during the outage", () => {
+  before(() => ensureTools(() => undefined, ["bao"]));
+
+  for (const commit of recordedCommits())
+    for (const record of readRecord(commit).filter(({ volume }) => "core/_keyring" in volume))
+      it(`opens on Raft with all content after today's copy: ${commit}, ${record.point}`, async () => {
+        const [script, volume] = [new JobScript("carry.sh"), tempFolder("recorded")];
+        writeVolume(volume, record.volume);
+        // This marker names the folder at which a pod mounts the volume.
+        const sum = SUM in record.volume ? readFileSync(join(volume, SUM), "utf8") : undefined;
+        if (sum !== undefined) writeFileSync(join(volume, SUM), sum.replace("/openbao/data", script.data));
+        script.carriesCopyOf(volume, toolPath("bao"));
+        assert.ok(script.has("core/_migration"));
+        if (sum !== undefined)
+          assert.equal(script.read(SUM).slice(0, 64), sum.slice(0, 64), "it was copied again");
+
+        const server = new RealBao(tempFolder("server"));
+        cpSync(script.data, server.data, { recursive: true });
+        try {
+          await server.start();
+          await unseal(server.bao, keyOf(record, "unseal-key"));
+          await server.active();
+          assert.equal((await sealStatus(server.bao)).storageType, "raft");
+          assert.deepEqual(await verifySource(server.bao, keyOf(record, "root-token"), CONTENT), []);
+        } finally {
+          await server.stop();
+        }
+      });
+});

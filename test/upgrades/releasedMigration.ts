@@ -1,0 +1,84 @@
+// A migration on the throw-away cluster that a released version of the program runs.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { FAILPOINT } from "../../components/cluster/failpoint";
+import { currentEntries, readJournal } from "../../components/cluster/journal";
+import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
+import { PulumiStack, type PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
+import { stackConfig } from "../../rehearsal/scenarios/stackConfig";
+import { installSource, removeSource } from "../../rehearsal/source/install";
+import { checkoutIn, makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
+import { installCrds } from "../../rehearsal/standins/crds/installCrds";
+import { startHelmController } from "../../rehearsal/standins/helmController/start";
+import { cacheDir } from "../../rehearsal/tools/cache";
+import { toolPath } from "../../rehearsal/tools/tools";
+import { CONTENT, POINTS, type Point } from "./record";
+
+export function passed(run: PulumiRun): PulumiRun {
+  assert.equal(run.code, 0, run.output.slice(-4000));
+  return run;
+}
+
+export class ReleasedMigration {
+  readonly runDir = cacheDir("runs", `upgrade-${Date.now()}`);
+  readonly checkout = checkoutIn(this.runDir);
+  kube!: KubeClient;
+  stack!: PulumiStack;
+  private controller: { stop(): Promise<void> } | undefined;
+
+  /** Installs a new source server, and makes a stack that runs the release `commit`. */
+  async begin(commit: string): Promise<void> {
+    const { runDir, checkout } = this;
+    await up(console.log);
+    process.env["KUBECONFIG"] = kubeconfigPath();
+    const kube = (this.kube = kubeClient(loadKubeConfig()));
+    await installCrds(kube.config);
+    this.controller = await startHelmController(kubeconfigPath(), { helm: toolPath("helm") });
+    await removeSource({ kube });
+    // The first releases cannot take an inventory with the documented token.
+    const source = { hook: "once", token: "root", forReleased: true } as const;
+    await installSource({ ...CONTENT, ...source, log: console.log, kube });
+    mkdirSync(runDir, { recursive: true, mode: 0o700 });
+    await makePlatformCheckout(checkout, { hook: "once" });
+    const options = { delivery: "flux", carry: "migrate", flux: false, sops: false, tls: false } as const;
+    const config = await stackConfig({ ...options, ...CONTENT }, runDir, checkout, [], console.log);
+    this.stack = new PulumiStack({ runDir, kubeconfig: kubeconfigPath(), config, log: console.log });
+    this.stack.useProgram(unpackRelease(commit, join(runDir, "released")));
+  }
+
+  /** Runs the release up to a point. Within a stage, the run is killed there. */
+  async reach(point: Point): Promise<void> {
+    const where = POINTS[point];
+    await this.stack.select(where.stage);
+    if (!("failpoint" in where)) return void passed(await this.stack.up());
+    const { code, output } = await this.stack.startUp({ [FAILPOINT]: where.failpoint }).done;
+    const acted = await this.stepsWith("act");
+    const seen = { failed: code !== 0, stop: acted.includes("stop"), unseal: acted.includes("unseal-0") };
+    assert.deepEqual(seen, { failed: true, stop: true, unseal: false }, output.slice(-4000));
+    await this.stack.cancel();
+  }
+
+  /** Returns the step of each such entry in the journal. */
+  async stepsWith(kind: "act" | "done"): Promise<string[]> {
+    const entries = currentEntries(await readJournal(this.kube, SOURCE_NAMESPACE));
+    return entries.filter(({ beat }) => beat === kind).map(({ step }) => step);
+  }
+
+  async end(): Promise<void> {
+    await this.controller?.stop();
+  }
+}
+
+/** Unpacks the files of a release, and gives them the packages of this checkout. */
+function unpackRelease(commit: string, folder: string): string {
+  mkdirSync(folder);
+  const input = execFileSync("git", ["archive", commit], { cwd: PROJECT_ROOT, maxBuffer: 1 << 28 });
+  execFileSync("tar", ["-x", "-C", folder], { input });
+  symlinkSync(join(PROJECT_ROOT, "node_modules"), join(folder, "node_modules"));
+  return folder;
+}
