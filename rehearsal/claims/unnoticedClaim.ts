@@ -59,7 +59,7 @@ export function expectsNoFailedRequests(options: RehearsalOptions): boolean {
     !hasPlannedOutages(options) &&
     !isOutsideOurControl &&
     !hasUserValues &&
-    // One run of all stages does not show when the cutover began and ended.
+    // One run of several stages does not show when the cutover began and ended.
     options.atOnce !== true
   );
 }

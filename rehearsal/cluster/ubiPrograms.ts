@@ -28,6 +28,8 @@ export function programPath(name: string): string {
   const program = { sh: "bash", awk: "gawk" }[name] ?? name;
   const [path] = executablesOnPath(program);
   if (path === undefined)
-    throw new Error(`the imitation of OpenBao's image needs the program "${program}"; install it on your PATH`);
+    throw new Error(
+      `the imitation of OpenBao's image needs the program "${program}"; install it on your PATH`,
+    );
   return path;
 }

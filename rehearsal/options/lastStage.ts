@@ -1,4 +1,4 @@
-// The option --until, which ends a rehearsal early and runs its stages in one `pulumi up`.
+// The option --until, which ends a rehearsal early and runs several stages in one `pulumi up`.
 import { reaches, type Stage } from "../../components/config/configSchema";
 import { REHEARSED_PATHS } from "./rehearsedPath";
 import type { RehearsalOptions } from "./options";

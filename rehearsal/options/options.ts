@@ -97,7 +97,7 @@ export interface RehearsalOptions {
   readonly failures: readonly FailureName[];
   /** The last stage. @default land, and each stage is a command of its own */
   readonly until?: Stage;
-  /** One plain `pulumi up` runs all stages up to `until`. @default false */
+  /** One plain `pulumi up` runs several stages. @default false */
   readonly atOnce?: boolean;
   /** Kill the run once in each stage, and start it again. */
   readonly kill: boolean;

@@ -108,6 +108,7 @@ export async function runStages(
   stack: PulumiStack,
   kube: KubeClient,
   how: Pick<RehearsalOptions, "kill" | "rollback" | "carry"> & {
+    readonly storage?: RehearsalOptions["storage"];
     readonly seal?: SourceSeal;
     readonly names?: SourceNames;
     readonly replicas?: number;
@@ -134,7 +135,7 @@ export async function runStages(
     ...REHEARSED_PATHS[how.carry].killedIn,
     ...(how.hardenBy?.["shares"] !== undefined && { harden: "harden-shares" }),
   };
-  const order = stageOrder(how);
+  const order = stageOrder({ ...how, hasLargeEntry: how.storage === "file" });
   const killsEach = how.kill && how.rollbackHooks === undefined;
   const runs: StageRun[] = [];
   for (const name of order) {
@@ -257,7 +258,10 @@ export function stageOrder({
   cleanup,
   hardenBy,
   atOnce = false,
+  hasLargeEntry = false,
 }: {
+  /** Only a run that follows stage backup can plan the server config for an entry above Raft's default limit. */
+  readonly hasLargeEntry?: boolean;
   readonly atOnce?: boolean;
   readonly hardenBy?: object;
   readonly rollback?: Stage;
@@ -265,7 +269,10 @@ export function stageOrder({
   readonly cleanup?: boolean;
 }): RunStage[] {
   if (hardenBy !== undefined) return ["harden"];
-  const upTo = (last: Stage): Stage[] => (atOnce ? [last] : STAGES.slice(0, STAGES.indexOf(last) + 1));
+  const upTo = (last: Stage): Stage[] =>
+    STAGES.slice(0, STAGES.indexOf(last) + 1).filter(
+      (stage) => !atOnce || stage === last || (hasLargeEntry && stage === "backup"),
+    );
   const back: RunStage[] = rollback === undefined ? [] : [...upTo(rollback), "rollback"];
   return [...back, ...upTo(until ?? "land"), ...(cleanup === true ? ["cleanup" as const] : [])];
 }
