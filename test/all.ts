@@ -1,32 +1,54 @@
-// npm test: runs the parts of parts.ts as schedule.ts decides, and prints the number of tests as its last line.
+// npm test: runs the parts of parts.ts, and prints the number of tests as its last line.
 import { once } from "node:events";
 import { down, up } from "../rehearsal/cluster/cluster";
 import { ensureTools } from "../rehearsal/tools/tools";
-import { countOf, failureLines, failuresOf, leftOut, totalLine } from "./mochaCount";
-import { LONG_MINUTES, partsOutside, planOf, SCOPES, SET_UP, type Scope, type TestPart } from "./parts";
-import { runCommand } from "./runCommand";
-import { Schedule, type Outcome, type Result } from "./schedule";
+import { countOf, failureLines, failuresOf, hasSummary, totalLine } from "./mochaCount";
+import { ON_A_CLUSTER, UNIT_TESTS, WITHOUT_CLUSTER, type Part } from "./parts";
+import { runCommand, type Outcome } from "./runCommand";
+import { runsIn, SCOPE, SCOPES } from "./scopes";
 
-/** The minutes at which `--long` stops counting skipped tests, and stops waiting for the cluster's removal. */
-const COUNTED_MINUTES = LONG_MINUTES + 1.5;
-const REMOVED_MINUTES = LONG_MINUTES + 3.5;
+/** `.ci/run` names the second by which the tests must end. Whatever has not passed by then has failed. */
+const deadlineMs = Number(process.env["CI_DEADLINE"]) * 1000;
+/** The time after the deadline in which the cluster may still be removed. */
+const REMOVAL_MS = 90_000;
 
-/** `.ci/run` installs packages before this process starts, and passes the second at which it began. */
-const startedMs = Number(process.env["CI_STARTED_AT"]) * 1000 || Date.now();
-const minutesNow = (): number => (Date.now() - startedMs) / 60_000;
+const results: (Outcome & { readonly name: string; readonly minutes: number })[] = [];
 
-/** Counts work in this process as one test, which fails if the work throws or has not ended when `stop` is aborted. */
-function outcomeOf(work: Promise<void>, stop: AbortSignal): Promise<Outcome> {
-  const stopped = (stop.aborted ? Promise.resolve() : once(stop, "abort")).then(() => {
-    throw new Error("It did not end in time.");
-  });
-  return Promise.race([work, stopped]).then(
-    () => ({ output: "", count: countOf("", 0) }),
-    (error: unknown) => ({
-      output: error instanceof Error ? error.message : String(error),
-      count: countOf("", 1),
-    }),
+function signalAt(ms: number): AbortSignal {
+  return Number.isNaN(ms) ? new AbortController().signal : AbortSignal.timeout(Math.max(0, ms - Date.now()));
+}
+
+function failed(output: string): Outcome {
+  return { output, count: countOf("", 1) };
+}
+
+/** Runs `work`, keeps its result, and returns true if it has passed. */
+async function measure(name: string, work: () => Promise<Outcome>): Promise<boolean> {
+  const started = Date.now();
+  const outcome = await work().catch((error: unknown) => failed(String(error)));
+  results.push({ name, minutes: (Date.now() - started) / 60_000, ...outcome });
+  return outcome.count.failed === 0;
+}
+
+/** Counts work in this process as one test, which fails if the work throws or has not ended in time. */
+function runHere(name: string, work: () => Promise<void>, limitMs: number): Promise<boolean> {
+  console.log(`\n=== ${name}`);
+  const late = once(signalAt(limitMs), "abort").then(() => failed("It did not end in time."));
+  return measure(name, () =>
+    Promise.race([work().then(() => ({ output: "", count: countOf("", 0) })), late]),
   );
+}
+
+/** @param live shows the output as it comes. Only one of the parts that run at a time can do that */
+function runPart({ name, command }: Part, live: boolean): Promise<boolean> {
+  return measure(name, async () => {
+    if (Date.now() > deadlineMs) return failed("The time was up before it began.");
+    if (live) console.log(`\n=== ${name}`);
+    const outcome = await runCommand(command, { live, stop: signalAt(deadlineMs) });
+    if (!live) console.log(`\n=== ${name}\n${outcome.output}`);
+    const hasEndedEarly = command.some((word) => word.endsWith("/mocha")) && !hasSummary(outcome.output);
+    return hasEndedEarly ? failed(outcome.output) : outcome;
+  });
 }
 
 async function setUp(): Promise<void> {
@@ -34,60 +56,58 @@ async function setUp(): Promise<void> {
   await up(console.log);
 }
 
-async function runAll(scope: Scope): Promise<Result[]> {
-  const isLimited = scope === "--long";
-  const signalAt = (minute: number): AbortSignal =>
-    isLimited
-      ? AbortSignal.timeout(Math.max(0, Math.round((minute - minutesNow()) * 60_000)))
-      : new AbortController().signal;
-  const plan = planOf(scope);
-
-  async function run(part: TestPart, stop: AbortSignal): Promise<Outcome> {
-    const live = !plan.beside.includes(part);
-    if (live) console.log(`\n=== ${part.name}`);
-    if (part === SET_UP) return outcomeOf(setUp(), stop);
-    const command = part.onSecondCluster ? ["test/e2e/secondCluster.sh", ...part.command] : part.command;
-    const outcome = await runCommand(command, { live, stop });
-    if (!live) console.log(`\n=== ${part.name}\n${outcome.output}`);
-    return outcome;
-  }
-
-  async function skip({ command }: TestPart): Promise<Outcome> {
-    const stop = signalAt(COUNTED_MINUTES);
-    const { count, output } = await runCommand([...command, "--dry-run"], { live: false, stop });
-    // If there was no time to count its tests, the part counts as one.
-    return { output, count: stop.aborted ? { passed: 0, failed: 0, skipped: 1 } : leftOut(count) };
-  }
-
-  const schedule = new Schedule(plan, { now: minutesNow, run, skip }, isLimited ? LONG_MINUTES : Infinity);
-  if (isLimited) setTimeout(() => schedule.timeIsUp(), (LONG_MINUTES - minutesNow()) * 60_000);
-  const results = await schedule.run();
-  for (const part of partsOutside(scope)) {
-    const summary = `left out; npm test -- ${part.from} runs it`;
-    results.push({ name: part.name, summary, ...(await skip(part)) });
-  }
-  if (process.env["KEEP_CLUSTER"] === "1") return results;
+/**
+ * Runs two parts at a time. The first lane has the cluster. With `hasSecondCluster`, the other lane takes over
+ * migrations once its own parts have ended, and builds a new cluster for each.
+ */
+async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boolean): Promise<void> {
+  if (isWanted(UNIT_TESTS)) await runPart(UNIT_TESTS, true);
+  const [beside, waiting] = [WITHOUT_CLUSTER.filter(isWanted), ON_A_CLUSTER.filter(isWanted)];
+  const needsCluster = waiting.length > 0;
+  if (needsCluster && !(await runHere("the tools and the cluster", setUp, deadlineMs))) return;
+  const take = (fits: (part: Part) => boolean): Part | undefined => {
+    const at = waiting.findIndex(fits);
+    return at < 0 ? undefined : waiting.splice(at, 1)[0];
+  };
+  const firstLane = async (): Promise<void> => {
+    const isOwn = ({ from, isMovable }: Part): boolean => !isMovable || from !== "--all";
+    for (let part; (part = take(isOwn) ?? take(() => true));) await runPart(part, true);
+  };
+  const secondLane = async (): Promise<void> => {
+    for (const part of beside) await runPart(part, false);
+    for (let part; hasSecondCluster && (part = take(({ isMovable }) => isMovable === true));)
+      await runPart({ ...part, command: ["test/e2e/secondCluster.sh", ...part.command] }, false);
+  };
+  await Promise.all([firstLane(), secondLane()]);
   // The cluster's removal is a test, too: it throws by name at anything that it leaves.
-  const removal = await outcomeOf(down(console.log), signalAt(REMOVED_MINUTES));
-  const summary = removal.count.failed === 0 ? "nothing is left" : "not finished";
-  return [...results, { name: "the cluster's removal", summary, ...removal }];
+  if (needsCluster && process.env["KEEP_CLUSTER"] !== "1")
+    await runHere("the cluster's removal", () => down(console.log), deadlineMs + REMOVAL_MS);
 }
 
-function report(results: readonly Result[]): void {
-  const failed = results.filter(({ count }) => count.failed > 0);
-  for (const { name, output } of failed) console.log(`\n=== failed: ${name}\n${failuresOf(output)}`);
+function report(): void {
+  const failures = results.filter(({ count }) => count.failed > 0);
+  for (const { name, output } of failures) console.log(`\n=== failed: ${name}\n${failuresOf(output)}`);
   console.log();
-  for (const { name, count, summary } of results) console.log(`${name} (${summary}): ${totalLine([count])}`);
-  for (const line of failed.flatMap(({ output }) => failureLines(output))) console.log(`FAILED ${line}`);
+  for (const { name, count, minutes } of results)
+    console.log(`${name} (${minutes.toFixed(1)} minutes): ${totalLine([count])}`);
+  for (const line of failures.flatMap(({ output }) => failureLines(output))) console.log(`FAILED ${line}`);
   // Work that did not end in time must neither keep this process alive nor print after the last line.
   process.stdout.write(`\n${totalLine(results.map(({ count }) => count))}\n`, () =>
-    process.exit(failed.length === 0 ? 0 : 1),
+    process.exit(failures.length === 0 ? 0 : 1),
   );
 }
 
-const words = process.argv.slice(2).join(" ");
-const scope = SCOPES.find((one) => one === words);
-if (scope === undefined) {
-  console.error(`npm test: ${words}: expected nothing, -- --long or -- --all`);
+const [option = "", ...named] = process.argv.slice(2);
+const names = [UNIT_TESTS, ...WITHOUT_CLUSTER, ...ON_A_CLUSTER].map(({ name }) => name);
+if (option === "--only" && named.length > 0 && named.every((name) => names.includes(name)))
+  void runParts(({ name }) => named.includes(name), false).then(report);
+else if (named.length === 0 && SCOPES.some((scope) => scope === option)) {
+  process.env[SCOPE] = option;
+  void runParts(({ from }) => runsIn(from), option === "--all").then(report);
+} else {
+  const found = process.argv.slice(2).join(" ");
+  console.error(
+    `npm test: ${found}: expected nothing, --long, --all, or --only with any of: ${names.join(", ")}`,
+  );
   process.exitCode = 2;
-} else void runAll(scope).then(report);
+}

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { countOf, failureLines, failuresOf, leftOut, totalLine } from "./mochaCount";
+import { countOf, failureLines, failuresOf, totalLine } from "./mochaCount";
 
 const FAILED =
   "  ✔ one\n  1) two\n\n\n  1 passing (2s)\n  1 failing\n\n  1) a suite\n       two:\n     Error: why\n";
@@ -16,10 +16,9 @@ describe("the count of npm test", () => {
     assert.deepEqual(countOf("all good", 0), { passed: 1, failed: 0, skipped: 0 });
   });
 
-  it("has pending tests, and all tests of a part that is left out, as skipped", () => {
+  it("has pending tests as skipped", () => {
     const count = countOf("  12 passing (2s)\n  3 pending\n", 0);
-    assert.equal(totalLine([count, leftOut(count)]), "12 passed, 0 failed, 18 skipped");
-    assert.equal(leftOut(countOf("Error: Cannot find module", 1)).failed, 1);
+    assert.equal(totalLine([count, count]), "24 passed, 0 failed, 6 skipped");
   });
 
   it("names each failed test and its cause in one line", () => {

@@ -20,16 +20,6 @@ export function hasSummary(output: string): boolean {
   return /^\s*\d+ passing/m.test(output);
 }
 
-/** Whether mocha has listed a failed test, which it does long before its summary. */
-export function showsFailure(output: string): boolean {
-  return /^ {2,}\d+\) /m.test(output);
-}
-
-/** The count of a part that is left out, from mocha's dry run. A test file that does not load is still a failure. */
-export function leftOut({ passed, failed, skipped }: Count): Count {
-  return { passed: 0, failed, skipped: passed + skipped };
-}
-
 /** The last line of `npm test`. */
 export function totalLine(counts: readonly Count[]): string {
   const sum = (key: keyof Count) => counts.reduce((total, count) => total + count[key], 0);

@@ -1,8 +1,12 @@
 import { spawn } from "node:child_process";
-import { countOf } from "./mochaCount";
-import type { Outcome } from "./schedule";
+import { countOf, type Count } from "./mochaCount";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+
+export interface Outcome {
+  readonly count: Count;
+  readonly output: string;
+}
 
 export interface RunOptions {
   /** Shows the output as it comes, and not only in the outcome. */

@@ -6,6 +6,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { executablesOnPath } from "../../rehearsal/tools/locate";
 import { toolPath } from "../../rehearsal/tools/tools";
 import { Outside } from "../contract/outside";
+import { newestTools } from "./newUser/newestTools";
 import { tempFolder } from "./tempFolder";
 import { installStandIn } from "../../rehearsal/tools/commandStandIn";
 
@@ -40,12 +41,6 @@ function installPackage(project: string): void {
   }
 }
 
-function installHelmAndKubectl(root: string, bin: string): void {
-  const channel = ["--override-channels", "-c", "conda-forge"];
-  run("micromamba", "create", "--yes", "--prefix", join(root, "helm"), ...channel, "kubernetes-helm==4.2.0");
-  run("cp", "-L", join(root, "helm/bin/helm"), toolPath("kubectl"), bin);
-}
-
 /**
  * The user nobody, whose PATH has neither Docker, Go nor util-linux. Only a user who rehearses has Helm 4 and kubectl.
  * The package is installed in that user's project.
@@ -58,7 +53,7 @@ export function laptopUser(config: KubeConfig, task: "rehearses" | "migrates" = 
   for (const folder of [bin, project, plugin, join(home, ".kube"), join(home, "tmp")])
     mkdirSync(folder, { recursive: true });
   writeFileSync(join(home, ".kube", "config"), config.exportConfig());
-  if (task === "rehearses") installHelmAndKubectl(root, bin);
+  if (task === "rehearses") run("cp", "-L", join(newestTools()[0]!, "helm"), toolPath("kubectl"), bin);
   else installStandIn(join(plugin, "../resource-command-v1.2.1/pulumi-resource-command"));
   installPackage(project);
   // Copies, because these may lie in root's home.

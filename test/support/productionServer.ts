@@ -1,39 +1,25 @@
 // Servers that stand for production, each in a namespace of its own on the throw-away cluster, with planted credentials.
-import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { join } from "node:path";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
 import { openBaoInPod, sealStatusIfUp } from "../../components/openbao/openBaoStatus";
-import { runHelm } from "../../components/release/helm/runHelm";
-import { merged } from "../../components/release/values/mergeValues";
 import { until } from "../../components/run/until";
-import { isSynced, waitForApplication } from "../../rehearsal/argoCd/applications";
-import { installArgoCd, startArgoCd } from "../../rehearsal/argoCd/controller";
-import { publishForArgoCd } from "../../rehearsal/argoCd/gitRepository";
 import { kubeconfigPath } from "../../rehearsal/cluster/layout";
-import { TLS_CONFIG, TLS_FOLDER, TLS_SECRET } from "../../rehearsal/cluster/servers";
-import { applicationsIn } from "../../rehearsal/objects/gitOps";
-import { KEY_SECRET, namesOf } from "../../rehearsal/objects/names";
+import { KEY_SECRET } from "../../rehearsal/objects/names";
 import { collectionOf, setReclaimPolicy } from "../../rehearsal/objects/namespaces";
 import { ignoreStatus } from "../../rehearsal/objects/requests";
-import { ONE_KEY, parseSeal, type SourceSeal } from "../../rehearsal/options/seal";
+import { ONE_KEY, type SourceSeal } from "../../rehearsal/options/seal";
 import { baoSession } from "../../rehearsal/source/baoSession";
 import { init, unsealAndWait } from "../../rehearsal/source/initialise";
-import { makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
 import { PLATFORM_TREE, platformObjects } from "../../rehearsal/source/platformFiles";
-import { chartFor, STAND_IN_CHARTS } from "../../rehearsal/source/sourceChart";
 import { secret } from "../../rehearsal/source/sourceSecrets";
 import { isReady } from "../../rehearsal/source/sourceServer";
-import { tlsSecret } from "../../rehearsal/source/sourceTls";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { toolPath } from "../../rehearsal/tools/tools";
-import { tempFolder } from "./tempFolder";
 
 export interface ProductionServer {
-  readonly token: string;
   /** The planted credential, the keys and the token. */
   readonly secrets: readonly string[];
 }
@@ -41,56 +27,6 @@ export interface ProductionServer {
 export const ENTRIES = 60;
 /** Its ClusterRoleBinding would have the name of the rehearsal's. */
 const BESIDE_THE_REHEARSAL = { authDelegator: { enabled: false } };
-
-/** The plain Helm release bao, with TLS, an audit volume and five key shares that people hold. @param chart its folder */
-export async function helmProduction(
-  kube: KubeClient,
-  namespace: string,
-  chart = join(STAND_IN_CHARTS, "openbao"),
-): Promise<ProductionServer> {
-  const planted = await makeNamespace(kube, namespace);
-  const tls = await tlsSecret(namespace, namesOf("bao"));
-  await kube.create(collectionOf(tls), tls);
-  const config = `ui = true
-# The old token was ${planted}
-cluster_name = "${planted}"
-listener "tcp" {
-  address = "[::]:8200"
-  cluster_address = "[::]:8201"
-  tls_cert_file = "${TLS_FOLDER}/tls.crt"
-  tls_key_file = "${TLS_FOLDER}/tls.key"
-  tls_min_version = "tls13"
-  custom_response_headers { "default" = { "X-Key" = ["${planted}"] } }
-}
-storage "file" { path = "/openbao/data" }
-audit "file" "to-disk" { options { file_path = "/openbao/audit/${planted}.log" } }
-audit "socket" "siem" { options { address = "127.0.0.1:9" socket_type = "udp" } }
-`;
-  const server = {
-    ...BESIDE_THE_REHEARSAL,
-    ...plantedValues(planted),
-    image: { tag: "2.4.0", pullPolicy: "IfNotPresent" },
-    // On a busy machine `bao status` takes longer than the chart's 3 s.
-    readinessProbe: { timeoutSeconds: 25 },
-    dataStorage: { size: "1Gi" },
-    auditStorage: { enabled: true, size: "1Gi" },
-    volumes: [{ name: "tls", secret: { secretName: TLS_SECRET } }],
-    volumeMounts: [{ name: "tls", mountPath: TLS_FOLDER }],
-    standalone: { config },
-  };
-  const values = { global: { tlsDisable: false }, injector: { enabled: false }, server };
-  await runHelm(["install", "bao", chart, "--namespace", namespace, "--values", "-"], values, 120_000);
-  const { shares, rootToken } = await fill(
-    kube,
-    { namespace, release: "bao-openbao", tls: TLS_CONFIG },
-    parseSeal("people:5/3")!,
-    planted,
-  );
-  return {
-    token: rootToken,
-    secrets: [planted, rootToken, ...shares, tls.stringData["tls.key"].split("\n")[2]!],
-  };
-}
 
 /** The Flux source of the default rehearsal, with the UBI image. */
 export async function fluxProduction(kube: KubeClient, namespace: string): Promise<ProductionServer> {
@@ -120,36 +56,6 @@ export async function fluxProduction(kube: KubeClient, namespace: string): Promi
   }
 }
 
-/** The same source in a wrapper chart, installed by the real Argo CD, which is stopped afterwards. @param chart its folder */
-export async function argoCdProduction(
-  kube: KubeClient,
-  namespace: string,
-  chart?: string,
-): Promise<ProductionServer> {
-  const planted = await makeNamespace(kube, namespace);
-  const ca = secret(namespace, "company-ca", { "ca.crt": planted });
-  await kube.create(collectionOf(ca), ca);
-  const folder = tempFolder("production");
-  const [checkout, variant] = [join(folder, "platform"), { delivery: "argocd" } as const];
-  await makePlatformCheckout(checkout, variant);
-  const namespaces = { namespace, destination: namespace };
-  const repository = await publishForArgoCd(checkout, chartFor(chart, folder), folder, namespaces);
-  await repository.commitValues(variant, { server: { ...BESIDE_THE_REHEARSAL, ...plantedValues(planted) } });
-  assert.equal(await installArgoCd(kube, console.log), undefined);
-  const settings = { kubeconfig: kubeconfigPath(), namespace, logFolder: folder, log: console.log };
-  const argoCd = await startArgoCd(kube, "real", settings);
-  try {
-    // The rehearsal's Argo CD would prune the objects of an Application that has the name of its own.
-    const name = "production";
-    const changes = { metadata: { name }, spec: { source: { helm: { releaseName: "openbao" } } } };
-    await kube.create(applicationsIn(namespace), merged({ ...repository.server }, changes));
-    await waitForApplication(kube, { name, namespace }, "to be synced", isSynced);
-    return await fillWithKeySecret(kube, namespace, planted);
-  } finally {
-    await argoCd.stop();
-  }
-}
-
 async function fillWithKeySecret(
   kube: KubeClient,
   namespace: string,
@@ -161,7 +67,7 @@ async function fillWithKeySecret(
     [KEY_SECRET.rootToken]: rootToken,
   });
   await kube.create(collectionOf(keys), keys);
-  return { token: rootToken, secrets: [planted, rootToken, ...shares] };
+  return { secrets: [planted, rootToken, ...shares] };
 }
 
 /** Does not wait until it is gone. */

@@ -1,5 +1,5 @@
 /**
- * How many cases a property is tried on: all of them in `npm test`, a tenth in `npm run check`, which has a minute. They are
+ * How many cases a property is tried on: all of them in `npm test`, a tenth in `npm run check`. They are
  * the same cases each time; PROPERTY_SEED=NUMBER gives others.
  * @param full the number that `npm test` tries
  */

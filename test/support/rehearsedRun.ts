@@ -5,13 +5,14 @@ import { join, resolve } from "node:path";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { parseOptions } from "../../rehearsal/options/options";
+import { parseOptions, type RehearsalOptions } from "../../rehearsal/options/options";
 import { loudEnv, watchLeaks } from "./leakWatch";
 import type { RunReport } from "../../rehearsal/report/runReport";
 
 const CHECKOUT = resolve(__dirname, "../..");
 
 export interface RehearsedRun {
+  readonly options: RehearsalOptions;
   readonly code: number;
   /** Its backend holds the dev stack. */
   readonly runDir: string;
@@ -23,8 +24,9 @@ export interface RehearsedRun {
 
 /** A rehearsal, watched from outside: what it does and shows is as without a watch. */
 export async function rehearse(...args: string[]): Promise<RehearsedRun> {
+  const options = parseOptions(args);
   // The watch needs the very cluster that the rehearsal will use.
-  await up(console.log, undefined, parseOptions(args).replicas === 1 ? 1 : undefined);
+  await up(console.log, undefined, options.replicas === 1 ? 1 : undefined);
   process.env["KUBECONFIG"] = kubeconfigPath();
   const watched = cacheDir("runs", `e2e-${Date.now()}`);
   const watch = await watchLeaks(kubeClient(loadKubeConfig()), watched);
@@ -45,7 +47,7 @@ export async function rehearse(...args: string[]): Promise<RehearsedRun> {
   });
   const runDir = /run folder: (.*)/.exec(output)?.[1] ?? "";
   const why = output.match(/FAILS: .*/g)?.join("; ") ?? output.slice(-400);
-  return { code, runDir, why, leaks: await watch.stop(runDir) };
+  return { options, code, runDir, why, leaks: await watch.stop(runDir) };
 }
 
 export function reportOf({ runDir }: RehearsedRun): RunReport {
@@ -58,33 +60,4 @@ export function assertEveryClaimHolds({ claims }: RunReport): void {
     claims.filter(({ holds }) => !holds),
     [],
   );
-}
-
-/** Tests that no key, token or value of the source is where people without rights on Secrets can read. */
-export function leaksNothing(run: () => RehearsedRun): void {
-  it("left no key, token or value in state, logs at the highest verbosity, any process's arguments or environment, temp files, Git, Job logs, objects or the audit log", () =>
-    assert.deepEqual(run().leaks, [], run().leaks.join("; ")));
-}
-
-/** Tests of one rehearsal, from a new source to its end. @param claims that no other rehearsal makes */
-export function provesWay(title: string, options: string, claims: readonly string[]): void {
-  describe(`the rehearsal ${title}`, () => {
-    let run: RehearsedRun;
-    before(async () => {
-      run = await rehearse(...options.split(" "));
-    });
-
-    it("ends with exit code 0, and every claim of its report holds", () => {
-      assert.equal(run.code, 0, run.why);
-      assertEveryClaimHolds(reportOf(run));
-      const made = reportOf(run).claims;
-      for (const claim of claims)
-        assert.ok(
-          made.some((one) => one.claim === claim),
-          claim,
-        );
-    });
-
-    leaksNothing(() => run);
-  });
 }

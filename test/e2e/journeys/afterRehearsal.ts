@@ -1,3 +1,4 @@
+// Tests that continue on the cluster which a rehearsal has landed.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { MIGRATION_STAGES } from "../../../components/config/configSchema";
@@ -10,7 +11,6 @@ import { kubeconfigPath } from "../../../rehearsal/cluster/cluster";
 import { loudEnv, watchLeaks, type LeakWatch } from "../../support/leakWatch";
 import { changedNothing } from "../../../rehearsal/pulumi/runStages";
 import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
-import type { RunReport } from "../../../rehearsal/report/runReport";
 import { installSource, removeSource } from "../../../rehearsal/source/install";
 import { shellInPod } from "../../../rehearsal/source/tokens";
 import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
@@ -19,47 +19,15 @@ import {
   type RunningHelmController,
 } from "../../../rehearsal/standins/helmController/start";
 import { toolPath } from "../../../rehearsal/tools/tools";
-import {
-  assertEveryClaimHolds,
-  leaksNothing,
-  rehearse,
-  reportOf,
-  type RehearsedRun,
-} from "../../support/rehearsedRun";
+import { reportOf, type RehearsedRun } from "../../support/rehearsedRun";
 import { missingContent, restartDeeds, restartServers } from "../../support/restartServers";
-
-/** Of the three OpenBao namespaces, one lies in another. */
-const CONTENT = { keys: 1000, seed: "1", namespaces: 3 };
-
-/** The rehearsal below: its backend holds the dev stack. */
-let rehearsed: RehearsedRun;
 
 /** Config of a stack that is let through by the rehearsal's. */
 const DEV = { rehearsal: { stack: "organization/openbao-migration/dev" } };
 
-/** The main job with a kill in each stage: what it proves is one test a claim. */
-describe("the rehearsal, killed once in each stage and started again (hazards F1, F4, F7)", () => {
-  let report: RunReport;
-
-  before(async () => {
-    // With the hook that tries for two minutes each follower would take as long.
-    const content = Object.entries(CONTENT).flatMap(([name, value]) => [`--${name}`, String(value)]);
-    rehearsed = await rehearse(
-      ...content,
-      "--hook",
-      "once",
-      "--probe",
-      "http",
-      "--failures",
-      "none",
-      "--kill",
-    );
-    report = reportOf(rehearsed);
-  });
-
-  it("ends with exit code 0", () => assert.equal(rehearsed.code, 0));
-
+export function reportTests(run: () => RehearsedRun): void {
   it("ends with the items that were compared, and then with the storage entries that were copied", () => {
+    const report = reportOf(run());
     assert.match(report.comparison?.at(-1) ?? "", /^Compared [\d,]+ items: [1-9][\d,]* deleted, /);
     assert.equal(
       report.lastLine,
@@ -67,53 +35,20 @@ describe("the rehearsal, killed once in each stage and started again (hazards F1
     );
   });
 
-  it("misses no aim", () => assertEveryClaimHolds(report));
-
   it("took the dev stack through every stage in order, each by npm run stage", () => {
     assert.deepEqual(
-      report.stages.map((stage) => stage.name),
+      reportOf(run()).stages.map((stage) => stage.name),
       [...MIGRATION_STAGES],
     );
   });
 
-  for (const claim of [
-    "three voters and one leader",
-    "each server started to serve once",
-    "every node has the cluster id of the source server",
-    "the Raft store equals the file storage, entry by entry",
-    "no item of the content inventory is lost or has gone back to an older version",
-    "the comparison counted the client's deletes, and exempted no item",
-    "at the end, the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted",
-    "the generated content is all there (checked by the rehearsal itself)",
-    "every acknowledged write is readable",
-    "every read showed the write that was acknowledged before it",
-    "OpenBao was available through the Ingress until the server stopped",
-    "the old file storage still equals what was copied to Raft, file by file (hashed by the rehearsal itself)",
-    "the old file storage is fenced",
-    "a second pulumi up changes nothing",
-    "the stack exports the evidence of every stage, bound to this run and plan",
-    "each server runs the OpenBao version that the rehearsal's evidence names",
-    'no line of a run that passed says "error"',
-  ]) {
-    it(`proves: ${claim}`, () => {
-      const found = report.claims.find((one) => one.claim === claim);
-      assert.equal(found?.holds, true, found?.seen ?? "the report does not make this claim");
-    });
-  }
-
   it("initialised no second cluster: unseal-0 and each follower acted on one cluster id (hazards I2, F51)", () => {
-    assert.equal(
-      report.clusterId.after.split(", ").every((id) => id === report.clusterId.before),
-      true,
-    );
+    const { before, after } = reportOf(run()).clusterId;
+    assert.deepEqual(after.split(", "), [before, before, before]);
   });
 
-  leaksNothing(() => rehearsed);
-});
-
-describe("the servers after that rehearsal", () => {
   // OpenBao 2.4 serves no reads on a standby, so the client cannot show what an upgrade would bring.
-  it("run with a config that disables reads on standbys", () => {
+  it("left servers with a config that disables reads on standbys", () => {
     for (const pod of PODS) {
       const [program, ...args] = shellInPod(kubeClient(loadKubeConfig()), PLATFORM_NAMES, pod);
       const config = execFileSync(program, [...args, "-c", "cat /tmp/storageconfig.hcl"], {
@@ -122,16 +57,22 @@ describe("the servers after that rehearsal", () => {
       assert.match(config.toString(), /^\s*disable_standby_reads\s*=\s*true\b/m, pod);
     }
   });
+}
 
-  it("have all of the source's content once each was restarted twice, the leader too", async () => {
+export function restartTests(run: () => RehearsedRun): void {
+  it("has all of the source's content once each server was restarted twice, the leader too", async () => {
     const kube = kubeClient(loadKubeConfig());
     const leader = await restartServers(restartDeeds(kube), 2, console.log);
-    assert.deepEqual(await missingContent(kube, leader, CONTENT), []);
+    assert.deepEqual(await missingContent(kube, leader, run().options), []);
   });
-});
+}
 
-/** Another store in the same namespace stands for the real one: its journal is another run's. */
-describe("stack prod after that rehearsal (hazards F64, F66)", () => {
+/** Replaces the rehearsal's server with one that stands for production, so no other tests can follow these. */
+export function productionStackTests(rehearsed: () => RehearsedRun): void {
+  describe("stack prod after that rehearsal (hazards F64, F66)", () => productionStack(rehearsed));
+}
+
+function productionStack(rehearsed: () => RehearsedRun): void {
   let controller: RunningHelmController | undefined;
   let prod: PulumiStack;
   let watch: LeakWatch;
@@ -157,7 +98,7 @@ describe("stack prod after that rehearsal (hazards F64, F66)", () => {
     const watched = cacheDir("runs", `prod-${Date.now()}`);
     watch = await watchLeaks(kube, watched);
     prod = new PulumiStack({
-      runDir: rehearsed.runDir,
+      runDir: rehearsed().runDir,
       kubeconfig: kubeconfigPath(),
       stack: "prod",
       config: {},
@@ -199,6 +140,6 @@ describe("stack prod after that rehearsal (hazards F64, F66)", () => {
     await prod.select("backup", DEV);
     const { code, output } = await prod.up();
     assert.equal(code, 0, output.slice(-3000));
-    assert.deepEqual(await watch.stop(rehearsed.runDir), []);
+    assert.deepEqual(await watch.stop(rehearsed().runDir), []);
   });
-});
+}

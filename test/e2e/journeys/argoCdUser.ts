@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { textAt } from "../../../components/cluster/fields";
+import { isEntryOf, readJournal } from "../../../components/cluster/journal";
 import { COMPARE_OPTIONS } from "../../../components/release/argocd/comparison";
 import { NOTICE_TYPE } from "../../../components/release/argocd/syncBlock";
 import { until } from "../../../components/run/until";
@@ -22,24 +23,22 @@ import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim";
 import { readLoadLog } from "../../../rehearsal/load/clientLoad";
 import { failedRequests } from "../../../rehearsal/load/loadLog";
 import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
+import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
 import { VALUES_FILE } from "../../../rehearsal/source/platformFiles";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
 import { ArgoCdUser } from "../../support/argoCdUser";
 
 const hasMicromamba = executablesOnPath("micromamba").length > 0;
 
-function withUser(title: string, tests: (user: ArgoCdUser) => void, isOldest = false): void {
-  const reason = hasMicromamba ? "" : " (SKIPPED: micromamba is not on PATH)";
-  (hasMicromamba ? describe : describe.skip)(`${title}${reason}`, function () {
-    this.bail(true);
-    const user = new ArgoCdUser();
-    before(() => {
-      if (isOldest) process.env[USE_OLDEST] = "1";
-      return user.setUp().finally(() => delete process.env[USE_OLDEST]);
-    });
-    after(() => user.tearDown());
-    tests(user);
+function newUser(argoCd: "oldest" | "newest"): ArgoCdUser {
+  const user = new ArgoCdUser();
+  before(function () {
+    if (!hasMicromamba) return this.skip();
+    if (argoCd === "oldest") process.env[USE_OLDEST] = "1";
+    return user.setUp();
   });
+  after(() => hasMicromamba && user.tearDown());
+  return user;
 }
 
 function assertAllHold(claims: readonly Claim[]): void {
@@ -73,19 +72,9 @@ async function assertNothingIsLeft(user: ArgoCdUser): Promise<void> {
   );
 }
 
-withUser("delivery argocd on Argo CD 3.1.9, from init to land", fromInitToLand, true);
-
-function fromInitToLand(user: ArgoCdUser): void {
-  const stages: {
-    name: "network" | "backup" | "cutover" | "replicas" | "verify" | "land";
-    startedAt: string;
-  }[] = [];
+export function syncedByHand(): void {
+  const user = newUser("oldest");
   let review: ArgoCdReview;
-
-  function stage(name: (typeof stages)[number]["name"], exitCode = 0) {
-    stages.push({ name, startedAt: new Date().toISOString() });
-    return user.stage(name, exitCode);
-  }
 
   it("is chosen by init", async () => {
     review = await ArgoCdReview.begin(user.kube, user.applier.bare!, console.log);
@@ -104,35 +93,19 @@ function fromInitToLand(user: ArgoCdUser): void {
       status?.resources?.filter((one) => one.status !== "Synced").map(({ kind }) => kind),
       ["StatefulSet"],
     );
-    for (const name of ["network", "backup", "cutover", "replicas", "verify"] as const) await stage(name);
-  });
-
-  it("keeps three voters when Sync is pressed before stage land", () => assertSyncIsBlocked(user));
-
-  it("lands with one commit, and ends Synced", async () => {
-    await review.merge(await stage("land", 1));
-    await stage("land");
-    await assertNothingIsLeft(user);
-    await user.patchApplication({ metadata: { annotations: { [COMPARE_OPTIONS]: "ServerSideDiff=true" } } });
-    assertAllHold(await review.claims());
-  });
-
-  it("has lost no acknowledged write, and failed no request outside the cutover", async () => {
-    const { holds, seen } = unnoticedClaim(await user.load.stop(), stages);
-    console.log(seen);
-    await user.assertNoWriteIsLost();
-    assert.ok(holds, seen);
-  });
-}
-
-withUser("delivery argocd on Argo CD 3.4.3, after a sync by hand and in a rollback", (user) => {
-  let review: ArgoCdReview;
-
-  before(async () => {
-    review = await ArgoCdReview.begin(user.kube, user.applier.bare!, console.log);
-    assert.equal((await user.cli("init", "--namespace", "openbao")).code, 0);
-    await user.completeConfig();
     await user.stage("verify");
+  });
+
+  it("has failed no request outside the cutover", async () => {
+    const journal = await readJournal(user.kube, SOURCE_NAMESPACE);
+    const endOf = (stage: "backup" | "cutover") => journal.find(isEntryOf(`passed-${stage}`, "done"))!.time;
+    const { holds, seen } = unnoticedClaim(readLoadLog(user.load.file), [
+      { name: "backup", startedAt: journal[0]!.time },
+      { name: "cutover", startedAt: endOf("backup") },
+      { name: "verify", startedAt: endOf("cutover") },
+    ]);
+    console.log(seen);
+    assert.ok(holds, seen);
   });
 
   it("keeps three voters when Sync is pressed before stage land", () => assertSyncIsBlocked(user));
@@ -154,19 +127,22 @@ withUser("delivery argocd on Argo CD 3.4.3, after a sync by hand and in a rollba
     await assertSyncIsBlocked(user);
   });
 
-  it("goes back from stage verify with every write, and without a commit", async () => {
-    await user.configure({ stage: "verify" });
-    const { code, output } = await user.cli("rollback", "prod", "--yes");
-    assert.equal(code, 0, output);
-    assert.match(output, /openbao-0 +file +active/);
+  it("lands with one commit, and ends Synced", async () => {
+    await review.merge(await user.stage("land", 1));
+    await user.stage("land");
+    await assertNothingIsLeft(user);
+    await user.patchApplication({ metadata: { annotations: { [COMPARE_OPTIONS]: "ServerSideDiff=true" } } });
+    assertAllHold(await review.claims());
+  });
+
+  it("has lost no acknowledged write", async () => {
     await user.load.stop();
     await user.assertNoWriteIsLost();
-    assertAllHold(await review.rolledBack());
-    await assertNothingIsLeft(user);
   });
-});
+}
 
-withUser("delivery external with Argo CD", (user) => {
+export function mergedByHand(): void {
+  const user = newUser("newest");
   /** A pull request that the user has prepared from the chart's documentation. */
   const PREPARED = {
     server: { standalone: { enabled: false }, ha: { enabled: true, replicas: 1, raft: { enabled: true } } },
@@ -206,7 +182,7 @@ withUser("delivery external with Argo CD", (user) => {
       delivery: "external",
       podTimeoutSeconds: "90",
     });
-    for (const name of ["network", "backup"]) await user.stage(name);
+    await user.stage("backup");
   });
 
   it("keeps OpenBao available after an early merge, and advises only the revert", async () => {
@@ -249,4 +225,4 @@ withUser("delivery external with Argo CD", (user) => {
     await user.assertNoWriteIsLost();
     assert.equal(textAt(await refresh(user.kube, SERVER_APPLICATION), "status", "sync", "status"), "Synced");
   });
-});
+}

@@ -11,6 +11,9 @@ import { kubeconfigPath } from "../../../rehearsal/cluster/cluster";
 import { pulumiEnv, toolPath } from "../../../rehearsal/tools/tools";
 import { tempFolder } from "../../support/tempFolder";
 import { atTerminal } from "../../support/newUser/atTerminal";
+import { newestTools } from "../../support/newUser/newestTools";
+import { runsIn } from "../../scopes";
+import { backupTests, WRITE_BACKUP_CONTENT } from "./backups";
 
 const CHART = process.env["OPENBAO_CHART"] ?? join(PROJECT_ROOT, "rehearsal/standins/chart/openbao");
 const VALUES = {
@@ -41,7 +44,7 @@ function steady(text: string): string {
     .trim();
 }
 
-describe("the walk of docs/migrating.md", () => {
+export function manual(): void {
   const home = tempFolder("walk");
   let env: NodeJS.ProcessEnv;
   let keys: { unseal_keys_b64: string[]; root_token: string };
@@ -73,6 +76,24 @@ describe("the walk of docs/migrating.md", () => {
     }
   }
 
+  /** Installs the chart, and waits until the server answers. */
+  async function install(...values: string[]): Promise<void> {
+    const flags = [
+      "--create-namespace",
+      "-f",
+      join(home, "values.yaml"),
+      ...values.map((one) => `--set=${one}`),
+    ];
+    run(["helm", "install", "bao", CHART, "-n", "secrets", ...flags]);
+    await eventually(() => inPod("bao status || [ $? = 2 ]"));
+  }
+
+  async function unsealFirstServer(): Promise<void> {
+    await eventually(() => inPod("bao status || [ $? = 2 ]"));
+    for (const share of keys.unseal_keys_b64.slice(0, 3)) inPod("bao write sys/unseal key=-", share);
+    await eventually(() => asRoot("bao secrets list"));
+  }
+
   function removeSource(): void {
     for (const volume of kubectl("get", "pvc", "-o", "jsonpath={.items[*].spec.volumeName}").match(/\S+/g) ??
       [])
@@ -98,7 +119,7 @@ describe("the walk of docs/migrating.md", () => {
     for (const tool of ["go", "kind"]) symlinkSync("/bin/false", join(missing, tool));
     env = {
       ...tools,
-      PATH: [missing, ...folders, tools["PATH"]].join(delimiter),
+      PATH: [missing, ...newestTools(), ...folders, tools["PATH"]].join(delimiter),
       HOME: home,
       // Pulumi's "local" is the account's home, whatever HOME says.
       PULUMI_BACKEND_URL: `file://${home}`,
@@ -110,21 +131,13 @@ describe("the walk of docs/migrating.md", () => {
       npm_config_progress: "false",
     };
     removeSource();
-    run([
-      "helm",
-      "install",
-      "bao",
-      CHART,
-      "-n",
-      "secrets",
-      "--create-namespace",
-      "-f",
-      join(home, "values.yaml"),
-    ]);
-    await eventually(() => inPod("bao status || [ $? = 2 ]"));
+    console.log(
+      `The user has Node ${run(["node", "--version"]).trim()} and Helm ${run(["helm", "version", "--short"])}`,
+    );
+    await install();
     keys = JSON.parse(inPod("bao operator init -key-shares=5 -key-threshold=3 -format=json")) as typeof keys;
-    for (const share of keys.unseal_keys_b64.slice(0, 3)) inPod("bao write sys/unseal key=-", share);
-    await eventually(() => asRoot("bao secrets enable -path=shop kv"));
+    await unsealFirstServer();
+    asRoot(`bao secrets enable -path=shop kv; ${WRITE_BACKUP_CONTENT}`);
     asRoot(`for i in $(seq ${SECRETS}); do bao write shop/db$i word=plum; done`);
   });
 
@@ -186,32 +199,43 @@ describe("the walk of docs/migrating.md", () => {
     assert.ok([...keys.unseal_keys_b64, keys.root_token].every((secret) => !shown.includes(secret)));
   });
 
-  it("unseals a restarted pod, and replaces outdated pods, from a key file and without the passphrase", () => {
-    const project = join(home, "openbao-move");
-    const inProject = (program: string, ...args: string[]) =>
-      execFileSync(program, args, { env, cwd: project, encoding: "utf8", stdio: "pipe", timeout: 600_000 });
-    writeFileSync(join(project, "keys.json"), JSON.stringify(keys), { mode: 0o600 });
-    const file = join(project, "Pulumi.prod.yaml");
-    const stack = parse(readFileSync(file, "utf8")) as { config: object };
-    Object.assign(stack.config, {
-      "openbao-migration:unseal": "secret",
-      "openbao-migration:keyFile": "keys.json",
+  if (runsIn("--all"))
+    it("unseals a restarted pod, and replaces outdated pods, from a key file and without the passphrase", () => {
+      const project = join(home, "openbao-move");
+      const inProject = (program: string, ...args: string[]) =>
+        execFileSync(program, args, { env, cwd: project, encoding: "utf8", stdio: "pipe", timeout: 600_000 });
+      writeFileSync(join(project, "keys.json"), JSON.stringify(keys), { mode: 0o600 });
+      const file = join(project, "Pulumi.prod.yaml");
+      const stack = parse(readFileSync(file, "utf8")) as { config: object };
+      Object.assign(stack.config, {
+        "openbao-migration:unseal": "secret",
+        "openbao-migration:keyFile": "keys.json",
+      });
+      writeFileSync(file, stringify(stack));
+      rmSync(join(project, ".pulumi-passphrases"), { recursive: true, force: true });
+
+      kubectl("delete", "pod", "bao-openbao-2");
+      assert.match(inProject("npx", "openbao-raft-migration", "unseal", "prod"), /bao-openbao-2 is unsealed/);
+
+      const template = { metadata: { labels: { rolled: "yes" } } };
+      kubectl("patch", "statefulset", "bao-openbao", "-p", JSON.stringify({ spec: { template } }));
+      inProject("npx", "openbao-raft-migration", "restart", "prod", "--yes");
+      assert.equal(kubectl("get", "pods", "-l", "rolled=yes", "-o", "name").match(/^pod/gm)?.length, 3);
     });
-    writeFileSync(file, stringify(stack));
-    rmSync(join(project, ".pulumi-passphrases"), { recursive: true, force: true });
-
-    kubectl("delete", "pod", "bao-openbao-2");
-    assert.match(inProject("npx", "openbao-raft-migration", "unseal", "prod"), /bao-openbao-2 is unsealed/);
-
-    const template = { metadata: { labels: { rolled: "yes" } } };
-    kubectl("patch", "statefulset", "bao-openbao", "-p", JSON.stringify({ spec: { template } }));
-    inProject("npx", "openbao-raft-migration", "restart", "prod", "--yes");
-    assert.equal(kubectl("get", "pods", "-l", "rolled=yes", "-o", "name").match(/^pod/gm)?.length, 3);
-  });
 
   it("ends with three voters and every secret", () => {
     assert.equal(asRoot("bao operator raft list-peers").match(/ true$/gm)?.length, 3);
     const words = asRoot(`for i in $(seq ${SECRETS}); do bao read -field=word shop/db$i; done`);
     assert.equal(words, "plum".repeat(SECRETS));
   });
-});
+
+  if (runsIn("--all"))
+    backupTests(() => ({
+      env,
+      project: join(home, "openbao-move"),
+      shown,
+      install,
+      unsealFirstServer,
+      asRoot,
+    }));
+}

@@ -19,10 +19,8 @@ import { PASSWORD, TypicalInstallation } from "../../support/newUser/typicalInst
 
 const MAX_ROWS = 200;
 const hasMicromamba = executablesOnPath("micromamba").length > 0;
-const ARGO_CD = hasMicromamba ? "the real Argo CD" : "the stand-in for Argo CD (micromamba is not on PATH)";
 
-describe(`the typical installation, under ${ARGO_CD}`, function () {
-  this.bail(true);
+export function typicalInstallation(): void {
   const namespace = `lab-${randomBytes(2).toString("hex")}`;
   const runs: TerminalRun[] = [];
   let kube: KubeClient;
@@ -132,4 +130,4 @@ describe(`the typical installation, under ${ARGO_CD}`, function () {
     console.log(`The four commands filled ${rows} rows of 80 columns.`);
     assert.ok(rows <= MAX_ROWS, shown);
   });
-});
+}

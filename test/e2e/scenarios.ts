@@ -1,0 +1,246 @@
+// Every migration that the tests run on the throw-away cluster. To run one: npm test -- --only NAME
+import type { Stage } from "../../components/config/configSchema";
+import { USE_STAND_IN } from "../../rehearsal/argoCd/controller";
+import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
+import type { Scope } from "../scopes";
+import type { RehearsedRun } from "../support/rehearsedRun";
+import { productionStackTests, reportTests, restartTests } from "./journeys/afterRehearsal";
+import { mergedByHand, syncedByHand } from "./journeys/argoCdUser";
+import { faultCampaign } from "./journeys/faultCampaign";
+import { likeProduction } from "./journeys/likeProduction";
+import { manual } from "./journeys/manual";
+import { typicalInstallation } from "./journeys/typical";
+import { upgrade } from "./journeys/upgrade";
+
+interface Row {
+  readonly name: string;
+  /** The narrowest scope that runs the row. */
+  readonly from: Scope;
+  /** The last stage that the set-up affects. The migration ends there. */
+  readonly until: Stage;
+  /** The row installs something, so it cannot run on the second cluster, which has no network. */
+  readonly downloads?: true;
+}
+
+/** A rehearsal, watched for leaks from outside. Every claim in its report must hold. */
+export interface Rehearsed extends Row {
+  /** The options of `npm run rehearse`. The defaults here are 20 secrets, an HTTP probe and no failure of a server. */
+  readonly options: string;
+  /** Each stage is a command of its own, up to stage land. @default one `pulumi up` runs several stages */
+  readonly stageByStage?: true;
+  /** @default a client that sends fewer requests than that of a user's rehearsal */
+  readonly env?: NodeJS.ProcessEnv;
+  /** Claims that the report must have, so that none can vanish unnoticed. */
+  readonly claims: readonly string[];
+  /** Tests that continue on the rehearsal's cluster, each with the narrowest scope that runs it. */
+  readonly afterwards?: readonly (readonly [Scope, (run: () => RehearsedRun) => void])[];
+}
+
+/** A user's commands, written out as tests. Each test continues where the one before it ended. */
+export interface Scripted extends Row {
+  readonly setUp: string;
+  readonly tests: (until: Stage) => void;
+}
+
+const SAME_SEAL = "each server has the same seal as the source server";
+const READS = "every read showed the write that was acknowledged before it";
+const LEDGER =
+  "the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted";
+const AFTER_NOT_READY =
+  "no request failed that opened a new connection later than 10 s after Kubernetes marked the pod as not ready";
+const SYNCED = "the Application is Synced and has its original sync policy";
+
+/** The rows begin in this order. Long ones come first, so that the two clusters of `--all` end together. */
+export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
+  {
+    name: "flux-killed",
+    from: "",
+    options: "--keys 200 --namespaces 3 --kill",
+    stageByStage: true,
+    env: { [LIGHT_LOAD]: "0" },
+    until: "land",
+    claims: [
+      "three voters and one leader",
+      "each server started to serve once",
+      "every node has the cluster id of the source server",
+      "the Raft store equals the file storage, entry by entry",
+      "no item of the content inventory is lost or has gone back to an older version",
+      "the comparison counted the client's deletes, and exempted no item",
+      `at the end, ${LEDGER}`,
+      "the generated content is all there (checked by the rehearsal itself)",
+      "every acknowledged write is readable",
+      READS,
+      "OpenBao was available through the Ingress until the server stopped",
+      "the old file storage still equals what was copied to Raft, file by file (hashed by the rehearsal itself)",
+      "the old file storage is fenced",
+      "a second pulumi up changes nothing",
+      "the stack exports the evidence of every stage, bound to this run and plan",
+      "each server runs the OpenBao version that the rehearsal's evidence names",
+      'no line of a run that passed says "error"',
+    ],
+    afterwards: [
+      ["", reportTests],
+      ["--all", restartTests],
+      ["--long", productionStackTests],
+    ],
+  },
+  {
+    name: "manual",
+    from: "--long",
+    setUp: "docs/migrating.md with the installed package, Helm 4, the newest Node and key holders",
+    until: "land",
+    tests: manual,
+    downloads: true,
+  },
+  {
+    name: "typical",
+    from: "--long",
+    setUp: "a new user of Argo CD with one node and a key file, who is not root",
+    until: "land",
+    tests: typicalInstallation,
+    downloads: true,
+  },
+  {
+    name: "helm-failures",
+    from: "--all",
+    options:
+      "--delivery helm --release bao --probe exec --tls --rollback replicas --way keep-writes --kill --cleanup --failures all",
+    until: "land",
+    claims: [
+      "OpenBao was available through the Ingress until the server stopped",
+      "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only",
+      "the rollback (keep-writes) kept every acknowledged write",
+      `after the rollback, ${LEDGER}`,
+      `at the end, ${LEDGER}`,
+      READS,
+      "the migration's own check found no drift (step zero-drift)",
+      "the migration's own check of a sealed follower was right",
+      "cleanup removed the file storage that it was asked to, and left Raft's own files",
+      "when a follower restarted and stayed sealed, no request failed",
+      "when a follower's node was drained, no request failed",
+      "when the leader was killed, no request failed later than 10 s after the kill",
+      `when the leader was killed, ${READS}`,
+      `when the leader's process froze, ${AFTER_NOT_READY}`,
+      "when the leader's process froze, connected clients were served again within 30 s after the pod was deleted",
+      `when the leader's node was cut off, ${AFTER_NOT_READY}`,
+      "when the leader's node was cut off, connected clients were served again within 130 s after the node was back",
+    ],
+  },
+  {
+    name: "argocd-synced-by-hand",
+    from: "--all",
+    setUp: "the oldest supported Argo CD, where a colleague presses Terminate and Sync before stage land",
+    until: "land",
+    tests: syncedByHand,
+    downloads: true,
+  },
+  {
+    name: "like-production",
+    from: "--all",
+    setUp: "rehearse --like prod for one node with Flux and the UBI image, by a user who is not root",
+    until: "land",
+    tests: likeProduction,
+    downloads: true,
+  },
+  {
+    name: "external-merged-by-hand",
+    from: "--all",
+    setUp: "delivery external with Argo CD, where the user merges the values too early and then too late",
+    until: "cutover",
+    tests: mergedByHand,
+    downloads: true,
+  },
+  {
+    name: "argocd-undo",
+    from: "--all",
+    options: "--delivery argocd --seal transit --replicas 1 --failed-cutover",
+    until: "land",
+    claims: [
+      SAME_SEAL,
+      "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
+      "the rollback needed no commit",
+      `after the rollback, ${SYNCED}`,
+      "the whole migration took one commit",
+      "automatic sync stayed off until that commit was merged (F69)",
+      `at the end, ${SYNCED}`,
+    ],
+    downloads: true,
+  },
+  {
+    name: "fault-campaign",
+    from: "--all",
+    setUp: "a seeded fault in each stage, after one run without faults",
+    until: "cutover",
+    tests: (until) => faultCampaign("--runs 1 --seed 1 --keys 20", until),
+  },
+  {
+    name: "none-one-node",
+    from: "--all",
+    options: "--carry none --seal static --rollback replicas --way one-node",
+    until: "land",
+    claims: [
+      SAME_SEAL,
+      "the backup is a complete snapshot",
+      "the rollback (one-node) kept every acknowledged write",
+    ],
+  },
+  {
+    name: "upgrade-1.1.0",
+    from: "--all",
+    setUp: "release c603e2e2 has passed stage cutover",
+    until: "land",
+    tests: (until) => upgrade("c603e2e2", "cutover", until),
+  },
+  {
+    name: "external-discard-writes",
+    from: "--all",
+    options: "--delivery external --seal people:5/3 --rollback cutover",
+    env: { [USE_STAND_IN]: "1" },
+    until: "cutover",
+    claims: [SAME_SEAL, "the rollback lost nothing that the file storage had"],
+  },
+  {
+    name: "restore-harden",
+    from: "--all",
+    options: "--carry restore --replicas 1 --harden transit",
+    until: "land",
+    claims: [
+      "the snapshot of the stopped store was restored, and the stored key unseals it",
+      READS,
+      `during stage harden, ${READS}`,
+    ],
+  },
+  {
+    name: "upgrade-0.1.0",
+    from: "--all",
+    setUp: "release 193e37c has died after it copied the data",
+    until: "cutover",
+    tests: (until) => upgrade("193e37c", "copied", until),
+  },
+  {
+    name: "restore-file",
+    from: "--all",
+    options: "--carry restore-file --lost --replicas 1",
+    until: "land",
+    claims: [
+      "the existing snapshot file was restored, and the stored key unseals it",
+      "only writes that came after the snapshot are lost",
+    ],
+  },
+  {
+    name: "reseed",
+    from: "--all",
+    options: "--carry reseed --replicas 1",
+    until: "land",
+    claims: [
+      "the key Secret contains the new keys, and the old ones are kept in a Secret of their own",
+      "the Job has filled the new store",
+    ],
+  },
+];
+
+/** Returns the arguments of a row's rehearsal. Of two equal options, the later one counts. */
+export function argumentsOf({ options, stageByStage, until }: Rehearsed): string[] {
+  const last = stageByStage ? "" : `--until ${until} `;
+  return `--keys 20 --probe http --failures none ${last}${options}`.split(" ");
+}

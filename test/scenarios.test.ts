@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { DELIVERIES } from "../components/config/deliveryConfig";
+import { METHOD_NAMES } from "../components/config/migrationMethod";
+import { WRITE_KEEPING_MODES } from "../components/config/rollbackMode";
+import { parseOptions } from "../rehearsal/options/options";
+import { argumentsOf, SCENARIOS } from "./e2e/scenarios";
+
+describe("the table of scenarios", () => {
+  const rehearsals = SCENARIOS.flatMap((row) => ("options" in row ? [parseOptions(argumentsOf(row))] : []));
+  const covers = (found: readonly unknown[], wanted: readonly string[]) =>
+    assert.deepEqual(
+      wanted.filter((one) => !found.includes(one)),
+      [],
+    );
+
+  it("rehearses each delivery, migration method, rollback mode and seal", () => {
+    covers(
+      rehearsals.map(({ delivery }) => delivery),
+      DELIVERIES,
+    );
+    covers(
+      rehearsals.map(({ carry }) => carry),
+      METHOD_NAMES,
+    );
+    covers(
+      rehearsals.map(({ rollback, way }) => rollback && (way ?? "discard-writes")),
+      [...WRITE_KEEPING_MODES, "discard-writes"],
+    );
+    // The script of row "typical" has a key file.
+    covers(
+      rehearsals.map(({ seal }) => seal.kind),
+      ["shamir", "people", "static", "transit"],
+    );
+  });
+});
