@@ -139,6 +139,9 @@ export function manual(): void {
     await unsealFirstServer();
     asRoot(`bao secrets enable -path=shop kv; ${WRITE_BACKUP_CONTENT}`);
     asRoot(`for i in $(seq ${SECRETS}); do bao write shop/db$i word=plum; done`);
+    // OpenBao adds an OIDC key to a new namespace at its next start, which the migration would count as an added item.
+    asRoot("bao operator seal");
+    await unsealFirstServer();
   });
 
   before("the page's commands", async () => {
