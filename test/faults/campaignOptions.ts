@@ -7,6 +7,23 @@ import type { FaultRunOptions } from "./faultRun";
 import { RUN_STAGES, movePathOf, type MovePath } from "./movePath";
 import { CLUSTER_FAULT_RECORDS } from "./clusterFault";
 
+export const USAGE = `npm run faults -- --runs N --seed S [options]
+  --list            print all faults with their tests, and explain how to name one
+  --keys N          number of secrets (default 50)
+  --pairs           break two things in each stage
+  --carry METHOD    test another migration method; a reseed also takes --storage file and --sops
+  --rollback STAGE  go to that stage and roll back, before the faults
+  --cleanup         remove the old file storage at the end
+  --until STAGE     end after that stage
+  --at-once         run all stages in one pulumi up, with one fault
+  --steps A,B       inject faults only into the calls of these steps
+  --small-volumes   give the server volumes that are small enough to fill up
+  --seal SEAL       give the server another seal: transit, static or shamir:5/3
+  --leader-kills N  kill the leader N times after a migration
+  --every-call S    kill a step before and after each of its calls in stage S, or with "all" in each stage (an hour)
+  --faults "..."    repeat one run with the faults that its summary names
+  --continue        continue the campaign with the same seed`;
+
 export interface Campaign {
   readonly path: MovePath;
   readonly runs: number;

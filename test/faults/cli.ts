@@ -1,14 +1,5 @@
-// Random faults in each stage of a whole move: `npm run faults -- --runs N --seed S [--keys K] [--pairs] [--continue]`.
-// The first run has no fault: it records each mutating call, from which the others choose. Each result is a line of the
-// seed's file at once, and `--continue` goes on where a campaign of the same seed ended. The cluster is left up.
-//
-// The way: `--carry PATH` takes another migration method than migrate, with `--storage file` a reseed of file storage, with
-// `--sops` one whose keys go to Git; `--rollback STAGE` goes there, and back, before the faults; `--cleanup` comes last;
-// `--at-once` goes through all stages in one `pulumi up`, with one fault in it; `--until STAGE` ends after that stage.
-//
-// One run alone: `--faults "TEXT TEXT"` with the faults that a summary names (`--list` tells of the forms);
-// `--leader-kills N` kills whoever leads N times, after a move without a fault; in `--every-call all` a step dies before
-// and after each of its calls in turn, in `--every-call cutover` in that stage alone.
+// npm run faults: migrates a store repeatedly, with seeded faults in each stage. The first run has no fault, and records
+// the mutating calls from which the other runs choose. Each result is saved at once, and the cluster is left up.
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
@@ -22,7 +13,7 @@ import { endThrowAwayOnSignal } from "../../rehearsal/scenarios/interrupt";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { campaignOf, type Campaign } from "./campaignOptions";
+import { campaignOf, USAGE, type Campaign } from "./campaignOptions";
 import { CampaignResults, programOf } from "./campaignResults";
 import { chosenRuns, type DoRun } from "./chosenRuns";
 import { faultList, faultText } from "./fault";
@@ -141,10 +132,7 @@ function proxyBeforeCluster(): Promise<FaultProxy> {
 }
 
 runCommand(async (words) => {
-  if (words.includes("--help"))
-    return console.log(
-      "npm run faults -- --runs N --seed S [options]; docs/contributing.md lists the options",
-    );
+  if (words.includes("--help")) return console.log(USAGE);
   const what = campaignOf(words);
   if (what === undefined) console.log([faultMatrix(), ...faultList()].join("\n"));
   else return await campaign(what);
