@@ -1,12 +1,25 @@
 // The option --until, which ends a rehearsal early and runs several stages in one `pulumi up`.
 import { reaches, type Stage } from "../../components/config/configSchema";
+import type { MethodName } from "../../components/config/migrationMethod";
 import { REHEARSED_PATHS } from "./rehearsedPath";
-import type { RehearsalOptions } from "./options";
 
 /** The stages with which a rehearsal can end. Before the cutover, there is nothing to check. */
 export const LAST_STAGES: readonly Stage[] = ["cutover", "replicas", "verify", "land"];
 
-type Ending = Pick<RehearsalOptions, "until">;
+interface Ending {
+  /** @default land */
+  readonly until?: Stage;
+}
+
+interface OtherOptions {
+  readonly carry: MethodName;
+  readonly kill: boolean;
+  readonly cleanup: boolean;
+  readonly flux: boolean;
+  readonly way?: string;
+  readonly like?: string;
+  readonly harden?: object;
+}
 
 /** Returns true if the rehearsal runs this stage. */
 export function includesStage({ until = "land" }: Ending, stage: Stage): boolean {
@@ -14,12 +27,12 @@ export function includesStage({ until = "land" }: Ending, stage: Stage): boolean
 }
 
 /** Returns the number of servers that run at the end of the rehearsal. */
-export function finalServers(options: Ending & Pick<RehearsalOptions, "replicas">): number {
+export function finalServers(options: Ending & { readonly replicas: number }): number {
   return includesStage(options, "replicas") ? options.replicas : 1;
 }
 
 /** Returns a message for each option that does not work with `--until`. */
-export function untilProblems(options: RehearsalOptions): string[] {
+export function untilProblems(options: Ending & OtherOptions): string[] {
   const { until, kill, way, like, carry, harden, cleanup, flux } = options;
   const endsEarly = !includesStage(options, "land");
   const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
