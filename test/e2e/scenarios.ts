@@ -81,7 +81,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     afterwards: [
       ["", reportTests],
       ["--all", restartTests],
-      ["--long", productionStackTests],
+      ["--all", productionStackTests],
     ],
   },
   {
