@@ -377,7 +377,17 @@ async function killOnce(
     (await readJournal(kube, SOURCE_NAMESPACE)).filter(isEntryOf(victim, ...beats)).length;
   // Count the existing entries first: after a rollback, the journal already has entries of this step.
   const before = await acts();
-  const { there } = await killWhen(stack, async () => (await acts()) > before, KILL_WAIT_SECONDS);
+  // An earlier run of the rollback may have finished this step. This run would then go to the end without a kill.
+  const isFinished = async () =>
+    (await readJournal(kube, SOURCE_NAMESPACE)).some(isEntryOf(victim, "done", "found"));
+  if (stage === "rollback" && (await isFinished())) return;
+  const { there, output } = await killWhen(stack, async () => (await acts()) > before, KILL_WAIT_SECONDS);
+  if (stage === "rollback" && !there)
+    throw new Error(
+      [`the run did not reach step ${victim}, in which it was to be killed`, ...failureCauses(output)].join(
+        "\n",
+      ),
+    );
   log(`${stage}: killed ${there ? `in step ${victim}` : "at its end"}, and started again`);
 }
 
