@@ -57,8 +57,8 @@ async function setUp(): Promise<void> {
 }
 
 /**
- * Runs two parts at a time. The first lane has the cluster. With `hasSecondCluster`, the other lane takes over
- * migrations once its own parts have ended, and builds a new cluster for each.
+ * Runs two parts at a time. The first lane has the cluster, and the second the parts that need none. A lane that has
+ * ended its own parts helps the other. For that, the second needs `hasSecondCluster`, and builds a cluster for each row.
  */
 async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boolean): Promise<void> {
   if (isWanted(UNIT_TESTS)) await runPart(UNIT_TESTS, true);
@@ -71,10 +71,10 @@ async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boo
   };
   const firstLane = async (): Promise<void> => {
     const isOwn = ({ from, isMovable }: Part): boolean => !isMovable || from !== "--all";
-    for (let part; (part = take(isOwn) ?? take(() => true));) await runPart(part, true);
+    for (let part; (part = take(isOwn) ?? take(() => true) ?? beside.shift());) await runPart(part, true);
   };
   const secondLane = async (): Promise<void> => {
-    for (const part of beside) await runPart(part, false);
+    for (let part; (part = beside.shift());) await runPart(part, false);
     for (let part; hasSecondCluster && (part = take(({ isMovable }) => isMovable === true));)
       await runPart({ ...part, command: ["test/e2e/secondCluster.sh", ...part.command] }, false);
   };
