@@ -26,10 +26,9 @@ describe("the table of scenarios", () => {
       rehearsals.map(({ rollback, way }) => rollback && (way ?? "discard-writes")),
       [...WRITE_KEEPING_MODES, "discard-writes"],
     );
-    // The script of row "typical" has a key file.
     covers(
       rehearsals.map(({ seal }) => seal.kind),
-      ["shamir", "people", "static", "transit"],
+      ["shamir", "people", "file", "static", "transit"],
     );
   });
 });

@@ -104,7 +104,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     name: "helm-failures",
     from: "--all",
     options:
-      "--delivery helm --release bao --probe exec --tls --rollback replicas --way keep-writes --kill --cleanup --failures all",
+      "--delivery helm --release bao --probe exec --tls --seal file:5/3 --rollback replicas --way keep-writes --kill --cleanup --failures all",
     until: "land",
     claims: [
       "OpenBao was available through the Ingress until the server stopped",
