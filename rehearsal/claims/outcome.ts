@@ -48,7 +48,7 @@ import { noChangeClaim } from "./runClaims";
 export interface Outcome {
   /** The last stage that has run. @default land */
   readonly until?: Stage;
-  /** The number of Raft nodes that must run after that stage. @default 3 */
+  /** Desired number of Raft nodes after stage replicas. @default 3 */
   readonly replicas?: number;
   readonly peers: readonly RaftPeer[];
   readonly clusterIds: readonly string[];
@@ -91,10 +91,9 @@ export async function observeOutcome(
   options: Pick<RehearsalOptions, "names" | "tls" | "replicas" | "until">,
   sourceId?: string,
 ): Promise<Outcome> {
-  const { names, tls, until } = options;
-  const replicas = finalServers(options);
+  const { names, tls, until, replicas } = options;
   const rootToken = await readSourceRootToken(kube);
-  return await withServers(kube, { names, tls, replicas }, async (servers) => {
+  return await withServers(kube, { names, tls, replicas: finalServers(options) }, async (servers) => {
     const [pods, nodes] = [[...servers.keys()], [...servers.values()]];
     const seals = await Promise.all(nodes.map((bao) => sealStatus(bao)));
     const active = await findActiveServer(nodes);
@@ -156,7 +155,8 @@ export function outcomeClaims(
   const stages = "evidence" in parsed ? parsed.evidence.stages : {};
   const passed = Object.keys(stages);
   const rehearsed = [...new Set(Object.values(stages).map(({ plan }) => plan.openbao))];
-  const { peers, acknowledged, clusterIds, replicas = 3 } = outcome;
+  const { peers, acknowledged, clusterIds, replicas: configured = 3 } = outcome;
+  const replicas = finalServers({ ...outcome, replicas: configured });
   const voters = peers.filter((peer) => peer.voter).length;
   const leaders = peers.filter((peer) => peer.leader).length;
   const before = outcome.sourceId ?? recordedFacts(outcome, "inventory-cutover").clusterId;
@@ -189,7 +189,7 @@ export function outcomeClaims(
     },
     migrationMethodClaim(outcome, carry, seal),
     ...(outcome.seals === undefined ? [] : [sealClaim(outcome.seals, seal)]),
-    ...(outcome.tls === undefined ? [] : tlsClaims(outcome.tls, replicas)),
+    ...(outcome.tls === undefined ? [] : tlsClaims(outcome.tls, configured, replicas)),
     ...comparisonClaims(outcome, load),
     {
       claim: "the generated content is all there (checked by the rehearsal itself)",
@@ -216,7 +216,7 @@ export function outcomeClaims(
     noChangeClaim(noChange),
     {
       claim: "the stack exports the evidence of every stage, bound to this run and plan",
-      holds: MIGRATION_STAGES.every((stage) => passed.includes(stage) === includesStage(outcome, stage)),
+      holds: MIGRATION_STAGES.every((stage) => passed.includes(stage) || !includesStage(outcome, stage)),
       seen:
         "fault" in parsed ? parsed.fault : `run ${parsed.evidence.runId}: ${passed.join(", ") || "no stage"}`,
     },

@@ -46,7 +46,7 @@ async function statusOf(kube: KubeClient, reach: ConnectionSettings, pod: string
 }
 
 /** Returns the assertions that TLS is still in use, both for clients and between the nodes. */
-export function tlsClaims({ config, nodes }: TlsView, replicas = 3): Claim[] {
+export function tlsClaims({ config, nodes }: TlsView, replicas = 3, running = replicas): Claim[] {
   const leaders = [...config.matchAll(/leader_api_addr\s*=\s*"([^"]*)"/g)].map((match) => match[1]!);
   const trusted = [...config.matchAll(/leader_ca_cert_file\s*=\s*"([^"]*)"/g)].map((match) => match[1]!);
   const listener = /tls_cert_file\s*=/.test(config) && !/tls_disable\s*=\s*("?true"?|"?1"?)/.test(config);
@@ -65,7 +65,7 @@ export function tlsClaims({ config, nodes }: TlsView, replicas = 3): Claim[] {
       claim: "each node answers over TLS under its own name, and none without TLS",
       // Go's server answers 400 to plain HTTP on a TLS port.
       holds:
-        nodes.length === replicas &&
+        nodes.length === running &&
         nodes.every(({ secured, plain }) => [200, 429].includes(secured) && [0, 400].includes(plain)),
       seen: nodes.map(({ pod, secured, plain }) => `${pod} ${secured}, plain ${plain}`).join("; "),
     },
