@@ -8,6 +8,7 @@ import { KubeError, type KubeClient } from "../../components/cluster/kubeClient"
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { LOAD_NAMESPACE, programParts, scriptObject } from "../objects/clientObjects";
 import { cacheDir } from "../tools/cache";
+import { COMPILER_FLAGS } from "../tools/goBuild";
 import { scriptText, type OwnScript } from "../tools/ownPrograms";
 
 const CONFIG_MAPS = `/api/v1/namespaces/${LOAD_NAMESPACE}/configmaps`;
@@ -69,7 +70,7 @@ async function podBinary(source: string, name: string, arch: string): Promise<st
   if (existsSync(path)) return path;
   mkdirSync(folder, { recursive: true });
   const next = join(folder, `next-${process.pid}`);
-  const flags = ["build", "-trimpath", "-ldflags=-s -w", "-o", next, "."];
+  const flags = ["build", ...COMPILER_FLAGS, "-ldflags=-s -w", "-o", next, "."];
   const env = { ...process.env, CGO_ENABLED: "0", GOOS: "linux", GOARCH: arch, GOTOOLCHAIN: "local" };
   try {
     await promisify(execFile)("go", flags, { cwd: source, env, timeout: BUILD_SECONDS * 1000 });

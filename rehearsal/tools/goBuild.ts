@@ -17,6 +17,12 @@ import type { GoSource, ToolPart } from "./toolList";
 
 const PARTIAL = ".partial-";
 
+/**
+ * The linker drops the debug information, so the compiler need not make it. Every build must use the same flags, or it
+ * compiles Go's standard library again.
+ */
+export const COMPILER_FLAGS: readonly string[] = ["-trimpath", "-gcflags=all=-dwarf=false"];
+
 /** Returns the path of the file that records the pid of the running build. */
 export const buildNote = (): string => cacheDir("tools.build");
 
@@ -61,9 +67,7 @@ export async function buildGoPart(part: ToolPart, source: GoSource, onHeartbeat:
     copyBesideMain(source, workDir, env);
     const output = part.binaries.length === 1 ? join(partial, part.binaries[0] ?? "") : `${partial}/`;
     const ldflags = `-s -w ${source.ldflags}`;
-    // The linker drops the debug information, so the compiler need not make it.
-    const flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags", ldflags];
-    await run(["build", ...flags, "-o", output, ...source.packages]);
+    await run(["build", ...COMPILER_FLAGS, "-ldflags", ldflags, "-o", output, ...source.packages]);
     if (source.keepFolder) keepFolder(source.keepFolder, workDir, env, partial, target);
     for (const binary of part.binaries) renameSync(join(partial, binary), join(target, binary));
   } finally {
