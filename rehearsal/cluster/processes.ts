@@ -7,6 +7,9 @@ import { plainEnvironment } from "./run";
 import type { ClusterState, ProcessRecord } from "./state";
 import { waitFor } from "./waitFor";
 
+/** Kubernetes shares its cores with the migration, so it may use more memory to collect its garbage less often. */
+const FEWER_COLLECTIONS = { GOGC: "300" };
+
 /** A long-running program of the cluster. */
 export interface ProcessSpec {
   readonly name: string;
@@ -87,7 +90,7 @@ export function startProcess(spec: ProcessSpec): ProcessRecord {
     const [file = "", ...args] = wrapCommand(spec);
     const child = spawn(file, args, {
       cwd: spec.cwd ?? "/",
-      env: plainEnvironment(spec.environment),
+      env: plainEnvironment({ ...FEWER_COLLECTIONS, ...spec.environment }),
       detached: true,
       stdio: ["ignore", log, log],
     });
