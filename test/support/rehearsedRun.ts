@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
+import { tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
 import { cacheDir } from "../../rehearsal/tools/cache";
@@ -30,9 +31,11 @@ export async function rehearse(...args: string[]): Promise<RehearsedRun> {
   process.env["KUBECONFIG"] = kubeconfigPath();
   const watched = cacheDir("runs", `e2e-${Date.now()}`);
   const watch = await watchLeaks(kubeClient(loadKubeConfig()), watched);
+  const loud = loudEnv(watched);
+  shareCompiledSources(loud["TMPDIR"]!);
   const child = spawn(process.execPath, ["--import", "tsx", "rehearsal/rehearse.ts", ...args], {
     cwd: CHECKOUT,
-    env: { ...process.env, ...loudEnv(watched) },
+    env: { ...process.env, ...loud },
     stdio: ["ignore", "pipe", "pipe"],
   });
   let output = "";
@@ -48,6 +51,13 @@ export async function rehearse(...args: string[]): Promise<RehearsedRun> {
   const runDir = /run folder: (.*)/.exec(output)?.[1] ?? "";
   const why = output.match(/FAILS: .*/g)?.join("; ") ?? output.slice(-400);
   return { options, code, runDir, why, leaks: await watch.stop(runDir) };
+}
+
+/** tsx keeps its cache in the temporary folder. With a new such folder, it would compile all sources again. */
+function shareCompiledSources(newTemp: string): void {
+  const cache = `tsx-${userInfo().uid}`;
+  mkdirSync(join(tmpdir(), cache), { recursive: true });
+  symlinkSync(join(tmpdir(), cache), join(newTemp, cache));
 }
 
 export function reportOf({ runDir }: RehearsedRun): RunReport {

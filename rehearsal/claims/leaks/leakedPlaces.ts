@@ -95,12 +95,9 @@ export async function leakedPlaces(searched: LeakScanScope): Promise<string[]> {
     ...(watched === undefined ? [] : [watched.folder]),
     ...(throwAway ? [auditLogPath()] : []),
   ];
-  const files = filesWith(secrets, folders.filter(existsSync));
   return [
     ...filesWith(encodingsOf(FOREIGN_VALUE), [join(runDir, "state")].filter(existsSync)),
-    // tsx caches compiled source files in the temporary folder, and those contain the marker of generated
-    // values as a literal. Report such a file only if it contains a key.
-    ...files.filter((file) => !/\/tsx-\d+\//.test(file) || filesWith(keys, [file]).length > 0),
+    ...filesWith(secrets, folders.filter(existsSync)),
     ...pulumiLogsWith(secrets, runDir),
     ...textsWith(
       secrets,
