@@ -1,7 +1,7 @@
 // A migration on the throw-away cluster that a released version of the program runs.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, symlinkSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { FAILPOINT } from "../../components/cluster/failpoint";
 import { currentEntries, readJournal } from "../../components/cluster/journal";
@@ -17,6 +17,7 @@ import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { toolPath } from "../../rehearsal/tools/tools";
+import { linkPackages } from "../support/linkPackages";
 import { CONTENT, POINTS, type Point } from "./record";
 
 export function passed(run: PulumiRun): PulumiRun {
@@ -79,6 +80,6 @@ function unpackRelease(commit: string, folder: string): string {
   mkdirSync(folder);
   const input = execFileSync("git", ["archive", commit], { cwd: PROJECT_ROOT, maxBuffer: 1 << 28 });
   execFileSync("tar", ["-x", "-C", folder], { input });
-  symlinkSync(join(PROJECT_ROOT, "node_modules"), join(folder, "node_modules"));
+  linkPackages(folder);
   return folder;
 }
