@@ -9,6 +9,7 @@ const {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } = require("node:fs");
 const { createRequire, wrap } = require("node:module");
@@ -44,16 +45,20 @@ function cacheFolders() {
 function listSources(folder) {
   return readdirSync(join(root, folder), { recursive: true, withFileTypes: true })
     .filter(({ name }) => /\.(ts|mjs|cjs)$/.test(name))
-    .map(({ parentPath, name }) => join(parentPath, name))
+    .map(({ parentPath, name }) => `${parentPath}/${name}`)
     .sort();
 }
 
-/** Returns the digest of the project's sources and lock file. */
+/**
+ * Returns a digest that changes whenever a source or the lock file is written. As Git does, it relies on the files'
+ * metadata, because hashing their content would delay every step. No program can set the time of the last change (ctime).
+ */
 function digestSources() {
   const hash = createHash("sha256");
   const top = ["package-lock.json", "package.json", "index.ts", "config.ts"].map((file) => join(root, file));
   for (const source of [...top, ...listSources("components")]) {
-    hash.update(`${source}\0`).update(readFileSync(source)).update("\0");
+    const { ino, size, mtimeMs, ctimeMs } = statSync(source);
+    hash.update(`${source}\0${ino} ${size} ${mtimeMs} ${ctimeMs}\0`);
   }
   return hash.digest("hex");
 }

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { planSteps } from "../../../components/run/plan";
+import { linkPackages } from "../../support/linkPackages";
 import { tempFolder } from "../../support/tempFolder";
 
 const CACHE = "node_modules/.cache/openbao-raft-migration";
@@ -23,11 +24,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     for (const name of [...parts, "Pulumi.yaml", "package.json", "package-lock.json"]) {
       cpSync(join(PROJECT_ROOT, name), join(project, name), { recursive: true });
     }
-    mkdirSync(join(project, "node_modules"));
-    for (const name of readdirSync(join(PROJECT_ROOT, "node_modules"))) {
-      if (name !== ".cache")
-        symlinkSync(join(PROJECT_ROOT, "node_modules", name), join(project, "node_modules", name));
-    }
+    linkPackages(project);
   });
 
   function launch(step: string) {
@@ -80,6 +77,16 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     assert.equal(bundles().length, 1);
     assert.notEqual(bundles()[0], old);
     assert.deepEqual(bundles("steps", ".v8"), [codeCache()]);
+  });
+
+  it("notices a change that keeps the size and the modification time of a source", () => {
+    const input = join(project, "components/run/stepInput.ts");
+    const source = readFileSync(input, "utf8");
+    for (const words of ["is missing in that test", "is missing in this test"]) {
+      writeFileSync(input, source.replace("is missing in this test", words));
+      utimesSync(input, 1, 1);
+      assert.match(launch("flip").stdout, new RegExp(words));
+    }
   });
 
   it("compiles the file again when the compiled code is damaged: Node would crash on it", () => {
