@@ -11,9 +11,12 @@ export interface Part {
   readonly isMovable?: boolean;
 }
 
-function mocha(files: string): readonly string[] {
+/** The Jobs' scripts sync their whole file system, which takes long on a disk that a cluster is writing to. */
+const IN_MEMORY = ["--require", "./test/support/tempInMemory.cjs"];
+
+function mocha(files: string, ...options: string[]): readonly string[] {
   const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
-  return ["node_modules/.bin/mocha", "--exit", ...load, "--timeout", "3600000", files];
+  return ["node_modules/.bin/mocha", "--exit", ...options, ...load, "--timeout", "3600000", files];
 }
 
 /** These use every core, so nothing runs beside them. */
@@ -26,8 +29,8 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
     from: "",
     command: ["npm", "run", "-s", name],
   })),
-  { name: "tool-contracts", from: "--long", command: mocha("test/contract/*.test.ts") },
-  { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts") },
+  { name: "tool-contracts", from: "--long", command: mocha("test/contract/*.test.ts", ...IN_MEMORY) },
+  { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
 ];
 
 export const ON_A_CLUSTER: readonly Part[] = [
