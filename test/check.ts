@@ -3,6 +3,7 @@
 // cases; `npm test` and CI look at all of them.
 import { spawn } from "node:child_process";
 import { join } from "node:path";
+import { quickStartEnv } from "./quickStart";
 
 interface Part {
   readonly name: string;
@@ -52,7 +53,7 @@ function run({ name, command }: Part): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, {
       stdio: ["ignore", "pipe", "pipe"],
-      env: { ...process.env, PROPERTY_RUNS: "tenth" },
+      env: { ...quickStartEnv(), PROPERTY_RUNS: "tenth" },
     });
     let output = "";
     const keep = (chunk: Buffer) => (output += chunk.toString("utf8"));

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { countOf, type Count } from "./mochaCount";
+import { quickStartEnv } from "./quickStart";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
@@ -21,7 +22,11 @@ export interface RunOptions {
 export function runCommand(command: readonly string[], options: RunOptions): Promise<Outcome> {
   const { live, stop, graceMs = 10_000 } = options;
   const [program = "", ...args] = command;
-  const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], detached: true });
+  const child = spawn(program, args, {
+    env: quickStartEnv(),
+    stdio: ["ignore", "pipe", "pipe"],
+    detached: true,
+  });
   const streams = [child.stdout, child.stderr];
   let output = "";
   for (const stream of streams)

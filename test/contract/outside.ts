@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { STOPPED } from "../../components/gate/report";
 import { pulumiEnv } from "../../rehearsal/tools/tools";
+import { downloadEnv } from "../quickStart";
 
 const CHECKOUT = resolve(__dirname, "../..");
 
@@ -66,7 +67,7 @@ export class Outside {
   run(folder: string, file: string, ...args: string[]): { code: number | null; text: string } {
     const { status, stdout, stderr } = spawnSync(file, args, {
       cwd: folder,
-      env: this.env,
+      env: { ...this.env, ...(file === "npm" && downloadEnv()) },
       encoding: "utf8",
       // Whoever asks a question gets no answer, and whoever waits is ended: mocha's own bound cannot end this call.
       stdio: ["ignore", "pipe", "pipe"],

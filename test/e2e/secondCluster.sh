@@ -93,8 +93,6 @@ run_inside() {
 
 if [ "$1" = --inside ]; then
   shift
-  # Nothing can be downloaded here, and Node would read this file at each of its several hundred starts.
-  unset NODE_EXTRA_CA_CERTS
   run_inside "$@"
   exit
 fi

@@ -33,6 +33,7 @@ import { startHelmController } from "../../rehearsal/standins/helmController/sta
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { isolatedGitEnv } from "../../rehearsal/tools/isolatedGit";
 import { pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
+import { downloadEnv } from "../quickStart";
 
 const CHART = process.env["OPENBAO_CHART"];
 const OPTIONS = parseOptions(["--delivery", "argocd", ...(CHART === undefined ? [] : ["--chart", CHART])]);
@@ -63,7 +64,8 @@ export class ArgoCdUser {
     this.applier = await chartApplier(kube, OPTIONS, parts);
     assert.equal(this.applier.argoCd, "real");
     await installSource({ ...VARIANT, keys: 20, kube, apply: this.applier.apply, log: console.log });
-    const npm = (...words: string[]) => execFileSync("npm", words, { cwd: this.project, encoding: "utf8" });
+    const where = { cwd: this.project, env: { ...process.env, ...downloadEnv() } };
+    const npm = (...words: string[]) => execFileSync("npm", words, { ...where, encoding: "utf8" });
     writeFileSync(join(this.project, "package.json"), "{}");
     npm("install", "--prefer-offline", "--no-audit", `./${npm("pack", "--silent", PROJECT_ROOT).trim()}`);
     this.load = await startLoad(this.folder, { kube, intervalMs: 250 });
