@@ -232,7 +232,7 @@ const NO_OUTPUT: ProgressOutput = { line: () => undefined, showRunningStep: () =
 
 /**
  * Writes progress to a stream. On a terminal, the running step's line is updated in place. Otherwise that
- * line is repeated after each long silence.
+ * line is repeated whenever the step has been silent for long.
  */
 function createProgressOutput(stream: NodeJS.WriteStream): ProgressOutput {
   const write = (text: string) => void stream.write(`${text}\n`);
@@ -250,7 +250,9 @@ function createProgressOutput(stream: NodeJS.WriteStream): ProgressOutput {
   const line = (text: string) => ((written = performance.now()), write(text));
   return {
     line,
-    showRunningStep: (text) =>
-      void (text !== undefined && performance.now() - written > LOG_PROGRESS_MS && line(text)),
+    showRunningStep(text) {
+      if (text === undefined) written = performance.now();
+      else if (performance.now() - written > LOG_PROGRESS_MS) line(text);
+    },
   };
 }
