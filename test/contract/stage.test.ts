@@ -41,7 +41,8 @@ class TwoStacks {
       symlinkSync(join(CHECKOUT, part), join(this.dir, part));
     }
     symlinkSync(join(CHECKOUT, "test/contract/stageProgram.ts"), join(this.dir, "index.ts"));
-    this.write("program.cjs", 'require("tsx/cjs");\nmodule.exports = require("./index.ts");\n');
+    const loader = JSON.stringify(join(CHECKOUT, "test/support/loadTypeScript.cjs"));
+    this.write("program.cjs", `require(${loader});\nmodule.exports = require("./index.ts");\n`);
     this.write("act.sh", "echo acted\n");
     mkdirSync(join(this.dir, "state"));
     this.env = {
