@@ -139,9 +139,8 @@ export function manual(): void {
     await unsealFirstServer();
     asRoot(`bao secrets enable -path=shop kv; ${WRITE_BACKUP_CONTENT}`);
     asRoot(`for i in $(seq ${SECRETS}); do bao write shop/db$i word=plum; done`);
-    // OpenBao adds an OIDC key to a new namespace at its next start, which the migration would count as an added item.
-    asRoot("bao operator seal");
-    await unsealFirstServer();
+    // OpenBao would add this key at an unpredictable later start, and the migration would count it as an added item.
+    asRoot("BAO_NAMESPACE=team bao write -force identity/oidc/key/default");
   });
 
   before("the page's commands", async () => {
