@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { createLogUpdate } from "log-update";
 import { currentEntries, isEntryOf, readJournal, type JournalEntry } from "../../cluster/journal";
 import { STAGES } from "../../config/configSchema";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
@@ -14,6 +13,7 @@ import { liveStatus } from "../statusCommand";
 import { askUser, discardTypedAhead, paintFor, print, printError, type Command } from "../terminal";
 import { PulumiLog, runOnScreen, runPulumi, type PulumiHooks, type PulumiResult } from "./loggedPulumi";
 import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
+import { createProgressOutput } from "./progressOutput";
 import { runMultiStage } from "./multiStageRun";
 import { parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
 import { PLANS, type StageIo } from "./stageRun";
@@ -36,8 +36,6 @@ import { applyDecision } from "../decide";
 type Env = Readonly<Record<string, string>>;
 
 const LOGS = ".pulumi-logs";
-/** How often a long step reports its progress if the output is not a terminal, as in CI. */
-const LOG_PROGRESS_MS = 30_000;
 
 export const stageCommand: Command = {
   usage: USAGE,
@@ -229,30 +227,3 @@ function tryRead<T>(read: () => T): T | undefined {
 }
 
 const NO_OUTPUT: ProgressOutput = { line: () => undefined, showRunningStep: () => undefined };
-
-/**
- * Writes progress to a stream. On a terminal, the running step's line is updated in place. Otherwise that
- * line is repeated whenever the step has been silent for long.
- */
-function createProgressOutput(stream: NodeJS.WriteStream): ProgressOutput {
-  const write = (text: string) => void stream.write(`${text}\n`);
-  if (stream.isTTY) {
-    const live = createLogUpdate(stream, { showCursor: true });
-    return {
-      line: (text) => (live.clear(), write(text)),
-      showRunningStep: (text) =>
-        text === undefined
-          ? live.clear()
-          : live(text.replace(/.+/g, (line) => line.slice(0, stream.columns - 1))),
-    };
-  }
-  let written = performance.now();
-  const line = (text: string) => ((written = performance.now()), write(text));
-  return {
-    line,
-    showRunningStep(text) {
-      if (text === undefined) written = performance.now();
-      else if (performance.now() - written > LOG_PROGRESS_MS) line(text);
-    },
-  };
-}
