@@ -60,7 +60,10 @@ export const ENGINE_SHAPES: Readonly<Record<string, Shape>> = {
       simpleCollection("roles"),
     ],
   },
-  ssh: { settings: ["config/ca"], collections: [simpleCollection("roles")] },
+  ssh: {
+    settings: ["config/ca"],
+    collections: [{ list: "issuers", item: "issuer/" }, simpleCollection("roles")],
+  },
   totp: { collections: [simpleCollection("keys")] },
 };
 
