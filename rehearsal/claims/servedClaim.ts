@@ -1,6 +1,6 @@
 import { ROLLBACK_END, isEntryOf, type JournalEntry } from "../../components/cluster/journal";
 import type { Claim } from "./claim";
-import type { LoadLog } from "../load/loadLog";
+import { pausedMs, type LoadLog } from "../load/loadLog";
 import { stopTimeMs } from "../load/stopTime";
 
 /**
@@ -61,7 +61,8 @@ function judgePeriod(load: LoadLog, { fromMs, goneMs }: ServingPeriod): Pick<Cla
     ({ op, ok, startMs }) => op === "write" && ok && startMs >= firstMs && startMs <= goneMs,
   );
   const ends = [firstMs, ...written.map(({ endMs }) => endMs), stopMs];
-  const longest = ends.reduce((most, ms, at) => Math.max(most, ms - (ends[at - 1] ?? ms)), 0);
+  const gap = (startMs: number, endMs: number): number => endMs - startMs - pausedMs(load, startMs, endMs);
+  const longest = ends.reduce((most, ms, at) => Math.max(most, gap(ends[at - 1] ?? ms, ms)), 0);
   const writesThroughBackend = written.filter(({ startMs }) => startMs > backend.sinceMs).length;
   const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
   return {

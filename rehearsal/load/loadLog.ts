@@ -38,7 +38,11 @@ export interface LoadLog {
   readonly counted?: number;
   /** Each Service that the Ingress has pointed to, in order. Empty if the client did not use an Ingress. */
   readonly roads?: readonly IngressBackend[];
+  readonly pauses?: readonly Pause[];
 }
+
+/** A period in which the client's process did not run, for example because its virtual machine was paused. */
+type Pause = Pick<Attempt, "startMs" | "endMs">;
 
 /** The Service that the Ingress pointed to from the time `sinceMs`. */
 export interface IngressBackend {
@@ -48,7 +52,7 @@ export interface IngressBackend {
 
 /**
  * A period without an acknowledged write, or without a successful read. It lasts from the end of one
- * successful attempt to the end of the next.
+ * successful attempt to the end of the next. Its length leaves out the client's own pauses (`pausedMs`).
  */
 export interface Outage {
   readonly startMs: number;
@@ -97,6 +101,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
   const attempts = new Map<string, Attempt>();
   const roads = new Map<number, IngressBackend>();
   const changes = new Map<number, ChangeAttempt>();
+  const pauses = new Map<number, Pause>();
   let counted: number | undefined;
   let prefix = "";
   for (const text of lines) {
@@ -105,6 +110,8 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     if (line?.o === "end" && typeof line.acknowledged === "number") counted = line.acknowledged;
     if (line?.o === "road" && typeof line.s === "number" && typeof line.address === "string")
       roads.set(line.s, { sinceMs: line.s, service: line.address.replace(/\..*/, "") });
+    if (line?.o === "pause" && typeof line.s === "number" && typeof line.e === "number")
+      pauses.set(line.s, { startMs: line.s, endMs: line.e });
     if (line?.o === "change" && line.attempt !== undefined) changes.set(line.attempt.n, line.attempt);
     const attempt = line && attemptOf(line);
     if (attempt) attempts.set(`${attempt.op}/${attempt.sequence}/${attempt.try}/${attempt.startMs}`, attempt);
@@ -115,6 +122,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     attempts: ordered,
     roads: [...roads.values()],
     ...(changes.size > 0 && { changes: [...changes.values()].sort((a, b) => a.n - b.n) }),
+    ...(pauses.size > 0 && { pauses: [...pauses.values()] }),
     ...(counted !== undefined && { counted }),
   };
 }
@@ -137,6 +145,7 @@ export function acknowledgedSequences(log: LoadLog): number[] {
 export function outages(log: LoadLog, minimumMs: number, fromMs = -Infinity, toMs = Infinity): Outage[] {
   return [writes(log), log.attempts.filter(({ op }) => op === "read")]
     .flatMap(gapsOf)
+    .map((gap) => ({ ...gap, lengthMs: gap.lengthMs - pausedMs(log, gap.startMs, gap.endMs) }))
     .filter((gap) => gap.lengthMs >= minimumMs && gap.endMs > fromMs && gap.startMs < toMs)
     .sort((a, b) => b.lengthMs - a.lengthMs);
 }
@@ -147,6 +156,16 @@ function gapsOf(attempts: readonly Attempt[]): Outage[] {
   if (last === undefined) return [];
   const ends = [first, ...attempts.filter(({ ok }) => ok).map(({ endMs }) => endMs), last];
   return ends.slice(1).map((endMs, at) => ({ startMs: ends[at]!, endMs, lengthMs: endMs - ends[at]! }));
+}
+
+/**
+ * Returns how much of a period the client itself stood still. That time says nothing about OpenBao. If a request
+ * failed in the period, the result is 0, so that a pause cannot shorten a real outage.
+ */
+export function pausedMs({ attempts, pauses = [] }: LoadLog, fromMs: number, toMs: number): number {
+  const overlap = ({ startMs, endMs }: Pause): number => Math.min(endMs, toMs) - Math.max(startMs, fromMs);
+  const ms = pauses.reduce((sum, pause) => sum + Math.max(0, overlap(pause)), 0);
+  return ms > 0 && attempts.every((attempt) => attempt.ok || overlap(attempt) < 0) ? ms : 0;
 }
 
 /** Returns the part of the log that these Go clients made. */

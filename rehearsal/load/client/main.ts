@@ -33,6 +33,8 @@ const [WRITES_PER_STANDBY_ROUND, LONGEST_STANDBY_PAUSE_MS] = [5, 2000];
 /** The status with which an unsealed standby answers sys/health. */
 const STANDBY = 429;
 const MAX_ERROR_LENGTH = 300;
+/** If a tick is later than this, the client reports that its own process did not run. */
+const SHORTEST_REPORTED_PAUSE_MS = 1000;
 
 const { values: flags } = parseArgs({
   options: {
@@ -74,6 +76,7 @@ const inFlight = new Set<Promise<unknown>>();
 const ended = new AbortController();
 const ending = { signal: ended.signal };
 let ticker: NodeJS.Timeout | undefined;
+let nextTickMs = Infinity;
 let sequence = 0;
 let acknowledged = 0;
 /** Sequence number of the newest acknowledged write, which a faulty migration would lose first. */
@@ -191,6 +194,9 @@ function start(work: () => Promise<unknown>): void {
  * distort the measured outage.
  */
 function tick(): void {
+  const now = Date.now();
+  if (now - nextTickMs > SHORTEST_REPORTED_PAUSE_MS) print({ o: "pause", s: nextTickMs, e: now });
+  nextTickMs = now + intervalMs;
   if (writeTarget === undefined) return;
   const seq = ++sequence;
   const goClient = [...goClients.keys()][seq % goClients.size];

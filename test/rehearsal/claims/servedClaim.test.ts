@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { JournalEntry } from "../../../components/cluster/journal";
-import { parseLoadLog } from "../../../rehearsal/load/loadLog";
+import { longestOutage, parseLoadLog, type LoadLog } from "../../../rehearsal/load/loadLog";
 import { servedClaim } from "../../../rehearsal/claims/servedClaim";
 
 type Span = readonly [fromSeconds: number, toSeconds: number];
@@ -53,6 +53,37 @@ describe("the claim that clients behind the Ingress were served until the stop",
   it("fails when it gets its endpoint late, or loses it before the stop", () => {
     assert.equal(servedClaim(log([[10, 15]]), STOP).holds, false);
     assert.equal(servedClaim(log([[12, 25]]), STOP).holds, false);
+  });
+
+  describe("when the client itself stands still for 4 s", () => {
+    const paused = (load: LoadLog) => ({
+      ...load,
+      pauses: parseLoadLog(['{"o":"pause","s":2100,"e":6000}']).pauses ?? [],
+      attempts: load.attempts.filter(({ startMs }) => startMs <= 2000 || startMs >= 6000),
+    });
+
+    it("holds, and counts no outage, if every request succeeded", () => {
+      assert.equal(servedClaim(paused(log([])), STOP).holds, true);
+      assert.equal(longestOutage(paused(log([])), 0, 9000).lengthMs, 100);
+    });
+
+    it("fails if the client has not reported the pause, because the log may have lost lines", () =>
+      assert.equal(servedClaim({ ...paused(log([])), pauses: [] }, STOP).holds, false));
+
+    it("counts the whole time if a request failed before or after the pause", () => {
+      for (const cutOff of [[1.9, 3] as const, [5, 6.1] as const]) {
+        assert.equal(servedClaim(paused(log([cutOff])), STOP).holds, false);
+        assert.equal(longestOutage(paused(log([cutOff])), 0, 9000).lengthMs, 4100);
+      }
+    });
+  });
+
+  it("fails when the server stands still for 4 s, and then answers every request", () => {
+    const load = log([]);
+    const attempts = load.attempts.map((attempt) =>
+      attempt.startMs > 2000 && attempt.startMs < 6000 ? { ...attempt, endMs: 6000 } : attempt,
+    );
+    assert.equal(servedClaim({ ...load, attempts }, STOP).holds, false);
   });
 
   it("takes the stop that a later run found, and not the runs that found it again", () => {
