@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { labelsAt } from "../cluster/fields";
 import { statefulSetsPath } from "../cluster/paths";
@@ -22,7 +22,7 @@ type Policy = KubeObject & { spec?: { policyTypes?: readonly string[]; ingress?:
  * @throws LandRefusal if somebody has changed such a policy, because applying Git would undo that change.
  */
 export async function livePolicies(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release }: PolicyTarget,
 ): Promise<RaftPolicyObject[]> {
   const set = await kube.find<KubeObject>(`${statefulSetsPath(namespace)}/${release}`);

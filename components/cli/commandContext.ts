@@ -14,6 +14,7 @@ import { messageText } from "../run/stepOutput";
 import { exitCodeOf, withContexts } from "../steps/runStep";
 import { screenLines } from "./stage/progress";
 import { Interrupted, print, printError } from "./terminal";
+import type { KubeClient } from "../cluster/kubeClient";
 
 /** The step id under which a command's snapshot appears in the journal. */
 export const SNAPSHOT_STEP = "snapshot-command";
@@ -59,7 +60,7 @@ export function runOnCluster(
         log,
         readFacts: async () => (await readStatusFacts(config, access, isDeadLocalProcess)).facts,
         withLease: (locked) =>
-          withContexts(kube, input, runIdentity(process.pid), place, (stepContext) =>
+          withContexts(kube as KubeClient, input, runIdentity(process.pid), place, (stepContext) =>
             locked({ ...stepContext(step), log }),
           ),
       });

@@ -6,6 +6,7 @@ import { prose } from "../gate/statusText";
 import { stackConfig } from "./stackFile";
 import { runPulumi } from "./stage/loggedPulumi";
 import type { Dialogue } from "./terminal";
+import type { KubeClient } from "../cluster/kubeClient";
 
 const TRIES = 3;
 
@@ -32,8 +33,11 @@ export async function applyDecision({ effect }: Decision, folder: string, stack:
   }
   await withLiveAccess({ ...stackConfig(folder, stack), context: effect.context }, async ({ kube, why }) => {
     if (kube === undefined) throw new Error(why);
-    await kube.mergePatch(`/api/v1/persistentvolumes/${encodeURIComponent(effect.retainVolume)}`, {
-      spec: { persistentVolumeReclaimPolicy: "Retain" },
-    });
+    await (kube as KubeClient).mergePatch(
+      `/api/v1/persistentvolumes/${encodeURIComponent(effect.retainVolume)}`,
+      {
+        spec: { persistentVolumeReclaimPolicy: "Retain" },
+      },
+    );
   });
 }

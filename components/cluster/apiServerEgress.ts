@@ -2,7 +2,7 @@
 import { kubectl } from "../config/commands";
 import { snippetOf, type RemedyPart } from "../config/remedy";
 import { listAt, numberAt } from "./fields";
-import type { KubeClient } from "./kubeClient";
+import type { KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import type { Policy } from "./networkPolicies";
 import { POLICY_NAME } from "./raftPolicyObjects";
@@ -14,7 +14,7 @@ export type Destination = "the API server" | "DNS";
  * Returns the port on which the API server listens. Policies see that port, because they apply after the Service's
  * port 443 was translated. Returns undefined if it cannot be read, because the permission is optional.
  */
-export async function readApiServerPort(kube: KubeClient): Promise<number | undefined> {
+export async function readApiServerPort(kube: KubeReader): Promise<number | undefined> {
   const path = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
   const slice = await kube.find<KubeObject>(path).catch(() => undefined);
   return numberAt(listAt(slice, "ports")[0], "port");

@@ -1,5 +1,5 @@
 import { listAt, textAt } from "./fields";
-import { KubeError, type KubeClient } from "./kubeClient";
+import { KubeError, type KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import { collectionPath } from "./paths";
 import { clean } from "./text";
@@ -34,7 +34,7 @@ export interface DryRun {
  * Sends a write as a server-side dry run, so that it passes through admission control without being stored.
  * It never throws.
  */
-export async function dryRun(kube: KubeClient, namespace: string, write: PlannedWrite): Promise<DryRun> {
+export async function dryRun(kube: KubeReader, namespace: string, write: PlannedWrite): Promise<DryRun> {
   const { object, patch } = write;
   const name = textAt(object, "metadata", "name") ?? textAt(object, "metadata", "generateName") ?? "";
   const what = clean(`${object.kind ?? ""} ${name}`);

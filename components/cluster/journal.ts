@@ -1,5 +1,5 @@
 import { programVersion } from "../config/programVersion";
-import { retryTransient, KubeError, type KubeClient } from "./kubeClient";
+import { retryTransient, KubeError, type KubeClient, type KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import type { Facts, StepId } from "./stepFacts";
 import { OUR_LABELS } from "./fieldOwners";
@@ -273,7 +273,7 @@ export function isForward({ step }: JournalEntry): boolean {
  * Reads all journal entries, oldest first, including those from before a rollback. Entries that cannot be
  * parsed are skipped.
  */
-export async function readJournal(kube: KubeClient, namespace: string): Promise<readonly JournalEntry[]> {
+export async function readJournal(kube: KubeReader, namespace: string): Promise<readonly JournalEntry[]> {
   return (await readJournalRun(kube, namespace))?.entries ?? [];
 }
 
@@ -281,7 +281,7 @@ export async function readJournal(kube: KubeClient, namespace: string): Promise<
  * Reads the journal's entries together with its id and creation time. Returns undefined if the journal does
  * not exist yet.
  */
-export async function readJournalRun(kube: KubeClient, namespace: string): Promise<JournalRun | undefined> {
+export async function readJournalRun(kube: KubeReader, namespace: string): Promise<JournalRun | undefined> {
   return parseJournal(await kube.find<ConfigMap>(journalPath(namespace)));
 }
 

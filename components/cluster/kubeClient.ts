@@ -43,11 +43,12 @@ export interface WaitOptions {
 /** The timeout of a wait, and an optional signal that aborts it. */
 export type WaitLimits = Omit<WaitOptions, "what">;
 
-/**
- * A minimal Kubernetes client that works on plain API paths. Reads and dry runs are retried after transient
- * errors. Writes are sent only once, except during an outage, when all requests outlast a lost connection (link/).
- */
-export interface KubeClient {
+type DryRunQuery = Query & { readonly dryRun: "All" };
+/** The API server answers a question about permissions, and stores nothing. */
+type AccessReviewPath = `/apis/authorization.k8s.io/v1/${string}subjectaccessreviews`;
+
+/** A Kubernetes client that can only read and dry-run. It works on plain API paths, and retries after transient errors. */
+export interface KubeReader {
   readonly config: KubeConfig;
   /** The round trip time to the API server in milliseconds, judged by its quickest response. Undefined before the first. */
   readonly roundTripMs?: number | undefined;
@@ -64,14 +65,9 @@ export interface KubeClient {
    * or the response ends.
    */
   lines(path: string, query: Query, onLine: (line: string) => boolean, limits: WaitLimits): Promise<void>;
-  create<T extends KubeObject>(path: string, body: T, query?: Query): Promise<T>;
-  /**
-   * Replaces an object with PUT. If the body has a `resourceVersion`, the API server uses it as a
-   * precondition.
-   */
-  replace<T extends KubeObject>(path: string, body: T): Promise<T>;
-  mergePatch<T extends KubeObject>(path: string, body: object, query?: Query): Promise<T>;
-  remove(path: string, body?: object): Promise<void>;
+  create<T extends KubeObject>(path: string, body: T, query: DryRunQuery): Promise<T>;
+  create<T extends KubeObject>(path: AccessReviewPath, body: T): Promise<T>;
+  mergePatch<T extends KubeObject>(path: string, body: object, query: DryRunQuery): Promise<T>;
   /**
    * Lists and watches the object that `which` selects, until `done` returns true for it. `done` receives
    * undefined while no such object exists.
@@ -84,6 +80,21 @@ export interface KubeClient {
     done: (object: T | undefined) => boolean,
     options: WaitOptions,
   ): Promise<T | undefined>;
+}
+
+/**
+ * A Kubernetes client that can also write. Writes are sent only once, except during an outage, when all requests
+ * outlast a lost connection (link/).
+ */
+export interface KubeClient extends KubeReader {
+  create<T extends KubeObject>(path: string, body: T, query?: Query): Promise<T>;
+  /**
+   * Replaces an object with PUT. If the body has a `resourceVersion`, the API server uses it as a
+   * precondition.
+   */
+  replace<T extends KubeObject>(path: string, body: T): Promise<T>;
+  mergePatch<T extends KubeObject>(path: string, body: object, query?: Query): Promise<T>;
+  remove(path: string, body?: object): Promise<void>;
 }
 
 /**

@@ -1,6 +1,6 @@
 // Reads NetworkPolicies and Cilium's policies, and works out which of them apply to a pod.
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "./fields";
-import { itemsOf, type KubeClient } from "./kubeClient";
+import { itemsOf, type KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import { selectorMatchesLabels } from "./selector";
 
@@ -38,7 +38,7 @@ export function policiesPath(kind: Policy["kind"], namespace: string): string {
 
 /** Lists the policies of a kind, except those for the probe pods. Returns undefined if the kind is not installed. */
 export async function listPolicies(
-  kube: KubeClient,
+  kube: KubeReader,
   kind: Policy["kind"],
   namespace: string,
 ): Promise<Policy[] | undefined> {

@@ -1,6 +1,6 @@
 import type { V1Container, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { at, listAt, textAt } from "./fields";
-import type { KubeClient } from "./kubeClient";
+import type { KubeReader } from "./kubeClient";
 import { revisionOf } from "./copyContainer";
 import type { KubeObject } from "./kubeObject";
 import { podsPath } from "./paths";
@@ -19,7 +19,7 @@ const NAMES = /^(?:(?:HTTPS?|NO)_PROXY|(?:https?|no)_proxy)$/;
  * they are also read from the first pod, provided that it was created from the current pod template.
  */
 export async function readPodProxy(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   set: V1StatefulSet,
 ): Promise<ProxyVariables> {
@@ -39,7 +39,7 @@ export async function readPodProxy(
  * overrides an earlier one.
  */
 async function readProxyVariables(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   container: V1Container,
 ): Promise<[string, string][]> {
@@ -74,7 +74,7 @@ async function readProxyVariables(
 }
 
 async function readReferencedData(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   configMap: unknown,
   secret: unknown,

@@ -1,6 +1,6 @@
 // Waits for the Lease of a run that has died on another machine, so that nobody has to repeat a command for it.
 import { timeOf } from "../cluster/fields";
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import { leasePath } from "../cluster/lease";
 import { until } from "../run/until";
 import type { ClusterState } from "./read/clusterState";
@@ -16,7 +16,7 @@ const POLL_MS = 500;
  * @returns true if it has expired. The state is then out of date.
  */
 export async function outlastLease(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   state: Pick<ClusterState, "lease" | "serverTime" | "takenAt">,
 ): Promise<boolean> {

@@ -3,7 +3,7 @@
 import { structuredPatch } from "diff";
 import { lastDone } from "../cluster/journal";
 import { at } from "../cluster/fields";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import { amount, clean } from "../cluster/text";
 import { docsPath } from "../config/commands";
 import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
@@ -361,7 +361,7 @@ function describeRollback({ path }: ClusterState, { stage }: MigrationConfig): s
  * config.
  */
 export async function readChanges(
-  kube: KubeClient,
+  kube: KubeReader,
   state: ClusterState,
   config: MigrationConfig,
 ): Promise<string[]> {

@@ -1,7 +1,7 @@
 import type { ConfigResult } from "../config/readConfig";
 import { type MigrationConfig, type Stage, reaches, STAGES } from "../config/configSchema";
 import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import { type Check, notApplicable, resolveRemedy, type Judgement, type Row } from "./checks/check";
 import { checks as allChecks } from "./checks/checks";
 import { diagnose } from "./diagnosis/diagnosis";
@@ -25,7 +25,7 @@ export interface Gate {
   readonly observed: Stage | "none";
   readonly report: GateReport;
   /** Absent when there is no usable kubeconfig. */
-  readonly kube?: KubeClient;
+  readonly kube?: KubeReader;
 }
 
 /**

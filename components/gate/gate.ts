@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ConfigResult } from "../config/readConfig";
 import type { JournalEntry } from "../cluster/journal";
-import { kubeClient, type KubeClient } from "../cluster/kubeClient";
+import { kubeClient, type KubeReader } from "../cluster/kubeClient";
 import { grpcDebugWarning } from "../cluster/nodeEnvironment";
 import { outlastLease } from "./abandonedLease";
 import type { Row } from "./checks/check";
@@ -23,7 +23,7 @@ import { targetLine } from "./statusText";
  * the journal are always present.
  */
 export interface PassedGate extends Gate {
-  readonly kube: KubeClient;
+  readonly kube: KubeReader;
   readonly journal: readonly JournalEntry[];
 }
 
@@ -65,7 +65,7 @@ function hasNoAnswers({ unhealthy, rows }: GateReport): boolean {
  */
 export async function runGate(result: ConfigResult, access?: ClusterAccess): Promise<Gate> {
   const asked = readableConfig(result);
-  const judge = async (used: ClusterAccess, kube: KubeClient | undefined): Promise<Gate> => {
+  const judge = async (used: ClusterAccess, kube: KubeReader | undefined): Promise<Gate> => {
     const config = await located(asked, used);
     const first = await readClusterState(config, used);
     // A Lease cannot expire while the clock is fixed.

@@ -1,6 +1,6 @@
 import type { V1ContainerState, V1ContainerStateTerminated, V1Job, V1Pod } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
-import { isTransient, type WaitLimits, type KubeClient } from "../cluster/kubeClient";
+import { isTransient, type WaitLimits, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { setConfig, bao as baoCommand } from "../config/commands";
 import { partsOf, type Remedy } from "../config/remedy";
@@ -113,7 +113,7 @@ export const INACCESSIBLE_FOLDER: [text: string, hazard: string] = [
  * function keeps waiting, and the caller gets the cause from the Job's status.
  */
 export async function waitForScriptResult(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   job: KubeObject,
   wait: WaitLimits,
@@ -199,7 +199,7 @@ function scriptResult(pod: V1Pod | undefined): JobResult | undefined {
  * @throws Error if its container never ended, or exited with 0 but wrote no result
  */
 export async function readJobResult(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   job: V1Job & KubeObject,
 ): Promise<JobResult> {

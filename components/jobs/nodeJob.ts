@@ -9,7 +9,13 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from "@kubernetes/client-node";
-import { KubeError, type WaitLimits, type KubeClient, removeIfExists } from "../cluster/kubeClient";
+import {
+  KubeError,
+  type WaitLimits,
+  type KubeClient,
+  removeIfExists,
+  type KubeReader,
+} from "../cluster/kubeClient";
 import { withoutCopyContainer } from "../cluster/copyContainer";
 import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
@@ -268,7 +274,7 @@ export async function runJob(
  * @throws Error as soon as somebody deletes the Job; KubeError with reason Timeout
  */
 export async function waitForJobEnd(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   name: string,
   wait: WaitLimits,
@@ -399,7 +405,7 @@ export async function removeJob(kube: KubeClient, namespace: string, name: strin
   });
 }
 
-async function unfinishedPods(kube: KubeClient, namespace: string, job: string): Promise<V1Pod[]> {
+async function unfinishedPods(kube: KubeReader, namespace: string, job: string): Promise<V1Pod[]> {
   const pods = await kube.list<V1Pod & KubeObject>(podsPath(namespace), { labelSelector: `job-name=${job}` });
   return pods.filter(({ status }) => !["Succeeded", "Failed"].includes(status?.phase ?? ""));
 }

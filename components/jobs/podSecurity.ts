@@ -5,7 +5,7 @@ import type {
   V1SecurityContext,
   V1StatefulSet,
 } from "@kubernetes/client-node";
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { IMAGE_USER, serverContainer } from "../cluster/serverContainer";
 
@@ -54,7 +54,7 @@ function fileOwner(
  * runAsNonRoot, so they would never start. Nothing is added on OpenShift, which assigns a user from the
  * namespace's range.
  */
-export async function withImageUser<T extends V1StatefulSet>(kube: KubeClient, statefulSet: T): Promise<T> {
+export async function withImageUser<T extends V1StatefulSet>(kube: KubeReader, statefulSet: T): Promise<T> {
   const pod = statefulSet.spec?.template.spec;
   if (pod === undefined || fileOwner(pod, serverContainer(pod.containers)).runAsUser !== undefined)
     return statefulSet;
@@ -64,7 +64,7 @@ export async function withImageUser<T extends V1StatefulSet>(kube: KubeClient, s
   return named;
 }
 
-async function isOpenShift(kube: KubeClient): Promise<boolean> {
+async function isOpenShift(kube: KubeReader): Promise<boolean> {
   try {
     return (await kube.find<KubeObject>("/apis/security.openshift.io/v1")) !== undefined;
   } catch (error) {

@@ -1,4 +1,4 @@
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import { KubeError, type KubeClient, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { OUR_LABELS } from "../cluster/fieldOwners";
 import { configMapsPath } from "../cluster/paths";
@@ -47,7 +47,7 @@ interface ClaimObject extends KubeObject {
  * created one.
  * @throws Error if the ConfigMap's content is invalid
  */
-export async function readClaim(kube: KubeClient, namespace: string): Promise<InitClaim | undefined> {
+export async function readClaim(kube: KubeReader, namespace: string): Promise<InitClaim | undefined> {
   const object = await kube.find<ClaimObject>(configMapsPath(namespace, CLAIM_NAME));
   return object === undefined ? undefined : parseClaim(object);
 }

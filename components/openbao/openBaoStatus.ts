@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import {
   isBusy,
   openBaoOver,
@@ -63,7 +63,7 @@ export interface RaftPeer {
  * config has `tls` settings.
  */
 export function openBaoInPod(
-  kube: KubeClient,
+  kube: KubeReader,
   server: TrustedServer,
   pod: string,
   port = API_PORT,

@@ -1,5 +1,5 @@
 import type { TlsConfig } from "../config/platformConfig";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { PodTls } from "../cluster/podSocket";
 
@@ -16,7 +16,7 @@ export interface TrustedServer {
  * uses. Returns undefined for a listener without TLS. Verification cannot be turned off (hazard F61).
  */
 export function podTrust(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release, tls }: TrustedServer,
   pod: string,
 ): (() => Promise<PodTls>) | undefined {
@@ -49,7 +49,7 @@ export class NoCaCertificate extends Error {
 }
 
 /** @throws KubeError if the Secret cannot be read; NoCaCertificate if it has no certificate. */
-async function readCa(kube: KubeClient, namespace: string, tls: TlsConfig): Promise<string> {
+async function readCa(kube: KubeReader, namespace: string, tls: TlsConfig): Promise<string> {
   type Secret = KubeObject & { data?: Record<string, string> };
   const secret = await kube.get<Secret>(`/api/v1/namespaces/${namespace}/secrets/${tls.caSecret}`);
   const text = Buffer.from(secret.data?.[tls.caKey] ?? "", "base64").toString("utf8");

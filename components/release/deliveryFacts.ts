@@ -1,4 +1,4 @@
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import type { KubePermission } from "../cluster/permission";
 import { setConfig } from "../config/commands";
 import type { Remedy } from "../config/remedy";
@@ -54,7 +54,7 @@ export interface DeliveryFacts {
   /** Permissions that the Role grants because many releases need them. Only `extraPermissions` requires them. */
   readonly usualPermissions?: readonly KubePermission[];
   /** Returns the permissions that depend on the objects in the cluster. */
-  extraPermissions?(kube: KubeClient, name: ReleaseName): Promise<KubePermission[]>;
+  extraPermissions?(kube: KubeReader, name: ReleaseName): Promise<KubePermission[]>;
   /**
    * Returns the write with which step pause changes the release, for a dry run, and a function that describes
    * what is wrong with the object that the API server would store.
@@ -69,17 +69,17 @@ export interface DeliveryFacts {
   /** Returns the API path of the object that has the pause annotations. */
   path(name: ReleaseName): string;
   /** Reads the release with its desired Helm values. Returns undefined if the release does not exist. */
-  find(kube: KubeClient, name: ReleaseName): Promise<Release | undefined>;
+  find(kube: KubeReader, name: ReleaseName): Promise<Release | undefined>;
   /**
    * Reads the release with its desired Helm values.
    * @throws KubeError if the release does not exist.
    */
-  read(kube: KubeClient, name: ReleaseName): Promise<Release>;
+  read(kube: KubeReader, name: ReleaseName): Promise<Release>;
   /**
    * Reports a change that somebody else has made to the release although it is still paused (hazard F53). It
    * is called every few seconds while a step relies on the pause, and before each irreversible action.
    */
-  whyPauseIsBroken?(kube: KubeClient, name: ReleaseName, release: Release): Promise<Obstacle | undefined>;
+  whyPauseIsBroken?(kube: KubeReader, name: ReleaseName, release: Release): Promise<Obstacle | undefined>;
   /**
    * Returns true if the watched object at `path` suggests that the pause is broken, so that it is checked at
    * once. If this method is absent, only the deletion of that object does.

@@ -1,5 +1,5 @@
 import { labelsAt } from "../cluster/fields";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { DetectedDelivery } from "./deliveryFacts";
 import { fluxFacts } from "./flux/fluxFacts";
@@ -19,7 +19,7 @@ import { ifForbidden } from "./ifForbidden";
  * Detects how the chart is deployed. It looks for a Flux HelmRelease first, and otherwise for Helm's release
  * record and for other tools.
  */
-export async function readDelivery(kube: KubeClient, name: ReleaseName): Promise<DetectedDelivery> {
+export async function readDelivery(kube: KubeReader, name: ReleaseName): Promise<DetectedDelivery> {
   const { namespace, release } = name;
   const set = `/apis/apps/v1/namespaces/${namespace}/statefulsets/${release}`;
   const object = await kube.find<KubeObject>(set);
@@ -52,7 +52,7 @@ export function likelyDelivery({ flux, application, tool, helm }: DetectedDelive
  * @param likely the result if that record does not decide
  */
 export async function pausedDelivery(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   likely: Delivery | undefined,
 ): Promise<Delivery | undefined> {
@@ -61,7 +61,7 @@ export async function pausedDelivery(
   return record !== undefined && likely === "argocd" ? "external" : likely;
 }
 
-async function detectApplication(kube: KubeClient, name: ReleaseName): Promise<DetectedDelivery> {
+async function detectApplication(kube: KubeReader, name: ReleaseName): Promise<DetectedDelivery> {
   const found = await findServerApplication(kube, name).catch(ifForbidden(undefined));
   if (found === undefined) return {};
   return "unsupported" in found
@@ -73,7 +73,7 @@ async function detectApplication(kube: KubeClient, name: ReleaseName): Promise<D
  * Returns true if the HelmRelease exists. If the delivery is not flux, a missing permission counts as false,
  * because the caller has already checked the StatefulSet for Flux's labels.
  */
-async function hasHelmRelease(kube: KubeClient, name: ReleaseName): Promise<boolean> {
+async function hasHelmRelease(kube: KubeReader, name: ReleaseName): Promise<boolean> {
   const found = fluxFacts.find(kube, name);
   return (await (usesDelivery("flux", name) ? found : found.catch(ifForbidden(undefined)))) !== undefined;
 }

@@ -1,6 +1,6 @@
 import { at, labelsAt, listAt, nameOf, textAt } from "../cluster/fields";
 import { managersOf, ownersOf } from "../cluster/fieldOwners";
-import { itemsOf, type KubeClient } from "../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { clean } from "../cluster/text";
 import { applicationsOf, describeApplication, isTracked } from "./argocd/argoApplications";
@@ -42,7 +42,7 @@ const NO_OWNER = /^(?:helm\d*(?:\.exe)?$|kubectl|velero|openbao-raft-migration)/
  * @param revision the Secret of Helm's newest revision
  */
 export async function detectDeploymentTool(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
   set: KubeObject | undefined,
   revision?: KubeObject,
@@ -75,7 +75,7 @@ function toolOf(tools: typeof MANAGERS, names: readonly string[]): string | unde
   return tools.find(([pattern]) => names.some((name) => pattern.test(name)))?.[1];
 }
 
-async function helmCharts(kube: KubeClient): Promise<KubeObject[]> {
+async function helmCharts(kube: KubeReader): Promise<KubeObject[]> {
   return itemsOf(HELM_CHARTS, await kube.find(HELM_CHARTS));
 }
 

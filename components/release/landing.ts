@@ -2,7 +2,7 @@ import type { Remedy } from "../config/remedy";
 import type { Obstacle, StepContext } from "../run/step";
 import type { Release, ReleaseName } from "./release";
 import type { ValueDifference } from "./values/valueDifferences";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 
 /**
@@ -65,9 +65,9 @@ export interface Landing {
 /** How this program's values get into Git if the delivery itself compares the live objects with Git. */
 export interface OverrideLanding {
   /** Reads where the user keeps the Helm values. The command `init` derives the config key `git` from it. */
-  source(kube: KubeClient, name: ReleaseName): Promise<ValuesSource>;
+  source(kube: KubeReader, name: ReleaseName): Promise<ValuesSource>;
   /** Reads the values that this program applies, together with their place. */
-  read(kube: KubeClient, name: ReleaseName): Promise<ValuesOverride>;
+  read(kube: KubeReader, name: ReleaseName): Promise<ValuesOverride>;
   /** Like `Landing.whyGitIsOutdated`. */
   whyGitIsOutdated(ctx: StepContext): Promise<string | undefined>;
   /** Returns the reason why the release must stay paused after a rollback, or undefined if it may be resumed. */

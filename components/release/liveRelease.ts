@@ -1,6 +1,6 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { labelsAt, textAt } from "../cluster/fields";
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { statefulSetsPath } from "../cluster/paths";
 import { sourceStorage } from "../openbao/config/serverConfig";
@@ -19,7 +19,7 @@ export const STANDALONE_VALUES = { server: { standalone: { enabled: true } } };
  * the server's ConfigMap is missing.
  */
 export async function liveRelease(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release: name }: Pick<ReleaseName, "namespace" | "release">,
 ): Promise<Release | undefined> {
   const [set, config, pauseSecret, layer] = await Promise.all([

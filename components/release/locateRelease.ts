@@ -1,5 +1,5 @@
 import { labelsAt, listAt, nameOf, textAt } from "../cluster/fields";
-import { itemsOf, type KubeClient } from "../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { statefulSetsPath } from "../cluster/paths";
 import { releasePlace, fluxFacts } from "./flux/fluxFacts";
@@ -23,7 +23,7 @@ export const FLUX_OWNER = "helm.toolkit.fluxcd.io";
  * the name of the Helm release, whose StatefulSet may be named differently: the chart appends "-openbao", or
  * an override sets the name.
  */
-export async function renderedName<T extends ReleaseName>(kube: KubeClient, name: T): Promise<T> {
+export async function renderedName<T extends ReleaseName>(kube: KubeReader, name: T): Promise<T> {
   const hasSet = async (release: string) =>
     (await kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${release}`)) !== undefined;
   if (await hasSet(name.release)) return name;
@@ -51,7 +51,7 @@ export async function renderedName<T extends ReleaseName>(kube: KubeClient, name
  * undefined unless there is exactly one.
  */
 async function findInOtherNamespace(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
 ): Promise<{ readonly metadata: Pick<HelmReleaseRef, "name" | "namespace"> } | undefined> {
   if (!usesDelivery("flux", name)) return undefined;
@@ -74,7 +74,7 @@ async function findInOtherNamespace(
  * directly
  */
 export async function locateRelease(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
 ): Promise<HelmReleaseRef | undefined> {
   const runsHelm = usesDelivery("helm", name);
@@ -105,7 +105,7 @@ export async function locateRelease(
  * Returns the name or alias of the subchart that rendered the StatefulSet, or undefined if the installed
  * chart rendered it directly.
  */
-async function dependencyIn(kube: KubeClient, of: ReleaseName, set: unknown): Promise<string | undefined> {
+async function dependencyIn(kube: KubeReader, of: ReleaseName, set: unknown): Promise<string | undefined> {
   const rendered = labelsAt(set, "spec", "template", "metadata", "labels")["helm.sh/chart"];
   const release = await kube.find<HelmRelease>(releasePlace(of).join("/"));
   const installed = textAt(release?.status?.history?.[0], "chartName");

@@ -1,4 +1,4 @@
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import { deliveryInfo } from "./deliveryInfo";
 import type { ReleaseName, Release } from "./release";
 
@@ -14,7 +14,7 @@ export function releasePath(name: ReleaseName): string {
  * Reads the release with its desired Helm values, for any delivery. Returns undefined if the release does not
  * exist.
  */
-export function findRelease(kube: KubeClient, name: ReleaseName): Promise<Release | undefined> {
+export function findRelease(kube: KubeReader, name: ReleaseName): Promise<Release | undefined> {
   return deliveryInfo(name).find(kube, name);
 }
 
@@ -22,6 +22,6 @@ export function findRelease(kube: KubeClient, name: ReleaseName): Promise<Releas
  * Reads the release with its desired Helm values, for any delivery.
  * @throws KubeError if the release does not exist.
  */
-export function readRelease(kube: KubeClient, name: ReleaseName): Promise<Release> {
+export function readRelease(kube: KubeReader, name: ReleaseName): Promise<Release> {
   return deliveryInfo(name).read(kube, name);
 }

@@ -3,7 +3,7 @@ import type { Journal } from "../cluster/journal";
 import type { MigrationMethod } from "../config/migrationMethod";
 import type { Facts } from "../cluster/stepFacts";
 import type { UnsealKey } from "../openbao/keys/keySecret";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeClient, KubeReader } from "../cluster/kubeClient";
 import type { OwnedLease } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
 import type { StepInput } from "./stepInput";
@@ -107,7 +107,7 @@ export interface StepContext {
  * provide it, too.
  */
 export interface ServerAccess {
-  readonly kube: KubeClient;
+  readonly kube: KubeReader;
   readonly input: Pick<StepInput, "namespace" | "release">;
 }
 

@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { OUR_LABELS } from "../cluster/fieldOwners";
 import { at } from "../cluster/fields";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeClient, KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { snapshotSchema } from "../config/carryConfig";
 import { configSchema, type MigrationConfig } from "../config/configSchema";
@@ -76,7 +76,7 @@ export type StoredSettings =
  * @returns undefined if there are none
  * @throws KubeError if the request fails
  */
-export async function readSettings(kube: KubeClient, namespace: string): Promise<StoredSettings | undefined> {
+export async function readSettings(kube: KubeReader, namespace: string): Promise<StoredSettings | undefined> {
   const map = await kube.find<KubeObject>(configMapsPath(namespace, SETTINGS_NAME));
   if (map === undefined) return undefined;
   const text = at(map, "data", DATA_KEY);

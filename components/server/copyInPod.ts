@@ -4,7 +4,7 @@ import type { V1PodTemplateSpec, V1StatefulSet } from "@kubernetes/client-node";
 import { CHART_REVISION, hasCopyContainer, withoutCopyContainer } from "../cluster/copyContainer";
 import { dryRun } from "../cluster/dryRun";
 import { OUR_LABELS } from "../cluster/fieldOwners";
-import { isTransient, KubeError, removeIfExists, type KubeClient } from "../cluster/kubeClient";
+import { isTransient, KubeError, removeIfExists, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths";
 import { clean } from "../cluster/text";
@@ -31,7 +31,7 @@ export function isRestartingWithCopy({ statefulSet: { spec }, pod0, status0 }: S
 
 /** Returns why the server's pod cannot run the copy, or undefined if it can. It sends only dry runs. */
 export async function copyInPodObstacle(
-  kube: KubeClient,
+  kube: KubeReader,
   settings: JobSettings & { readonly namespace: string },
   set: V1StatefulSet,
   job: NodeJob,

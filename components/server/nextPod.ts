@@ -2,7 +2,7 @@
 // does not prove that, because an admission policy may have been added since it started.
 import type { V1Pod, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
 import { dryRun, exceedsQuota, type DryRun } from "../cluster/dryRun";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { Refused, type StepContext } from "../run/step";
 
@@ -52,7 +52,7 @@ export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObjec
  * rejection can only be recognised by its text.
  */
 export async function nextPodDryRun(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   set: V1StatefulSet,
 ): Promise<DryRun> {

@@ -1,7 +1,7 @@
 // Collects what Kubernetes knows about a failing server pod: its events, the containers that have exited, and
 // the server's log.
 import type { V1ContainerStatus, V1Pod } from "@kubernetes/client-node";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
@@ -75,7 +75,7 @@ interface ServerName {
  * @throws KubeError if the pod cannot be read
  */
 export async function readPodTrouble(
-  kube: KubeClient,
+  kube: KubeReader,
   server: ServerName,
   name: string,
   run: "exited" | "current",

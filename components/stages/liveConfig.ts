@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { MigrationConfig } from "../config/configSchema";
 import { migrationMethod } from "../config/migrationMethod";
 import type { JournalEntry } from "../cluster/journal";
-import type { KubeClient } from "../cluster/kubeClient";
+import type { KubeReader } from "../cluster/kubeClient";
 import { containsCredential } from "../openbao/config/targetValues";
 import { existingRaftConfig, raftTarget } from "../release/values/raftTarget";
 import { readRelease } from "../release/releaseReader";
@@ -31,7 +31,7 @@ export interface LiveConfig {
  * @throws KubeError if the config cannot be read
  */
 export async function readLiveConfig(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   journal: readonly JournalEntry[],
 ): Promise<LiveConfig> {

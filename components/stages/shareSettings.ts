@@ -3,6 +3,7 @@ import { clean } from "../cluster/text";
 import type { PassedGate } from "../gate/gate";
 import { isPastOldServer } from "../gate/progress";
 import { SETTINGS_NAME, storeSettings } from "../run/storedSettings";
+import type { KubeClient } from "../cluster/kubeClient";
 
 /**
  * Stores the settings in the cluster, except in a preview. They are neither a resource nor the input of a
@@ -20,7 +21,7 @@ export async function shareSettings({
       `The settings were not stored in the ConfigMap ${SETTINGS_NAME}: ${clean(why)}. Whoever takes this migration over may need your config file.`,
     );
   if (!state.settings.known) return warn(state.settings.why);
-  await storeSettings(kube, config, state.settings.value, isPastOldServer(state)).catch((error: Error) =>
-    warn(error.message),
+  await storeSettings(kube as KubeClient, config, state.settings.value, isPastOldServer(state)).catch(
+    (error: Error) => warn(error.message),
   );
 }

@@ -2,7 +2,7 @@
 // has passed.
 import * as pulumi from "@pulumi/pulumi";
 import { currentEntries, readJournalRun, isEntryOf, type JournalRun } from "../cluster/journal";
-import { KubeError, type KubeClient } from "../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
 import { boundPlanFile } from "../gate/approval/boundPlan";
 import { staleReadsOf } from "../gate/availability/staleReads";
@@ -77,7 +77,7 @@ export function dutiesOutput(
  * @returns undefined if there is no journal, or, after a warning, if it cannot be read
  */
 export async function readEvidence(
-  gate: Pick<PassedGate, "config" | "snapshot"> & { readonly kube: KubeClient },
+  gate: Pick<PassedGate, "config" | "snapshot"> & { readonly kube: KubeReader },
   stage: Stage,
 ): Promise<Evidence | undefined> {
   try {

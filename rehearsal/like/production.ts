@@ -3,7 +3,7 @@
 import { PassThrough } from "node:stream";
 import { Exec } from "@kubernetes/client-node";
 import { listAt, textAt } from "../../components/cluster/fields";
-import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeReader } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { statefulSetsPath } from "../../components/cluster/paths";
 import { serverContainer } from "../../components/cluster/serverContainer";
@@ -86,10 +86,10 @@ export async function readProduction(
   return { config, statefulSet, serverConfig, unreadFiles, seal, entries, chart };
 }
 
-function withoutSecrets(kube: KubeClient): KubeClient {
-  const find: KubeClient["find"] = async (path) =>
+function withoutSecrets(kube: KubeReader): KubeReader {
+  const find: KubeReader["find"] = async (path) =>
     /\/secrets\/[^/]+$/.test(path) ? undefined : await kube.find(path);
-  return Object.assign(Object.create(kube) as KubeClient, { find });
+  return Object.assign(Object.create(kube) as KubeReader, { find });
 }
 
 /**
@@ -97,7 +97,7 @@ function withoutSecrets(kube: KubeClient): KubeClient {
  * Flux stores the revisions there.
  */
 async function recordedChart(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   statefulSet: KubeObject,
 ): Promise<Production["chart"]> {
@@ -115,7 +115,7 @@ async function recordedChart(
  * names.
  */
 async function countEntries(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, pod, container }: Readonly<Record<"namespace" | "pod" | "container", string>>,
   folder: string,
 ): Promise<number | undefined> {

@@ -3,7 +3,7 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
 import { listAt, textAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { serverContainer } from "../../cluster/serverContainer";
@@ -72,7 +72,7 @@ type Connect = <T>(config: MigrationConfig, read: (access: ClusterAccess) => Pro
  * @param connect opens the connections to the servers; tests pass a fake
  */
 export async function discover(
-  kube: KubeClient,
+  kube: KubeReader,
   context: string,
   server: FoundServer,
   connect: Connect = withLiveAccess,

@@ -1,6 +1,6 @@
 // Finds a migration that somebody else has begun, and the settings with which `init` adopts it.
 import { currentEntries, isEntryOf, isForward, readJournal, type JournalEntry } from "../../cluster/journal";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import { STAGES } from "../../config/configSchema";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig";
@@ -32,7 +32,7 @@ interface Detected extends Partial<Pick<Settings, "delivery">> {
  * cutover would be mistaken for one that has always been on Raft.
  */
 export async function findMigration(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release }: FoundServer,
   detected: Detected,
 ): Promise<FoundMigration | undefined> {

@@ -3,7 +3,7 @@ import { join, relative } from "node:path";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
 import { nameOf } from "../../cluster/fields";
 import { readJournal } from "../../cluster/journal";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
 import { withLiveAccess } from "../../gate/read/liveAccess";
@@ -73,7 +73,7 @@ const KINDS = {
  * Lists the objects that the program has left in the namespace. Secrets are selected by the program's labels,
  * so that no other Secret is read. All other kinds are selected by the prefix of their name.
  */
-function readLeftovers(kube: KubeClient, namespace: string): Promise<Leftover[]> {
+function readLeftovers(kube: KubeReader, namespace: string): Promise<Leftover[]> {
   const labelSelector = Object.entries(OUR_LABELS)
     .map((pair) => pair.join("="))
     .join(",");

@@ -2,13 +2,13 @@
 // here never stops the rollback.
 import { join } from "node:path";
 import { replacePrivateFile } from "../../cluster/privateFile";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import { clean } from "../../cluster/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import { briefingRow } from "../../gate/briefing";
 import { withLiveAccess } from "../../gate/read/liveAccess";
 import { takeInventory } from "../../openbao/inventory/inventory";
-import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
+import { storedInventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
 import { listMounts } from "../../openbao/passiveEngines";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
@@ -93,7 +93,7 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
 }
 
 interface Leader {
-  readonly kube: KubeClient;
+  readonly kube: KubeReader;
   readonly bao: OpenBao;
   readonly token: Credential;
 }
@@ -126,7 +126,7 @@ async function readLoss(
 ): Promise<{ loss: Loss; rows: string[] }> {
   const before = await loadInventory(kube, namespace, "cutover");
   if (before === undefined) throw new Error("no inventory of the old file storage is stored");
-  const hmacKey = await inventoryKey(kube, namespace);
+  const hmacKey = await storedInventoryKey(kube, namespace);
   const onRaft = await takeInventory(bao, token, {
     hmacKey,
     before,

@@ -1,5 +1,5 @@
 import { textAt } from "../fields";
-import type { KubeClient } from "../kubeClient";
+import type { KubeReader } from "../kubeClient";
 import type { KubeObject } from "../kubeObject";
 import { configMapsPath } from "../paths";
 
@@ -7,7 +7,7 @@ import { configMapsPath } from "../paths";
  * Returns the API server's time. It creates a ConfigMap in a dry run, which stores nothing, and reads the
  * creation timestamp.
  */
-export async function serverTime(kube: KubeClient, namespace: string): Promise<string> {
+export async function serverTime(kube: KubeReader, namespace: string): Promise<string> {
   const made = await kube.create<KubeObject>(
     configMapsPath(namespace),
     {

@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MigrationConfig } from "../../config/configSchema";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -37,7 +37,7 @@ export function samplePermissions(namespace: string): KubePermission[] {
  * apply, so that no Role has to grant them needlessly.
  */
 export async function optionalPermissions(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
 ): Promise<KubePermission[]> {
   const cilium = `/apis/cilium.io/v2/namespaces/${config.namespace}/ciliumnetworkpolicies`;

@@ -2,7 +2,7 @@ import type { MigrationConfig } from "../../config/configSchema";
 import type { ClaimState } from "../../openbao/initClaim";
 import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/storedSettings";
 import type { JournalEntry } from "../../cluster/journal";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { migrationMethod, type MigrationMethod } from "../../config/migrationMethod";
 import type { QuotaView } from "./cluster/quota";
@@ -218,7 +218,7 @@ export interface NamespaceView {
 
 export interface ClusterAccess {
   /** The Kubernetes client. Absent if there is no usable kubeconfig, in which case `why` gives the reason. */
-  readonly kube?: KubeClient;
+  readonly kube?: KubeReader;
   readonly why?: string;
   readonly openBao: (pod: string) => OpenBao;
   /**

@@ -1,6 +1,6 @@
 import { CLAIM_NAME, readClaim } from "../../openbao/initClaim";
 import { currentEntries, JOURNAL_NAME, readJournalRun } from "../../cluster/journal";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { isDeadLocalProcess, leasePath } from "../../cluster/lease";
 import { serverTime } from "../../cluster/link/serverTime";
@@ -51,7 +51,7 @@ export function readNamespaced(reader: Reader) {
   const unlessFound = async <T>(
     named: Promise<Observed<object | undefined>>,
     what: string,
-    read: (kube: KubeClient) => Promise<readonly T[]>,
+    read: (kube: KubeReader) => Promise<readonly T[]>,
   ) => (valueOr(await named, {}) === undefined ? reader.read(what, read) : known<readonly T[]>([]));
   const { keyFile, tokenFile, unseal } = reader.config;
   const needsSecret = keyFile === undefined && (tokenFile === undefined || unseal === "secret");

@@ -1,5 +1,5 @@
 import type { MigrationConfig } from "../../config/configSchema";
-import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { textAt, nameOf } from "../../cluster/fields";
 import { shareNames, type KeySecretObject } from "../../openbao/keys/keySecret";
@@ -161,7 +161,7 @@ async function readKeyInGit(reader: Reader, secret: Promise<Observed<KeySecretOb
   );
 }
 
-async function servesRules(kube: KubeClient, namespace: string): Promise<boolean> {
+async function servesRules(kube: KubeReader, namespace: string): Promise<boolean> {
   const path = `/apis/monitoring.coreos.com/v1/namespaces/${namespace}/prometheusrules`;
   return (await kube.find<KubeObject>(path, { limit: "1" })) !== undefined;
 }
@@ -170,7 +170,7 @@ async function servesRules(kube: KubeClient, namespace: string): Promise<boolean
  * Returns the PushSecrets that are refreshed periodically, as namespace/name. It uses the first API version that the
  * cluster serves. Returns an empty list if External Secrets is not installed.
  */
-async function readPushSecrets(kube: KubeClient): Promise<string[]> {
+async function readPushSecrets(kube: KubeReader): Promise<string[]> {
   for (const version of ["v1", "v1beta1", "v1alpha1"]) {
     const path = `/apis/external-secrets.io/${version}/pushsecrets`;
     const answer = await kube.find<KubeObject>(path);

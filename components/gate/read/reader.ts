@@ -1,5 +1,5 @@
 import type { MigrationConfig } from "../../config/configSchema";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { Observed } from "./observed";
 
 /**
@@ -15,7 +15,7 @@ export interface Reader {
    * Runs a group of requests, and returns its result or the reason for its failure.
    * @param boundMs the timeout for a group that is known to take longer. By default it is `timeoutMs`.
    */
-  read<T>(what: string, read: (kube: KubeClient) => Promise<T>, boundMs?: number): Promise<Observed<T>>;
+  read<T>(what: string, read: (kube: KubeReader) => Promise<T>, boundMs?: number): Promise<Observed<T>>;
 }
 
 /**

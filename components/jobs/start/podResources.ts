@@ -4,7 +4,7 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { dryRun, exceedsQuota } from "../../cluster/dryRun";
 import { bytesOf, labelsAt } from "../../cluster/fields";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { serverContainer } from "../../cluster/serverContainer";
 import type { StepInput } from "../../run/stepInput";
@@ -24,7 +24,7 @@ const PROBE_LIMITS = { cpu: "200m", memory: "128Mi" };
  * @param pendingSet may be a promise, so that reading the quotas adds no round trip to an outage
  */
 export async function withJobResources<T extends Settings>(
-  kube: KubeClient,
+  kube: KubeReader,
   settings: T,
   pendingSet: V1StatefulSet | Promise<V1StatefulSet>,
 ): Promise<T> {
@@ -47,7 +47,7 @@ export async function withJobResources<T extends Settings>(
  * on each node. So it is their upper bound, and they get all of it only if the cluster admits nothing smaller.
  */
 export async function probeResources(
-  kube: KubeClient,
+  kube: KubeReader,
   settings: Settings,
   set: V1StatefulSet,
 ): Promise<Resources> {
@@ -58,7 +58,7 @@ export async function probeResources(
   return firstAdmitted(kube, settings, set, configured === undefined ? [undefined, small] : [small]);
 }
 
-async function hasComputeQuota(kube: KubeClient, { namespace }: Settings): Promise<boolean> {
+async function hasComputeQuota(kube: KubeReader, { namespace }: Settings): Promise<boolean> {
   try {
     const quotas = await kube.list(`/api/v1/namespaces/${namespace}/resourcequotas`);
     const names = quotas.flatMap((quota) => Object.keys(labelsAt(quota, "status", "hard")));
@@ -75,7 +75,7 @@ async function hasComputeQuota(kube: KubeClient, { namespace }: Settings): Promi
  * count against a candidate, so that the user learns how much is missing.
  */
 async function firstAdmitted(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, jobResources }: Settings,
   set: V1StatefulSet,
   candidates: readonly Resources[],

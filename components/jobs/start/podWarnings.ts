@@ -1,6 +1,6 @@
 // Reads the warning events that explain why a pod does not start or keep running.
 import type { CoreV1Event, V1Pod } from "@kubernetes/client-node";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import { containsCredential } from "../../openbao/config/targetValues";
@@ -30,7 +30,7 @@ export interface PodOwner {
  * If the pod is not scheduled yet, the events of its PersistentVolumeClaims are included. It never throws.
  */
 export async function readPodWarnings(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   pod: V1Pod | undefined,
   owner?: PodOwner,

@@ -3,7 +3,7 @@
 // server merges several files, and the last storage block wins.
 import { posix } from "node:path";
 import { at, listAt, textAt, textsAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { serverContainer } from "../../cluster/serverContainer";
 import { ownVolumes, type OwnVolume } from "./volumePaths";
@@ -48,7 +48,7 @@ const FLAG = /(?<=\s)--?config(?:=|\s+)(?:"([^"]*)"|'([^']*)'|([^\s;]+))/g;
  * server container.
  */
 export async function readAdditionalConfig(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   statefulSet: unknown,
 ): Promise<AdditionalConfig> {
@@ -109,7 +109,7 @@ function locateInVolume(pod: unknown, server: unknown, path: string): VolumeLoca
  * config files in it.
  */
 async function readMounted(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   pod: unknown,
   container: unknown,
@@ -138,7 +138,7 @@ async function readMounted(
  * empty object for any other kind of volume.
  */
 async function readVolumeFiles(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   source: unknown,
 ): Promise<Record<string, string>> {

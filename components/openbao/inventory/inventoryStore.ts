@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { KubeError, type KubeClient, removeIfExists } from "../../cluster/kubeClient";
+import { KubeError, type KubeClient, removeIfExists, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { Inventory } from "./entries";
 import { packInventory, unpackInventory, type InventoryHeader } from "./inventoryChunks";
@@ -42,18 +42,24 @@ interface Index {
  * @throws Error if the Secret exists but does not contain a 32-byte key
  */
 export async function inventoryKey(kube: KubeClient, namespace: string): Promise<Buffer> {
-  const path = secretsPath(namespace, KEY_NAME);
-  let secret = await kube.find<SecretObject>(path);
-  if (secret === undefined) {
-    try {
-      const data = { key: randomBytes(KEY_BYTES).toString("base64") };
-      await kube.create(secretsPath(namespace), buildSecret(namespace, KEY_NAME, "key", data, true));
-    } catch (error) {
-      if (!(error instanceof KubeError && error.status === 409)) throw error;
-    }
-    // Read the Secret back, because a concurrent process may have created it first with a different key.
-    secret = await kube.get<SecretObject>(path);
+  const secret = await kube.find<SecretObject>(secretsPath(namespace, KEY_NAME));
+  if (secret !== undefined) return keyIn(secret, namespace);
+  try {
+    const data = { key: randomBytes(KEY_BYTES).toString("base64") };
+    await kube.create(secretsPath(namespace), buildSecret(namespace, KEY_NAME, "key", data, true));
+  } catch (error) {
+    if (!(error instanceof KubeError && error.status === 409)) throw error;
   }
+  // Read the Secret back, because a concurrent process may have created it first with a different key.
+  return storedInventoryKey(kube, namespace);
+}
+
+/** Returns the HMAC key with which the stored inventories were taken. */
+export async function storedInventoryKey(kube: KubeReader, namespace: string): Promise<Buffer> {
+  return keyIn(await kube.get<SecretObject>(secretsPath(namespace, KEY_NAME)), namespace);
+}
+
+function keyIn(secret: SecretObject, namespace: string): Buffer {
   const key = Buffer.from(secret.data?.["key"] ?? "", "base64");
   if (key.length !== KEY_BYTES) {
     throw new Error(
@@ -93,7 +99,7 @@ export async function saveInventory(
  * @throws Error if the saved inventory is incomplete or damaged
  */
 export async function loadInventory(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   label: string,
 ): Promise<Inventory | undefined> {
@@ -125,7 +131,7 @@ export async function removeInventories(kube: KubeClient, namespace: string): Pr
   await removeIfExists(kube, secretsPath(namespace, KEY_NAME));
 }
 
-async function findIndex(kube: KubeClient, namespace: string, label: string): Promise<Index | undefined> {
+async function findIndex(kube: KubeReader, namespace: string, label: string): Promise<Index | undefined> {
   const secret = await kube.find<SecretObject>(secretsPath(namespace, indexName(label)));
   return secret && (JSON.parse(decodeField(secret, "index").toString("utf8")) as Index);
 }

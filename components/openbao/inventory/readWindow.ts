@@ -2,7 +2,7 @@
 // at any moment, so more are needed to give the server as much work as a near machine does.
 import type { V1Pod } from "@kubernetes/client-node";
 import { bytesOf } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
 import { MAX_PORT_FORWARDS } from "../../cluster/podSocket";
@@ -37,7 +37,7 @@ export class ReadWindow {
 }
 
 /** Returns the window for reading the server in `pod` from this machine. */
-export async function windowFor(kube: KubeClient, namespace: string, pod: string): Promise<ReadWindow> {
+export async function windowFor(kube: KubeReader, namespace: string, pod: string): Promise<ReadWindow> {
   if ((kube.roundTripMs ?? 0) < NEAR_MS) return new ReadWindow();
   const object = await kube.find<V1Pod & KubeObject>(`${podsPath(namespace)}/${pod}`);
   const limit = serverContainer(object?.spec?.containers)?.resources?.limits?.["memory"];

@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { at } from "../../cluster/fields";
 import { decodeText } from "../../cluster/textFile";
@@ -63,7 +63,7 @@ export function shareNames({ unsealKey }: Pick<KeySecretRef, "unsealKey">): read
  * @throws NoKey that names the Secret and its key, never the value (hazard F25).
  */
 export async function readKeySecret(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   ref: KeySecretRef,
 ): Promise<KeySecretContent> {
@@ -73,7 +73,7 @@ export async function readKeySecret(
 
 /** Reads only the unseal key from the key Secret. @throws NoKey */
 export async function readUnsealKey(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   ref: KeySecretRef,
 ): Promise<UnsealKey> {
@@ -83,7 +83,7 @@ export async function readUnsealKey(
 
 /** Reads only the token from the key Secret. @throws NoKey */
 export async function readRootToken(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   ref: KeySecretRef,
 ): Promise<Concealed> {
@@ -95,7 +95,7 @@ export type KeySecretObject = Concealed<KubeObject>;
 
 /** Reads the key Secret or one of its copies. Returns undefined if it does not exist. */
 export async function findKeySecret(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   name: string,
 ): Promise<KeySecretObject | undefined> {
@@ -107,7 +107,7 @@ export function resourceVersionOf(secret: KeySecretObject | undefined): string |
   return secret && reveal(secret).metadata?.resourceVersion;
 }
 
-async function readSecret(kube: KubeClient, namespace: string, name: string) {
+async function readSecret(kube: KubeReader, namespace: string, name: string) {
   const secret = await findKeySecret(kube, namespace, name);
   if (secret === undefined) throw new NoKey(`Secret "${name}" was not found in namespace "${namespace}"`);
   const resourceVersion = resourceVersionOf(secret);

@@ -9,7 +9,7 @@ import {
   shareNames,
 } from "./keySecret";
 import { bareValue, storedKeys } from "./storedKeys";
-import { isTransient, KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { isTransient, KubeError, type KubeClient, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { secretsPath } from "../../cluster/paths";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
@@ -104,7 +104,7 @@ export async function backUpKeySecret(
 
 /** Returns true if the key Secret and the Secret named `copy` contain the same keys. */
 export async function isCopied(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   ref: KeySecretRef,
   copy: string,
@@ -180,7 +180,7 @@ function fingerprintKeys(unsealKey: string, rootToken: string): string {
 }
 
 /** True while the key Secret has no keys yet, or does not exist. */
-export async function isWaiting(kube: KubeClient, namespace: string, ref: KeySecretRef): Promise<boolean> {
+export async function isWaiting(kube: KubeReader, namespace: string, ref: KeySecretRef): Promise<boolean> {
   const current = await kube.find<SecretObject>(secretsPath(namespace, ref.name));
   return current === undefined || hasNoKeys(current, ref);
 }
@@ -304,7 +304,7 @@ async function writeAndConfirm(
 }
 
 async function containsKeys(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   name: string,
   ref: KeySecretRef,

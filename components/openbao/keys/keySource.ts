@@ -1,5 +1,5 @@
 // Decides where the unseal key and the token are read from: the key Secret, or files on this machine.
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import { describeKeyFile, readKeyFile, readKeyFileToken } from "./keyFile";
 import { NoKey, readRootToken, readUnsealKey, type KeySecretRef, type UnsealKey } from "./keySecret";
 import { readTokenFile } from "./tokenFile";
@@ -20,7 +20,7 @@ export interface KeySource {
  * Reads the unseal key from the key file if there is one, and otherwise from the key Secret.
  * @throws NoKey
  */
-export async function readKeys(kube: KubeClient, source: KeySource): Promise<UnsealKey> {
+export async function readKeys(kube: KubeReader, source: KeySource): Promise<UnsealKey> {
   if (source.keyFile === undefined) return await readUnsealKey(kube, source.namespace, source.keySecret);
   const { unsealKey, shares, names } = readKeyFile(source.keyFile);
   return { unsealKey, shares, names };
@@ -31,7 +31,7 @@ export async function readKeys(kube: KubeClient, source: KeySource): Promise<Uns
  * comes last, because the initial root token in it is often revoked.
  * @throws NoToken
  */
-export async function readToken(kube: KubeClient, source: KeySource): Promise<Concealed> {
+export async function readToken(kube: KubeReader, source: KeySource): Promise<Concealed> {
   try {
     return await findToken(kube, source);
   } catch (error) {
@@ -41,7 +41,7 @@ export async function readToken(kube: KubeClient, source: KeySource): Promise<Co
   }
 }
 
-async function findToken(kube: KubeClient, source: KeySource): Promise<Concealed> {
+async function findToken(kube: KubeReader, source: KeySource): Promise<Concealed> {
   if (source.tokenFile !== undefined) return readTokenFile(source.tokenFile);
   try {
     return await readRootToken(kube, source.namespace, source.keySecret);

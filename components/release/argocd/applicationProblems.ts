@@ -1,6 +1,6 @@
 // Finds the settings of an Application and its AppProject that would keep this program's syncs from working.
 import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
@@ -34,7 +34,7 @@ export function applicationError(application: unknown): string | undefined {
  * Describes the AppProject's sync windows that can block a manual sync of the Application. Their schedules are
  * not evaluated, because a rollback may need a sync at any time.
  */
-export async function blockingWindows(kube: KubeClient, application: KubeObject): Promise<string[]> {
+export async function blockingWindows(kube: KubeReader, application: KubeObject): Promise<string[]> {
   const namespace = textAt(application, "status", "controllerNamespace") ?? application.metadata?.namespace;
   const project = textAt(application, "spec", "project") ?? "default";
   const found = await kube.find<KubeObject>(`${ARGO}/namespaces/${namespace}/appprojects/${project}`);

@@ -1,5 +1,5 @@
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
-import { itemsOf, type KubeClient } from "../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import type { ReleaseName } from "../release";
@@ -27,11 +27,11 @@ export interface SyncOwner {
 }
 
 /** Returns the Argo CD Applications in this cluster that manage the server's StatefulSet. */
-export async function applicationsOf(kube: KubeClient, name: Server): Promise<KubeObject[]> {
+export async function applicationsOf(kube: KubeReader, name: Server): Promise<KubeObject[]> {
   return (await allApplications(kube)).filter((one) => applies(one, name));
 }
 
-async function allApplications(kube: KubeClient): Promise<KubeObject[]> {
+async function allApplications(kube: KubeReader): Promise<KubeObject[]> {
   return itemsOf(APPLICATIONS, await kube.find(APPLICATIONS));
 }
 
@@ -87,7 +87,7 @@ export function hasAutoSync(application: unknown): boolean {
  * Returns the ApplicationSet or parent Application that manages this Application, or undefined if there is
  * none.
  */
-export async function syncOwner(kube: KubeClient, application: KubeObject): Promise<SyncOwner | undefined> {
+export async function syncOwner(kube: KubeReader, application: KubeObject): Promise<SyncOwner | undefined> {
   const setName = applicationSetOf(application);
   if (setName !== undefined) return ownerSet(kube, setName, application);
   // Find the parent through its resource list. A tracking label or annotation is not reliable, because Argo
@@ -107,7 +107,7 @@ export function applicationSetOf(application: unknown): string | undefined {
   );
 }
 
-async function ownerSet(kube: KubeClient, setName: string, application: KubeObject): Promise<SyncOwner> {
+async function ownerSet(kube: KubeReader, setName: string, application: KubeObject): Promise<SyncOwner> {
   const namespace = textAt(application, "metadata", "namespace") ?? "";
   const set = await kube.find<KubeObject>(`${ARGO}/namespaces/${namespace}/applicationsets/${setName}`);
   const rules = listAt(set, "spec", "ignoreApplicationDifferences");

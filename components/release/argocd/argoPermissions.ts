@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import { kubePermissions, type KubePermission } from "../../cluster/permission";
 import type { ReleaseName } from "../release";
 import { applicationsOf } from "./argoApplications";
@@ -21,7 +21,7 @@ export const ARGOCD_PERMISSIONS = [
 ];
 
 export async function argoPermissions(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
   permissions: readonly KubePermission[] = ARGO_PERMISSIONS,
 ): Promise<KubePermission[]> {

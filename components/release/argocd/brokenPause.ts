@@ -2,7 +2,7 @@
 import { own } from "../../config/commands";
 import type { RemedyPart } from "../../config/remedy";
 import { at, booleanAt, listAt, textAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import type { Obstacle } from "../../run/step";
@@ -19,7 +19,7 @@ export const REPAIR_PAUSE: readonly RemedyPart[] = [
 ];
 
 /** Returns undefined if the pause is intact, or has not begun. */
-export async function whyPauseIsBroken(kube: KubeClient, name: ReleaseName): Promise<Obstacle | undefined> {
+export async function whyPauseIsBroken(kube: KubeReader, name: ReleaseName): Promise<Obstacle | undefined> {
   const pin = await readPin(kube, name);
   if (pin === undefined) return undefined;
   const application = await kube.get<KubeObject>(pin.path);

@@ -1,7 +1,7 @@
 // Stores in the pause Secret what this program needs to sync the Application during the pause, and reads the
 // release from it.
 import { labelsAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { liveRelease } from "../liveRelease";
 import { pauseSecretPath } from "../pause/pauseSecret";
@@ -48,18 +48,18 @@ function pinIn(pauseSecret: KubeObject | undefined): Pin | undefined {
 }
 
 /** Returns the sync that this program has last requested, or that of the pinned sources if there was none. */
-export async function readLastSync(kube: KubeClient, { namespace }: ReleaseName): Promise<Sync | undefined> {
+export async function readLastSync(kube: KubeReader, { namespace }: ReleaseName): Promise<Sync | undefined> {
   const pauseSecret = await kube.find<KubeObject>(pauseSecretPath(namespace));
   return storedIn<{ operation: { sync: Sync } }>(pauseSecret, SYNC_KEY)?.operation.sync;
 }
 
 /** Returns the pin, or undefined unless step pause has completed it. */
-export async function readPin(kube: KubeClient, { namespace }: ReleaseName): Promise<Pin | undefined> {
+export async function readPin(kube: KubeReader, { namespace }: ReleaseName): Promise<Pin | undefined> {
   return pinIn(await kube.find<KubeObject>(pauseSecretPath(namespace)));
 }
 
 /** Reads the Application. During the pause its path is known, which saves listing all Applications. */
-export async function readApplication(kube: KubeClient, name: ReleaseName): Promise<KubeObject> {
+export async function readApplication(kube: KubeReader, name: ReleaseName): Promise<KubeObject> {
   const pin = await readPin(kube, name);
   return pin === undefined
     ? (await serverApplication(kube, name)).application
@@ -67,7 +67,7 @@ export async function readApplication(kube: KubeClient, name: ReleaseName): Prom
 }
 
 /** Returns the Helm values that this program sets on top of the user's. */
-export async function overrideValues(kube: KubeClient, name: ReleaseName): Promise<Record<string, unknown>> {
+export async function overrideValues(kube: KubeReader, name: ReleaseName): Promise<Record<string, unknown>> {
   return applyLayers({}, await readLayers(kube, name));
 }
 
@@ -75,7 +75,7 @@ export async function overrideValues(kube: KubeClient, name: ReleaseName): Promi
  * Reads the release. Values files are not visible in the cluster, so its values are reconstructed from the live
  * objects. During the pause they are those from its start, with this program's values on top.
  */
-export async function pinnedRelease(kube: KubeClient, name: ReleaseName): Promise<Release | undefined> {
+export async function pinnedRelease(kube: KubeReader, name: ReleaseName): Promise<Release | undefined> {
   const [live, pauseSecret] = await Promise.all([
     liveRelease(kube, name),
     kube.find<KubeObject>(pauseSecretPath(name.namespace)),

@@ -1,6 +1,6 @@
 // Finds the Argo CD Application that deploys the server, and the one of its sources that renders the chart.
 import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { applicationsOf, describeApplication, TRACKING } from "./argoApplications";
@@ -36,7 +36,7 @@ export function hasSeveralSources(application: unknown): boolean {
 }
 
 export async function findServerApplication(
-  kube: KubeClient,
+  kube: KubeReader,
   server: ReleaseName,
 ): Promise<ServerApplication | Unsupported> {
   const [set, candidates] = await Promise.all([
@@ -54,7 +54,7 @@ export async function findServerApplication(
 }
 
 /** @throws Refused if no Application renders the server with Helm (I38) */
-export async function serverApplication(kube: KubeClient, server: ReleaseName): Promise<ServerApplication> {
+export async function serverApplication(kube: KubeReader, server: ReleaseName): Promise<ServerApplication> {
   const found = await findServerApplication(kube, server);
   if ("unsupported" in found)
     throw new Refused(`delivery argocd cannot be used, because ${found.unsupported}`, "I38");

@@ -1,7 +1,7 @@
 import { kubePermissions } from "../../cluster/permission";
 import { removeConfig, setConfig, kubectl } from "../../config/commands";
 import { appliedBy, type DeliveryFacts } from "../deliveryFacts";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import { ownValues, helmReleaseOf, type ReleaseName, APPLYING_ANNOTATION } from "../release";
 import { ownChart } from "./ownChart";
 import { withValuesFrom } from "./valuesFrom";
@@ -28,7 +28,7 @@ export function releasePlace(of: ReleaseName): [collection: string, name: string
  * that subchart.
  */
 async function withEffectiveValues(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
   found: HelmRelease,
 ): Promise<FluxRelease> {

@@ -1,5 +1,5 @@
 import { at, listAt, numberAt, textAt } from "../../cluster/fields";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { findSource, type SourceRef } from "./fluxSources";
 import { releasesPath } from "./fluxFacts";
@@ -21,7 +21,7 @@ export interface FluxNeed {
  * the same rules as in helm-controller.
  */
 export async function fluxNeeds(
-  kube: KubeClient,
+  kube: KubeReader,
   release: HelmRelease,
   namespace: string,
 ): Promise<FluxNeed[]> {

@@ -1,6 +1,6 @@
 import type { KubeObject } from "../../cluster/kubeObject";
 import { OPERATOR_GROUP } from "./resourceSet";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 
 /** Tells kustomize-controller to leave this one object alone, even when a parent runs again. */
 export const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
@@ -60,7 +60,7 @@ export interface Owner extends Applier {
  * @throws KubeError if one of them does not exist
  */
 export async function pausedOwners(
-  kube: Pick<KubeClient, "get">,
+  kube: Pick<KubeReader, "get">,
   object: KubeObject | undefined,
 ): Promise<Owner[]> {
   const owners: Owner[] = [];

@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { Kustomization } from "./fluxObjects";
 
@@ -52,7 +52,7 @@ export function describeSource(ref: SourceRef): string {
  * the source does not exist.
  */
 export async function findSource(
-  kube: KubeClient,
+  kube: KubeReader,
   ref: SourceRef,
 ): Promise<{ readonly path: string; readonly object: FluxSource } | undefined> {
   const place = `namespaces/${encodeURIComponent(ref.namespace)}/${pluralOf(ref)}/${encodeURIComponent(ref.name)}`;

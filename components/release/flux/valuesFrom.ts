@@ -1,6 +1,6 @@
 import { parse } from "yaml";
 import { at, booleanAt, listAt, textAt, isMap } from "../../cluster/fields";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../cluster/text";
 import { GO_YAML } from "../values/goYaml";
@@ -26,7 +26,7 @@ interface Referred {
  * @param namespace the HelmRelease's namespace, from which Flux reads the objects
  */
 export async function withValuesFrom(
-  kube: KubeClient,
+  kube: KubeReader,
   release: HelmRelease,
   namespace: string,
 ): Promise<HelmRelease> {
@@ -76,7 +76,7 @@ export function pathParts(path: string): (string | number)[] {
     .filter((part) => part !== "");
 }
 
-async function readReference(kube: KubeClient, reference: unknown, namespace: string): Promise<Referred> {
+async function readReference(kube: KubeReader, reference: unknown, namespace: string): Promise<Referred> {
   const name = referenceName(reference);
   const found = await readReferenceText(kube, reference, namespace);
   if (found.text === undefined) return { name, ...found };
@@ -94,7 +94,7 @@ async function readReference(kube: KubeClient, reference: unknown, namespace: st
  * entry or this user may not read the object. Returns neither field if an optional object or key is missing.
  */
 async function readReferenceText(
-  kube: KubeClient,
+  kube: KubeReader,
   reference: unknown,
   namespace: string,
 ): Promise<{ readonly text?: string; readonly why?: string }> {

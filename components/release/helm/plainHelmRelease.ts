@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import { plainRelease } from "../record/helmName";
 import type { ReleaseName, Release } from "../release";
 import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord";
@@ -33,7 +33,7 @@ export function reviewRevision(name: ReleaseName, others: string): Remedy {
  * Pulumi's layers and the steps' changes. Returns undefined if Helm has no such release.
  */
 export async function readPlainHelmRelease(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
 ): Promise<Release | undefined> {
   const [revisions, layers] = await Promise.all([
@@ -71,7 +71,7 @@ export async function readPlainHelmRelease(
  * are none.
  */
 export async function foreignRevisions(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
   release: Release,
 ): Promise<string | undefined> {

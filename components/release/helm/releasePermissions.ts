@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { plainRelease } from "../record/helmName";
 import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord";
@@ -18,7 +18,7 @@ interface Kind {
  * object, including unchanged ones, and fails at the first that it may not read. That would leave the server
  * stopped with a changed config.
  */
-export async function releasePermissions(kube: KubeClient, config: ReleaseName): Promise<KubePermission[]> {
+export async function releasePermissions(kube: KubeReader, config: ReleaseName): Promise<KubePermission[]> {
   // If Helm's release record cannot be read, the permission check reports the missing permission.
   const revisions = await helmRevisions(kube, plainRelease(config)).catch(() => []);
   const revision = deployedOf(revisions);
@@ -38,7 +38,7 @@ export async function releasePermissions(kube: KubeClient, config: ReleaseName):
   });
 }
 
-async function kindsOf(kube: KubeClient, apiVersion: string): Promise<readonly Kind[]> {
+async function kindsOf(kube: KubeReader, apiVersion: string): Promise<readonly Kind[]> {
   const path = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
   return (await kube.find<KubeObject & { resources?: readonly Kind[] }>(path))?.resources ?? [];
 }

@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import { record } from "../../openbao/openBaoStatus";
 import { recordedRelease } from "./helmName";
 import { helmRecord, helmRevisions, type HelmRecord } from "./helmRecord";
@@ -16,7 +16,7 @@ export interface AppliedByHelm {
 
 /** Reads the release's newest Helm revision. Returns undefined if Helm has no record of the release. */
 export async function appliedByHelm(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
   release: Release,
 ): Promise<AppliedByHelm | undefined> {

@@ -1,6 +1,6 @@
 import { gunzipSync, gzipSync } from "node:zlib";
 import { at, listAt } from "../../cluster/fields";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
 import type { HelmPlace } from "./helmName";
@@ -54,7 +54,7 @@ export interface HelmRecord {
  * @param all true to include superseded revisions. @default false
  */
 export async function helmRevisions(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, name }: HelmPlace,
   all = false,
 ): Promise<HelmRevision[]> {

@@ -1,6 +1,6 @@
 import { parseAllDocuments } from "yaml";
 import { isOurs, managersOf, toFieldOwner, ownersOf, describeOwner } from "../../cluster/fieldOwners";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
 import { GO_YAML } from "../values/goYaml";
@@ -44,7 +44,7 @@ const APPLIERS = /^(helm|helm-controller|kube-controller-manager)$/;
  * @throws Error if the manifest cannot be parsed, without quoting it; KubeError.
  */
 export async function manifestDrift(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   manifest: string,
 ): Promise<ManifestComparison> {

@@ -1,7 +1,7 @@
 // Without an object that Pulumi can patch, the Helm values that the migration sets are stored in layers: two
 // ConfigMaps that Pulumi creates, and the overlay that steps write into the pause Secret.
 import { parse, stringify } from "yaml";
-import { removeIfExists, type KubeClient } from "../../cluster/kubeClient";
+import { removeIfExists, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
 import type { ReleaseName } from "../release";
@@ -46,7 +46,7 @@ export function applyLayers(
 type Layers = readonly [raft?: WithData, pauseSecret?: WithData, replicas?: WithData];
 
 /** Reads the objects that contain this program's Helm values, in the order in which they are applied. */
-export function readLayers(kube: KubeClient, { namespace }: ReleaseName): Promise<Layers> {
+export function readLayers(kube: KubeReader, { namespace }: ReleaseName): Promise<Layers> {
   return Promise.all([
     kube.find<WithData>(layerPath(namespace, "raft")),
     kube.find<WithData>(pauseSecretPath(namespace)),

@@ -4,7 +4,7 @@
 import type { V1Service, V1StatefulSet } from "@kubernetes/client-node";
 import type { PlannedWrite } from "../../cluster/dryRun";
 import { at, nameOf } from "../../cluster/fields";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
 import { serverContainer } from "../../cluster/serverContainer";
@@ -77,7 +77,7 @@ export async function renderedWrites(
  * Derives the objects that the values for Raft add or change, without running Helm. They are in Helm's order:
  * new objects first, then the StatefulSet, then the routes.
  */
-export async function derivedWrites(kube: KubeClient, source: RaftSource): Promise<PlannedWrite[]> {
+export async function derivedWrites(kube: KubeReader, source: RaftSource): Promise<PlannedWrite[]> {
   const { namespace, set, values, raftConfig } = source;
   const name = nameOf(set);
   const isOn = (...path: string[]): boolean => String(at(values, ...path)) !== "false";
@@ -112,7 +112,7 @@ export async function derivedWrites(kube: KubeClient, source: RaftSource): Promi
 
 /** Leaves out the creation of each object that exists. A quota would count such an object twice. */
 export async function withoutExisting(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   writes: readonly PlannedWrite[],
 ): Promise<PlannedWrite[]> {
@@ -175,7 +175,7 @@ export function routesToActivePod({ object, patch }: PlannedWrite, release: stri
  * the user may not list the kind or the cluster does not serve it.
  */
 async function findByName<T extends KubeObject>(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   kind: string,
   apiVersions: readonly string[],

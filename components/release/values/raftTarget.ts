@@ -1,7 +1,7 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { statefulSetsPath } from "../../cluster/paths";
 import { readPodProxy } from "../../cluster/podProxy";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { TlsConfig } from "../../config/platformConfig";
 import { raftTiming } from "../../config/raftClusterConfig";
@@ -36,7 +36,7 @@ export interface RaftTarget {
  * @throws ServerConfigError if the config is missing or not supported; KubeError if it cannot be read.
  */
 export async function raftTarget(
-  kube: KubeClient,
+  kube: KubeReader,
   target: RaftTarget,
   live: DesiredValues,
   largest: number,
@@ -67,7 +67,7 @@ export async function raftTarget(
  * deployed keeps what it has, because any change of its text would cost the servers another restart.
  */
 async function leavesStandbyReads(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release, standbyReads }: RaftTarget,
   live: DesiredValues,
 ): Promise<boolean> {
@@ -84,7 +84,7 @@ async function leavesStandbyReads(
  * default if that is not set.
  */
 export async function sourceConfig(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release }: Pick<RaftTarget, "namespace" | "release">,
   live: DesiredValues,
 ): Promise<ServerConfig> {
@@ -96,7 +96,7 @@ export async function sourceConfig(
  * Otherwise a route is chosen that bypasses the pods' HTTP proxy.
  */
 export async function joinRoute(
-  kube: KubeClient,
+  kube: KubeReader,
   server: Pick<RaftTarget, "namespace" | "release" | "tls">,
   live: DesiredValues,
 ): Promise<JoinRoute> {
@@ -119,7 +119,7 @@ export function existingRaftConfig(release: DesiredValues): ServerConfig | undef
  * Reads the chart's default server config from the live ConfigMap. The chart renders it with a leading empty
  * line and no final line break. Both are normalised, so that the text is what a user would copy into Git.
  */
-async function defaultConfig(kube: KubeClient, namespace: string, release: string): Promise<ServerConfig> {
+async function defaultConfig(kube: KubeReader, namespace: string, release: string): Promise<ServerConfig> {
   return renderedConfig(
     await kube.get<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`),
   );

@@ -1,6 +1,6 @@
 import { stringify } from "yaml";
 import type { EveryStep } from "../../cluster/stepFacts";
-import type { KubeClient } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
@@ -33,7 +33,7 @@ const ANYWHERE = "in your values, then apply the chart as you always do";
  * preview showed.
  */
 export async function raftValuesToApply(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
 ): Promise<Record<string, unknown>> {
   return layerOf(await kube.get<KubeObject>(layerPath(namespace, "raft")));

@@ -1,5 +1,5 @@
 import { at } from "../../../cluster/fields";
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import type { Remedy } from "../../../config/remedy";
 import {
   applicationError,
@@ -49,7 +49,7 @@ export interface RunningApplication {
 
 /** Returns undefined if the delivery syncs no Application, or if there is none that it could sync. */
 export async function readApplication(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
 ): Promise<ApplicationView | undefined> {
   if (!usesDelivery("argocd", name)) return undefined;

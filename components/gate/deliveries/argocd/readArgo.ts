@@ -1,4 +1,4 @@
-import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { listAt, nameOf, textAt } from "../../../cluster/fields";
 import { clean } from "../../../cluster/text";
@@ -40,7 +40,7 @@ export interface ArgoView {
  * Returns the Argo CD Applications that deploy into `namespace`, or undefined if Argo CD is not installed.
  */
 export async function readArgo(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release, delivery }: Pick<MigrationConfig, "namespace" | "release" | "delivery">,
 ): Promise<ArgoView[] | undefined> {
   const answer = await kube.find<KubeObject>(APPLICATIONS);

@@ -1,4 +1,4 @@
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import { fluxFacts } from "../../../release/flux/fluxFacts";
 import type { Kustomization } from "../../../release/flux/fluxObjects";
 import { pluralOf, sourceOf } from "../../../release/flux/fluxSources";
@@ -52,7 +52,7 @@ export function sourcePermissions(plural: string): KubePermission[] {
  * rollback also does), and read the variables that it substitutes.
  */
 export async function ownerPermissions(
-  kube: KubeClient,
+  kube: KubeReader,
   helmRelease: KubeObject | undefined,
 ): Promise<KubePermission[]> {
   // If an owner cannot be read, the check of its permissions reports that.

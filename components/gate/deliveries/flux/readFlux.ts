@@ -6,7 +6,7 @@ import { helmReleaseOf, type Release, type ReleaseName } from "../../../release/
 import type { Reader } from "../../read/reader";
 import { helmReleaseIn, fluxRelease, type HelmRelease } from "../../../release/flux/helmRelease";
 import { applierOf, kustomizationPath, type Applier } from "../../../release/flux/fluxOwner";
-import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord";
 import { isDisabled } from "../../../release/flux/resourceSet";
@@ -102,7 +102,7 @@ async function readFromHelmRelease<T>(
   reader: Reader,
   release: PendingRelease,
   what: string,
-  read: (kube: KubeClient, release: HelmRelease) => Promise<T>,
+  read: (kube: KubeReader, release: HelmRelease) => Promise<T>,
 ): Promise<Observed<T | undefined>> {
   const seen = await release;
   if (!seen.known) return seen;
@@ -115,7 +115,7 @@ async function readFromHelmRelease<T>(
  * Returns the chain of Kustomizations and ResourceSets that starts with `first`, each applied by the next. It
  * ends before a ResourceSet that is too far up to be paused, because the user need not be allowed to read it.
  */
-async function ownersOf(kube: KubeClient, first: Applier | undefined): Promise<readonly OwnerInChain[]> {
+async function ownersOf(kube: KubeReader, first: Applier | undefined): Promise<readonly OwnerInChain[]> {
   const found: OwnerInChain[] = [];
   let next = first;
   while (next !== undefined && found.length < MAX_OWNERS) {
@@ -141,7 +141,7 @@ async function ownersOf(kube: KubeClient, first: Applier | undefined): Promise<r
  * suspended. Flux makes a Kustomization wait until its dependencies have applied the newest revision of their
  * common source.
  */
-async function readDependents(kube: KubeClient, owner: OwnerView | undefined): Promise<readonly string[]> {
+async function readDependents(kube: KubeReader, owner: OwnerView | undefined): Promise<readonly string[]> {
   if (owner === undefined) return [];
   const collection = kustomizationPath(owner.namespace, "x").replace(/\/x$/, "");
   const answer = await kube.find<KubeObject>(collection);
@@ -190,7 +190,7 @@ async function readParts(reader: Reader, release: PendingRelease) {
 
 /** Returns the objects that an umbrella chart installs in addition to OpenBao, as Kind/name. */
 async function readOtherParts(
-  kube: KubeClient,
+  kube: KubeReader,
   name: ReleaseName,
   dependency: string,
   release: HelmRelease,

@@ -1,5 +1,5 @@
 import { booleanAt, listAt, textAt } from "../../../cluster/fields";
-import { KubeError, type KubeClient } from "../../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { clean } from "../../../cluster/text";
 import { permissionName, type KubePermission, kubePermissions } from "../../../cluster/permission";
@@ -45,7 +45,7 @@ const DEFAULT_ACCOUNT = /^--default-service-account=(.+)$/;
  * server's.
  */
 export async function readFluxAccount(
-  kube: KubeClient,
+  kube: KubeReader,
   release: unknown,
   config: ReleaseName,
   owner: OwnerView | undefined,
@@ -71,7 +71,7 @@ export async function readFluxAccount(
  * Returns helm-controller's default ServiceAccount. Returns undefined if none is set, or if the user may not
  * read the controller's Deployment.
  */
-async function defaultAccount(kube: KubeClient, namespace: string): Promise<string | undefined> {
+async function defaultAccount(kube: KubeReader, namespace: string): Promise<string | undefined> {
   const path = `/apis/apps/v1/namespaces/${encodeURIComponent(namespace)}/deployments/helm-controller`;
   const controller = await kube.find<KubeObject>(path).catch((error: unknown) => {
     if (error instanceof KubeError && error.status === 403) return undefined;
@@ -85,12 +85,12 @@ async function defaultAccount(kube: KubeClient, namespace: string): Promise<stri
 
 /** Checks one permission of a ServiceAccount with a LocalSubjectAccessReview, which stores nothing. */
 async function isAllowed(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   account: OwnerView,
   { verb, group, resource }: KubePermission,
 ): Promise<boolean> {
-  const path = `/apis/authorization.k8s.io/v1/namespaces/${namespace}/localsubjectaccessreviews`;
+  const path = `/apis/authorization.k8s.io/v1/namespaces/${namespace}/localsubjectaccessreviews` as const;
   const answer = await kube.create<KubeObject>(path, {
     apiVersion: "authorization.k8s.io/v1",
     kind: "LocalSubjectAccessReview",

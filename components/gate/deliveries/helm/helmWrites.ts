@@ -1,5 +1,5 @@
 // What only plain Helm adds to the dry runs of the Helm values for Raft.
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { ServerConfig } from "../../../openbao/config/configBlocks";
 import type { PlannedWrite } from "../../../cluster/dryRun";
@@ -18,7 +18,7 @@ import { helmOwnerOf } from "../../../release/record/helmName";
  * @param pendingConfig the server config for Raft, or "" if none can be built
  */
 export async function renderWithHelm(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   pendingConfig: Promise<ServerConfig>,
   timeoutMs: number,
@@ -41,7 +41,7 @@ export async function renderWithHelm(
  * adopt an object that it did not create, whereas Flux and Argo CD adopt it.
  */
 export async function whyHelmCannotAdopt(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   { object }: PlannedWrite,
 ): Promise<string | undefined> {

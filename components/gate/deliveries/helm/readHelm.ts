@@ -1,5 +1,5 @@
 import type { MigrationConfig } from "../../../config/configSchema";
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import { subcharts } from "../../../release/helm/helmChart";
 import { deployedOf, helmRecord, helmRevisions } from "../../../release/record/helmRecord";
 import { deliveryOf } from "../../../release/deliveryOf";
@@ -32,7 +32,7 @@ export interface HelmView {
 
 /** Runs Helm at most twice: once to get its version, and once for a dry run of an upgrade. */
 export async function readHelm(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   timeoutMs: number,
 ): Promise<HelmView | undefined> {

@@ -1,4 +1,4 @@
-import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { at, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
 import {
@@ -39,7 +39,7 @@ const CORE = "/apis/velero.io/v1";
  * `newest` is undefined if no backup includes the namespace.
  */
 export async function readVelero(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
 ): Promise<{ readonly newest: VeleroView | undefined } | undefined> {
   const answer = await kube.find<KubeObject>(`${CORE}/backups`);

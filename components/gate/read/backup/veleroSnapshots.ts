@@ -1,4 +1,4 @@
-import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import {
   at,
@@ -51,7 +51,7 @@ export function startOf(backup: unknown): string {
 }
 
 export async function snapshotsView(
-  kube: KubeClient,
+  kube: KubeReader,
   backup: unknown,
   namespace: string,
 ): Promise<SnapshotsView> {
@@ -86,7 +86,7 @@ export async function snapshotsView(
  * Returns the PersistentVolumeClaims in `namespace` that have a ready snapshot in this backup. It checks the
  * VolumeSnapshots, and also the VolumeSnapshotContents, which outlive them.
  */
-export async function snapshotClaims(kube: KubeClient, backup: string, namespace: string): Promise<string[]> {
+export async function snapshotClaims(kube: KubeReader, backup: string, namespace: string): Promise<string[]> {
   const list = (path: string) => kube.find<KubeObject>(path).catch(() => undefined);
   const [objects, contents] = await Promise.all([
     list(`${SNAPSHOTS}/namespaces/${namespace}/volumesnapshots`),

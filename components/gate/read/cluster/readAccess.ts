@@ -1,6 +1,6 @@
 import { deliveryOf } from "../../../release/deliveryOf";
 import { helmReleaseOf } from "../../../release/release";
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import type { MigrationConfig, Stage } from "../../../config/configSchema";
 import { migrationMethod } from "../../../config/migrationMethod";
@@ -23,7 +23,7 @@ export interface AccessView {
  * namespace.
  */
 export async function readAccess(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   helmRelease: KubeObject | undefined,
   storage = config.namespace,
@@ -66,7 +66,7 @@ export async function readAccess(
  * @param namespace the namespace to check if the permission names none
  */
 export async function isAllowed(
-  kube: KubeClient,
+  kube: KubeReader,
   permission: KubePermission,
   namespace: string,
 ): Promise<boolean> {

@@ -1,7 +1,7 @@
 import type { V1Node, V1StatefulSet } from "@kubernetes/client-node";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { dryRun } from "../../../cluster/dryRun";
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { COPY_CONTAINER } from "../../../cluster/copyContainer";
@@ -89,7 +89,7 @@ export async function readAdmission(reader: Reader, raw: Raw): Promise<Observed<
 }
 
 async function admission(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   planned: PlannedObject,
 ): Promise<AdmissionView> {
@@ -101,7 +101,7 @@ async function admission(
 }
 
 async function copyDryRun(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   set: V1StatefulSet,
 ): Promise<AdmissionView | undefined> {
@@ -114,7 +114,7 @@ async function copyDryRun(
  * Sends the patch of step pause to the release as a dry run. A webhook may reject the patch, or replace
  * its values (F54).
  */
-async function pauseDryRun(kube: KubeClient, config: MigrationConfig): Promise<AdmissionView | undefined> {
+async function pauseDryRun(kube: KubeReader, config: MigrationConfig): Promise<AdmissionView | undefined> {
   const write = deliveryOf(config).pauseWrite?.(config);
   if (write === undefined) return undefined;
   const tried = await dryRun(kube, config.namespace, write);

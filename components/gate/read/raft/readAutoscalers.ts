@@ -1,4 +1,4 @@
-import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { nameOf, textAt } from "../../../cluster/fields";
 import { clean } from "../../../cluster/text";
@@ -53,7 +53,7 @@ const KINDS: readonly Kind[] = [
  * is skipped.
  */
 export async function readAutoscalers(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release }: { readonly namespace: string; readonly release: string },
 ): Promise<AutoscalerView[]> {
   const lists = await Promise.all(

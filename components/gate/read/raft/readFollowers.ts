@@ -1,6 +1,6 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { at, listAt, nameOf, textAt } from "../../../cluster/fields";
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { readPodProxy, type ProxyVariables } from "../../../cluster/podProxy";
 import { statefulSetView } from "../../../cluster/readWorkload";
@@ -82,7 +82,7 @@ export function readFollowers(
 }
 
 async function readStartScripts(
-  kube: KubeClient,
+  kube: KubeReader,
   namespace: string,
   set: V1StatefulSet,
 ): Promise<StartScript[]> {

@@ -1,7 +1,7 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { dryRun, type DryRun, type PlannedWrite } from "../../../cluster/dryRun";
 import { labelsAt, nameOf, textAt } from "../../../cluster/fields";
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { collectionPath, resourceOf } from "../../../cluster/paths";
 import { permissionName, kubePermissions, type KubePermission } from "../../../cluster/permission";
@@ -83,7 +83,7 @@ export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed
   const boundMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
   const { config } = reader;
   const isAhead = await isMergedBeforeStop(config, raw);
-  const read = async (kube: KubeClient): Promise<RaftWritesView> => {
+  const read = async (kube: KubeReader): Promise<RaftWritesView> => {
     const { writes: all, ...more } =
       onFile || isAhead ? await planned(kube, config, set, release, boundMs) : { writes: [] };
     const writes = onFile ? all : await raft.withoutExisting(kube, config.namespace, all);
@@ -121,7 +121,7 @@ async function isMergedBeforeStop(config: MigrationConfig, raw: Raw): Promise<bo
 }
 
 async function planned(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   set: V1StatefulSet & KubeObject,
   release: DesiredValues,
@@ -155,7 +155,7 @@ function podSets(
 }
 
 async function laterWrites(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release, replicas }: MigrationConfig,
   source: Pick<raft.RaftSource, "set" | "values">,
   first: readonly PlannedWrite[],
@@ -169,7 +169,7 @@ async function laterWrites(
   return raft.replicaWrites(source, live, replicas);
 }
 
-async function tryWrite(kube: KubeClient, config: MigrationConfig, write: PlannedWrite): Promise<WriteView> {
+async function tryWrite(kube: KubeReader, config: MigrationConfig, write: PlannedWrite): Promise<WriteView> {
   const answer = await dryRun(kube, config.namespace, write);
   if (answer.answer === "exists") {
     const words = await whyHelmCannotAdopt(kube, config, write);

@@ -1,7 +1,7 @@
 // Searches for OpenBao servers and their key Secrets without a config. `init` uses this, and so do the
 // remedies for a wrong name in the config.
 import { at, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
-import { KubeError, type KubeClient } from "../../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { secretsPath, statefulSetsPath } from "../../../cluster/paths";
 import { record } from "../../../openbao/openBaoStatus";
@@ -16,7 +16,7 @@ export interface FoundServer {
  * Lists the StatefulSets of the OpenBao chart in one namespace, or in all namespaces if none is given.
  * @throws KubeError if the request fails
  */
-export async function findServers(kube: KubeClient, namespace?: string): Promise<FoundServer[]> {
+export async function findServers(kube: KubeReader, namespace?: string): Promise<FoundServer[]> {
   const path = namespace === undefined ? "/apis/apps/v1/statefulsets" : statefulSetsPath(namespace);
   return (await kube.list<KubeObject>(path))
     .filter((set) => {
@@ -34,7 +34,7 @@ export async function findServers(kube: KubeClient, namespace?: string): Promise
  * Lists the OpenBao servers in this namespace or, if it has none, in all namespaces. A user who may not list
  * StatefulSets gets an empty result.
  */
-export async function findServersNearby(kube: KubeClient, namespace: string): Promise<FoundServer[]> {
+export async function findServersNearby(kube: KubeReader, namespace: string): Promise<FoundServer[]> {
   const here = await findServers(kube, namespace).catch(forbidden);
   return here.length > 0 ? here : findServers(kube).catch(forbidden);
 }
@@ -49,7 +49,7 @@ export interface SecretNames {
  * Lists the Secrets of a namespace, except Helm's and this program's own. Returns an empty list if the user
  * may not list Secrets.
  */
-export async function listSecretNames(kube: KubeClient, namespace: string): Promise<SecretNames[]> {
+export async function listSecretNames(kube: KubeReader, namespace: string): Promise<SecretNames[]> {
   const fieldSelector = "type!=helm.sh/release.v1";
   const secrets = await kube.list<KubeObject>(secretsPath(namespace), { fieldSelector }).catch(forbidden);
   return secrets

@@ -1,7 +1,7 @@
 // Reads the earlier revisions of the server, so that the diagnosis can suggest one to revert to.
 import { parseAllDocuments } from "yaml";
 import { labelsAt, listAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
-import type { KubeClient } from "../../../cluster/kubeClient";
+import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { serverContainer } from "../../../cluster/serverContainer";
 import type { MigrationConfig } from "../../../config/configSchema";
@@ -27,13 +27,13 @@ export interface ServerRevision {
 const MOST_REVISIONS = 30;
 
 /** Returns the revisions of the server, oldest first. */
-export function readRevisions(kube: KubeClient, config: MigrationConfig): Promise<ServerRevision[]> {
+export function readRevisions(kube: KubeReader, config: MigrationConfig): Promise<ServerRevision[]> {
   const place = deliveryOf(config).upgradedRelease?.(config);
   return place !== undefined ? ofHelm(kube, config, place) : ofStatefulSet(kube, config);
 }
 
 async function ofHelm(
-  kube: KubeClient,
+  kube: KubeReader,
   config: MigrationConfig,
   place: HelmPlace,
 ): Promise<ServerRevision[]> {
@@ -53,7 +53,7 @@ async function ofHelm(
 }
 
 async function ofStatefulSet(
-  kube: KubeClient,
+  kube: KubeReader,
   { namespace, release }: MigrationConfig,
 ): Promise<ServerRevision[]> {
   const all = await kube.list<KubeObject & { data?: unknown }>(

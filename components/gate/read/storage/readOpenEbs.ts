@@ -2,7 +2,7 @@
 // node, unless their own object for the volume has spec.shared: "yes". They read that field at every mount, whereas
 // the StorageClass only gives it its first value.
 import { textAt } from "../../../cluster/fields";
-import { KubeError, type KubeClient } from "../../../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../../../cluster/kubeClient";
 
 const DRIVERS = new Map([
   ["zfs.csi.openebs.io", { group: "zfs.openebs.io", version: "v1", plural: "zfsvolumes" }],
@@ -20,7 +20,7 @@ export interface OpenEbsVolume {
 
 /** Returns undefined, without a request, for a PersistentVolume of any other driver. */
 export async function readOpenEbsVolume(
-  kube: KubeClient,
+  kube: KubeReader,
   volume: unknown,
 ): Promise<OpenEbsVolume | undefined> {
   const driver = DRIVERS.get(textAt(volume, "spec", "csi", "driver") ?? "");

@@ -1,6 +1,6 @@
 // Finds the workloads that unseal or initialise the server, in every namespace that the user may read.
 import { at, labelsAt, nameOf, textAt } from "../../../cluster/fields";
-import { itemsOf, type KubeClient } from "../../../cluster/kubeClient";
+import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { clean } from "../../../cluster/text";
 import { appliedByHelm } from "../../../release/record/appliedByHelm";
@@ -37,7 +37,7 @@ export interface UnsealersView {
 type Failure = Extract<Observed<never>, { known: false }>;
 
 /** Runs a read. If it fails, the search notes that, and continues without the result. */
-type TryRead = <T>(what: string, read: (kube: KubeClient) => Promise<T>) => Promise<T | undefined>;
+type TryRead = <T>(what: string, read: (kube: KubeReader) => Promise<T>) => Promise<T | undefined>;
 
 /** Selects the pods that belong to no Deployment, StatefulSet, DaemonSet or Job. */
 const BARE_PODS = "!pod-template-hash,!controller-revision-hash,!job-name";
@@ -120,14 +120,14 @@ async function readObjects(namespace: string, tryRead: TryRead): Promise<Listed[
 }
 
 async function listIfServed(
-  kube: KubeClient,
+  kube: KubeReader,
   path: string,
   query?: Record<string, string>,
 ): Promise<unknown[]> {
   return itemsOf(path, await kube.find<KubeObject>(path, query));
 }
 
-async function readHooks(kube: KubeClient, { config }: Reader): Promise<Listed[]> {
+async function readHooks(kube: KubeReader, { config }: Reader): Promise<Listed[]> {
   const release = await findRelease(kube, config);
   const applied = release && (await appliedByHelm(kube, config, release));
   return (applied?.recorded.hooks ?? []).flatMap(objectsOf).map((object) => ({
