@@ -36,6 +36,9 @@ config:
   namespace:
     description: "string: the Kubernetes namespace in which OpenBao runs"
     default: openbao
+  namespaceUid:
+    description: "string: the uid of that namespace, which init records; no key or token is sent to a namespace with another uid; default: the uid in the stack's last update"
+    default: ""
   release:
     description: "string: name of OpenBao's StatefulSet, or of the Helm release that creates it"
     default: openbao

@@ -14,7 +14,7 @@ import { messageText } from "../run/stepOutput";
 import { exitCodeOf, withContexts } from "../steps/runStep";
 import { screenLines } from "./stage/progress";
 import { Interrupted, print, printError } from "./terminal";
-import type { KubeClient } from "../cluster/kubeClient";
+import { proveStackTarget } from "./stackTarget";
 
 /** The step id under which a command's snapshot appears in the journal. */
 export const SNAPSHOT_STEP = "snapshot-command";
@@ -38,7 +38,7 @@ interface Invocation {
 }
 
 /**
- * Connects to the stack's cluster and runs `work`. If that throws, the error is printed with its remedy.
+ * Connects to the cluster, proves that it is the stack's, and runs `work`. If that throws, the error is printed with its remedy.
  * @returns the exit code
  */
 export function runOnCluster(
@@ -55,12 +55,13 @@ export function runOnCluster(
     const input = readStepInput({ [STEP_INPUT]: JSON.stringify(stepInput(SNAPSHOT_STEP, config, "verify")) });
     print(`${title} ${clean(place.context)} / ${config.namespace} / ${config.release}`);
     try {
+      const target = await proveStackTarget(kube, stack, config);
       return await work({
         config,
         log,
         readFacts: async () => (await readStatusFacts(config, access, isDeadLocalProcess)).facts,
         withLease: (locked) =>
-          withContexts(kube as KubeClient, input, runIdentity(process.pid), place, (stepContext) =>
+          withContexts(target, input, runIdentity(process.pid), place, (stepContext) =>
             locked({ ...stepContext(step), log }),
           ),
       });

@@ -6,7 +6,8 @@ import { prose } from "../gate/statusText";
 import { stackConfig } from "./stackFile";
 import { runPulumi } from "./stage/loggedPulumi";
 import type { Dialogue } from "./terminal";
-import type { KubeClient } from "../cluster/kubeClient";
+import { uncheckedWriter } from "../access/uncheckedWriter";
+import { proveTarget } from "../access/provenTarget";
 
 const TRIES = 3;
 
@@ -31,13 +32,13 @@ export async function applyDecision({ effect }: Decision, folder: string, stack:
     if (code !== 0) throw new Error(`Pulumi could not save the config (exit code ${code})`);
     return;
   }
-  await withLiveAccess({ ...stackConfig(folder, stack), context: effect.context }, async ({ kube, why }) => {
+  const { context, namespaceUid } = effect;
+  const config = { ...stackConfig(folder, stack), context, namespaceUid };
+  await withLiveAccess(config, async ({ kube, why }) => {
     if (kube === undefined) throw new Error(why);
-    await (kube as KubeClient).mergePatch(
-      `/api/v1/persistentvolumes/${encodeURIComponent(effect.retainVolume)}`,
-      {
-        spec: { persistentVolumeReclaimPolicy: "Retain" },
-      },
-    );
+    const writer = uncheckedWriter(await proveTarget(kube, config));
+    await writer.mergePatch(`/api/v1/persistentvolumes/${encodeURIComponent(effect.retainVolume)}`, {
+      spec: { persistentVolumeReclaimPolicy: "Retain" },
+    });
   });
 }

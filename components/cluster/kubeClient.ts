@@ -125,6 +125,11 @@ export function kubeClient(config: KubeConfig): KubeClient & { close(): void } {
   return new RestClient(config, new KubeTransport(config));
 }
 
+/** Creates a client that can only read. Everything else in the program starts with one of these (see access/). */
+export function kubeReader(config: KubeConfig): KubeReader & { close(): void } {
+  return kubeClient(config);
+}
+
 class RestClient implements KubeClient {
   constructor(
     readonly config: KubeConfig,

@@ -148,19 +148,22 @@ export async function openPodSocket(config: KubeConfig, namespace: string, pod: 
 }
 
 /**
- * Returns an http.Agent that connects to a port of a pod through port-forwards, with TLS if `secure` is
- * given.
+ * Returns an http.Agent that connects to a port of a pod through port-forwards.
+ * @param identify returns the TLS settings, if the pod has TLS. Nothing is sent before it returns, or if it throws
  */
 export function podAgent(
   config: KubeConfig,
   namespace: string,
   pod: string,
   port: number,
-  secure?: () => Promise<PodTls>,
+  identify?: () => Promise<PodTls | undefined>,
 ): http.Agent {
   return streamAgent(`${pod}:${port} in ${namespace}`, async (closed) => {
-    const trust = await secure?.();
-    const raw = await openPodSocket(config, namespace, pod, port);
+    const opening = openPodSocket(config, namespace, pod, port);
+    const [trust, raw] = await Promise.all([identify?.(), opening]).catch((error: unknown) => {
+      opening.then((socket) => socket.destroy()).catch(() => undefined);
+      throw error;
+    });
     if (raw.errored !== null) throw raw.errored;
     return trust === undefined ? raw : startTls(raw, trust, closed);
   });

@@ -201,6 +201,13 @@ export const configSchema = z.strictObject({
     .optional()
     .describe("the kubeconfig context of the cluster; default: the current context"),
   namespace: dnsLabel.default("openbao").describe("the Kubernetes namespace in which OpenBao runs"),
+  namespaceUid: z
+    .string()
+    .regex(/^[-\w]{1,64}$/, "the uid of a namespace, as in its field metadata.uid")
+    .optional()
+    .describe(
+      "the uid of that namespace, which init records; no key or token is sent to a namespace with another uid; default: the uid in the stack's last update",
+    ),
   release: dnsLabel
     .default("openbao")
     .describe("name of OpenBao's StatefulSet, or of the Helm release that creates it"),

@@ -28,7 +28,7 @@ export function readableConfig(result: ConfigResult): MigrationConfig {
 
 /** Matches the config keys that identify the server, or determine how it is read. */
 const CLUSTER_ACCESS_KEYS =
-  /^(?:context|namespace|release|helmRelease|delivery|carry|snapshot|keySecret|keyFile|tls|unseal|tokenFile|rehearsal)$/;
+  /^(?:context|namespace|namespaceUid|release|helmRelease|delivery|carry|snapshot|keySecret|keyFile|tls|unseal|tokenFile|rehearsal)$/;
 
 /**
  * Returns true if `readableConfig` had to drop a value that determines how the cluster is read. The findings
@@ -67,7 +67,7 @@ function removeMember(parent: unknown, [key, ...rest]: readonly PropertyKey[]): 
 }
 
 /** The config keys that identify the server. */
-export const PLACE_KEYS: readonly string[] = ["context", "namespace", "release"];
+export const PLACE_KEYS: readonly string[] = ["context", "namespace", "namespaceUid", "release"];
 
 export function topKey(key: string): string {
   return key.slice(PROJECT.length + 1).split(/[.[]/)[0] ?? "";

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ConfigResult } from "../config/readConfig";
 import type { JournalEntry } from "../cluster/journal";
-import { kubeClient, type KubeReader } from "../cluster/kubeClient";
+import { type KubeReader, kubeReader } from "../cluster/kubeClient";
 import { grpcDebugWarning } from "../cluster/nodeEnvironment";
 import { outlastLease } from "./abandonedLease";
 import type { Row } from "./checks/check";
@@ -17,6 +17,7 @@ import { blocks, formatReport, shortReport, STOPPED, VERBOSE, type GateReport } 
 import { readClusterState, type ClusterAccess } from "./read/clusterState";
 import { placeOf, statusOf } from "./status";
 import { targetLine } from "./statusText";
+import { readNamespaceUid } from "../access/provenTarget";
 
 /**
  * The result of the preflight gate when nothing blocks the run. The cluster was reachable, so the client and
@@ -50,7 +51,9 @@ export async function passGate(result: ConfigResult, access?: ClusterAccess): Pr
   if (!run.preview && blocks(verdict)) noteRefusal(shortReport(verdict));
   await assertGate(verdict);
   if (kube === undefined) throw new Error("the gate passed without a cluster; this is a bug");
-  return { ...gate, kube, journal: valueOr(state.journal, []) };
+  // Each step reads the kubeconfig again, and must find the namespace that was approved here.
+  const namespaceUid = valueOr(state.namespace, undefined)?.uid ?? config.namespaceUid;
+  return { ...gate, config: { ...config, namespaceUid }, kube, journal: valueOr(state.journal, []) };
 }
 
 function hasNoAnswers({ unhealthy, rows }: GateReport): boolean {
@@ -75,11 +78,20 @@ export async function runGate(result: ConfigResult, access?: ClusterAccess): Pro
     return { ...evaluate(result, config, state, undefined, finalStage(config)), ...(kube && { kube }) };
   };
   if (access !== undefined) return judge(access, access.kube);
-  const ofStack = { rehearsal: () => readRehearsal(asked.rehearsal), stackTarget: readStackTarget };
-  // The client that the preflight gate reads with is closed when the gate ends, so the steps get a new
+  let lastTarget: ReturnType<typeof readStackTarget> | undefined;
+  const stackTarget: typeof readStackTarget = () => (lastTarget ??= readStackTarget());
+  const ofStack = { rehearsal: () => readRehearsal(asked.rehearsal), stackTarget };
+  // The client that the preflight gate reads with is closed when the gate ends, so the program gets a new
   // client.
-  return withLiveAccess(asked, (live) =>
-    judge({ ...live, ...ofStack }, live.kube && kubeClient(live.kube.config)),
+  return withLiveAccess(
+    asked,
+    (live) => judge({ ...live, ...ofStack }, live.kube && kubeReader(live.kube.config)),
+    // A stack that has recorded no namespace belongs to the one in which it first runs.
+    (kube) =>
+      stackTarget().then(
+        (target) => target?.namespaceUid ?? readNamespaceUid(kube, asked.namespace),
+        () => undefined,
+      ),
   );
 }
 

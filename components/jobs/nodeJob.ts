@@ -342,6 +342,7 @@ export async function startJob(ctx: StepContext, job: NodeJob): Promise<KubeObje
     jobs,
     buildJob(await withImageUser(kube, withoutCopyContainer(statefulSet)), placed, settings),
   );
+  if (created.metadata?.uid) ctx.startedJobs.add(created.metadata.uid);
   if (job.secretFiles !== undefined) await createFilesSecret(kube, input.namespace, created, job.secretFiles);
   return created;
 }

@@ -83,8 +83,17 @@ export interface OpenBao {
    * @throws OpenBaoUnreachable if no response arrives
    * @throws RateLimited if the quota keeps rejecting the request
    */
-  request(method: string, path: string, call?: OpenBaoCall): Promise<OpenBaoReply>;
+  request: (method: string, path: string, call?: OpenBaoCall) => Promise<OpenBaoReply>;
   close(): void;
+}
+
+/** A client that can send neither a token nor a body. */
+export interface StatusClient extends Omit<OpenBao, "request"> {
+  request: (
+    method: "GET",
+    path: string,
+    call?: OpenBaoCall & { readonly token?: never; readonly body?: never },
+  ) => Promise<OpenBaoReply>;
 }
 
 /**

@@ -1,22 +1,16 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { KubeReader } from "../cluster/kubeClient";
 import {
   isBusy,
-  openBaoOver,
   mutatingOpenBao,
   OpenBaoUnreachable,
   type OpenBao,
   type OpenBaoCall,
   type OpenBaoReply,
-  type StreamingOpenBao,
+  type StatusClient,
 } from "./openBaoClient";
-import { podAgent } from "../cluster/podSocket";
-import { podTrust, type TrustedServer } from "./podTrust";
 import { isMap } from "../cluster/fields";
 import { reveal, type Credential } from "./keys/concealed";
-import type { QuotaWait } from "./quota/rateLimited";
 
-const API_PORT = 8200;
 /** The delay before retrying a node that responded with an error. */
 const RETRY_DELAY_MS = 500;
 /** The timeout for status requests. It is short because a node that was given a wrong key never responds. */
@@ -59,27 +53,12 @@ export interface RaftPeer {
 }
 
 /**
- * Creates a client for the OpenBao server in one pod, connected through a port-forward. It uses TLS if the
- * config has `tls` settings.
- */
-export function openBaoInPod(
-  kube: KubeReader,
-  server: TrustedServer,
-  pod: string,
-  port = API_PORT,
-  quotaWait?: QuotaWait,
-): StreamingOpenBao {
-  const trust = podTrust(kube, server, pod);
-  return openBaoOver(podAgent(kube.config, server.namespace, pod, port, trust), pod, quotaWait);
-}
-
-/**
  * Reads the node's seal status.
  * @throws OpenBaoUnreachable
  * @throws UnexpectedReply if the response is not a seal status, which happens briefly while an OpenBao 2.6
  * node joins
  */
-export async function sealStatus(bao: OpenBao): Promise<SealStatus> {
+export async function sealStatus(bao: StatusClient): Promise<SealStatus> {
   const reply = await bao.request("GET", "/v1/sys/seal-status", { timeoutMs: STATUS_TIMEOUT_MS });
   const body = record(reply.body);
   const loaded = loadedSeal(reply);
@@ -232,7 +211,7 @@ export async function appliedIndex(bao: OpenBao): Promise<number | undefined> {
   return Number(record(reply.body)["raft_applied_index"] ?? 0);
 }
 
-function leaderReply(bao: OpenBao): Promise<OpenBaoReply> {
+function leaderReply(bao: StatusClient): Promise<OpenBaoReply> {
   return bao.request("GET", "/v1/sys/leader", { timeoutMs: STATUS_TIMEOUT_MS });
 }
 

@@ -21,9 +21,6 @@ export function podTrust(
   pod: string,
 ): (() => Promise<PodTls>) | undefined {
   if (tls === undefined) return undefined;
-  // Other pods, such as the temporary server of step final-snapshot, listen only on loopback and have no
-  // certificate.
-  if (!new RegExp(`^${release}-\\d+$`).test(pod)) return undefined;
   const servername = expectedServerName(release, tls, pod);
   let ca: Promise<string> | undefined;
   return async () => {

@@ -81,8 +81,10 @@ export interface StepContext {
   readonly lease: OwnedLease;
   /** The stack, context and namespace that printed commands refer to. */
   readonly place: Place;
+  /** The uids of the Jobs that this process has started. */
+  readonly startedJobs: Set<string>;
   /**
-   * Returns the OpenBao client for one pod. Each pod has one connection pool.
+   * Returns the OpenBao client for one pod. It connects only to a pod of the StatefulSet or of `startedJobs`.
    * @param port the port of a temporary server that does not listen on the usual one
    */
   bao(pod: string, port?: number): OpenBao;

@@ -13,6 +13,8 @@ import { docsPath } from "../config/commands";
 
 /** The environment variable that contains a step's input, as JSON. The input contains no secret. */
 export const STEP_INPUT = "OPENBAO_MIGRATION_STEP";
+/** The environment variable with the uid of the namespace that the gate has approved. */
+export const STEP_NAMESPACE_UID = "OPENBAO_MIGRATION_NAMESPACE_UID";
 
 /**
  * The environment variable that is "1" if key holders unseal and stage verify has a snapshot drill. Their rounds depend on

@@ -10,6 +10,8 @@ import { kubectl } from "../config/commands";
 import type { RemedyPart } from "../config/remedy";
 import { serverContainer } from "../cluster/serverContainer";
 import type { Query } from "../cluster/kubeTransport";
+import { hasServerName } from "../cluster/podOwner";
+import { nameOf } from "../cluster/fields";
 
 export type ServerPod = V1Pod & KubeObject;
 
@@ -53,7 +55,9 @@ export async function serverPods({ kube, input }: ServerAccess): Promise<ServerP
       `StatefulSet ${input.release} has no matchLabels in its selector, so its pods cannot be found`,
     );
   const labelSelector = labels.map(([key, value]) => `${key}=${value}`).join(",");
-  return kube.list<ServerPod>(podsPath(input.namespace), { labelSelector });
+  const selected = await kube.list<ServerPod>(podsPath(input.namespace), { labelSelector });
+  // The StatefulSet adopts a pod only if both the labels and the name are those of a server.
+  return selected.filter((pod) => hasServerName(nameOf(pod), input.release));
 }
 
 /**

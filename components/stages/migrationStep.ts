@@ -2,7 +2,7 @@ import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { existsSync } from "node:fs";
 import type { StepRecord } from "../run/stepRecord";
-import { SNAPSHOT_DRILL, STEP_INPUT, type WrittenInput } from "../run/stepInput";
+import { SNAPSHOT_DRILL, STEP_INPUT, type WrittenInput, STEP_NAMESPACE_UID } from "../run/stepInput";
 import { programDigest } from "../run/evidence/programDigest";
 import { STEP_STACK } from "../run/stepOutput";
 
@@ -36,6 +36,7 @@ export interface MigrationStepArgs {
   readonly record: StepRecord;
   /** The step's input. It contains no secret. */
   readonly input: WrittenInput;
+  readonly namespaceUid?: string | undefined;
   /**
    * True if the step must not run again when its input changes, because it records a past state.
    * @default false
@@ -63,6 +64,7 @@ export class MigrationStep extends pulumi.ComponentResource {
         environment: {
           [STEP_INPUT]: JSON.stringify(args.input),
           [STEP_STACK]: pulumi.getStack(),
+          ...(args.namespaceUid !== undefined && { [STEP_NAMESPACE_UID]: args.namespaceUid }),
           ...(args.hasSnapshotDrill === true && { [SNAPSHOT_DRILL]: "1" }),
           // This digest makes the preview show when the program has changed since the step ran.
           OPENBAO_MIGRATION_SCRIPT_SHA256: programDigest(),

@@ -3,7 +3,8 @@ import { clean } from "../cluster/text";
 import type { PassedGate } from "../gate/gate";
 import { isPastOldServer } from "../gate/progress";
 import { SETTINGS_NAME, storeSettings } from "../run/storedSettings";
-import type { KubeClient } from "../cluster/kubeClient";
+import { uncheckedWriter } from "../access/uncheckedWriter";
+import { proveTarget } from "../access/provenTarget";
 
 /**
  * Stores the settings in the cluster, except in a preview. They are neither a resource nor the input of a
@@ -21,7 +22,10 @@ export async function shareSettings({
       `The settings were not stored in the ConfigMap ${SETTINGS_NAME}: ${clean(why)}. Whoever takes this migration over may need your config file.`,
     );
   if (!state.settings.known) return warn(state.settings.why);
-  await storeSettings(kube as KubeClient, config, state.settings.value, isPastOldServer(state)).catch(
-    (error: Error) => warn(error.message),
-  );
+  try {
+    const writer = uncheckedWriter(await proveTarget(kube, config));
+    await storeSettings(writer, config, state.settings.value, isPastOldServer(state));
+  } catch (error) {
+    await warn((error as Error).message);
+  }
 }

@@ -57,7 +57,13 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
       const after = [...this.steps.slice(-1), ...(this.steps.length === first ? dependsOn : [])];
       const step = new MigrationStep(
         `${this.stageName}-${record.id}`,
-        { record, input, hasSnapshotDrill, ...(keepsInput.includes(record.id) && { keepsInput: true }) },
+        {
+          record,
+          input,
+          namespaceUid: this.config.namespaceUid,
+          hasSnapshotDrill,
+          ...(keepsInput.includes(record.id) && { keepsInput: true }),
+        },
         { parent: this, dependsOn: after },
       );
       this.steps.push(step);

@@ -37,7 +37,11 @@ export class StagePassed extends pulumi.ComponentResource {
         .filter(({ stage }) => stage === args.stage)
         .map(({ id }) => id),
     };
-    const step = new MigrationStep(`${name}-step`, { record, input, keepsInput: true }, { parent: this });
+    const step = new MigrationStep(
+      `${name}-step`,
+      { record, input, namespaceUid: args.config.namespaceUid, keepsInput: true },
+      { parent: this },
+    );
     this.finished = step.finished;
     this.registerOutputs({});
   }

@@ -1,18 +1,17 @@
 // Runs a step in its own process: reads the input, takes the Lease, runs the step's phases, records them in the
 // journal, and reports the result to Pulumi.
 import type { EveryStep } from "../cluster/stepFacts";
-import { loadKubeConfig, kubeClient, KubeError, type KubeClient } from "../cluster/kubeClient";
+import { loadKubeConfig, KubeError, kubeReader } from "../cluster/kubeClient";
 import { armFailpoint } from "../cluster/failpoint";
 import { Journal, isEntryOf } from "../cluster/journal";
 import { reportLine } from "../cluster/text";
-import { LeaseHeld, runIdentity, withLease, type OwnedLease } from "../cluster/lease";
+import { LeaseHeld, runIdentity, withLease } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
-import { openBaoInPod } from "../openbao/openBaoStatus";
 import { withThrottledPolls } from "../openbao/quota/throttledPolls";
 import { quotaWaitOf } from "../run/quotaWait";
 import { programDigest } from "../run/evidence/programDigest";
 import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
-import { readStepInput, type StepInput } from "../run/stepInput";
+import { readStepInput, type StepInput, STEP_NAMESPACE_UID } from "../run/stepInput";
 import { StillWaiting } from "../run/until";
 import { assertNotAborted } from "../run/waitGuard";
 import { type Observation, type Step, Refused, type StepContext } from "../run/step";
@@ -26,6 +25,9 @@ import { readKeys, readToken } from "../openbao/keys/keySource";
 import { watchLink } from "../cluster/link/leaseProbe";
 import { whileWatched } from "../run/unwatched";
 import { AwaitedMerge } from "../run/awaitedMerge";
+import { proveTarget, type ProvenTarget } from "../access/provenTarget";
+import { serverClient } from "../access/serverClients";
+import { uncheckedWriter } from "../access/uncheckedWriter";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
 
@@ -54,13 +56,14 @@ export function main(step: Step): void {
   const run = async (): Promise<StepResult> => {
     const input = readStepInput(process.env);
     armFailpoint(input.step);
-    const kube = kubeClient(loadKubeConfig(input.context));
+    const kube = kubeReader(loadKubeConfig(input.context));
     place = { ...place, context: kube.config.getCurrentContext(), namespace: input.namespace };
     const log = (text: string) =>
       output.message(currentStep === step ? input.step : currentStep.id, MESSAGE, text);
-    return watchLink(kube.config, input.namespace, { report: log }, (link) => {
+    return watchLink(kube.config, input.namespace, { report: log }, async (link) => {
       link.isOutage = runsInOutage(input.step);
-      return withContexts(kube, input, runIdentity(), place, (contextOf) =>
+      const target = await proveTarget(kube, { ...input, namespaceUid: process.env[STEP_NAMESPACE_UID] });
+      return withContexts(target, input, runIdentity(), place, (contextOf) =>
         runWithNext(step, input.step, contextOf, onNext),
       );
     });
@@ -90,17 +93,19 @@ export function main(step: Step): void {
  * id.
  */
 export function withContexts<T>(
-  kube: KubeClient,
+  target: ProvenTarget,
   input: StepInput,
   holder: string,
   place: Place,
   work: (contextOf: (id: string) => StepContext) => Promise<T>,
 ): Promise<T> {
+  const kube = uncheckedWriter(target);
   return withLease(kube, input.namespace, holder, async (lease) => {
     const pods = new Map<string, OpenBao>();
     const journal = new Journal(kube, input.namespace, lease.holder, programDigest(), JOURNAL_REUSE_MS);
+    const shared = { kube, journal, lease, place, startedJobs: new Set<string>() };
     try {
-      return await work((id) => createContext({ ...input, step: id }, kube, journal, lease, pods, place));
+      return await work((id) => createContext({ ...input, step: id }, target, shared, pods));
     } finally {
       for (const bao of pods.values()) bao.close();
     }
@@ -212,21 +217,20 @@ async function recordFound(journal: Journal, step: string, observed: object): Pr
 
 function createContext(
   input: StepInput,
-  kube: KubeClient,
-  journal: Journal,
-  lease: OwnedLease,
+  target: ProvenTarget,
+  shared: Pick<StepContext, "kube" | "journal" | "lease" | "place" | "startedJobs">,
   pods: Map<string, OpenBao>,
-  place: Place,
 ): StepContext {
+  const { kube, place, startedJobs } = shared;
   const ctx: StepContext = {
+    ...shared,
     input,
-    place,
-    kube,
-    journal,
-    lease,
     bao(pod, port) {
       const client =
-        pods.get(pod) ?? withThrottledPolls(openBaoInPod(kube, input, pod, port, quotaWaitOf(ctx, pod)));
+        pods.get(pod) ??
+        withThrottledPolls(
+          serverClient(target, pod, { port, startedJobs, quotaWait: quotaWaitOf(ctx, pod) }),
+        );
       pods.set(pod, client);
       return client;
     },

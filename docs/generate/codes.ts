@@ -262,7 +262,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F66: [
     "The version of this program, or the server that it targets, changed between two stages.",
-    "Follow the upgrade steps in CHANGELOG.md, and rehearse again.",
+    "After an upgrade, follow the steps in CHANGELOG.md, and rehearse again. Otherwise check that your kubeconfig leads to the right cluster.",
   ],
   F67: [
     "A rollback is in progress or was interrupted.",

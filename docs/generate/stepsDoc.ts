@@ -43,7 +43,8 @@ const BY_HAND = `## A step by hand
 
 A step reads its input as JSON from the environment variable \`OPENBAO_MIGRATION_STEP\`. The input contains no secrets. The schema is in
 \`components/run/stepInput.ts\`. Run the step in the project's folder, and never while \`pulumi up\` is running. Set
-\`OPENBAO_MIGRATION_STACK\` to your stack's name, which the step uses in the commands that it prints.
+\`OPENBAO_MIGRATION_STACK\` to your stack's name, which the step uses in the commands that it prints. Set
+\`OPENBAO_MIGRATION_NAMESPACE_UID\` to the uid of the namespace, so that the step refuses any other cluster.
 
 \`\`\`sh
 OPENBAO_MIGRATION_STEP='{"step":"services","namespace":"openbao","release":"openbao","replicas":3,

@@ -1,9 +1,11 @@
 import { tlsSchema } from "../../components/config/platformConfig";
 import type { KubeClient } from "../../components/cluster/kubeClient";
-import type { StreamingOpenBao, OpenBao } from "../../components/openbao/openBaoClient";
-import { openBaoInPod, health, sealStatus } from "../../components/openbao/openBaoStatus";
+import { type StreamingOpenBao, type OpenBao, openBaoOver } from "../../components/openbao/openBaoClient";
+import { health, sealStatus } from "../../components/openbao/openBaoStatus";
 import { firstPod, type SourceNames, podsOf } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
+import { podAgent } from "../../components/cluster/podSocket";
+import { podTrust, type TrustedServer } from "../../components/openbao/podTrust";
 
 export const TLS_SECRET = "openbao-tls";
 export const TLS_FOLDER = "/openbao/tls";
@@ -22,6 +24,11 @@ export interface ConnectionSettings {
   readonly names: SourceNames;
   /** Whether the servers' listener uses TLS. @default false */
   readonly tls?: boolean | undefined;
+}
+
+/** Connects to a throw-away server by its pod's name. The migration itself uses components/access/. */
+export function openBaoInPod(kube: KubeClient, server: TrustedServer, pod: string): StreamingOpenBao {
+  return openBaoOver(podAgent(kube.config, server.namespace, pod, 8200, podTrust(kube, server, pod)), pod);
 }
 
 /** Returns a client for the OpenBao server in one pod. The caller must close the client. */

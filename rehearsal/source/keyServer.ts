@@ -3,11 +3,11 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
-import { openBaoInPod } from "../../components/openbao/openBaoStatus";
 import { baoSession } from "./baoSession";
 import { KEY_SERVER } from "../objects/names";
 import { OWNED_LABEL } from "../objects/namespaces";
 import { waitUntilActive, isReady, type Pod } from "./sourceServer";
+import { openBaoInPod } from "../cluster/servers";
 
 const { namespace, release: name, mount, key } = KEY_SERVER;
 const POD = `${name}-0`;

@@ -7,6 +7,7 @@ import { runWithNext, withContexts } from "../../components/steps/runStep";
 import { configOf, raftFixture, standaloneFixture } from "../support/fixtures/gateFixture";
 import { pausedOnRaft } from "../support/fixtures/stepContext";
 import { RoundTrips } from "../support/fakes/roundTrips";
+import { proveTarget } from "../../components/access/provenTarget";
 
 const idle: Step = {
   id: "idle",
@@ -18,11 +19,14 @@ const idle: Step = {
   verify: () => Promise.resolve({}),
 };
 
-/** Counts the round trips of a step's process, from taking the Lease to releasing it. */
+/** Counts the round trips of a step's process, from the proof of the target to the release of the Lease. */
 async function roundTripsOf(step: Step): Promise<number> {
-  const { kube, input, place, bao } = (await pausedOnRaft(step.id).done("pause")).with({ withNext: true });
+  const fixture = await pausedOnRaft(step.id).done("pause");
+  fixture.kube.put("/api/v1/namespaces/openbao", {});
+  const { kube, input, place, bao } = fixture.with({ withNext: true });
   const trips = new RoundTrips();
-  await withContexts(trips.to(kube), input, "tester", place, (contextOf) =>
+  const target = await proveTarget(trips.to(kube), input);
+  await withContexts(target, input, "tester", place, (contextOf) =>
     runWithNext(
       step,
       step.id,
@@ -34,9 +38,9 @@ async function roundTripsOf(step: Step): Promise<number> {
 }
 
 describe("the number of sequential round trips", () => {
-  it("is 7 for a step that does nothing, and 2 more if the release must stay paused", async () => {
-    assert.equal(await roundTripsOf(idle), 7);
-    assert.equal(await roundTripsOf({ ...idle, needsPause: true }), 9);
+  it("is 8 for a step that does nothing, and 2 more if the release must stay paused", async () => {
+    assert.equal(await roundTripsOf(idle), 8);
+    assert.equal(await roundTripsOf({ ...idle, needsPause: true }), 10);
   });
 
   const job = { name: "guard", script: "guard.sh", timeoutSeconds: 1 };
@@ -55,15 +59,20 @@ describe("the number of sequential round trips", () => {
 
   it("includes only one observation of a step that follows in the same process", async () => {
     const observe: Step["observe"] = (ctx) => readServerState(ctx).then(() => idle.observe(ctx));
-    assert.equal(await roundTripsOf({ ...idle, next: () => [{ ...idle, id: "next", observe }] }), 12);
+    assert.equal(await roundTripsOf({ ...idle, next: () => [{ ...idle, id: "next", observe }] }), 13);
   });
 
   for (const fixtureOf of [standaloneFixture, raftFixture])
     it(`is at most 6 for the gate (${fixtureOf.name})`, async () => {
-      const { access, kube } = fixtureOf();
+      const { access, kube, bao } = fixtureOf();
       const trips = new RoundTrips();
-      const openBao = (pod: string) => trips.to(access.openBao(pod));
-      await readClusterState(configOf(), { ...access, kube: trips.to(kube), openBao });
+      const openBao = (pod: string) => trips.to(bao(pod));
+      await readClusterState(configOf(), {
+        ...access,
+        kube: trips.to(kube),
+        openBao,
+        provenServer: async (pod) => openBao(pod),
+      });
       assert.ok(trips.count <= 6, `${trips.count} round trips`);
     });
 });

@@ -12,6 +12,7 @@ const LAYERS = {
     ["checkout", "server"],
     ["release"],
     ["jobs"],
+    ["access"],
     ["run"],
     ["openbao"],
     ["cluster"],

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
-import { openBaoInPod, sealStatusIfUp } from "../../components/openbao/openBaoStatus";
+import { sealStatusIfUp } from "../../components/openbao/openBaoStatus";
 import { until } from "../../components/run/until";
 import { kubeconfigPath } from "../../rehearsal/cluster/layout";
 import { KEY_SECRET } from "../../rehearsal/objects/names";
@@ -18,6 +18,7 @@ import { isReady } from "../../rehearsal/source/sourceServer";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { toolPath } from "../../rehearsal/tools/tools";
+import { openBaoInPod } from "../../rehearsal/cluster/servers";
 
 export interface ProductionServer {
   /** The planted credential, the keys and the token. */

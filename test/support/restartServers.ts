@@ -1,6 +1,5 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import { podsPath } from "../../components/cluster/paths";
-import { openBaoInPod } from "../../components/openbao/openBaoStatus";
 import type { SourceContent } from "../../rehearsal/source/content";
 import { PODS } from "../../rehearsal/objects/names";
 import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
@@ -8,6 +7,7 @@ import { readSourceRootToken } from "../../rehearsal/source/tokens";
 import { verifySource } from "../../rehearsal/source/verifySource";
 import { untilReady } from "./podReady";
 import { healthOfServers, wholeCluster, type LookAtHealth } from "./fixtures/wholeCluster";
+import { openBaoInPod } from "../../rehearsal/cluster/servers";
 
 /** What the servers are restarted with; a test brings its own. */
 export interface RestartDeeds {

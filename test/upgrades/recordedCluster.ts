@@ -60,13 +60,19 @@ export class RecordedCluster {
 
   get access(): ClusterAccess {
     const now = new Date(Date.parse(this.record.time) + LATER_MS);
-    return { kube: this.kube, openBao: this.bao, now, retryMs: 0 };
+    return {
+      kube: this.kube,
+      openBao: this.bao,
+      provenServer: async (pod) => this.bao(pod),
+      now,
+      retryMs: 0,
+    };
   }
 
   context(input: StepContext["input"]): StepContext {
     const { kube, journal, bao } = this;
     return {
-      ...{ input, kube, journal, bao, place: PLACE },
+      ...{ input, kube, journal, bao, place: PLACE, startedJobs: new Set() },
       lease: { holder: "today", value: 1, assertHeld: () => Promise.resolve() },
       keys: () => readKeys(kube, input),
       token: () => readToken(kube, input),

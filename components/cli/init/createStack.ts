@@ -1,8 +1,6 @@
 // Creates the Pulumi stack for the `init` command.
-import { execFile } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { at, listAt, textAt } from "../../cluster/fields";
 import { pulumi, stackCommandLine } from "../../config/commands";
 import { passphrasePath, usesSavedPassphrase } from "../../config/savedPassphrase";
@@ -10,13 +8,12 @@ import { runPulumi } from "../stage/loggedPulumi";
 import { confirm } from "../terminal";
 import { chooseNewPassphrase, type InitTerminal } from "./newPassphrase";
 import { PROJECT } from "../../config/configSchema";
+import { askPulumi } from "../askPulumi";
 
 export interface StackOptions {
   readonly isLoggedIn: boolean;
   readonly savePassphrase: boolean;
 }
-
-const ANSWER_MS = 30_000;
 
 /**
  * Creates the stack.
@@ -78,7 +75,9 @@ async function blankCloudStack(): Promise<string | undefined> {
 }
 
 async function listStacks(): Promise<readonly unknown[]> {
-  return listAt(await askPulumi("stack", "ls", ...(existsSync("Pulumi.yaml") ? [] : ["--project", PROJECT])));
+  return listAt(
+    await askPulumi("stack", "ls", "--json", ...(existsSync("Pulumi.yaml") ? [] : ["--project", PROJECT])),
+  );
 }
 
 function shortName(stack: unknown): string {
@@ -123,15 +122,5 @@ export async function logIn(backend: string | undefined, terminal: InitTerminal)
 /** Returns true if the backend is Pulumi Cloud, which encrypts a stack's secrets with keys of its own. */
 async function isPulumiCloud(): Promise<boolean> {
   // If Pulumi does not answer, the stack gets a passphrase. One that the backend does not need does no harm.
-  return /^https?:/.test(String(at(await askPulumi("whoami"), "url")));
-}
-
-/** Returns the JSON output of a Pulumi command, or undefined if the command fails. */
-async function askPulumi(...command: readonly string[]): Promise<unknown> {
-  try {
-    const args = [...command, "--json", "--non-interactive"];
-    return JSON.parse((await promisify(execFile)("pulumi", args, { timeout: ANSWER_MS })).stdout);
-  } catch {
-    return undefined;
-  }
+  return /^https?:/.test(String(at(await askPulumi("whoami", "--json"), "url")));
 }

@@ -33,6 +33,7 @@ import type { ValuesSource } from "../../release/landing";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
 import { findMigration, type FoundMigration } from "./findMigration";
+import { readNamespaceUid } from "../../access/provenTarget";
 
 const READ_MS = 10_000;
 
@@ -40,6 +41,7 @@ type Ca = Pick<TlsConfig, "caSecret" | "caKey" | "caFile">;
 
 export interface Discovered extends FoundServer {
   readonly context: string;
+  readonly namespaceUid?: string;
   /** The name of the Helm release. Users know this name, and the StatefulSet's name may differ from it. */
   readonly helmRelease?: string;
   /** The tool that deploys the chart. Undefined if it could not be detected. */
@@ -81,13 +83,14 @@ export async function discover(
   // Errors are ignored here. The preflight gate reports later what cannot be read or parsed.
   const read = async <T>(work: () => T | Promise<T>) =>
     valueOr(await observe("", READ_MS, async () => work()), undefined);
-  const [statefulSet, serverConfig = "", secrets = [], deliveryFacts] = await Promise.all([
+  const [statefulSet, serverConfig = "", secrets = [], deliveryFacts, namespaceUid] = await Promise.all([
     kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`),
     read(async () =>
       renderedConfig(await kube.get(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`)),
     ),
     read(() => listSecretNames(kube, namespace)),
     read(() => readDelivery(kube, { ...server, delivery: "helm" })),
+    read(() => readNamespaceUid(kube, namespace)),
   ]);
   const configuredStorage = await read(() => sourceStorage(serverConfig).type);
   const hasTls = await read(() => listenerTls(serverConfig).enabled);
@@ -113,6 +116,7 @@ export async function discover(
   return {
     ...server,
     context,
+    ...(namespaceUid && { namespaceUid }),
     ...(helmRelease && { helmRelease }),
     ...(delivery && { delivery }),
     ...(deliveryFacts?.application && { application: deliveryFacts.application }),

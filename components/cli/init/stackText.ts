@@ -114,7 +114,10 @@ export function stackText(found: Discovered, answers: Answers, stack: string): s
 }
 
 /** Returns the beginning of the file: the stage, and the keys that identify the server. */
-export function serverEntries({ context, namespace, release, delivery }: Discovered, stage: Stage): string[] {
+export function serverEntries(
+  { context, namespace, namespaceUid, release, delivery }: Discovered,
+  stage: Stage,
+): string[] {
   return [
     `# The config for the real cluster. ${docsPath("config.md")} describes every key.`,
     "config:",
@@ -125,6 +128,9 @@ export function serverEntries({ context, namespace, release, delivery }: Discove
     ),
     ...entry("The kubeconfig context. The program uses no other context.", "context", context),
     ...entry("OpenBao's namespace.", "namespace", namespace),
+    ...(namespaceUid === undefined
+      ? []
+      : entry("No key or token is sent to a namespace with another uid.", "namespaceUid", namespaceUid)),
     ...entry("OpenBao's StatefulSet.", "release", release),
     ...entry(
       "The tool that deploys the Helm chart: flux, helm, argocd, or external (any other tool).",

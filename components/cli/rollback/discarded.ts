@@ -19,6 +19,7 @@ import { readToken } from "../../openbao/keys/keySource";
 import type { Credential } from "../../openbao/keys/concealed";
 import { createIgnoredFolder } from "../../cluster/gitIgnore";
 import { windowFor } from "../../openbao/inventory/readWindow";
+import { lastNamespaceUid } from "../askPulumi";
 
 /** The folder in the project that receives the snapshot and the names. Git ignores it. */
 const FOLDER = "discarded";
@@ -107,17 +108,21 @@ function withLeader<T>(
   stack: string,
   work: (leader: Leader) => Promise<T>,
 ): Promise<T | undefined> {
-  return withLiveAccess(config, async (access) => {
-    const onRaft = (await readStatus(config, access, stack)).servers.filter(
-      ({ storage }) => storage === "raft",
-    );
-    const { kube } = access;
-    if (kube === undefined || onRaft.length === 0) return undefined;
-    const leader = onRaft.find(({ state }) => state === "active");
-    if (leader === undefined) throw new Error("no server is the Raft leader");
-    const token = await readToken(kube, config);
-    return work({ kube, bao: access.openBao(leader.pod), token });
-  });
+  return withLiveAccess(
+    config,
+    async (access) => {
+      const onRaft = (await readStatus(config, access, stack)).servers.filter(
+        ({ storage }) => storage === "raft",
+      );
+      const { kube } = access;
+      if (kube === undefined || onRaft.length === 0) return undefined;
+      const leader = onRaft.find(({ state }) => state === "active");
+      if (leader === undefined) throw new Error("no server is the Raft leader");
+      const token = await readToken(kube, config);
+      return work({ kube, bao: await access.provenServer(leader.pod), token });
+    },
+    () => lastNamespaceUid(stack),
+  );
 }
 
 async function readLoss(

@@ -34,7 +34,10 @@ export const repairCommand: Command = {
     const stack = stackName(parseArguments(args, {}, USAGE).positionals, USAGE);
     const config = stackConfig(process.cwd(), stack, [...UNSEAL_KEYS, "delivery", "replicas", "carry"]);
     const words = { title: "Repair of", failure: "The repair has stopped" };
-    return runOnCluster({ stack, config, step: "repair-command", ...words }, repair);
+    return runOnCluster(
+      { stack, config: { ...config, tokenFile: undefined }, step: "repair-command", ...words },
+      repair,
+    );
   },
 };
 

@@ -18,7 +18,7 @@ export const unsealCommand: Command = {
   usage: USAGE,
   async run(args) {
     const stack = stackName(parseArguments(args, {}, USAGE).positionals, USAGE);
-    const config = stackConfig(process.cwd(), stack, UNSEAL_KEYS);
+    const config = { ...stackConfig(process.cwd(), stack, UNSEAL_KEYS), tokenFile: undefined };
     const words = { title: "Unsealing", failure: "The unsealing has stopped" };
     return runOnCluster({ stack, config, step: "unseal-command", ...words }, unseal);
   },

@@ -16,7 +16,11 @@ export const decisionSchema = z.strictObject({
   /** What a yes does: it sets config keys, or it gives a PersistentVolume the reclaim policy Retain. */
   effect: z.union([
     z.strictObject({ config: z.record(z.string(), z.string()) }),
-    z.strictObject({ retainVolume: z.string(), context: z.string().optional() }),
+    z.strictObject({
+      retainVolume: z.string(),
+      context: z.string().optional(),
+      namespaceUid: z.string().optional(),
+    }),
   ]),
 });
 
@@ -62,7 +66,11 @@ function retainVolume(
     text: `Deleting the claim ${config.namespace}/${clean(claim.name)} would also delete the volume with your secrets. With the reclaim policy Retain, the volume would stay.`,
     question: "Set the volume's reclaim policy to Retain now?",
     // The kubeconfig's current context may change while the question is open.
-    effect: { retainVolume: claim.volume, context: report.place?.context },
+    effect: {
+      retainVolume: claim.volume,
+      context: report.place?.context,
+      namespaceUid: valueOr(state.namespace, undefined)?.uid,
+    },
   };
 }
 

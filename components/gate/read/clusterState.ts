@@ -3,7 +3,6 @@ import type { ClaimState } from "../../openbao/initClaim";
 import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/storedSettings";
 import type { JournalEntry } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
-import type { OpenBao } from "../../openbao/openBaoClient";
 import { migrationMethod, type MigrationMethod } from "../../config/migrationMethod";
 import type { QuotaView } from "./cluster/quota";
 import type { AccessView } from "./cluster/readAccess";
@@ -26,7 +25,7 @@ import type { EndpointsView, ServiceView, WebhookView } from "./raft/readNetwork
 import type { BudgetView } from "../../cluster/budget";
 import { readRaftWrites, type RaftWritesView } from "./raft/readRaftWrites";
 import type { RehearsalView, StackTarget } from "./backup/readRehearsal";
-import { readServers, type ServerAnswers } from "./server/readServers";
+import { readServers, type ServerAnswers, type ServerClients } from "./server/readServers";
 import type { ServerRevision } from "./server/readRevisions";
 import type { PeerLogs } from "./server/readPeerLogs";
 import { readSymptoms, type Elections, type NextPodView } from "./server/readSymptoms";
@@ -216,11 +215,10 @@ export interface NamespaceView {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-export interface ClusterAccess {
+export interface ClusterAccess extends ServerClients {
   /** The Kubernetes client. Absent if there is no usable kubeconfig, in which case `why` gives the reason. */
   readonly kube?: KubeReader;
   readonly why?: string;
-  readonly openBao: (pod: string) => OpenBao;
   /**
    * Reads the record that a rehearsal of the migration has passed. If this is omitted, the stack needs no
    * such record.
@@ -266,7 +264,7 @@ export async function readClusterState(
   const surroundings = readRelatedObjects(reader, cluster);
   const nodes = readNodes(reader, cluster.pods);
   const { objects: claimObjects, ...claims } = readClaims(reader);
-  const servers = readServers(reader, cluster.pods, cluster.secretObject, access.openBao);
+  const servers = readServers(reader, cluster.pods, cluster.secretObject, access);
   const admission = readAdmission(reader, { set: cluster.set, nodes: nodes.objects, pods: cluster.pods });
   const rehearsal = observe("the rehearsal's evidence", reader.timeoutMs, async () => access.rehearsal?.());
   const parts: Pending<Part> = {

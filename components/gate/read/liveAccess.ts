@@ -1,43 +1,55 @@
 // Connects to the cluster that a stack's config names, for the preflight gate and for the commands. Nothing
 // here depends on the Pulumi SDK.
 import { awaitCredentials } from "../../cluster/credentialPlugin";
-import { kubeClient, loadKubeConfig } from "../../cluster/kubeClient";
+import { loadKubeConfig, kubeReader, type KubeReader } from "../../cluster/kubeClient";
 import { clean } from "../../cluster/text";
 import type { MigrationConfig } from "../../config/configSchema";
-import type { OpenBao } from "../../openbao/openBaoClient";
-import { openBaoInPod } from "../../openbao/openBaoStatus";
+import type { OpenBao, StatusClient } from "../../openbao/openBaoClient";
 import { locateRelease, renderedName } from "../../release/locateRelease";
 import type { ClusterAccess } from "./clusterState";
 import { observe } from "./observed";
+import { proveTarget } from "../../access/provenTarget";
+import { serverClient, statusClient } from "../../access/serverClients";
 
 /**
  * Runs `read` against the cluster of the kubeconfig, and then closes all connections, because an open
  * connection would keep the process alive.
+ * @param recordedUid finds the uid of the stack's namespace for a config without the key namespaceUid
  */
 export async function withLiveAccess<T>(
   config: MigrationConfig,
   read: (access: ClusterAccess) => Promise<T>,
+  recordedUid?: (kube: KubeReader) => Promise<string | undefined>,
 ): Promise<T> {
-  let kube: ReturnType<typeof kubeClient>;
+  let kube: ReturnType<typeof kubeReader>;
   try {
-    kube = kubeClient(loadKubeConfig(config.context));
+    kube = kubeReader(loadKubeConfig(config.context));
   } catch (error) {
     const openBao = (): never => {
       throw new Error("there is no kubeconfig; this is a bug");
     };
-    return read({ why: clean((error as Error).message, 300), openBao });
+    return read({ why: clean((error as Error).message, 300), openBao, provenServer: openBao });
   }
-  const servers = new Map<string, OpenBao>();
-  const openBao = (pod: string): OpenBao => {
-    const bao = servers.get(pod) ?? openBaoInPod(kube, { ...config, release: pod.replace(/-\d+$/, "") }, pod);
+  // The config may name the Helm release. The pods that are asked for have the name of its StatefulSet.
+  const serverOf = (pod: string): MigrationConfig => ({ ...config, release: pod.replace(/-\d+$/, "") });
+  const servers = new Map<string, StatusClient>();
+  const proven: OpenBao[] = [];
+  const openBao = (pod: string): StatusClient => {
+    const bao = servers.get(pod) ?? statusClient(kube, serverOf(pod), pod);
     servers.set(pod, bao);
+    return bao;
+  };
+  const provenServer = async (pod: string): Promise<OpenBao> => {
+    const namespaceUid = config.namespaceUid ?? (await recordedUid?.(kube));
+    const bao = serverClient(await proveTarget(kube, { ...serverOf(pod), namespaceUid }), pod);
+    proven.push(bao);
     return bao;
   };
   try {
     await awaitCredentials(kube.config);
-    return await read({ kube, openBao });
+    return await read({ kube, openBao, provenServer });
   } finally {
-    for (const one of [kube, ...servers.values()]) one.close();
+    for (const one of [kube, ...servers.values(), ...proven]) one.close();
   }
 }
 

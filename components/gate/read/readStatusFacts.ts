@@ -19,6 +19,10 @@ import { readEach } from "./server/readServers";
 import { readSymptoms } from "./server/readSymptoms";
 import { claimView } from "./storage/readStorage";
 import { readUnsealers } from "./workloads/readUnsealers";
+import { describeOtherNamespace, readNamespaceUid } from "../../access/provenTarget";
+import type { KubeReader } from "../../cluster/kubeClient";
+import { docsPath } from "../../config/commands";
+import { ifForbidden } from "../../release/ifForbidden";
 
 export type StatusFacts = Pick<
   ClusterState,
@@ -69,8 +73,9 @@ export async function readStatusFacts(
   const limited = { groupTimeoutMs, ...live };
   // The API server is tested first, so that an unreachable server costs one timeout and not one for each
   // read.
-  const api = await readerWith(asked, limited).read("the API server", (kube) => kube.get("/version"));
-  const access: ClusterAccess = api.known ? limited : { why: api.why, openBao: live.openBao };
+  const api = await readerWith(asked, limited).read("the API server", (kube) => otherNamespace(kube, asked));
+  const why = api.known ? api.value : api.why;
+  const access: ClusterAccess = why === undefined ? limited : { ...live, kube: undefined, why };
   const config = await located(asked, access);
   const { namespace, release } = config;
   const reader = readerWith(config, access);
@@ -130,4 +135,16 @@ export async function readStatusFacts(
     application: await application,
   };
   return { facts, config, findUnsealers: () => readUnsealers(reader, set) };
+}
+
+/** The status of another cluster's server would tell key holders to type their key shares there. */
+async function otherNamespace(
+  kube: KubeReader,
+  { namespace, namespaceUid }: MigrationConfig,
+): Promise<string | undefined> {
+  if (namespaceUid === undefined) return void (await kube.get("/version"));
+  // Somebody who only watches the migration may lack the permission to read the namespace.
+  const uid = await readNamespaceUid(kube, namespace).catch(ifForbidden(namespaceUid));
+  if (uid === namespaceUid) return undefined;
+  return `${describeOtherNamespace(namespace, uid, namespaceUid)}. See ${docsPath("troubleshooting.md#the-stack-was-made-for-another-namespace")}`;
 }

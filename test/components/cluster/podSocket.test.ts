@@ -1,13 +1,9 @@
 import assert from "node:assert/strict";
 import { setImmediate as turn } from "node:timers/promises";
 import { once } from "node:events";
-import { createServer } from "node:http";
 import { PassThrough, type Duplex } from "node:stream";
-import { kubeClient } from "../../../components/cluster/kubeClient";
 import { OpenBaoUnreachable, openBaoOver } from "../../../components/openbao/openBaoClient";
-import { openBaoInPod } from "../../../components/openbao/openBaoStatus";
 import { PodSocket, streamAgent } from "../../../components/cluster/podSocket";
-import { configOf } from "../../support/fakes/apiServer";
 
 describe("a port-forward that fails while nobody listens yet", () => {
   it("keeps its error for the one who opens it, and does not end the process (hazard F11)", async () => {
@@ -99,30 +95,6 @@ describe("a port-forward that the API server refuses", () => {
       bao.request("GET", "/v1/sys/health"),
       /no connection to openbao-0:8200 in openbao \(HTTP 403: .*get and create on pods\/portforward/,
     );
-  });
-});
-
-describe("a client of a server", () => {
-  it("reaches that pod by its name, and no Service (F50)", async () => {
-    const asked: (string | undefined)[] = [];
-    const api = createServer().on("upgrade", ({ url }, socket) => {
-      asked.push(url);
-      socket.end("HTTP/1.1 503 Service Unavailable\r\n\r\n");
-    });
-    await once(api.listen(0, "127.0.0.1"), "listening");
-    const kube = kubeClient(configOf(api));
-    const bao = openBaoInPod(kube, { namespace: "openbao", release: "openbao" }, "openbao-1");
-    try {
-      await assert.rejects(bao.request("PUT", "/v1/sys/init"), OpenBaoUnreachable);
-      assert.deepEqual(
-        new Set(asked),
-        new Set(["/api/v1/namespaces/openbao/pods/openbao-1/portforward?ports=8200"]),
-      );
-    } finally {
-      bao.close();
-      kube.close();
-      api.close();
-    }
   });
 });
 

@@ -49,14 +49,17 @@ describe("gate with hostile answers", () => {
             const answer = await real(path, query);
             return (path === SECRET ? answer : mutated(answer, next)) as never;
           };
-          const openBao: typeof access.openBao = (pod) => {
-            const bao = access.openBao(pod);
+          const openBao: typeof fixture.bao = (pod) => {
+            const bao = fixture.bao(pod);
             const ask = bao.request.bind(bao);
             bao.request = async (...call) => mutated(await ask(...call), next) as OpenBaoReply;
             return bao;
           };
           const config = configOf();
-          const gate = await runGate({ ok: true, config }, { ...access, openBao });
+          const gate = await runGate(
+            { ok: true, config },
+            { ...access, openBao, provenServer: async (pod) => openBao(pod) },
+          );
           assertInert(formatReport(gate.report));
           JSON.parse(reportJson(gate.report));
         },

@@ -129,7 +129,11 @@ describe("gate", () => {
   it("says one cause once when there is no kubeconfig, beside the faults of the config", async () => {
     const raw = { stage: "cutovr", replicas: 2, namspace: "x", namespace: "vault" };
     const result = parseConfig(raw);
-    const gate = await runGate(result, { why: 'context "x" is not there', openBao: () => assert.fail() });
+    const gate = await runGate(result, {
+      why: 'context "x" is not there',
+      openBao: () => assert.fail(),
+      provenServer: () => assert.fail(),
+    });
     assert.equal(gate.config.namespace, "vault");
     const text = formatReport(gate.report);
     for (const key of ["stage", "replicas", "namspace"])

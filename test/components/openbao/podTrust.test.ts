@@ -141,16 +141,3 @@ describe("OpenBao behind a TLS listener (hazard F61)", () => {
     assert.equal(podTrust(new FakeKube(), server, POD), undefined);
   });
 });
-
-describe("the copy that step final-snapshot starts", () => {
-  const server = { namespace: "openbao", release: "openbao", tls: { caSecret: "ca", caKey: "ca.crt" } };
-
-  it("is spoken to without TLS: it listens on its own loopback and has no certificate (F61)", () => {
-    assert.equal(podTrust(new FakeKube(), server, "openbao-raft-final-snapshot-x7k2p"), undefined);
-  });
-
-  it("is no server's pod: those are never spoken to without TLS", () => {
-    for (const pod of ["openbao-0", "openbao-12"])
-      assert.notEqual(podTrust(new FakeKube(), server, pod), undefined);
-  });
-});

@@ -23,7 +23,7 @@ describe("the stored settings", () => {
         .filter((key) => !(key in settingsSchema.shape))
         .sort()
         .join(" "),
-      "backup cleanup context harden keyFile namespace rollback stage tokenFile valuesFile",
+      "backup cleanup context harden keyFile namespace namespaceUid rollback stage tokenFile valuesFile",
     );
   });
 

@@ -35,6 +35,8 @@ describe("a step of a second run", () => {
       response.writeHead(lease === undefined ? 404 : 200).end(JSON.stringify(lease));
     server = createServer((request, response) => {
       void text(request).then((body) => {
+        if (request.url === "/api/v1/namespaces/openbao")
+          return void response.end('{"metadata":{"uid":"u"}}');
         asked.push(`${request.method} ${request.url}`);
         // Nothing else is answered: the step stands still.
         if (!request.url!.includes("/leases")) return answerOther();
@@ -62,7 +64,7 @@ describe("a step of a second run", () => {
     return { said: text(run.stdout), ended, interrupt };
   }
 
-  it("is refused while the first one is at work, names it, and asks for nothing but the Lease (F8, F9)", async () => {
+  it("is refused while the first one is at work, names it, and asks for nothing but the namespace and the Lease (F8, F9)", async () => {
     answerLease = (response) => {
       const metadata = { name: LEASE_NAME, resourceVersion: String(asked.length) };
       const renewTime = new Date().toISOString();

@@ -205,6 +205,7 @@ interface Release extends KubeObject {
       },
       kube,
       journal: new Journal(kube, NS, "tester"),
+      startedJobs: new Set(),
       lease: { holder: "tester", value: 1, assertHeld: () => Promise.resolve() },
       bao: () => assert.fail("no OpenBao here"),
       keys: () => assert.fail("no keys here"),

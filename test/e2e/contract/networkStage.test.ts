@@ -10,7 +10,6 @@ import { policiesPath, PROBE_LABEL } from "../../../components/cluster/networkPo
 import { networkPolicyObject, type Direction } from "../../../components/cluster/raftPolicyObjects";
 import { evaluate } from "../../../components/gate/evaluate";
 import { readClusterState } from "../../../components/gate/read/clusterState";
-import { openBaoInPod } from "../../../components/openbao/openBaoStatus";
 import { runHelm } from "../../../components/release/helm/runHelm";
 import { until } from "../../../components/run/until";
 import { networkProbe } from "../../../components/steps/network/networkProbe";
@@ -19,6 +18,7 @@ import { cacheDir } from "../../../rehearsal/tools/cache";
 import { toolPath } from "../../../rehearsal/tools/tools";
 import { configOf } from "../../support/fixtures/gateFixture";
 import { StepFixture } from "../../support/fixtures/stepContext";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers";
 
 const kubeconfig = cacheDir("cluster", "admin.kubeconfig");
 const chart = join(__dirname, "../../../rehearsal/standins/chart/openbao");
@@ -187,7 +187,12 @@ describe("the verdicts of stage network", function () {
     };
     const config = configOf({ ...settings, stage: "network", readTimeoutSeconds: 60 });
     const bao = (pod: string) => openBaoInPod(kube, config, pod);
-    const state = await readClusterState(config, { kube, openBao: bao, retryMs: 0 });
+    const state = await readClusterState(config, {
+      kube,
+      openBao: bao,
+      provenServer: async (pod) => bao(pod),
+      retryMs: 0,
+    });
     const { rows } = evaluate({ ok: true, config }, config, state).report;
     for (const [id, expected] of Object.entries(one.gate)) {
       const row = rows.find(({ check }) => check.id === id);

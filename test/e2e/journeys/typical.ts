@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { at, textAt } from "../../../components/cluster/fields";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { openBaoInPod } from "../../../components/openbao/openBaoStatus";
 import { isSynced, refresh, SERVER_APPLICATION, SYNC_POLICY } from "../../../rehearsal/argoCd/applications";
 import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
@@ -16,6 +15,7 @@ import { atTerminal, type TerminalRun } from "../../support/newUser/atTerminal";
 import { laptopUser, type User } from "../../support/laptopUser";
 import { ENTRIES } from "../../support/productionServer";
 import { PASSWORD, TypicalInstallation } from "../../support/newUser/typicalInstallation";
+import { openBaoInPod } from "../../../rehearsal/cluster/servers";
 
 const MAX_ROWS = 200;
 const hasMicromamba = executablesOnPath("micromamba").length > 0;

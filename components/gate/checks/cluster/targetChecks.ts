@@ -7,6 +7,7 @@ import { contradictions } from "../../contradictions";
 import { isPastOldServer, hasLanded } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { fail, notApplicable, pass, judgeObserved, type Check } from "../check";
+import { describeOtherNamespace, otherNamespaceRemedy } from "../../../access/provenTarget";
 
 const CHOOSE_CONTEXT: readonly RemedyPart[] = [
   "If this is the wrong cluster, list your contexts, and put the right one into the config key context:",
@@ -29,11 +30,18 @@ export const targetChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     explains: "all",
-    observe: `the namespace's uid, compared with the stack output "target", and the label ${REHEARSAL_LABEL}`,
+    observe: `the namespace's uid, compared with the config key namespaceUid and the stack output "target", and the label ${REHEARSAL_LABEL}`,
     judge: ({ namespace, stackTarget, rehearsal }, config) => {
       const expected = "the namespace that this stack has worked on before, unless the stack is new";
       const currentNamespace = valueOr(namespace, undefined);
       if (currentNamespace === undefined) return notApplicable("there is no namespace");
+      const { uid } = currentNamespace;
+      if (config.namespaceUid !== undefined && config.namespaceUid !== uid)
+        return fail(
+          describeOtherNamespace(config.namespace, uid, config.namespaceUid),
+          expected,
+          otherNamespaceRemedy(uid),
+        );
       const previousTarget = valueOr(stackTarget, undefined);
       if (previousTarget !== undefined && previousTarget.namespaceUid !== currentNamespace.uid) {
         return fail(

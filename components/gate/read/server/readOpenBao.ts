@@ -1,5 +1,5 @@
 import { GENERATE_ROOT, ROTATE, SNAPSHOT } from "../../../openbao/hardenNeeds";
-import type { OpenBao } from "../../../openbao/openBaoClient";
+import type { OpenBao, StatusClient } from "../../../openbao/openBaoClient";
 import {
   lookUpToken,
   raftPeers,
@@ -77,7 +77,7 @@ export const TOKEN_PATHS: Readonly<Record<string, readonly string[]>> = {
  */
 export const SHARES_PATH = "sys/policies/acl/check-key-share";
 
-export async function nodeStatus(bao: OpenBao): Promise<NodeStatus> {
+export async function nodeStatus(bao: StatusClient): Promise<NodeStatus> {
   const [seal, health, leader] = await Promise.all([
     sealStatus(bao),
     bao.request("GET", "/v1/sys/health"),
@@ -99,7 +99,7 @@ export async function nodeStatus(bao: OpenBao): Promise<NodeStatus> {
  * Asks a standby for something that needs no token, and forbids it to forward the request. A standby that does not
  * answer reads itself responds with a redirect.
  */
-async function answersReads(bao: OpenBao): Promise<boolean> {
+async function answersReads(bao: StatusClient): Promise<boolean> {
   return (await bao.request("GET", "/v1/sys/internal/ui/mounts", { noForwarding: true })).status === 200;
 }
 

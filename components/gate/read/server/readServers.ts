@@ -3,7 +3,7 @@ import { leasingMounts } from "../../../openbao/hardenNeeds";
 import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../../openbao/keys/keySecret";
 import { migrationMethod } from "../../../config/migrationMethod";
 import { readTokenFile } from "../../../openbao/keys/tokenFile";
-import type { OpenBao } from "../../../openbao/openBaoClient";
+import type { OpenBao, StatusClient } from "../../../openbao/openBaoClient";
 import { classifyFailure, type RequestFailure } from "../../../openbao/requestFailure";
 import { retryingClient, RETRY_PAUSE_MS } from "./retryingClient";
 import { known, notKnown, observe, valueOr, type Observed } from "../observed";
@@ -21,6 +21,12 @@ export type ServerAnswer =
   | { readonly known: true; readonly value: NodeStatus }
   | { readonly known: false; readonly why: string; readonly requestFailure?: RequestFailure };
 
+export interface ServerClients {
+  readonly openBao: (pod: string) => StatusClient;
+  /** Returns a client that can send the token. @throws Refused if this is not the stack's namespace */
+  readonly provenServer: (pod: string) => Promise<OpenBao>;
+}
+
 /** The answers of the servers, by pod name. */
 export type ServerAnswers = Readonly<Record<string, ServerAnswer>>;
 
@@ -32,10 +38,10 @@ export function readServers(
   reader: Reader,
   pods: Promise<Observed<readonly PodView[]>>,
   secretObject: Promise<Observed<KeySecretObject | undefined>>,
-  openBao: (pod: string) => OpenBao,
+  { openBao, provenServer }: ServerClients,
 ) {
   const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), openBao));
-  const active = activeWithToken(reader, servers, secretObject, openBao);
+  const active = activeWithToken(reader, servers, secretObject, provenServer);
   const ask = async <T>(what: string, read: (bao: OpenBao, token: Credential) => Promise<T>) => {
     const seen = await active;
     if (!seen.known) return seen;
@@ -61,7 +67,7 @@ export function readServers(
 export async function readEach(
   reader: Reader,
   pods: readonly PodView[],
-  openBao: (pod: string) => OpenBao,
+  openBao: (pod: string) => StatusClient,
 ): Promise<ServerAnswers> {
   const ask = async (some: readonly PodView[]): Promise<ServerAnswers> =>
     Object.fromEntries(
@@ -103,7 +109,7 @@ const UNREADY_RETRY_MS = 2_000;
 async function readOne(
   reader: Reader,
   pod: PodView,
-  openBao: (pod: string) => OpenBao,
+  openBao: (pod: string) => StatusClient,
 ): Promise<ServerAnswer> {
   if (pod.phase !== "Running" || pod.terminating)
     return notKnown(`pod ${pod.name} is not running (${pod.terminating ? "terminating" : pod.phase})`);
@@ -149,7 +155,7 @@ async function activeWithToken(
   reader: Reader,
   servers: Promise<ServerAnswers>,
   secretObject: Promise<Observed<KeySecretObject | undefined>>,
-  openBao: (pod: string) => OpenBao,
+  provenServer: ServerClients["provenServer"],
 ): Promise<Observed<{ readonly bao: OpenBao; readonly token: Credential }>> {
   const secret = await secretObject;
   const own = tokenInFile(reader.config, valueOr(secret, undefined));
@@ -160,5 +166,5 @@ async function activeWithToken(
   if (token === undefined) return notKnown("the key Secret contains no usable token");
   const active = activePod(await servers);
   if (active === undefined) return notKnown("no active OpenBao answered");
-  return known({ bao: openBao(active), token });
+  return reader.read("the namespace of this stack", async () => ({ bao: await provenServer(active), token }));
 }

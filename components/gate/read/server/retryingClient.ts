@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { OpenBaoUnreachable, type OpenBao } from "../../../openbao/openBaoClient";
+import { OpenBaoUnreachable, type OpenBao, type StatusClient } from "../../../openbao/openBaoClient";
 import { isTransientFailure, classifyFailure } from "../../../openbao/requestFailure";
 
 /** The pause between two attempts. */
@@ -28,7 +28,9 @@ export interface RetryLimits {
  * Wraps an OpenBao client so that it retries each request until the server answers or the time limit is
  * reached. Use it only for reads.
  */
-export function retryingClient(bao: OpenBao, { timeoutMs, retryMs }: RetryLimits): OpenBao {
+export function retryingClient(bao: OpenBao, limits: RetryLimits): OpenBao;
+export function retryingClient(bao: StatusClient, limits: RetryLimits): StatusClient;
+export function retryingClient(bao: StatusClient, { timeoutMs, retryMs }: RetryLimits): StatusClient {
   const quotaEnd = performance.now() + QUOTA_SHARE * timeoutMs;
   return {
     where: bao.where,

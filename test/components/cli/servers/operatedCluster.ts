@@ -116,9 +116,7 @@ export class OperatedCluster {
       ...new StepFixture("unseal-command").with({ replicas }),
       kube: fixture.kube,
       journal: new Journal(fixture.kube, "openbao", "tester"),
-      bao: intercepted({ bao: fixture.access.openBao }, ({ pod, path }) =>
-        this.answer(Number(pod.at(-1)), path),
-      ),
+      bao: intercepted(fixture, ({ pod, path }) => this.answer(Number(pod.at(-1)), path)),
       token: () => Promise.resolve(conceal(ROOT_TOKEN)),
       log,
       ...this.overrides,

@@ -41,7 +41,11 @@ describe("the decisions of a preview", () => {
     assert.match(one!.text, /no room for 3 servers: 1 of 3 nodes can run a server/);
     assert.deepEqual(
       [one!.effect, volume!.effect, more],
-      [{ config: { replicas: "1" } }, { retainVolume: "pv-data-0", context: undefined }, []],
+      [
+        { config: { replicas: "1" } },
+        { retainVolume: "pv-data-0", context: undefined, namespaceUid: "uid-100" },
+        [],
+      ],
     );
     assert.ok("config" in rehearsal!.effect);
     const waiver = Object.entries(rehearsal!.effect.config).map(([key, value]) => [

@@ -1,0 +1,89 @@
+// Proves that a kubeconfig leads to the namespace that a stack was made for. Names do not prove it, because k3s, for
+// example, calls every context "default". Sending a key or token and changing the cluster both require the result.
+import { readJournal } from "../cluster/journal";
+import type { KubeReader } from "../cluster/kubeClient";
+import { clean } from "../cluster/text";
+import { kubectl, setConfig } from "../config/commands";
+import type { RemedyPart } from "../config/remedy";
+import { readKeyFile } from "../openbao/keys/keyFile";
+import { unlessNoKey } from "../openbao/keys/keySecret";
+import { isProvenKey } from "../openbao/keys/unsealMethod";
+import type { TrustedServer } from "../openbao/podTrust";
+import { Refused } from "../run/step";
+
+/** What a stack knows about its server. */
+export interface Expectation extends TrustedServer {
+  /** Undefined if neither the stack's config nor its state has recorded it. */
+  readonly namespaceUid?: string | undefined;
+  readonly keyFile?: string | undefined;
+  readonly tokenFile?: string | undefined;
+}
+
+/** The class is not exported, and has a private field, so only `proveTarget` can make a value of this type. */
+class ProvenTarget {
+  readonly #kube: KubeReader;
+
+  constructor(
+    kube: KubeReader,
+    readonly server: TrustedServer,
+  ) {
+    this.#kube = kube;
+  }
+
+  get kube(): KubeReader {
+    return this.#kube;
+  }
+}
+
+export type { ProvenTarget };
+
+/** @throws Refused if this is another namespace, or if nothing shows that it is the right one */
+export async function proveTarget(kube: KubeReader, expected: Expectation): Promise<ProvenTarget> {
+  const { namespace, release, tls, namespaceUid } = expected;
+  const uid = await readNamespaceUid(kube, namespace);
+  if (namespaceUid !== undefined && uid !== namespaceUid)
+    throw refusal(describeOtherNamespace(namespace, uid, namespaceUid), uid);
+  if (namespaceUid === undefined && !(await knowsCredentials(kube, expected)))
+    throw refusal(
+      `neither the stack's config nor Pulumi's state shows that it was made for this namespace "${namespace}"`,
+      uid,
+    );
+  return new ProvenTarget(kube, { namespace, release, tls });
+}
+
+/** The API server gives each namespace a new uid, so no other cluster has the same one. */
+export async function readNamespaceUid(kube: KubeReader, namespace: string): Promise<string> {
+  const uid = (await kube.find(`/api/v1/namespaces/${namespace}`))?.metadata?.uid;
+  if (uid === undefined) throw new Error(`this cluster has no namespace ${namespace}`);
+  return uid;
+}
+
+/**
+ * Returns true if the namespace's journal has the fingerprint of the key in the key file, or if the key and the token
+ * both come from the namespace itself.
+ */
+async function knowsCredentials(kube: KubeReader, expected: Expectation): Promise<boolean> {
+  const { keyFile, tokenFile } = expected;
+  if (keyFile === undefined) return tokenFile === undefined;
+  const key = unlessNoKey(() => readKeyFile(keyFile).unsealKey);
+  return (await readJournal(kube, expected.namespace)).some(({ observed }) =>
+    isProvenKey(observed as object, key),
+  );
+}
+
+export function describeOtherNamespace(namespace: string, found: string, expected: string): string {
+  return `this namespace "${namespace}" has the uid ${clean(found)}, but the stack was made for the one with the uid ${clean(expected)}`;
+}
+
+export function otherNamespaceRemedy(uid: string): RemedyPart[] {
+  return [
+    "Your kubeconfig may lead to another cluster. Check KUBECONFIG, the config key context, and whether these are the right nodes:",
+    kubectl(["get", "nodes", "-o", "wide"], "cluster"),
+    "Only if this is your OpenBao, for example after a restore onto a new cluster, point the stack at it:",
+    setConfig({ namespaceUid: uid }),
+  ];
+}
+
+function refusal(why: string, uid: string): Refused {
+  return new Refused(`${why}. No key or token was sent`, "F66", otherNamespaceRemedy(uid));
+}

@@ -1,0 +1,24 @@
+// Asks Pulumi's backend what needs neither an update nor the stack's passphrase.
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { listAt, textAt } from "../cluster/fields";
+
+const LIMITS = { timeout: 30_000, maxBuffer: 256 * 1024 ** 2 };
+
+/** Returns the JSON output of a Pulumi command, or undefined if the command fails. */
+export async function askPulumi(...command: readonly string[]): Promise<unknown> {
+  try {
+    return JSON.parse(
+      (await promisify(execFile)("pulumi", [...command, "--non-interactive"], LIMITS)).stdout,
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns the uid of the namespace in which the stack was last updated, if Pulumi can tell. */
+export async function lastNamespaceUid(stack: string): Promise<string | undefined> {
+  const resources = listAt(await askPulumi("stack", "export", "--stack", stack), "deployment", "resources");
+  const root = resources.find((one) => textAt(one, "type") === "pulumi:pulumi:Stack");
+  return textAt(root, "outputs", "target", "namespaceUid");
+}

@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { proveTarget } from "../../../components/access/provenTarget";
+import { serverClient, statusClient } from "../../../components/access/serverClients";
+import { tlsSchema } from "../../../components/config/platformConfig";
+import { unseal } from "../../../components/openbao/openBaoStatus";
+import { restoreConnections, serveCluster } from "../../support/fakes/servedCluster";
+import { NS, ownedBy, standaloneFixture, UNSEAL_KEY } from "../../support/fixtures/gateFixture";
+import { TestCertificates } from "../../support/fixtures/testCertificates";
+
+const SERVER = { namespace: "openbao", release: "openbao" };
+const [OURS, OUR_JOB] = [ownedBy("StatefulSet", "openbao"), ownedBy("Job", "trial", "started")];
+
+describe("the client that sends a key", () => {
+  restoreConnections();
+
+  /** Returns the bytes that the pod has received. */
+  async function sendKey(pod: string, metadata: object, ca?: string): Promise<string> {
+    const { kube, bao } = standaloneFixture();
+    kube
+      .put(`${NS}/pods/${pod}`, { metadata })
+      .put(`${NS}/secrets/ca`, { data: { "ca.crt": btoa(ca ?? "") } });
+    const received = await serveCluster(kube, () => bao("openbao-0"));
+    const tls = ca === undefined ? undefined : tlsSchema.parse({ caSecret: "ca" });
+    const client = serverClient(await proveTarget(kube, { ...SERVER, tls }), pod, {
+      startedJobs: new Set(["started"]),
+    });
+    await unseal(client, UNSEAL_KEY).catch(() => undefined);
+    client.close();
+    return received[pod] ?? "";
+  }
+
+  it("reaches a server by its pod's name, and no Service (F50)", async () =>
+    assert.ok((await sendKey("openbao-1", OURS)).includes(UNSEAL_KEY)));
+
+  for (const [what, pod, metadata] of [
+    ["a copy of a server's pod", "debug-copy", {}],
+    ["a copy that has kept its owner", "debug-copy", OURS],
+    ["a pod that has only a server's name", "openbao-1", {}],
+    ["a pod of another StatefulSet", "openbao-1", ownedBy("StatefulSet", "other")],
+    ["a pod of a ReplicaSet with the same name", "openbao-1", ownedBy("ReplicaSet", "openbao")],
+    ["the test server of another run", "trial-x7k2p", ownedBy("Job", "trial", "earlier")],
+  ] as const)
+    it(`sends nothing to ${what}`, async () => assert.equal(await sendKey(pod, metadata), ""));
+
+  it("leaves out TLS only for a test server of this run (F61)", async () => {
+    const { ca } = new TestCertificates();
+    assert.ok((await sendKey("trial-x7k2p", OUR_JOB, ca)).includes(UNSEAL_KEY));
+    const handshake = await sendKey("openbao-0", OURS, ca);
+    assert.ok(handshake.includes("openbao-0.openbao-internal") && !handshake.includes(UNSEAL_KEY));
+    assert.equal(await sendKey("debug-copy", {}, ca), "");
+  });
+
+  it("is not the client of the status, even if a cast silences the compiler", async () => {
+    const { kube, bao } = standaloneFixture();
+    const received = await serveCluster(kube, bao);
+    kube.patch(`${NS}/pods/openbao-0`, { metadata: { ownerReferences: null } });
+    const client = statusClient(kube, SERVER, "openbao-0");
+    await unseal(client as never, UNSEAL_KEY).catch(() => undefined);
+    client.close();
+    assert.ok(received["openbao-0"]?.startsWith("GET ") && !received["openbao-0"].includes(UNSEAL_KEY));
+  });
+});

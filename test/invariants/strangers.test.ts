@@ -1,0 +1,172 @@
+// The real commands and clients run against a fake cluster on loopback. A script stands in for `pulumi stack export`.
+import * as pulumi from "@pulumi/pulumi";
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { repairCommand } from "../../components/cli/servers/repairCommand";
+import { restartCommand } from "../../components/cli/servers/restartCommand";
+import { unsealCommand } from "../../components/cli/servers/unsealCommand";
+import { snapshotCommand } from "../../components/cli/snapshotCommand";
+import { statusCommand } from "../../components/cli/statusCommand";
+import { configKey } from "../../components/config/configSchema";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { runGate } from "../../components/gate/gate";
+import { keyFingerprint } from "../../components/openbao/keys/proveKey";
+import { stepInput } from "../../components/run/inputFromConfig";
+import { STEP_INPUT, STEP_NAMESPACE_UID } from "../../components/run/stepInput";
+import { LANDED, OperatedCluster, podPath } from "../components/cli/servers/operatedCluster";
+import { restoreConnections, serveCluster } from "../support/fakes/servedCluster";
+import { configOf, NS, ROOT_TOKEN, UNSEAL_KEY } from "../support/fixtures/gateFixture";
+import { initOutput, keyFileWith } from "../support/fixtures/keyFiles";
+import { keepEnvironment } from "../support/keptEnvironment";
+import { tempFolder } from "../support/tempFolder";
+
+const COMMANDS = {
+  unseal: () => unsealCommand.run(["prod"]),
+  restart: () => restartCommand.run(["prod", "--yes"]),
+  repair: () => repairCommand.run(["prod"]),
+  snapshot: () => snapshotCommand.run(["prod", "saved.snap"]),
+};
+
+describe("a key or token goes to no stranger", () => {
+  restoreConnections();
+  keepEnvironment("PATH");
+  let cluster: OperatedCluster;
+  let received: Record<string, string>;
+  let keyFile: string;
+
+  beforeEach(async () => {
+    cluster = new OperatedCluster().setSealed(2, true);
+    cluster.fixture.patch(NS, { metadata: { uid: "here" } });
+    keyFile = keyFileWith(initOutput([UNSEAL_KEY], ROOT_TOKEN));
+    received = await cluster.command().withLease((ctx) => serveCluster(cluster.fixture.kube, ctx.bao));
+  });
+
+  const told = () => Object.keys(received).filter((pod) => /x-vault-token|"key"/.test(received[pod]!));
+  const changes = () =>
+    cluster.fixture.kube.writes.filter(({ path, query }) => !query?.["dryRun"] && !path.endsWith("reviews"));
+  const tested = (key: string) =>
+    void cluster.journal(
+      ["key-proof", "done", { store: "s", fingerprint: keyFingerprint(key, "s") }],
+      ...LANDED,
+    );
+
+  /** @param lastUid the namespace of the stack's last update. Without it, Pulumi cannot be asked */
+  async function run(command: () => Promise<number>, values: object = {}, lastUid?: string) {
+    const folder = tempFolder("project");
+    const config = Object.entries({ stage: "land", keyFile, ...values }).map(([key, value]) => [
+      configKey(key),
+      value,
+    ]);
+    writeFileSync(
+      join(folder, "Pulumi.prod.yaml"),
+      JSON.stringify({ config: Object.fromEntries(config) as object }),
+    );
+    const resources = [{ type: "pulumi:pulumi:Stack", outputs: { target: { namespaceUid: lastUid } } }];
+    const answer =
+      lastUid === undefined ? "exit 1" : `echo '${JSON.stringify({ deployment: { resources } })}'`;
+    writeFileSync(join(folder, "pulumi"), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
+    process.env["PATH"] = `${folder}:${process.env["PATH"]}`;
+    const { stdout, stderr } = process;
+    const before = [stdout.write, stderr.write, process.cwd()] as const;
+    let screen = "";
+    stdout.write = stderr.write = (text: unknown) => Boolean((screen += String(text)));
+    process.chdir(folder);
+    try {
+      return { code: await command(), screen: screen.replace(/\s+/g, " ") };
+    } finally {
+      [stdout.write, stderr.write] = before;
+      process.chdir(before[2]);
+    }
+  }
+
+  for (const [name, command] of Object.entries(COMMANDS))
+    for (const [record, values, lastUid] of [
+      ["the config", { namespaceUid: "elsewhere" }, "here"],
+      ["the state of release 1.1.0", {}, "elsewhere"],
+      ["the key's fingerprint", {}, undefined],
+    ] as const)
+      it(`${name} refuses another cluster of the same names, by ${record}`, async () => {
+        tested("a7".repeat(32));
+        const { code, screen } = await run(command, values, lastUid);
+        assert.deepEqual([code, told(), changes()], [10, [], []], screen);
+        assert.match(screen, /No key or token was sent.* pulumi config set .*namespaceUid here/);
+      });
+
+  for (const [record, unseal] of Object.entries({
+    "the config, as after a restore": () => run(COMMANDS.unseal, { namespaceUid: "here" }, "elsewhere"),
+    "the state": () => run(COMMANDS.unseal, {}, "here"),
+    "the key's fingerprint": () => (tested(UNSEAL_KEY), run(COMMANDS.unseal)),
+    "a key that is in that namespace": () => run(COMMANDS.unseal, { keyFile: undefined, tokenFile: keyFile }),
+  }))
+    it(`unseal knows the stack's cluster by ${record}`, async () => {
+      const { code, screen } = await unseal();
+      assert.deepEqual([code, told()], [0, ["openbao-2"]], screen);
+    });
+
+  it("restart keeps a token file from a cluster of which nothing is known", async () => {
+    const { code } = await run(COMMANDS.restart, { keyFile: undefined, tokenFile: keyFileWith(ROOT_TOKEN) });
+    assert.deepEqual([code, told()], [10, []]);
+  });
+
+  it("status sends no key holder to another cluster", async () => {
+    cluster.setSealed(0, true);
+    const status = (namespaceUid: string) =>
+      run(() => statusCommand.run(["prod"]), { namespaceUid, keyFile: undefined, unseal: "people" });
+    assert.match((await status("here")).screen, /operator unseal/);
+    const { code, screen } = await status("elsewhere");
+    assert.equal(code, 1);
+    assert.match(screen, /^(?!.*operator unseal).*was made for the one with the uid elsewhere/);
+  });
+
+  for (const [namespaceUid, lastUid, outcome, pods] of [
+    ["elsewhere", undefined, "FAIL", []],
+    [undefined, "elsewhere", "FAIL", []],
+    [undefined, "here", "PASS", ["openbao-0"]],
+    [undefined, undefined, "PASS", ["openbao-0"]],
+  ] as const)
+    it(`the gate of stage verify sends the token to [${pods.join()}] (config: ${namespaceUid}, state: ${lastUid})`, async () => {
+      const target = { context: "x", namespace: "openbao", namespaceUid: lastUid };
+      await pulumi.runtime.setMocks(
+        {
+          newResource: () => ({ id: "", state: {} }),
+          call: () => ({ outputs: lastUid ? { target } : {} }),
+        },
+        "project",
+        "prod",
+        true,
+        "organization",
+      );
+      const { report } = await runGate({
+        ok: true,
+        config: configOf({ keyFile, namespaceUid, rehearsal: { throwAway: true } }),
+      });
+      assert.deepEqual(
+        [report.rows.find(({ check }) => check.id === "stack-target")?.outcome, told(), changes()],
+        [outcome, pods, []],
+      );
+    });
+
+  it("a step of stage verify refuses a kubeconfig that has changed since the gate", async () => {
+    const input = JSON.stringify(stepInput("restart-nodes", configOf({ keyFile }), "verify"));
+    const env = { ...process.env, [STEP_INPUT]: input, [STEP_NAMESPACE_UID]: "elsewhere" };
+    const step = promisify(execFile)("node", ["components/steps/launch.mjs", "restartNodes"], {
+      cwd: PROJECT_ROOT,
+      env,
+    });
+    await assert.rejects(step, { code: 10, stderr: /No key or token was sent/ });
+    assert.deepEqual(changes(), []);
+  });
+
+  it("restart replaces the servers, and leaves a pod with their labels alone", async () => {
+    const { kube } = cluster.setSealed(2, false).apply("2.4.0").fixture;
+    tested(UNSEAL_KEY);
+    kube.put(`${NS}/pods/debug-copy`, kube.peek(podPath(1))!);
+    kube.patch(`${NS}/pods/debug-copy`, { metadata: { name: "debug-copy", ownerReferences: null } });
+    const { code, screen } = await run(COMMANDS.restart, { podTimeoutSeconds: 30 });
+    assert.deepEqual([code, told().sort()], [0, ["openbao-0", "openbao-1", "openbao-2"]], screen);
+    assert.deepEqual(kube.writesTo(`${NS}/pods/debug-copy`), []);
+  });
+});
