@@ -17,6 +17,66 @@ const UNTYPED_FACTS = {
   message: "Name the type of these facts, Facts<ID> or Observation<ID>, or a misspelt field would compile.",
 };
 
+/** What can reach a pod or change the cluster, and the only files of components/ that may import it. */
+const CAPABILITIES = [
+  { from: "/kubeClient$", names: ["kubeClient"], files: [] },
+  {
+    from: "/kubeTransport$",
+    names: ["KubeTransport"],
+    files: ["cluster/kubeClient", "cluster/link/leaseProbe"],
+  },
+  {
+    from: "/uncheckedWriter$",
+    files: [
+      "access/underLease",
+      "steps/runStep",
+      "server/emptyStore",
+      "release/argocd/applicationRequests",
+      "release/flux/fluxApply",
+      "stages/shareSettings",
+      "cli/decide",
+    ],
+  },
+  { from: "/serverClients$", files: ["steps/runStep", "gate/read/liveAccess"] },
+  {
+    from: "/(podSocket|openBaoClient)$",
+    names: ["podAgent", "streamAgent", "openBaoOver", "openBaoAt"],
+    files: ["access/serverClients"],
+  },
+  { from: "/podSocket$", names: ["openPodSocket"], files: ["steps/backup/backupFile"] },
+  { from: "/kubernetesLibrary$", names: ["PortForward"], files: ["cluster/podSocket"] },
+  {
+    from: "^@kubernetes/client-node|/kubernetesExports$",
+    files: ["cluster/kubernetesLibrary", "cluster/kubernetesExports"],
+  },
+  {
+    from: "^(node:)?http[s2]?$",
+    files: [
+      "cluster/kubeTransport",
+      "cluster/kubernetesLibrary",
+      "cluster/link/apiAgent",
+      "cluster/podSocket",
+      "openbao/openBaoClient",
+    ],
+  },
+  { from: "/rehearsal/cluster/", files: [] },
+];
+
+function importRules(file) {
+  const patterns = CAPABILITIES.filter(({ files }) => !files.includes(file)).map(({ from, names }) => ({
+    regex: from,
+    ...(names && { importNames: names }),
+    allowTypeImports: true,
+    message: "Use the clients of a StepContext, which prove the target and check the Lease (SECURITY.md).",
+  }));
+  return { "@typescript-eslint/no-restricted-imports": ["error", { patterns }] };
+}
+
+const WRITER_CAST = {
+  selector: "TSAsExpression > TSTypeReference[typeName.name=/^(KubeClient|OpenBao|ProvenTarget)$/]",
+  message: "Only components/access/ makes a value of this type.",
+};
+
 export default tseslint.config(
   { ignores: ["node_modules/**", "dist/**", "rehearsal/tools/go/**"] },
   ...tseslint.configs.recommended,
@@ -39,8 +99,18 @@ export default tseslint.config(
   { files: ["**/*.cjs"], rules: { "@typescript-eslint/no-require-imports": "off" } },
   {
     files: ["components/**/*.ts", "index.ts", "config.ts"],
-    rules: { "no-console": "error", "no-restricted-syntax": ["error", UNTYPED_FACTS] },
+    rules: {
+      "no-console": "error",
+      "no-restricted-syntax": ["error", UNTYPED_FACTS, WRITER_CAST],
+      "no-restricted-globals": ["error", "fetch"],
+      ...importRules(),
+    },
   },
+  { files: ["components/access/*.ts"], rules: { "no-restricted-syntax": "off" } },
+  ...CAPABILITIES.flatMap(({ files }) => files).map((file) => ({
+    files: [`components/${file}.ts`],
+    rules: importRules(file),
+  })),
   {
     files: ["components/steps/**/*.ts"],
     rules: {
@@ -51,6 +121,7 @@ export default tseslint.config(
           message: "A step keeps no state between its calls: return it from act, and verify gets it.",
         },
         UNTYPED_FACTS,
+        WRITER_CAST,
       ],
     },
   },

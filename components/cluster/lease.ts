@@ -35,7 +35,7 @@ export class LeaseHeld extends Error {
   override readonly name = "LeaseHeld";
 }
 
-/** The Lease as owned by this run. Steps call `assertHeld` before each change that cannot be undone. */
+/** The Lease as owned by this run. A step's clients check it before each write (access/underLease.ts). */
 export interface OwnedLease {
   readonly holder: string;
   /**
@@ -45,6 +45,8 @@ export interface OwnedLease {
   readonly value: number;
   /** @throws LeaseHeld if this run no longer owns the Lease. */
   assertHeld(): Promise<void>;
+  /** Present if `assertHeld` also checks that the release is still paused. */
+  readonly withoutPause?: OwnedLease;
 }
 
 /**

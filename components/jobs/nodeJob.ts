@@ -9,13 +9,7 @@ import type {
   V1Volume,
   V1VolumeMount,
 } from "@kubernetes/client-node";
-import {
-  KubeError,
-  type WaitLimits,
-  type KubeClient,
-  removeIfExists,
-  type KubeReader,
-} from "../cluster/kubeClient";
+import { type WaitLimits, type KubeClient, removeIfExists, type KubeReader } from "../cluster/kubeClient";
 import { withoutCopyContainer } from "../cluster/copyContainer";
 import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
@@ -42,6 +36,7 @@ import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths";
 import { until } from "../run/until";
 import { OUR_LABELS } from "../cluster/fieldOwners";
 import { withRemedy } from "../config/remedy";
+import { evenIfResumed } from "../access/underLease";
 
 const MOUNT = { name: "bao", mountPath: "/bao" };
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -303,13 +298,12 @@ export function isOwnJob({ metadata }: KubeObject): boolean {
  * Deletes this program's finished Jobs with their pods, because such a pod blocks the deletion of its
  * PersistentVolumeClaim. Returns the number of Jobs.
  */
-export async function removeFinishedJobs({ kube, input, lease }: StepContext): Promise<number> {
+export async function removeFinishedJobs({ kube, input }: StepContext): Promise<number> {
   const jobs = `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
   const finished = (await kube.list<V1Job & KubeObject>(jobs)).filter(
     (job) => isOwnJob(job) && hasEnded(job),
   );
   for (const { metadata } of finished) {
-    await lease.assertHeld();
     await removeIfExists(kube, `${jobs}/${metadata?.name}`, { propagationPolicy: "Background" });
   }
   return finished.length;
@@ -331,19 +325,14 @@ export async function startJob(ctx: StepContext, job: NodeJob): Promise<KubeObje
   ]);
   const serverNode = server?.metadata?.deletionTimestamp === undefined ? server?.spec?.nodeName : undefined;
   const placed = { ...job, node: serverNode ?? job.node, besideServer: serverNode !== undefined };
-  if (earlier.length > 0 || earlierPods.length > 0) {
-    // Check the Lease first: after a long wait, another run may have taken over, and the existing Job would be
-    // that run's.
-    await ctx.lease.assertHeld();
-    await removeJob(kube, input.namespace, job.name);
-  }
-  await ctx.lease.assertHeld();
+  if (earlier.length > 0 || earlierPods.length > 0) await removeJob(kube, input.namespace, job.name);
   const created = await kube.create<V1Job & KubeObject>(
     jobs,
     buildJob(await withImageUser(kube, withoutCopyContainer(statefulSet)), placed, settings),
   );
   if (created.metadata?.uid) ctx.startedJobs.add(created.metadata.uid);
-  if (job.secretFiles !== undefined) await createFilesSecret(kube, input.namespace, created, job.secretFiles);
+  if (job.secretFiles !== undefined)
+    await createFilesSecret(evenIfResumed(ctx), input.namespace, created, job.secretFiles);
   return created;
 }
 
@@ -376,14 +365,7 @@ async function createFilesSecret(
  * run's (hazard F9)
  */
 export async function removeOwnJob(ctx: StepContext, name: string): Promise<void> {
-  try {
-    await ctx.lease.assertHeld();
-  } catch (error) {
-    // Remove the Job even if somebody has resumed the suspended release, or the API server did not answer the
-    // Lease check.
-    if (!(error instanceof Refused || error instanceof KubeError)) throw error;
-  }
-  await removeJob(ctx.kube, ctx.input.namespace, name);
+  await removeJob(evenIfResumed(ctx), ctx.input.namespace, name);
 }
 
 /**

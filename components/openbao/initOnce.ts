@@ -34,6 +34,8 @@ export class InitHeld extends Error {
 
 export interface InitPlace {
   readonly kube: KubeClient;
+  /** Records the outcome even if the Lease is lost by then, because the new keys exist only in memory (F15). @default kube */
+  readonly recorder?: KubeClient;
   readonly namespace: string;
   readonly lease: OwnedLease;
   /**
@@ -61,17 +63,17 @@ export async function initOnce(
   place: InitPlace,
   saveKeys: (keys: InitKeys) => Promise<void> = () => Promise.resolve(),
 ): Promise<{ keys: InitKeys; claim: InitClaim }> {
-  const { kube, namespace, lease, pod, bao } = place;
+  const { kube, recorder = kube, namespace, lease, pod, bao } = place;
   const before = await sealStatus(bao);
   if (before.initialized) throw initialisedByOther(pod);
   const existingClaim = await readClaim(kube, namespace);
   const claim = await takeClaim(kube, namespace, existingClaim, { holder: lease.holder, pod });
   const keys = await callInit(place).catch(async (error: unknown) => {
     if (await isStillUninitialised(bao, error))
-      await updateClaim(kube, namespace, claim, { state: "not-made" });
+      await updateClaim(recorder, namespace, claim, { state: "not-made" });
     throw error;
   });
-  const markInitialised = () => updateClaim(kube, namespace, claim, { state: "initialised" });
+  const markInitialised = () => updateClaim(recorder, namespace, claim, { state: "initialised" });
   await saveKeys(keys).catch(async (error: unknown) => {
     // The keys were saved in a fallback Secret, so mark the store as initialised to keep the next run from
     // removing it. If that update fails, still throw the original error, which names the fallback Secret.
@@ -90,8 +92,7 @@ async function isStillUninitialised(bao: OpenBao, error: unknown): Promise<boole
   return (await settledStatus(bao, 0))?.initialized === false;
 }
 
-async function callInit({ lease, bao, pod, doubtSeconds }: InitPlace): Promise<InitKeys> {
-  await lease.assertHeld();
+async function callInit({ bao, pod, doubtSeconds }: InitPlace): Promise<InitKeys> {
   let reply;
   try {
     const body = { secret_shares: 1, secret_threshold: 1 };

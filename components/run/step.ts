@@ -49,8 +49,8 @@ export interface Step<S extends string = string, Result = object | void> {
   readonly needsPause?: boolean;
   observe(ctx: StepContext): Promise<Observation<S>>;
   /**
-   * Makes the step's change. It must call `ctx.lease.assertHeld()` before anything irreversible, to check
-   * that this run still owns the Lease.
+   * Makes the step's change. The context's clients check the Lease themselves. Call `ctx.lease.assertHeld()` only before
+   * another program, such as Helm or Git, changes something.
    */
   act(ctx: StepContext): Promise<Result>;
   /**

@@ -31,7 +31,6 @@ export async function labelActive(ctx: StepContext, state: ServerState, active: 
   if (state.status0?.storageType !== "file" || isLabelled === active) return;
   const { namespace, release } = ctx.input;
   const { patch } = activeLabelWrite(release, active ? "true" : null);
-  await ctx.lease.assertHeld();
   try {
     await ctx.kube.mergePatch(`${podsPath(namespace)}/${release}-0`, patch);
   } catch (error) {

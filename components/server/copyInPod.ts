@@ -103,7 +103,6 @@ export async function removeCopyContainer(ctx: StepContext): Promise<void> {
   ]);
   const isInTemplate = hasCopyContainer(set.spec?.template);
   if (!isInTemplate && scripts === undefined) return;
-  await ctx.lease.assertHeld();
   await removeScripts(ctx);
   if (!isInTemplate) return;
   const restored = await changeTemplate(ctx, ({ spec }) => Promise.resolve(spec!.template));
@@ -140,7 +139,6 @@ async function changeTemplate(
     const set = await readSettled(ctx);
     const patch = templatePatch(await derive(withoutCopyContainer(set)));
     const metadata = { resourceVersion: set.metadata?.resourceVersion };
-    await ctx.lease.assertHeld();
     try {
       return { value: await ctx.kube.mergePatch(path, { metadata, ...patch }) };
     } catch (error) {

@@ -14,6 +14,7 @@ import { untilServer } from "./crashLog";
 import { waitForSealStatus, readServerState, scale, waitForPod, stopServer } from "./serverState";
 import { kubectl, docsPath } from "../config/commands";
 import { remedyOf, type RemedyPart } from "../config/remedy";
+import { withoutLeaseCheck } from "../access/uncheckedWriter";
 
 const WIPE = "openbao-raft-wipe-fresh";
 /**
@@ -70,11 +71,19 @@ export async function observeEmptyStore(ctx: StepContext): Promise<Observation<I
 }
 
 /** Returns the server and the settings for initialising the store. Only openbao-0 is ever initialised. */
-export function initPlace(ctx: StepContext): InitPlace {
+export function initPlace(ctx: StepContext): Required<InitPlace> {
   const { namespace, release, podTimeoutSeconds } = ctx.input;
   const pod = `${release}-0`;
   const doubtSeconds = Math.min(INIT_DOUBT_SECONDS, podTimeoutSeconds);
-  return { kube: ctx.kube, namespace, lease: ctx.lease, pod, bao: ctx.bao(pod), doubtSeconds };
+  return {
+    kube: ctx.kube,
+    recorder: withoutLeaseCheck(ctx.kube),
+    namespace,
+    lease: ctx.lease,
+    pod,
+    bao: ctx.bao(pod),
+    doubtSeconds,
+  };
 }
 
 export function isObservation(
@@ -166,12 +175,10 @@ export async function startIfStopped(ctx: StepContext, step: Step): Promise<void
   const pod = `${ctx.input.release}-0`;
   ctx.log(`${pod} is stopped. Starting it again`);
   await waitUntilGone(ctx, [pod]);
-  await ctx.lease.assertHeld();
   // A Job of a killed run may still use the volume on another node.
   await removeJob(ctx.kube, ctx.input.namespace, finalSnapshotJob(ctx.input, {}).name);
   const actEntries = (await ctx.journal.entries()).filter(isEntryOf(["restore", "init"], "act"));
   const begun = actEntries.findLast(({ observed }) => observed.emptying !== undefined);
-  await ctx.lease.assertHeld();
   if (begun?.observed.emptying === uidAndGeneration(statefulSet)) await wipe(ctx, begun.observed);
   else await removeJob(ctx.kube, ctx.input.namespace, WIPE);
   await start(ctx);
@@ -197,7 +204,6 @@ function uidAndGeneration({ metadata }: V1StatefulSet): string {
 }
 
 async function start(ctx: StepContext): Promise<void> {
-  await ctx.lease.assertHeld();
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 1);
   await waitForPod(ctx, `${ctx.input.release}-0`);
 }
@@ -208,7 +214,6 @@ async function start(ctx: StepContext): Promise<void> {
  * that a resumed run uses the same folder
  */
 async function wipe(ctx: StepContext, { node, aside }: Facts<Initialising>): Promise<void> {
-  await ctx.lease.assertHeld();
   const env = { ...(await migrationEnv(ctx)), ASIDE: String(aside) };
   const result = await runJob(ctx, {
     name: WIPE,

@@ -131,7 +131,6 @@ export async function endLeaderOnly(ctx: StepContext): Promise<void> {
 async function disownSelector(ctx: StepContext): Promise<void> {
   const patch = disowningPatch((await serverService(ctx)) ?? {});
   if (patch === undefined) return;
-  await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(servicePath(ctx), patch).catch((error: unknown) => {
     if (!(error instanceof KubeError) || error.status !== 403) throw error;
     ctx.log(
@@ -145,7 +144,6 @@ async function patchSelector(ctx: StepContext, leader: "true" | null): Promise<v
     metadata: { annotations: { [LEADER_ONLY_ANNOTATION]: leader } },
     spec: { selector: { [ACTIVE_LABEL]: leader } },
   };
-  await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(servicePath(ctx), patch);
 }
 

@@ -73,7 +73,6 @@ async function restartAll(
     await untilSettled(ctx, [...now.keys()]);
     const leader = await requireLeader(ctx);
     const next = waiting.find((pod) => pod !== leader) ?? leader;
-    await ctx.lease.assertHeld();
     if (now.size === 1) return restartAlone(ctx, leader, bringUp);
     // The leader steps down first, and is restarted once another node has taken over. If it keeps being
     // re-elected, it is restarted anyway.

@@ -202,7 +202,6 @@ export async function scale(
 /** Stops the single running server by scaling the StatefulSet to 0, and waits until its pod is gone. */
 export async function stopServer(ctx: StepContext): Promise<void> {
   const { namespace, release } = ctx.input;
-  await ctx.lease.assertHeld();
   await scale(ctx.kube, namespace, release, 0);
   await waitUntilGone(ctx, [`${release}-0`]);
 }
@@ -284,7 +283,6 @@ export async function endBackOff(ctx: StepContext, pod: string): Promise<void> {
   ctx.log(
     `the server in ${pod} has exited several times (CrashLoopBackOff). Replacing its pod, so that it starts without further delay`,
   );
-  await ctx.lease.assertHeld();
   await replacePod(ctx, pod, object?.metadata?.uid ?? "");
 }
 

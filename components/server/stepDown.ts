@@ -36,7 +36,6 @@ export async function stepDown(
   await untilSuccessorsAreReady(ctx, pods);
   return withLeaderOnly(ctx, async () => {
     await untilLeaderOnly(ctx);
-    await ctx.lease.assertHeld();
     const started = Date.now();
     const reply = await mutatingOpenBao("PUT /v1/sys/step-down", () =>
       ctx.bao(leader).request("PUT", "/v1/sys/step-down", { token: rootToken }),

@@ -91,7 +91,6 @@ export function inventoryStep(
       const inventory = await (of === "moved" ? readAfterOutage(ctx, take) : take());
       const unread = notComparedSentence(mountsNotCompared(inventory.notCompared));
       if (unread !== undefined) ctx.log(unread);
-      await ctx.lease.assertHeld();
       await saveInventory(ctx.kube, namespace, label, withUnlistedNames(inventory, earlier));
     },
 

@@ -28,6 +28,7 @@ import { AwaitedMerge } from "../run/awaitedMerge";
 import { proveTarget, type ProvenTarget } from "../access/provenTarget";
 import { serverClient } from "../access/serverClients";
 import { uncheckedWriter } from "../access/uncheckedWriter";
+import { underLease } from "../access/underLease";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
 
@@ -102,6 +103,7 @@ export function withContexts<T>(
   const kube = uncheckedWriter(target);
   return withLease(kube, input.namespace, holder, async (lease) => {
     const pods = new Map<string, OpenBao>();
+    // The journal only gets new entries, and must record what a run has done even after it has lost the Lease.
     const journal = new Journal(kube, input.namespace, lease.holder, programDigest(), JOURNAL_REUSE_MS);
     const shared = { kube, journal, lease, place, startedJobs: new Set<string>() };
     try {
@@ -239,7 +241,7 @@ function createContext(
     log: (message, remedy = [], kind = MESSAGE) =>
       output.message(input.step, kind, messageText(message, remedy, place)),
   };
-  return ctx;
+  return underLease(ctx);
 }
 
 export function exitCodeOf(error: unknown): number {

@@ -14,6 +14,7 @@ import { baoBinary, initialised, type Keys, RealBao } from "../support/realBao";
 import { realStep } from "../support/realStep";
 import { messageText } from "../../components/run/stepOutput";
 import { PLACE } from "../support/printed";
+import { underLease } from "../../components/access/underLease";
 
 const VERIFY = "/v1/sys/rotate/root/verify";
 
@@ -57,7 +58,7 @@ describe("step harden-shares with the real OpenBao", () => {
     const context = contextOf(Buffer.alloc(32, 7).toString("base64"), () => undefined);
     await assert.rejects(runPhases(hardenShares, context), /is not the unseal key of this OpenBao/);
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("the Lease is lost")) };
-    await assert.rejects(Promise.resolve(hardenShares.act({ ...context, lease: fence })), /Lease/);
+    await assert.rejects(Promise.resolve(hardenShares.act(underLease(context, fence))), /Lease/);
     assert.ok(!existsSync(people.shares.file));
     assert.equal(await pendingRotation(server.bao, old.token), undefined);
   });

@@ -13,6 +13,7 @@ import { initialised, type Keys, RealBao } from "../support/realBao";
 import { KEY_SECRET, realStep } from "../support/realStep";
 import { prints } from "../support/printed";
 import { conceal } from "../../components/openbao/keys/concealed";
+import { underLease } from "../../components/access/underLease";
 
 describe("the steps rotate-key and revoke-root-token with the real OpenBao", () => {
   let folder: string;
@@ -123,7 +124,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     const own = await made("raft-migration");
     const { context, kube } = withToken(own, { harden: { rootToken: "revoke", rootLeases: "revoke" } });
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("the Lease is lost")) };
-    await assert.rejects(Promise.resolve(revokeRootToken.act({ ...context, lease: fence })), /Lease/);
+    await assert.rejects(Promise.resolve(revokeRootToken.act(underLease(context, fence))), /Lease/);
     assert.ok(await isKnown(keys.token));
     assert.equal((await runPhases(revokeRootToken, context)).result, "done");
     assert.deepEqual([await isKnown(keys.token), await isKnown(own)], [false, true]);

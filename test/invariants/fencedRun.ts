@@ -7,10 +7,12 @@ import { runPhases } from "../../components/steps/runStep";
 import type { Step, StepContext } from "../../components/run/step";
 import { withAbortableWaits } from "../../components/run/waitGuard";
 import { APPLYING_ANNOTATION, PAUSED_ANNOTATION } from "../../components/release/release";
+import { underLease } from "../../components/access/underLease";
+import { LeaseHeld } from "../../components/cluster/lease";
 
 /** What a run of one step showed of its fence. */
 export interface FencedRun {
-  /** Calls of assertHeld, by where they stand: `steps/cutover/stop.ts:72`. */
+  /** The checks of the Lease, each with the write before it. */
   readonly fences: string[];
   /** Writes that cannot be taken back, in their order. */
   readonly writes: string[];
@@ -77,9 +79,9 @@ export async function fencedRun(
     assertHeld() {
       settleOutside();
       all = 0;
-      fences!.push(callerOf(new Error().stack ?? ""));
+      fences!.push(`check ${fences!.length + 1}, after ${writes!.at(-1) ?? "no write"}`);
       if (fences!.length >= lostFrom) lost = true;
-      if (lost) return Promise.reject(new Error(LOST));
+      if (lost) return Promise.reject(new LeaseHeld(LOST));
       [held, own, looks] = [true, own || acts, 0];
       return Promise.resolve();
     },
@@ -119,7 +121,7 @@ export async function fencedRun(
   };
   let error: unknown;
   await withAbortableWaits(signal, () =>
-    runPhases(marked, { ...context, kube, bao, journal, lease: fence }),
+    runPhases(marked, underLease({ ...context, kube, bao, journal }, fence)),
   ).catch((caught: unknown) => (error = caught));
   settleOutside();
   // What was not awaited would write into the next run.
@@ -193,10 +195,4 @@ function watchedBao(bao: OpenBao, onRequest: (method: string, path: string) => v
       return streaming(bao).stream(method, path, call);
     },
   };
-}
-
-/** The place in components/ that called assertHeld. */
-function callerOf(stack: string): string {
-  const line = stack.split("\n").find((one) => one.includes("/components/"));
-  return /components\/(.*?:\d+)/.exec(line ?? "")?.[1] ?? stack;
 }

@@ -1,16 +1,11 @@
 import assert from "node:assert/strict";
-import { readdir, readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 import type { StepRecord } from "../../components/run/stepRecord";
 import { fencedRun, LOST, type FencedRun } from "./fencedRun";
 import { fenceFixtures, type FenceFixture } from "./fenceFixtures";
 import type { Path } from "../support/fixtures/obeyedFixture";
 import { scriptOf } from "../support/fixtures/stepFixtures";
-
-const COMPONENTS = join(PROJECT_ROOT, "components");
 
 /** What they write is in Git, on this machine, on the nodes, or of a probe's own pods; or it comes after a snapshot, which only a real server gives. */
 const ELSEWHERE = [
@@ -49,7 +44,6 @@ for (const path of Object.values(MIGRATION_METHODS)) {
 }
 
 describe("a step that has lost its Lease to another run (F9, F10)", () => {
-  const reached = new Set<string>();
   const writes = new Map<string, number>();
 
   for (const [id, { record, paths }] of steps) {
@@ -71,7 +65,6 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
       // One of each kind: the others would lose the Lease in the same places.
       const different = new Map(runs.map((one) => [[...one.held.fences, ...one.held.writes].join(), one]));
       for (const { fixture, held } of runs) {
-        for (const fence of held.fences) reached.add(fence);
         writes.set(id, (writes.get(id) ?? 0) + held.writes.length);
         assert.deepEqual(
           held.unfenced,
@@ -85,77 +78,21 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
             const lost = await run(fixture, at + 1);
             const where = `${fixture.name}: the Lease is lost at ${fence}`;
             assert.deepEqual(lost.afterLoss, [], where);
-            assert.equal(String(lost.error), `Error: ${LOST}`, where);
+            // A step that fails in this fixture before its first change may keep that error while it cleans up.
+            const own =
+              at > 0 && held.writes.length === 0 && held.error !== undefined ? [String(held.error)] : [];
+            assert.ok(
+              [`LeaseHeld: ${LOST}`, ...own].includes(String(lost.error)),
+              `${where}: ${String(lost.error)}`,
+            );
           }),
         ),
       );
     });
   }
 
-  it("comes to each look at the Lease that stands in components/, or another test does", async () => {
-    const left = (await looksAtLease()).filter((one) => !reached.has(one)).map(fileOf);
-    const others = left.filter((file) => !file.startsWith("steps/harden/"));
-    assert.deepEqual(others, [
-      // repairCommand.test.ts
-      "cli/servers/repairCommand.ts",
-      // restartCommand.test.ts
-      "cli/servers/restartCommand.ts",
-      // Each with what it needs: externalDelivery.test.ts; fluxApply.test.ts; the cluster of the rehearsals; gitKeys.test.ts, landGit/push.test.ts and
-      // talosFirewall.test.ts; restartStep.test.ts
-      "release/external/externalDelivery.ts",
-      // leaderOnly.test.ts
-      "release/external/selfHeal.ts",
-      "release/external/selfHeal.ts",
-      "release/flux/fluxDelivery.ts",
-      // fluxRepair.test.ts
-      "release/flux/fluxRepair.ts",
-      // resourceSet.test.ts
-      "release/flux/resourceSetResume.ts",
-      "release/flux/resourceSetResume.ts",
-      "release/flux/resourceSetResume.ts",
-      // helmDelivery/repair.test.ts
-      "release/helm/helmDelivery.ts",
-      // strayObjects.test.ts
-      "release/record/strayObjects.ts",
-      // leaderOnly.test.ts
-      "server/leaderOnly.ts",
-      "server/leaderOnly.ts",
-      "server/restartInTurn.ts",
-      "server/serverState.ts",
-      "steps/backup/trial.ts",
-      "steps/backup/trial.ts",
-      "steps/cutover/gitKeys.ts",
-      "steps/cutover/gitKeys.ts",
-      "steps/land/landGit.ts",
-      "steps/network/talosFirewall.ts",
-      // The cluster of the rehearsals, like the other trial.
-      "steps/rollback/rollbackTrial.ts",
-    ]);
-  });
-
   it("was about to write in each step, but for those that only look, ask, or write elsewhere", () => {
     const silent = [...steps.keys()].filter((id) => writes.get(id) === 0);
     assert.deepEqual(silent.sort(), [...ELSEWHERE, ...ONLY_LOOK].sort());
   });
 });
-
-/** Each place as `steps/cutover/stop.ts:72`, in the order of their names. */
-async function looksAtLease(): Promise<string[]> {
-  const files = (await readdir(COMPONENTS, { recursive: true }))
-    .filter((name) => name.endsWith(".ts"))
-    .sort();
-  const places = await Promise.all(
-    files.map(async (file) => {
-      const lines = (await readFile(join(COMPONENTS, file), "utf8")).split("\n");
-      return lines.flatMap((line, at) =>
-        /await (ctx\.)?lease\.assertHeld\(\)/.test(line) ? [`${file}:${at + 1}`] : [],
-      );
-    }),
-  );
-  // pauseWatch.test.ts has the one that hands on to the run's own.
-  return places.flat().filter((one) => fileOf(one) !== "release/pause/pauseWatch.ts");
-}
-
-function fileOf(place: string): string {
-  return place.split(":")[0]!;
-}

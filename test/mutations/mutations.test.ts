@@ -44,7 +44,15 @@ describe("positive controls: the suite turns red once a guard is gone", () => {
       "abort-exit-0",
       "stale migrate lock",
     ];
-    const found = ["zero-byte skip", "OnDelete boot", "DIY lock race", "double init", "wrong advice"];
+    const found = [
+      "zero-byte skip",
+      "OnDelete boot",
+      "DIY lock race",
+      "double init",
+      "wrong advice",
+      "key to a stranger",
+      "write without the Lease",
+    ];
     assert.deepEqual([...new Set(MUTATIONS.map(({ bug }) => bug))], [...upstream, ...others, ...found]);
   });
 

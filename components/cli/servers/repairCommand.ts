@@ -105,7 +105,6 @@ async function startServers(ctx: StepContext, command: CommandContext): Promise<
     return isApplied ? { value: seen } : { seen: "its pod template has no Raft node ID" };
   });
   const voters = joinedNodes(await ctx.journal.entries(), replicas);
-  await ctx.lease.assertHeld();
   const set = valueOr(facts.statefulSet, undefined);
   if ((set?.replicas ?? voters) < voters)
     await ctx.kube.mergePatch(`${statefulSetsPath(namespace)}/${release}`, { spec: { replicas: voters } });

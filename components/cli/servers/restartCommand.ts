@@ -203,7 +203,6 @@ async function replacePods(
   const now = planRestart(await command.readFacts(), command.config, ctx.place.stack, outdated);
   for (const { name, uid } of now?.down ?? []) {
     ctx.log(`replacing ${name}, which is down`);
-    await ctx.lease.assertHeld();
     await replacePod(ctx, name, uid);
   }
   await bringUp();

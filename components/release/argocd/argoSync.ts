@@ -49,7 +49,6 @@ export async function pauseSync(
     (one) => [applicationPath(one), record(at(one, "spec", "syncPolicy", "automated"))] as const,
   );
   if (autoSyncing.length > 0) {
-    await ctx.lease.assertHeld();
     // Record the original policies before changing any, so that they can be restored. The record of an
     // earlier, killed run takes precedence.
     await writeSyncRecord(ctx, { ...Object.fromEntries(found), ...known });
@@ -88,7 +87,6 @@ export async function resumeSync(ctx: StepContext): Promise<void> {
   for (const [path, automated] of Object.entries(known)) {
     const application = await ctx.kube.find<KubeObject>(path);
     if (application === undefined || hasAutoSync(application)) continue;
-    await ctx.lease.assertHeld();
     ctx.log(`switching the automatic sync of ${describeApplication(application)} on again`, [], NOTE);
     await ctx.kube.mergePatch(path, { spec: { syncPolicy: { automated: { enabled: null, ...automated } } } });
   }

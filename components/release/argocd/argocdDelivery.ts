@@ -62,7 +62,6 @@ export const argocdDelivery: Delivery = {
   changeValues: () => Promise.resolve(),
 
   async resume(ctx) {
-    await ctx.lease.assertHeld();
     // Remove the pin first. If the run dies, the next one must not take the restored policy for a broken pause.
     await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), {
       metadata: { annotations: { [SYNC_STATE]: null } },
@@ -91,7 +90,6 @@ export const argocdDelivery: Delivery = {
   patchValues: patchOverlay,
 
   async restoreValues(ctx) {
-    await ctx.lease.assertHeld();
     await removeLayers(ctx);
     await writeOverlay(ctx, {});
   },
@@ -132,7 +130,6 @@ async function pause(ctx: StepContext, release: Release): Promise<void> {
   // Keep the first run's pin. A second one would include the commits that were merged in between.
   if ((await readPin(ctx.kube, ctx.input)) !== undefined) return;
   const pin = await newPin(ctx);
-  await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), {
     metadata: { annotations: { [SYNC_STATE]: "done" } },
     data: { ...secretData(PIN_KEY, pin), ...repeatableSync(ctx, pin, {}) },
@@ -193,7 +190,6 @@ async function apply(ctx: StepContext, missing: () => Promise<string | undefined
   const syncs = objectsByWave(application, input, pruned).map((objects) => syncWith(pin, values, objects));
   await runSyncs(ctx, application, syncs);
   await untilApplied(ctx, "Argo CD's changes to show in the cluster", missing);
-  await ctx.lease.assertHeld();
   await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "done" } } });
 }
 

@@ -54,7 +54,6 @@ export const externalDelivery: Delivery = {
   changeValues: () => Promise.resolve(),
 
   async restoreValues(ctx) {
-    await ctx.lease.assertHeld();
     await removeIfExists(ctx.kube, layerPath(ctx.input.namespace, "raft"));
   },
 

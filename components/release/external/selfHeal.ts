@@ -22,7 +22,6 @@ export async function pauseSelfHeal(ctx: StepContext, service: string): Promise<
   const healing = (await applicationsOf(ctx.kube, ctx.input).catch(ifForbidden([]))).filter(heals);
   if (healing.length === 0) return;
   const paths = new Set([...recordOn(await ctx.kube.get(service)), ...healing.map(applicationPath)]);
-  await ctx.lease.assertHeld();
   await writeRecord(ctx, service, [...paths].join(" "));
   for (const one of healing) {
     ctx.log(`switching the self-heal of ${describeApplication(one)} off until the end of this step`);
@@ -34,7 +33,6 @@ export async function pauseSelfHeal(ctx: StepContext, service: string): Promise<
 export async function resumeSelfHeal(ctx: StepContext, service: string, object: KubeObject): Promise<void> {
   const paths = recordOn(object);
   if (paths.length === 0) return;
-  await ctx.lease.assertHeld();
   for (const path of paths) {
     const application = await ctx.kube.find<KubeObject>(path);
     // The patch would also enable an automatic sync that somebody has switched off since.

@@ -9,6 +9,7 @@ import { releasePath } from "../releaseReader";
 import { whatFluxWaitsFor, describeRelease } from "./fluxCommands";
 import { rollback } from "../../config/commands";
 import { condition, type HelmRelease } from "./helmRelease";
+import { withoutLeaseCheck } from "../../access/uncheckedWriter";
 
 /**
  * How long Flux may retry an upgrade that failed before Helm stored a revision, for example because the
@@ -52,7 +53,7 @@ export async function applyOnce(
       return lack === undefined ? { value: true } : { seen: lack };
     }).catch(adviseOnTimeout(whatFluxWaitsFor(ctx.input)));
   } finally {
-    await retryTransient(() => suspendAgain(ctx));
+    await retryTransient(() => suspendAgain({ ...ctx, kube: withoutLeaseCheck(ctx.kube) }));
   }
 }
 

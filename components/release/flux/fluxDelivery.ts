@@ -76,7 +76,6 @@ export const fluxDelivery: Delivery = {
     const original = originalValues(release);
     const values = original && restorePatch(release.values, original, await ownedValues(ctx));
     if (values === undefined) return;
-    await ctx.lease.assertHeld();
     await fluxDelivery.patchValues(ctx, values);
   },
 };
@@ -109,7 +108,6 @@ async function waitSettled(ctx: StepContext): Promise<void> {
   const first = await waitFor((release) => isReady(release) || isStuck(release));
   if (first === undefined || isReady(first)) return;
   ctx.log("Flux still reports the release as failed: requesting one more upgrade with unchanged values");
-  await ctx.lease.assertHeld();
   await kube.mergePatch(releasePath(input), { metadata: { annotations: forceNow() } });
   await waitFor(isReady);
 }

@@ -44,7 +44,6 @@ export async function reconcileOnce(ctx: StepContext): Promise<void> {
   const { kube, input } = ctx;
   if ((await kube.get<HelmRelease>(releasePath(input))).spec?.suspend === true) return;
   const request = requestNow();
-  await ctx.lease.assertHeld();
   await kube.mergePatch(releasePath(input), { metadata: { annotations: request } });
   logProgress(ctx, "waiting for Flux to reconcile the HelmRelease once, while the server runs");
   let seen: HelmRelease | undefined;

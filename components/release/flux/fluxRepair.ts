@@ -25,7 +25,6 @@ export async function repairValues(ctx: StepContext, hasOtherValues: boolean): P
     needsLayer ? raftLayer(await lastRaftConfig(ctx), input.delivery) : {},
     replicasLayer(replicas, addedServiceValues(entries)),
   );
-  await ctx.lease.assertHeld();
   const path = releasePath(input);
   const patched = await kube.mergePatch<HelmRelease>(path, { spec: { values: ownValues(input, values) } });
   await kube.mergePatch(path, { metadata: { annotations: ownersNow(ownChart(input, patched)) } });

@@ -52,7 +52,6 @@ export async function resumeFromGit(
   const patched = await restoreReleaseSettings(ctx, release, before[path]);
   if (owner !== undefined) await resumeOwner(ctx, owner, before[owner], patched);
   else if (isAppliedByResourceSet(release)) await resumeResourceSets(ctx, before, patched);
-  await ctx.lease.assertHeld();
   const patch = unpausePatch(before[path]);
   const records = { [VALUES_ANNOTATION]: null, [OWNERS_ANNOTATION]: null };
   const annotations = { ...patch.metadata.annotations, ...records, ...requestNow() };
@@ -82,7 +81,6 @@ async function restoreReleaseSettings(
       ],
     );
   }
-  await ctx.lease.assertHeld();
   const patched = await ctx.kube.mergePatch<HelmRelease>(releasePath(ctx.input), {
     metadata: {
       annotations: {
@@ -112,7 +110,6 @@ async function resumeOwner(
 ): Promise<void> {
   let owner = await ctx.kube.get<Kustomization>(path);
   if (isMarked(pauseStateOf(owner))) {
-    await ctx.lease.assertHeld();
     // Restore only `spec.suspend`. The pause annotation and the annotation that keeps a parent Kustomization
     // away are removed later, after the HelmRelease is resumed.
     owner = await ctx.kube.mergePatch<Kustomization>(path, { spec: { suspend: before?.suspend ?? null } });
@@ -227,7 +224,6 @@ async function pauseAgain(
   now: HelmRelease,
   release: HelmRelease,
 ): Promise<void> {
-  await ctx.lease.assertHeld();
   for (const path of owners) await ctx.kube.mergePatch(path, ownerPause(path, ctx.lease.holder));
   // A ResourceSet cannot be kept away from the HelmRelease, so its last reconciliation has to end first.
   for (const path of owners.filter(isResourceSet)) await waitForResourceSet(ctx, path);

@@ -240,7 +240,6 @@ async function letParentUpdateVariable(
   ctx.log(
     `${shortName(path)} sets ${name}: "${own}" in its own spec, so its parent ${isAppliedByResourceSet(owner) ? "ResourceSet" : "Kustomization"} is now allowed to update it`,
   );
-  await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(path, { metadata: { annotations: { [RECONCILE]: before?.reconcile ?? null } } });
   if (!isAppliedByResourceSet(owner)) return;
   for (const set of await pausedOwners(ctx.kube, owner)) await enableResourceSet(ctx, set, record);

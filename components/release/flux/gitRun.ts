@@ -45,7 +45,6 @@ export async function reconcileKustomization(
   { path, object }: RunningOwner,
 ): Promise<void> {
   const request = requestNow();
-  await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(path, { metadata: { annotations: request } });
   const seconds = ctx.input.podTimeoutSeconds + runSeconds(object);
   await until(`Kustomization ${object.metadata?.name} to apply Git once more`, seconds, async () => {

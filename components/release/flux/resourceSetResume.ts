@@ -41,14 +41,12 @@ export async function enableResourceSet(
 ): Promise<boolean> {
   if (!isMarked(pauseStateOf(object)) || !isDisabled(object)) return !isDisabled(object);
   const { reconcile = null, operatorReconcile = null } = before[path] ?? {};
-  await ctx.lease.assertHeld();
   const annotations = { [RECONCILE]: reconcile, [OPERATOR_RECONCILE]: operatorReconcile };
   return !isDisabled(await ctx.kube.mergePatch<ResourceSet>(path, { metadata: { annotations } }));
 }
 
 /** Requests a reconciliation, and waits until the ResourceSet has applied its template. */
 export async function reconcileResourceSet(ctx: StepContext, path: string): Promise<void> {
-  await ctx.lease.assertHeld();
   const set = await ctx.kube.mergePatch<ResourceSet>(path, { metadata: { annotations: requestNow() } });
   const seconds = ctx.input.podTimeoutSeconds + timeoutSeconds(set);
   await until(`ResourceSet ${set.metadata?.name} to apply its template`, seconds, async () => {
@@ -69,7 +67,6 @@ export async function valuesNotInTemplate(ctx: StepContext, path: string): Promi
   // the new values. Spell the interval differently, with the same duration, so that it applies the HelmRelease.
   // That also restores the spelling.
   const interval = `${textAt(release, "spec", "interval") ?? ""}0s`;
-  await ctx.lease.assertHeld();
   await ctx.kube.mergePatch(releasePath(ctx.input), { spec: { interval } });
   await reconcileResourceSet(ctx, path);
   return notManagedByOperator(await read(), await ownedValues(ctx));

@@ -87,7 +87,6 @@ export const helmDelivery: Delivery = {
     if (original === undefined) return;
     const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));
     const config = deployed === undefined ? {} : helmRecord(deployed).config;
-    await ctx.lease.assertHeld();
     await removeLayers(ctx);
     const patch = restorePatch(config, original, await ownedValues(ctx)) ?? {};
     const removed = standaloneConfig(config) === undefined ? await earlierStandaloneConfig(ctx) : undefined;
@@ -101,7 +100,6 @@ export const helmDelivery: Delivery = {
   async repair(ctx, hasOtherValues) {
     if (!hasOtherValues) return;
     const { lastApply } = await helmDelivery.waitIdle(ctx);
-    await ctx.lease.assertHeld();
     await writePauseSecret(ctx, { [REVISION_ANNOTATION]: String(lastApply.generation) });
     await upgradeRelease(ctx);
   },

@@ -162,7 +162,6 @@ export async function endPending(ctx: StepContext, waitSeconds = PENDING_SECONDS
         ],
       );
     }
-    await ctx.lease.assertHeld();
     const ended = withStatus(pending, "failed", "openbao-raft-migration: the run that began it was killed");
     await ctx.kube.replace(`${secretsPath(ctx.input.namespace)}/${ended.metadata?.name}`, ended);
   }

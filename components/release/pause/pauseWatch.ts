@@ -1,11 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { KubeError, type KubeClient } from "../../cluster/kubeClient";
+import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { deliveryInfo } from "../deliveryInfo";
 import { releasePath } from "../releaseReader";
 import { isOwner, pauseBroken, resumedBySomebody, writersOf, writerOf } from "./pauseRecord";
 import { Refused, type StepContext, type Obstacle } from "../../run/step";
 import { withAbortableWaits } from "../../run/waitGuard";
+import { underLease } from "../../access/underLease";
 
 /** The polling interval for the objects that are not watched: the CronJobs and Helm's revisions. */
 const POLL_INTERVAL_MS = 5_000;
@@ -55,18 +56,14 @@ export async function whilePaused<T>(
 }
 
 /**
- * Returns a step context whose waits are aborted when the pause is broken, and whose `assertHeld` also checks
- * the pause. Steps call `assertHeld` before each irreversible action.
+ * Returns a step context whose waits are aborted when the pause is broken, and which checks the pause
+ * together with the Lease before each write.
  */
 function watchedContext(ctx: StepContext, broken: AbortSignal, stillPaused: StillPaused): StepContext {
-  const kube = Object.create(ctx.kube) as KubeClient;
-  kube.waitFor = (collection, which, done, options) => {
-    const signal = options.signal === undefined ? broken : AbortSignal.any([broken, options.signal]);
-    return ctx.kube.waitFor(collection, which, done, { ...options, signal });
-  };
   const lease = {
     holder: ctx.lease.holder,
     value: ctx.lease.value,
+    withoutPause: ctx.lease.withoutPause ?? ctx.lease,
     async assertHeld() {
       const paused = stillPaused();
       // Both are read at once. A lost Lease takes precedence, because a step cleans up after a broken pause.
@@ -75,7 +72,12 @@ function watchedContext(ctx: StepContext, broken: AbortSignal, stillPaused: Stil
       await paused;
     },
   };
-  return { ...ctx, kube, lease };
+  const watched = underLease(ctx, lease);
+  watched.kube.waitFor = (collection, which, done, options) => {
+    const signal = options.signal === undefined ? broken : AbortSignal.any([broken, options.signal]);
+    return ctx.kube.waitFor(collection, which, done, { ...options, signal });
+  };
+  return watched;
 }
 
 /**

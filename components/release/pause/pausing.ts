@@ -40,8 +40,6 @@ export async function allPaused(ctx: StepContext): Promise<boolean> {
  */
 export async function pauseAll(ctx: StepContext): Promise<void> {
   for (const writer of await writersOf(ctx)) {
-    // Check the Lease for each object, because waiting for the Kustomization may have taken a long time.
-    await ctx.lease.assertHeld();
     if (writer.path === releasePath(ctx.input)) {
       // Read the release again. The Kustomization's last reconciliation may have changed its values, which
       // are now recorded for a rollback.

@@ -72,7 +72,6 @@ async function removeLeftover(
   const path = `${collectionPath(object, ctx.input.namespace)}/${nameOf(object)}`;
   const live = await ctx.kube.find<KubeObject>(path);
   if (live === undefined || helmOwnerOf(live) !== owner) return;
-  await ctx.lease.assertHeld();
   if (patch !== undefined) return void (await ctx.kube.mergePatch(path, patch));
   await ctx.kube.remove(path, { preconditions: { uid: live.metadata?.uid } });
   ctx.log(`removed ${object.kind} ${nameOf(object)}, which the failed upgrade to Raft had left`);

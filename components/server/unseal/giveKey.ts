@@ -1,9 +1,10 @@
 import type { UnsealKey } from "../../openbao/keys/keySecret";
-import type { OpenBao } from "../../openbao/openBaoClient";
+import { type OpenBao } from "../../openbao/openBaoClient";
 import { sealStatusIfUp, unseal, UnexpectedReply } from "../../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../../run/step";
 import { untilServer } from "../crashLog";
 import { keyPlaceNoun } from "../../openbao/keys/keySource";
+import { throwIfStopped } from "../../access/underLease";
 
 /**
  * How long this program keeps trying to unseal a server with the key from the key Secret. A server can be
@@ -46,7 +47,6 @@ export async function unsealPod(
   }: { readonly key?: UnsealKey; readonly againAfter?: number; readonly migrate?: boolean } = {},
 ): Promise<void> {
   const unsealKey = key ?? (await ctx.keys());
-  await ctx.lease.assertHeld();
   let rejected = 0;
   let lastError = "no error";
   let next = 0;
@@ -58,6 +58,7 @@ export async function unsealPod(
         await sendUnsealKey(ctx.bao(pod), unsealKey, migrate);
         lastError = "no error";
       } catch (error) {
+        throwIfStopped(error);
         lastError = error instanceof Error ? error.message : String(error);
         wrong = error instanceof UnexpectedReply && error.status === 400;
       }

@@ -19,7 +19,6 @@ export async function backUpKeys(ctx: StepContext): Promise<string | undefined> 
   const { namespace, keySecret, keyFile, path } = ctx.input;
   if (keyFile !== undefined) return undefined;
   const name = path.makesNewKeys ? await reseedBackupName(ctx) : undefined;
-  await ctx.lease.assertHeld();
   const backup = await withInitRefusals(ctx, () => backUpKeySecret(ctx.kube, namespace, keySecret, name));
   return backup?.name;
 }

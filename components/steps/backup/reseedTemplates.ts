@@ -36,7 +36,6 @@ export async function keepTemplates(ctx: StepContext): Promise<void> {
     const uid = original?.metadata?.uid ?? "";
     if (original === undefined || copy?.metadata?.annotations?.[ORIGINAL] === uid) continue;
     if (copy !== undefined) await removeOwnJob(ctx, copyName(job.name));
-    await ctx.lease.assertHeld();
     await ctx.kube.create<V1Job & KubeObject>(jobsPath(ctx), {
       apiVersion: "batch/v1",
       kind: "Job",
@@ -53,7 +52,6 @@ export async function keepTemplates(ctx: StepContext): Promise<void> {
 /** Removes the suspended copies of the user's Jobs, once those Jobs have filled the new store. */
 export async function removeTemplates(ctx: StepContext): Promise<void> {
   for (const { name } of configuredJobs(ctx)) {
-    await ctx.lease.assertHeld();
     await removeJob(ctx.kube, ctx.input.namespace, copyName(name));
   }
 }

@@ -112,7 +112,6 @@ async function readSecrets(ctx: StepContext): Promise<void> {
   const { before, label } = await loadLiveInventory(ctx);
   if (before.entries.some((entry) => isSecret(entry) && entry.digests.length > 0)) return;
   const read = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before });
-  await ctx.lease.assertHeld();
   await saveInventory(ctx.kube, ctx.input.namespace, label, withValues(before, read));
 }
 
@@ -155,7 +154,6 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     ...mountsNotCompared([...notCompared.mounts, ...mounts.described]),
   };
   concludeComparison(ctx, counts, { basis: ON_TRIAL_COPY, judge: () => refuseChanged(damaged) });
-  await ctx.lease.assertHeld();
   const values = withoutRecentCreationTimes(migrated, facts.frozenAt ?? 0);
   await saveInventory(kube, input.namespace, label, withValues(before, values));
   return { ...facts, ...counts, entries: migrated.entries.length, control: control !== undefined };

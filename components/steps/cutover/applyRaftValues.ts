@@ -29,7 +29,6 @@ export async function applyRaftValues(ctx: StepContext, current: ServerState): P
     return pauseIfLeftResumed(ctx);
   const config = await raftTarget(kube, input, release, largestFile(await journal.entries()));
   await setGuard(ctx, "raft", pod0?.spec?.nodeName);
-  await ctx.lease.assertHeld();
   const { server } = raftLayer(config, input.delivery);
   // Set the replicas explicitly. The chart's default is 3, which would start two empty nodes at once (H5).
   await delivery.patchValues(ctx, { server: { ...server, ha: { ...server.ha, replicas: 1 } } });

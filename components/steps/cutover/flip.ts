@@ -71,12 +71,10 @@ export const flip: Step<"flip"> = {
     // Set the replicas explicitly. The chart's default is 3, which would start three empty nodes at once
     // (H5).
     if (!current.moved && replicas !== 1) {
-      await ctx.lease.assertHeld();
       await deliveryOf(ctx.input).patchValues(ctx, { server: { ha: { replicas: 1 } } });
     }
     const applied = !current.moved && (await onlyNeedsScaling(ctx, current));
     if (applied && (await mayHaveServed(ctx, current))) await repeatMigrateJob(ctx);
-    await ctx.lease.assertHeld();
     if (applied) {
       await pauseIfLeftResumed(ctx);
       // The values are applied already, so applying the release again might not start the server.

@@ -62,7 +62,6 @@ export const init: Step<"init"> = {
       status = await waitForSealStatus(ctx, pod);
     }
     if (!status.initialized) {
-      await ctx.lease.assertHeld();
       const store = await withInitRefusals(ctx, () => emptyAndTestKeySecret(ctx));
       await withInitRefusals(ctx, () => initOnce(initPlace(ctx), store));
     }
@@ -78,7 +77,6 @@ export const init: Step<"init"> = {
       throw new Refused(`the new store does not accept the stored root token (HTTP ${reply.status})`, "F27");
     // Copy the new keys. A deployment tool that has the old keys in Git may overwrite the key Secret, which
     // is their only copy so far.
-    await ctx.lease.assertHeld();
     const copy = await backUpKeySecret(ctx.kube, ctx.input.namespace, ctx.input.keySecret);
     const claim = await readClaim(ctx.kube, ctx.input.namespace);
     if (claim !== undefined && claim.state !== "kept")
@@ -133,7 +131,7 @@ async function keysLostRefusal(ctx: StepContext): Promise<Refused> {
 async function emptyAndTestKeySecret(ctx: StepContext) {
   const { namespace, keySecret } = ctx.input;
   await emptyKeySecret(ctx.kube, namespace, keySecret, await reseedBackupName(ctx));
-  return prepareKeyWriter(ctx.kube, namespace, keySecret);
+  return prepareKeyWriter(initPlace(ctx).recorder, namespace, keySecret);
 }
 
 /**

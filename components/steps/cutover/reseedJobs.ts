@@ -96,11 +96,8 @@ async function runOnce(ctx: StepContext, job: ReseedJob, index: number): Promise
   if (earlier === undefined || hasCondition(earlier, "Failed")) {
     const spec = await readTemplate(ctx, job);
     if (found !== undefined) {
-      // Check the Lease again, because the previous Job may have taken a long time.
-      await ctx.lease.assertHeld();
       await removeJob(ctx.kube, ctx.input.namespace, name);
     }
-    await ctx.lease.assertHeld();
     await ctx.kube.create<V1Job & KubeObject>(jobsPath(ctx), {
       apiVersion: "batch/v1",
       kind: "Job",

@@ -34,6 +34,7 @@ import { kubectl, setConfig } from "../../config/commands";
 import { adviseOnTimeout } from "../../run/until";
 import type { Remedy } from "../../config/remedy";
 import type { Credential } from "../../openbao/keys/concealed";
+import { throwIfStopped } from "../../access/underLease";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -102,7 +103,6 @@ export const restore: Step<"restore"> = {
     await assertSecretUnchanged(ctx, before);
     const observed: Facts<"restore"> = { sending: file, sha256 };
     await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
-    await ctx.lease.assertHeld();
     ctx.log(`restoring ${file}`);
     await replaceStore(ctx, temporary.keys.rootToken, file, clusterId);
     if (!(await unsealsWithStoredKey(ctx))) {
@@ -193,6 +193,7 @@ async function replaceStore(
     answered = status >= 200 && status < 300;
     response = `HTTP ${status}`;
   } catch (error) {
+    throwIfStopped(error);
     response = error instanceof Error ? error.message : String(error);
   }
   const wasTooSlow = !answered && performance.now() - start > READ_TIMEOUT_MS;

@@ -56,7 +56,6 @@ export const roll: Step<"roll"> = {
     // The old pod runs on file storage, or does not answer. It may have accepted writes since the data was
     // copied to Raft, so the copy is repeated before the start on Raft.
     if (ctx.input.path.fromFileStorage && current.status0?.storageType !== "raft") return start(ctx);
-    await ctx.lease.assertHeld();
     await replacePod(ctx, `${ctx.input.release}-0`, uid);
   },
 
@@ -104,7 +103,6 @@ async function isStoppedByLaterStep(ctx: StepContext, { statefulSet }: ServerSta
  */
 async function start(ctx: StepContext): Promise<void> {
   if (ctx.input.path.fromFileStorage) await repeatMigrateJob(ctx);
-  await ctx.lease.assertHeld();
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 1);
 }
 

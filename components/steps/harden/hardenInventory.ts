@@ -32,7 +32,6 @@ export const hardenInventory: Step<"inventory-harden"> = {
   async act(ctx) {
     const { statefulSet } = await readServerState(ctx);
     const inventory = await takeInventoryFromLeader(ctx, podNames(statefulSet));
-    await ctx.lease.assertHeld();
     await saveInventory(ctx.kube, ctx.input.namespace, HARDEN, inventory);
   },
 

@@ -53,13 +53,11 @@ export const hardenShares: Step<"harden-shares"> = {
     const first = ctx.bao(await requireLeader(ctx));
     // Reuse the token from the file of an earlier run, because the key holders may already have received it.
     const check = readShareFile(file).token ?? newCheckToken();
-    await ctx.lease.assertHeld();
     await allowChecks(first, rootToken, check, ctx.input.unsealTimeoutSeconds + 60);
     for (;;) {
       const leader = await requireLeader(ctx);
       const bao = ctx.bao(leader);
       if (!(await isHandedOut(bao, rootToken, { keys, needed, file, check }))) {
-        await ctx.lease.assertHeld();
         const { unsealKey, shares: oldShares = [unsealKey] } = await ctx.keys();
         const newShares = await rotateKey(bao, rootToken, { keys, needed, oldShares });
         if (newShares === undefined) break;

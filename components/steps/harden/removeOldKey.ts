@@ -50,7 +50,6 @@ export const removeOldKey: Step<"remove-old-key"> = {
     for (const copy of holders.filter(isCopy)) saveOtherKey(ctx, key, copy);
     for (const secret of [...holders.filter(isCopy), ...holders.filter((one) => !isCopy(one))]) {
       refuseManaged(ctx, secret);
-      await ctx.lease.assertHeld();
       await removeKeyFromSecret(ctx, secret, key);
     }
   },

@@ -74,7 +74,6 @@ export const revokeRootToken: Step<"revoke-root-token"> = {
     const root = await readStoredRootToken(ctx);
     if (root === undefined) return;
     const bao = ctx.bao(await requireLeader(ctx));
-    await ctx.lease.assertHeld();
     // An interrupted run may already have revoked the root token.
     if ((await readTokenPolicies(bao, root)) !== undefined) await revoke(bao, root);
     const { kube, input } = ctx;

@@ -36,7 +36,6 @@ export const rotateKey: Step<"rotate-key"> = {
   async act(ctx) {
     const bao = ctx.bao(await requireLeader(ctx));
     const token = await findTokenForRotation(ctx, bao);
-    await ctx.lease.assertHeld();
     const reply = await mutatingOpenBao("POST /v1/sys/rotate", () =>
       bao.request("POST", "/v1/sys/rotate", { token }),
     );

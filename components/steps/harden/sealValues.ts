@@ -66,7 +66,6 @@ export const sealValues: Step<"seal-values"> = {
       ),
     );
     const missing = () => findMissingSetting(ctx, wanted);
-    await ctx.lease.assertHeld();
     await delivery.changeValues(ctx, release, patch, missing);
     if (!commits && patch !== undefined)
       await showValues(ctx, "The servers keep running as they are.", "set", patch);

@@ -87,7 +87,6 @@ export const resume: Step<"resume"> = {
         "I39",
       );
     }
-    await ctx.lease.assertHeld();
     await removeInventories(ctx.kube, ctx.input.namespace);
     return { suspended, replicas: statefulSet.spec.replicas };
   },

@@ -21,7 +21,6 @@ export async function resumeAll(ctx: StepContext): Promise<void> {
   if (isMarked(release)) await deliveryOf(ctx.input).resume(ctx, release, before);
   for (const writer of await writersOf(ctx)) {
     if (!isMarked(writer)) continue;
-    await ctx.lease.assertHeld();
     await ctx.kube.mergePatch(writer.path, ownerUnpausePatch(writer.path, before[writer.path]));
   }
 }
@@ -33,7 +32,6 @@ export async function resumeAll(ctx: StepContext): Promise<void> {
  */
 export async function resumeWithoutRestart(ctx: StepContext): Promise<void> {
   const before = await podUids(ctx);
-  await ctx.lease.assertHeld();
   await resumeAll(ctx);
   const release = await readRelease(ctx.kube, ctx.input);
   if (!release.suspended) await deliveryOf(ctx.input).waitSettled(ctx);

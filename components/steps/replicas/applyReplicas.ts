@@ -84,7 +84,6 @@ export const applyReplicas: Step<"apply-replicas"> = {
     // new count.
     if (await hasResumed(ctx)) return;
     const before = await podUids(ctx);
-    await ctx.lease.assertHeld();
     await applyRelease(ctx, async () => {
       const { statefulSet } = await readServerState(ctx);
       const live = statefulSet.spec?.replicas;
@@ -131,7 +130,6 @@ async function clearUnusedMarks(ctx: StepContext): Promise<void> {
   const raft = unwanted.length === 0 ? undefined : await readMembership(ctx);
   if (raft !== undefined)
     await clearNonVoterMarks(
-      ctx,
       raft,
       unwanted.map((ordinal) => `${name}-${ordinal}`),
     );

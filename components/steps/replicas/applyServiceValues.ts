@@ -59,7 +59,6 @@ export const applyServiceValues: Step<"service-values"> = {
     // An earlier run has started followers that the Helm values do not count yet. Applying the chart now would
     // stop them, so step apply-replicas applies these values together with the count.
     if (replicas !== wantedReplicas(release)) return;
-    await ctx.lease.assertHeld();
     await delivery.patchValues(ctx, serviceLayer(added));
     await applyRelease(ctx, () => Promise.resolve(undefined));
     await reportUnchangedServices(ctx, added);

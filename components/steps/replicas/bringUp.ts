@@ -76,7 +76,6 @@ async function start(ctx: StepContext, pod: string, ordinal: number): Promise<vo
   ]);
   await clearVolume(ctx, ordinal);
   await withholdVote(ctx, pod);
-  await ctx.lease.assertHeld();
   await scale(ctx.kube, namespace, release, ordinal + 1);
 }
 
@@ -146,6 +145,5 @@ async function replaceIfUnsealedTwice(ctx: StepContext, pod: string): Promise<vo
 
 async function replace(ctx: StepContext, pod: string): Promise<void> {
   const uid = (await findPod(ctx, pod))?.metadata?.uid ?? "";
-  await ctx.lease.assertHeld();
   await replacePod(ctx, pod, uid);
 }

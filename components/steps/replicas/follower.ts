@@ -104,8 +104,7 @@ export const follower: Step<`follower-${number}`, Facts<`follower-${number}`>> =
     const { restarted, sealedFollower } = await addFollowers(ctx);
     const restartedPods = [...(await podUids(ctx))].filter(([pod]) => restarted.includes(pod));
     const raft = await readMembership(ctx);
-    if (endsPair(ordinal) && raft !== undefined)
-      await clearNonVoterMarks(ctx, raft, followersUpTo(ctx, ordinal));
+    if (endsPair(ordinal) && raft !== undefined) await clearNonVoterMarks(raft, followersUpTo(ctx, ordinal));
     return { restartedPods: Object.fromEntries(restartedPods), sealedFollower };
   },
 

@@ -73,7 +73,6 @@ async function backToVoters(ctx: StepContext): Promise<string> {
     return `${availability}. Your own tool sets the number of pods, so this program did not remove ${names}, which cannot vote yet`;
   const hasMarks = await controlsVotes(raft);
   if (!hasMarks) await untilNotPromotable(ctx, toRemove);
-  await ctx.lease.assertHeld();
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, keptCount);
   // Stop the pods directly, because a StatefulSet with policy OrderedReady stops no pod while a lower one is
   // not ready.
@@ -115,12 +114,11 @@ export async function removeRaftPeers(
 ): Promise<void> {
   const ids = pods.flatMap((pod) => peerOf(raft.peers, pod)?.nodeId ?? []);
   // OpenBao 2.7 changes the non-voter mark only for members, so the mark has to be removed before the node is.
-  if (ids.length > 0 && (await cannotMarkEarly(ctx, raft))) {
+  if (ids.length > 0 && (await cannotMarkEarly(raft))) {
     await untilNotPromotable(ctx, pods);
-    await clearNonVoterMarks(ctx, raft, pods);
+    await clearNonVoterMarks(raft, pods);
   }
   for (const id of ids) {
-    await ctx.lease.assertHeld();
     await removePeer(raft.bao, raft.token, id);
   }
   // Autopilot works from its last view of the cluster. If the mark were cleared while it still lists a
@@ -133,7 +131,7 @@ export async function removeRaftPeers(
       return ids.some((id) => health?.has(id)) ? { seen: "still listed" } : { value: true };
     },
   );
-  await clearNonVoterMarks(ctx, raft, pods);
+  await clearNonVoterMarks(raft, pods);
 }
 
 function autopilotSeconds({ input }: StepContext): number {

@@ -66,7 +66,7 @@ export async function controlsVotes({ bao, token }: Membership): Promise<boolean
 export async function withholdVote(ctx: StepContext, pod: string): Promise<boolean> {
   const raft = await readMembership(ctx);
   if (raft === undefined || hasVote(raft, pod) || !(await controlsVotes(raft))) return false;
-  await writeMarks(ctx, raft, [pod], markNonVoter);
+  await writeMarks(raft, [pod], markNonVoter);
   return true;
 }
 
@@ -77,8 +77,7 @@ export async function withholdVote(ctx: StepContext, pod: string): Promise<boole
  */
 export async function whileMarkingNewMembers<T>(ctx: StepContext, work: () => Promise<T>): Promise<T> {
   const raft = await readMembership(ctx);
-  if (raft === undefined || !(await controlsVotes(raft)) || !(await cannotMarkEarly(ctx, raft)))
-    return work();
+  if (raft === undefined || !(await controlsVotes(raft)) || !(await cannotMarkEarly(raft))) return work();
   const marked = new Set<string>();
   const followers = Array.from(
     { length: ctx.input.replicas - 1 },
@@ -90,7 +89,7 @@ export async function whileMarkingNewMembers<T>(ctx: StepContext, work: () => Pr
       (pod) => !marked.has(pod) && peerOf(now?.peers ?? [], pod)?.voter === false,
     );
     if (now === undefined || fresh.length === 0) return;
-    await writeMarks(ctx, now, fresh, markNonVoter);
+    await writeMarks(now, fresh, markNonVoter);
     fresh.forEach((pod) => marked.add(pod));
   };
   const ended = new AbortController();
@@ -113,23 +112,18 @@ export async function whileMarkingNewMembers<T>(ctx: StepContext, work: () => Pr
  * Returns true if the server can mark a node as a non-voter only after the node has joined, as on OpenBao
  * 2.7.
  */
-export async function cannotMarkEarly(ctx: StepContext, { bao, token }: Membership): Promise<boolean> {
-  await ctx.lease.assertHeld();
+export async function cannotMarkEarly({ bao, token }: Membership): Promise<boolean> {
   return marksOnlyMembers(bao, token);
 }
 
 /** Marks these nodes as non-voters, so that autopilot demotes them in its next round. */
-export function demote(ctx: StepContext, raft: Membership, nodeIds: readonly string[]): Promise<void> {
-  return writeMarks(ctx, raft, nodeIds, markNonVoter);
+export function demote(raft: Membership, nodeIds: readonly string[]): Promise<void> {
+  return writeMarks(raft, nodeIds, markNonVoter);
 }
 
 /** Clears the non-voter marks of these pods' nodes, so that autopilot can promote them. */
-export async function clearNonVoterMarks(
-  ctx: StepContext,
-  raft: Membership,
-  pods: readonly string[],
-): Promise<void> {
-  if (await controlsVotes(raft)) await writeMarks(ctx, raft, pods, unmarkNonVoter);
+export async function clearNonVoterMarks(raft: Membership, pods: readonly string[]): Promise<void> {
+  if (await controlsVotes(raft)) await writeMarks(raft, pods, unmarkNonVoter);
 }
 
 /**
@@ -137,7 +131,6 @@ export async function clearNonVoterMarks(
  * Autopilot runs concurrently, and can undo a write.
  */
 async function writeMarks(
-  ctx: StepContext,
   { leader, bao, token, peers }: Membership,
   pods: readonly string[],
   write: typeof markNonVoter,
@@ -146,7 +139,6 @@ async function writeMarks(
   await until(`${leader} to record whether ${pods.join(" and ")} may vote`, ANSWER_SECONDS, async () => {
     const found: boolean[] = [];
     for (const id of ids) {
-      await ctx.lease.assertHeld();
       found.push(await write(bao, token, id));
     }
     return found.every(Boolean)

@@ -135,7 +135,6 @@ export async function restartOnRaft(ctx: StepContext, { why, hazard, remedy }: R
     return refusal(
       "The server is stopped, and was not restarted on Raft, because your deployment tool has already applied the Helm values for file storage",
     );
-  await ctx.lease.assertHeld();
   await scale(ctx.kube, namespace, release, 1);
   try {
     await waitForPod(ctx, pod);

@@ -45,12 +45,10 @@ export const rollbackInit: Step<"rollback-init"> = {
     const { namespace, keySecret } = ctx.input;
     const copy = await setAsideKeyBackup(ctx);
     if (copy !== undefined && !(await isCopied(ctx.kube, namespace, keySecret, copy))) {
-      await ctx.lease.assertHeld();
       await withInitRefusals(ctx, () => putCopyBack(ctx.kube, namespace, keySecret, copy));
     }
     const claim = await readClaim(ctx.kube, namespace);
     if (claim === undefined || claim.state === "not-made") return;
-    await ctx.lease.assertHeld();
     await withInitRefusals(ctx, () => updateClaim(ctx.kube, namespace, claim, { state: "not-made" }));
   },
 

@@ -43,7 +43,6 @@ export const rollbackInventory: Step<"rollback-inventory", Facts<"rollback-inven
       // The inventory must have the same format as those that it is compared with.
       const before = await loadInventory(ctx.kube, ctx.input.namespace, "cutover");
       const inventory = await takeInventoryFromPod(ctx, leader, { before, seconds: COUNT_SECONDS });
-      await ctx.lease.assertHeld();
       await saveInventory(ctx.kube, ctx.input.namespace, "rollback", inventory);
       return { entries: inventory.entries.length };
     } catch (error) {

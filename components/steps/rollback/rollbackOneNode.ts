@@ -80,7 +80,6 @@ async function replicasNow(ctx: StepContext): Promise<number> {
 async function applyOneReplica(ctx: StepContext): Promise<void> {
   const { namespace, release } = ctx.input;
   const delivery = deliveryOf(ctx.input);
-  await ctx.lease.assertHeld();
   await pauseIfLeftResumed(ctx);
   const current = await readServerState(ctx);
   const added = addedServiceValues(await ctx.journal.entries());
@@ -93,7 +92,6 @@ async function applyOneReplica(ctx: StepContext): Promise<void> {
   }
   // Scale explicitly: the followers were started before the Helm values had their count, and Helm may not
   // reset a count that is unchanged in the values.
-  await ctx.lease.assertHeld();
   if ((await replicasNow(ctx)) !== 1) await scale(ctx.kube, namespace, release, 1);
 }
 

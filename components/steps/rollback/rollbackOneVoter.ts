@@ -111,7 +111,7 @@ async function demoteOtherVoters(ctx: StepContext, raft: Membership): Promise<vo
 }
 
 async function demoteAndWait(ctx: StepContext, raft: Membership, ids: readonly string[]): Promise<void> {
-  await demote(ctx, raft, ids);
+  await demote(raft, ids);
   const what = `autopilot to demote ${ids.join(" and ")} to non-voter`;
   logProgress(ctx, `waiting for ${what}`);
   await until(what, VOTE_SECONDS, async () => {

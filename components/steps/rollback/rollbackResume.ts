@@ -52,7 +52,6 @@ export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> =
 
   async verify(ctx, facts): Promise<Facts<"rollback-resume">> {
     const suspended = await refuseRaft(ctx);
-    await ctx.lease.assertHeld();
     // Remove the content inventories, because they list the name of every secret and are stored next to the
     // HMAC key of their digests. A later migration takes new ones.
     await removeInventories(ctx.kube, ctx.input.namespace);

@@ -137,7 +137,6 @@ async function tryAndCompare(
       "F23",
     );
   }
-  await ctx.lease.assertHeld();
   await saveInventory(ctx.kube, ctx.input.namespace, "rollback", withoutRotatingKeys(onRaft));
   return { ...facts, equal: comparison.equal };
 }

@@ -60,7 +60,6 @@ export const rollbackValues: Step<"rollback-values"> = {
 
   async act(ctx) {
     const { namespace, release: name } = ctx.input;
-    await ctx.lease.assertHeld();
     await pauseIfLeftResumed(ctx);
     const { release, status0, pod0 } = await readServerState(ctx);
     await deliveryOf(ctx.input).restoreValues(ctx, release);
@@ -68,7 +67,6 @@ export const rollbackValues: Step<"rollback-values"> = {
     // restored the ConfigMap while Helm still has the values for Raft.
     const { isApplied } = deliveryOf(ctx.input);
     if ((await rendersRaft(ctx)) || !isApplied(await readRelease(ctx.kube, ctx.input))) {
-      await ctx.lease.assertHeld();
       await applyRelease(ctx, async () =>
         (await rendersRaft(ctx)) ? "the server's ConfigMap still selects Raft" : undefined,
       );
@@ -79,7 +77,6 @@ export const rollbackValues: Step<"rollback-values"> = {
     if (status0?.storageType === "file") await setGuard(ctx, "none", pod0?.spec?.nodeName);
     // If no Helm upgrade was needed, the StatefulSet still has the 0 replicas that step rollback-stop set.
     if ((await readServerState(ctx)).statefulSet.spec?.replicas !== 1) {
-      await ctx.lease.assertHeld();
       await scale(ctx.kube, namespace, name, 1);
     }
   },

@@ -11,6 +11,7 @@ import { at } from "../../../components/cluster/fields";
 import { resumeSelfHeal } from "../../../components/release/external/selfHeal";
 import { APPLICATION, application, ExternalFixture } from "../../support/fixtures/externalFixture";
 import { logTo } from "../../support/printed";
+import { underLease } from "../../../components/access/underLease";
 
 const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
 const ALL = { component: "server" };
@@ -94,7 +95,7 @@ describe("the Service of the servers while one is added or restarted", () => {
   it("is not written by a run that has lost its Lease", async () => {
     const { ctx, now } = await killed();
     const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new Error("lost")) };
-    await assert.rejects(endLeaderOnly({ ...ctx, lease: fence }), /lost/);
+    await assert.rejects(endLeaderOnly(underLease(ctx, fence)), /lost/);
     assert.deepEqual(now(), LEADER);
   });
 
@@ -102,7 +103,7 @@ describe("the Service of the servers while one is added or restarted", () => {
     const { fixture, ctx } = served();
     fixture.kube.patch(SERVICE, { metadata: { managedFields: OWNERS } });
     const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new Error("lost")) };
-    await assert.rejects(endLeaderOnly({ ...ctx, lease: fence }), /lost/);
+    await assert.rejects(endLeaderOnly(underLease(ctx, fence)), /lost/);
     assert.deepEqual(fixture.kube.writesTo(SERVICE), []);
   });
 });
@@ -143,13 +144,10 @@ describe("the narrowed Service under a tool that reverts changes", () => {
   it("leaves self-heal as it is once the Lease is lost", async () => {
     const lost = { holder: "tester", value: 1, assertHeld: () => Promise.reject(new Error("lost")) };
     const before = served(ALL, "true", underArgoCd());
-    await assert.rejects(withLeaderOnly({ ...before.ctx, lease: lost }, before.during), /lost/);
+    await assert.rejects(withLeaderOnly(underLease(before.ctx, lost), before.during), /lost/);
     assert.deepEqual(before.fixture.kube.writes, []);
     const { fixture, ctx } = await killed(underArgoCd());
-    await assert.rejects(
-      resumeSelfHeal({ ...ctx, lease: lost }, SERVICE, fixture.kube.peek(SERVICE)!),
-      /lost/,
-    );
+    await assert.rejects(resumeSelfHeal(underLease(ctx, lost), SERVICE, fixture.kube.peek(SERVICE)!), /lost/);
     assert.deepEqual(automatedOf(fixture), { prune: true, selfHeal: false });
   });
 

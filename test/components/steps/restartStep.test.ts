@@ -14,6 +14,7 @@ import { type FakePeer, fakeServer, intercepted } from "../../support/fakes/fake
 import { WATCHER_FILE } from "../../../components/run/unwatched";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { MISSING_FILE } from "../../support/takeOver/colleague";
+import { underLease } from "../../../components/access/underLease";
 
 const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
 const READY = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
@@ -79,7 +80,7 @@ describe("the restart of each node", () => {
     await fixture.wrote("restart-nodes", "act", { pods: { "openbao-1": "openbao-1-1/0" } });
     const lost = new Error("the Lease is lost");
     const fence = { ...context.lease, assertHeld: () => Promise.reject(lost) };
-    await assert.rejects(Promise.resolve(restartNodes.act({ ...context, lease: fence })), lost);
+    await assert.rejects(Promise.resolve(restartNodes.act(underLease(context, fence))), lost);
     assert.deepEqual(removed, []);
   });
 });

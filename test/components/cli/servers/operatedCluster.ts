@@ -19,6 +19,7 @@ import {
 } from "../../../support/fixtures/gateFixture";
 import { rendered } from "../../../support/fixtures/sickServers";
 import { StepFixture } from "../../../support/fixtures/stepContext";
+import { underLease } from "../../../../components/access/underLease";
 
 export const LANDED = [
   ["resume", "done"],
@@ -122,7 +123,7 @@ export class OperatedCluster {
       ...this.overrides,
     };
     const readFacts = async () => (await readStatusFacts(config, fixture.access, () => false)).facts;
-    return { config, log, readFacts, withLease: (work) => work(ctx) };
+    return { config, log, readFacts, withLease: (work) => work(underLease(ctx)) };
   }
 
   record(event: string): void {

@@ -3,6 +3,7 @@ import { restart, type RestartIo } from "../../../../components/cli/servers/rest
 import { NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { OperatedCluster, podPath } from "./operatedCluster";
 import { refuses } from "../../../support/refuses";
+import { LeaseHeld } from "../../../../components/cluster/lease";
 
 const SNAPSHOT = "save openbao-backup.prod.2.4.0.snap";
 const IN_TURN = ["delete 1", "key 1", "delete 2", "key 2", "step-down 0", "delete 0", "key 0"];
@@ -109,7 +110,7 @@ describe("the command restart", () => {
     it(`continues with the same snapshot after a run that ended at "${last}"`, async () => {
       const cluster = upgraded();
       const assertHeld = () =>
-        cluster.events.includes(last) ? Promise.reject(new Error("ended")) : Promise.resolve();
+        cluster.events.includes(last) ? Promise.reject(new LeaseHeld("ended")) : Promise.resolve();
       cluster.overrides = { lease: { holder: "me", value: 1, assertHeld } };
       await assert.rejects(run(cluster), /ended/);
       cluster.overrides = {};

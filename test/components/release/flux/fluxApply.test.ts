@@ -4,6 +4,7 @@ import { fluxDelivery } from "../../../../components/release/flux/fluxDelivery";
 import { RAFT_VALUES, StepFixture, RELEASE } from "../../../support/fixtures/stepContext";
 import { prints } from "../../../support/printed";
 import type { HelmRelease } from "../../../../components/release/flux/helmRelease";
+import { underLease } from "../../../../components/access/underLease";
 
 type Conditions = NonNullable<NonNullable<HelmRelease["status"]>["conditions"]>;
 
@@ -103,7 +104,7 @@ describe("a release that Flux 2.7 still calls failed, though it is as it should 
   it("is left alone once the Lease is lost (F10)", async () => {
     const { context, kube } = stuck();
     context.lease.assertHeld = () => Promise.reject(new Error("the Lease is lost"));
-    await assert.rejects(fluxDelivery.waitSettled(context), /the Lease is lost/);
+    await assert.rejects(fluxDelivery.waitSettled(underLease(context)), /the Lease is lost/);
     assert.deepEqual(kube.writes, []);
   });
 });

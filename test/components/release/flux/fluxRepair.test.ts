@@ -6,6 +6,7 @@ import { raftLayer } from "../../../../components/release/values/raftLayer";
 import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
+import { underLease } from "../../../../components/access/underLease";
 
 const OLD = { server: { standalone: { enabled: true } }, ui: { enabled: true } };
 const RAFT = raftLayer('storage "raft" {}');
@@ -33,7 +34,7 @@ describe("the repair of a HelmRelease that has got its old values", () => {
   it("changes nothing without the Lease", async () => {
     const fixture = overwritten(RAFT, OLD);
     const lease = { ...fixture.context.lease, assertHeld: () => Promise.reject(new Error("lost")) };
-    await assert.rejects(repairValues({ ...fixture.context, lease }, true), /lost/);
+    await assert.rejects(repairValues(underLease(fixture.context, lease), true), /lost/);
     assert.deepEqual(fixture.kube.writesTo(RELEASE), []);
   });
 

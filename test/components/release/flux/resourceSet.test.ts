@@ -25,6 +25,7 @@ import { forAnswer, LONG, stepOf } from "../../../support/fixtures/pausedFixture
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses } from "../../../support/refuses";
 import { recordingPermissions } from "../../../support/usedPermissions";
+import { underLease } from "../../../../components/access/underLease";
 
 const KUSTOMIZE_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 const REQUEST = "reconcile.fluxcd.io/requestedAt";
@@ -239,7 +240,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     const events: string[] = [];
     fixture.kube.onWrite(() => void events.push("write"));
     const lease = { ...fixture.context.lease, assertHeld: () => Promise.resolve(void events.push("check")) };
-    await resumeAll({ ...fixture.context, lease });
+    await resumeAll(underLease(fixture.context, lease));
     assert.match(events.join(" "), /^(?:(?:check )+write ?){8,}$/);
   });
 

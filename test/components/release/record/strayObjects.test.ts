@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { removeStrayObjects } from "../../../../components/release/record/strayObjects";
 import { HelmFixture, STANDALONE } from "../../../support/fixtures/helmFixture";
 import { RAFT_VALUES } from "../../../support/fixtures/stepContext";
+import { underLease } from "../../../../components/access/underLease";
 
 const SERVICES = "/api/v1/namespaces/openbao/services";
 const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
@@ -70,7 +71,7 @@ describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
   it("stay once the run has lost its Lease (F9)", async () => {
     const { context, release, removed } = await afterFailedUpgrade();
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("lost")) };
-    await assert.rejects(removeStrayObjects({ ...context, lease: fence }, release), /lost/);
+    await assert.rejects(removeStrayObjects(underLease(context, fence), release), /lost/);
     assert.deepEqual(removed(), []);
   });
 });

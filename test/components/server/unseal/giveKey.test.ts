@@ -10,6 +10,8 @@ import { unsealPod } from "../../../../components/server/unseal/giveKey";
 import { readServerState } from "../../../../components/server/serverState";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
+import { underLease } from "../../../../components/access/underLease";
+import { LeaseHeld } from "../../../../components/cluster/lease";
 
 /** A sealed server that answers each key with the next of `replies`; `opensAt` says at which call it is open. */
 function sealedServer(
@@ -66,8 +68,8 @@ describe("unsealing a pod", () => {
 
   it("stops when the Lease is lost, with no key given (hazard F10)", async () => {
     const { ctx, calls } = sealedServer([200], 1);
-    const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new Error("the Lease is lost")) };
-    await assert.rejects(unsealPod({ ...ctx, lease: fence }, "openbao-0"), /Lease is lost/);
+    const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new LeaseHeld("the Lease is lost")) };
+    await assert.rejects(unsealPod(underLease(ctx, fence), "openbao-0"), /Lease is lost/);
     assert.equal(calls(), 0);
   });
 });

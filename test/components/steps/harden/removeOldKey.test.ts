@@ -10,6 +10,7 @@ import { KEY_SECRET, STATEFUL_SET, STEP_KEY, SECRETS } from "../../../support/fi
 import { tempFolder } from "../../../support/tempFolder";
 import { reveal } from "../../../../components/openbao/keys/concealed";
 import { refuses } from "../../../support/refuses";
+import { underLease } from "../../../../components/access/underLease";
 
 const TOKEN = "s.canaryCanaryCanary000001";
 const KEPT = `${SECRETS}/openbao-unseal-kept-1`;
@@ -191,7 +192,7 @@ describe("the old key after a change of the seal (F26)", () => {
     await proved();
     const lost = new Error("the Lease is lost");
     const fence = { ...context.lease, assertHeld: () => Promise.reject(lost) };
-    await assert.rejects(Promise.resolve(removeOldKey.act({ ...context, lease: fence })), lost);
+    await assert.rejects(Promise.resolve(removeOldKey.act(underLease(context, fence))), lost);
     assert.notEqual(fixture.kube.peek(KEPT), undefined);
   });
 });

@@ -7,6 +7,7 @@ import { talosFirewall } from "../../../../components/steps/network/talosFirewal
 import { TalosctlError } from "../../../../components/steps/network/talosctl";
 import { FakeTalosctl, type FakeNode } from "./fakeTalosctl";
 import { StepFixture } from "../../../support/fixtures/stepContext";
+import { underLease } from "../../../../components/access/underLease";
 
 const SUBNETS = ["10.0.0.0/24", "fd00::/64"];
 const CLOSED: FakeNode = { policy: "drop", subnets: [] };
@@ -115,7 +116,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
   it("stops before the first node when the Lease is lost (F10)", async () => {
     const context = fixture({ a: CLOSED });
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("lost the Lease")) };
-    await assert.rejects(talosFirewall.act({ ...context, lease: fence }), /lost the Lease/);
+    await assert.rejects(talosFirewall.act(underLease(context, fence)), /lost the Lease/);
     assert.deepEqual(talosctl.patched(), []);
   });
 });

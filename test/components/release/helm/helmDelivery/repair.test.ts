@@ -5,6 +5,7 @@ import { pauseBroken } from "../../../../../components/release/pause/pauseRecord
 import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
 import { FakeHelm } from "../../../../support/fakes/fakeHelm";
 import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture";
+import { underLease } from "../../../../../components/access/underLease";
 
 /** A paused release that somebody has upgraded with the old values, and with one new value. */
 async function overwritten(): Promise<HelmFixture> {
@@ -32,7 +33,7 @@ describe("the repair of a plain Helm release that has got its old values", () =>
     const fixture = await overwritten();
     const pause = structuredClone(fixture.kube.peek(pauseSecretPath("openbao")));
     const lease = { ...fixture.context.lease, assertHeld: () => Promise.reject(new Error("lost")) };
-    await assert.rejects(helmDelivery.repair({ ...fixture.context, lease }, true), /lost/);
+    await assert.rejects(helmDelivery.repair(underLease(fixture.context, lease), true), /lost/);
     assert.deepEqual([fixture.kube.peek(pauseSecretPath("openbao")), helm.calls], [pause, []]);
   });
 });

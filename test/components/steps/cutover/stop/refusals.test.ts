@@ -7,6 +7,7 @@ import { StepFixture, RELEASE, SCALE, pausedOnRaft } from "../../../../support/f
 import { pausedFixture, resumeAs } from "../../../../support/fixtures/pausedFixture";
 import { OWNER } from "../../../../support/fixtures/ownedRelease";
 import { threeNodes } from "../../../../support/fixtures/rollbackFixture";
+import { underLease } from "../../../../../components/access/underLease";
 
 describe("step stop refuses before it writes", () => {
   it("stop: Flux is not paused and would start the server again (hazard I1)", () =>
@@ -54,7 +55,7 @@ describe("the fence (hazards F4, F10)", () => {
     await fixture.provenKey();
     await fixture.tried();
     const fence = { ...fixture.context.lease, assertHeld: () => Promise.reject(new Error("lost the Lease")) };
-    await assert.rejects(runPhases(stop, { ...fixture.context, lease: fence }), /lost the Lease/);
+    await assert.rejects(runPhases(stop, underLease(fixture.context, fence)), /lost the Lease/);
     assert.deepEqual(fixture.kube.writes, []);
   });
 });

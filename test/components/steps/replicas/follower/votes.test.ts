@@ -122,7 +122,7 @@ describe("a run that dies while it adds a follower (F1, F42)", () => {
         const error = await raft.run("follower-2", fence).then(() => "", String);
         assert.equal(raft.leader.isLeader, true, `at look ${fence}`);
         await assertGoesOn(raft, "follower-2");
-        return error === "Error: killed";
+        return error === "LeaseHeld: killed";
       };
       const died = await Promise.all(Array.from({ length: 24 }, (_, at) => diedAt(at + 1)));
       assert.ok(died[8] === true && died.at(-1) === false, "every write was tried");

@@ -1,0 +1,69 @@
+// The one way in which steps and commands change Kubernetes or OpenBao. Each write first checks the Lease, so a run that
+// another has taken over stops at its next write (F9). During a pause, that check includes the pause (F53).
+import { type KubeClient, KubeError } from "../cluster/kubeClient";
+import { changesNothing, type Query } from "../cluster/kubeTransport";
+import { type OwnedLease, LeaseHeld } from "../cluster/lease";
+import { hasServerName } from "../cluster/podOwner";
+import { streaming, type OpenBao, type StreamingOpenBao } from "../openbao/openBaoClient";
+import { sharedWhileRunning } from "../run/sharedWhileRunning";
+import { type StepContext, Refused } from "../run/step";
+import { markChecked, withoutLeaseCheck } from "./uncheckedWriter";
+
+type Check = OwnedLease["assertHeld"];
+
+/** OpenBao takes these questions as POST requests. An inventory asks thousands of them. */
+const QUESTIONS = /\/(?:sys\/capabilities-self|(?:decrypt|datakey\/wrapped)\/[^/]+)$/;
+
+/** Returns a context whose clients call `lease.assertHeld` before each write, in place of any earlier such check. */
+export function underLease(ctx: StepContext, lease: OwnedLease = ctx.lease): StepContext {
+  const check = sharedWhileRunning(() => lease.assertHeld());
+  const bao: StepContext["bao"] = (pod, port) => {
+    const client = ctx.bao(pod, port);
+    // A test server belongs to this run alone.
+    return hasServerName(pod, ctx.input.release) ? checkedServer(withoutLeaseCheck(client), check) : client;
+  };
+  return { ...ctx, lease, bao, kube: checkedKube(ctx.kube, check) };
+}
+
+/**
+ * Returns a client for completing or removing this run's own Job, which may serve a copy of the data. Only a Lease that
+ * is known to be lost stops it, and not the end of the pause or a check without an answer.
+ */
+export function evenIfResumed({ kube, lease }: StepContext): KubeClient {
+  return checkedKube(kube, () =>
+    (lease.withoutPause ?? lease).assertHeld().catch((error: unknown) => {
+      if (!(error instanceof KubeError)) throw error;
+    }),
+  );
+}
+
+/** Code that tolerates a failed write must still stop if the write was refused because of the Lease or the pause. */
+export function throwIfStopped(error: unknown): void {
+  if (error instanceof LeaseHeld || error instanceof Refused) throw error;
+}
+
+function checkedKube(kube: KubeClient, check: Check): KubeClient {
+  const plain = withoutLeaseCheck(kube);
+  const before = (path: string, query: Query = {}): Promise<void> =>
+    changesNothing({ method: "POST", path, query }) ? Promise.resolve() : check();
+  const checked = Object.create(kube) as KubeClient;
+  checked.create = (path, body, query) => before(path, query).then(() => plain.create(path, body, query));
+  checked.mergePatch = (path, body, query) =>
+    before(path, query).then(() => plain.mergePatch(path, body, query));
+  checked.replace = (path, body) => check().then(() => plain.replace(path, body));
+  checked.remove = (path, body) => check().then(() => plain.remove(path, body));
+  return markChecked(checked, plain);
+}
+
+function checkedServer(plain: OpenBao, check: Check): OpenBao {
+  const before = (method: string, path: string): Promise<void> =>
+    method === "GET" || method === "LIST" || QUESTIONS.test(path) ? Promise.resolve() : check();
+  const checked: StreamingOpenBao = {
+    where: plain.where,
+    close: () => plain.close(),
+    request: (method, path, call) => before(method, path).then(() => plain.request(method, path, call)),
+    stream: (method, path, call) =>
+      before(method, path).then(() => streaming(plain).stream(method, path, call)),
+  };
+  return markChecked<OpenBao>(checked, plain);
+}

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import { proveTarget } from "../../../components/access/provenTarget";
+import { evenIfResumed, underLease } from "../../../components/access/underLease";
+import { leasePath, LeaseHeld } from "../../../components/cluster/lease";
+import { initOnce } from "../../../components/openbao/initOnce";
+import { streaming } from "../../../components/openbao/openBaoClient";
+import { whilePaused } from "../../../components/release/pause/pauseWatch";
+import type { StepContext } from "../../../components/run/step";
+import { initPlace } from "../../../components/server/emptyStore";
+import { withContexts } from "../../../components/steps/runStep";
+import { intercepted } from "../../support/fakes/fakeOpenBao";
+import { pausedOnRaft, POD, PODS, RAFT_VALUES, RELEASE } from "../../support/fixtures/stepContext";
+import { refuses } from "../../support/refuses";
+import { KubeError } from "../../../components/cluster/kubeClient";
+import { applyOnce } from "../../../components/release/flux/fluxApply";
+
+const WRITES: Record<string, (ctx: StepContext) => Promise<unknown>> = {
+  create: ({ kube }) => kube.create(PODS, { metadata: { name: "new" } }),
+  replace: ({ kube }) => kube.replace(POD, {}),
+  patch: ({ kube }) => kube.mergePatch(POD, {}),
+  delete: ({ kube }) => kube.remove(POD),
+  "clean-up": (ctx) => evenIfResumed(ctx).remove(POD),
+  "request to OpenBao": (ctx) => ctx.bao("openbao-0").request("PUT", "/v1/sys/step-down"),
+  "upload to OpenBao": (ctx) =>
+    streaming(ctx.bao("openbao-0")).stream("POST", "/", { token: "", timeoutMs: 1 }),
+};
+
+describe("the clients of a step or command", () => {
+  for (const [name, write] of Object.entries(WRITES))
+    it(`send no ${name} once another run has the Lease (F9)`, async () => {
+      const { kube, context } = pausedOnRaft("any");
+      const target = await proveTarget(kube.put("/api/v1/namespaces/openbao", {}), context.input);
+      await withContexts(target, context.input, "me", context.place, async (contextOf) => {
+        kube.patch(leasePath("openbao"), { spec: { holderIdentity: "another" } }).writes.length = 0;
+        await assert.rejects(write(contextOf("any")), LeaseHeld);
+        assert.deepEqual(kube.writes, []);
+      });
+    });
+
+  it("only clean up once somebody has ended the pause (F53)", async () => {
+    const fixture = await pausedOnRaft("any").done("pause");
+    await whilePaused(underLease(fixture.context), async (ctx) => {
+      fixture.release(RAFT_VALUES);
+      await refuses(ctx.kube.remove(POD), "F53");
+      await evenIfResumed(ctx).remove(POD);
+    });
+    assert.equal(fixture.kube.writesTo(POD).length, 1);
+  });
+
+  it("clean up even if the Lease cannot be read", async () => {
+    const { context, kube } = pausedOnRaft("any");
+    context.lease.assertHeld = () => Promise.reject(new KubeError("no answer", 0, "NoAnswer"));
+    await evenIfResumed(underLease(context)).remove(POD);
+    assert.equal(kube.peek(POD), undefined);
+  });
+
+  it("suspend the HelmRelease that this run has resumed, even without the Lease", async () => {
+    const { context, kube } = pausedOnRaft("any");
+    kube.onWrite(() => (context.lease.assertHeld = () => Promise.reject(new LeaseHeld())));
+    await applyOnce(underLease(context), async () => undefined);
+    assert.equal(kube.peek<{ spec: { suspend: boolean } }>(RELEASE)?.spec.suspend, true);
+  });
+
+  it("record a new store even if the Lease is lost while it is initialised (F15)", async () => {
+    const { context } = pausedOnRaft("init").onRaft({ initialized: false });
+    const bao = intercepted(context, ({ path }) => {
+      if (path !== "/v1/sys/init") return undefined;
+      context.lease.assertHeld = () => Promise.reject(new LeaseHeld());
+      return { status: 200, body: { keys_base64: ["key"], root_token: "token" } };
+    });
+    assert.equal((await initOnce(initPlace(underLease({ ...context, bao })))).claim.state, "initialised");
+  });
+});

@@ -1,0 +1,61 @@
+// Each case is a new command that takes a short cut. The compiler or the linter has to reject it.
+import { ESLint } from "eslint";
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { cpSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import tseslint from "typescript-eslint";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { tempFolder } from "../support/tempFolder";
+
+const FILE = "components/cli/newCommand.ts";
+const START = [
+  'import { unseal } from "../openbao/openBaoStatus";',
+  'import { serverClient } from "../access/serverClients";',
+  'declare const ctx: import("../run/step").StepContext;',
+  'declare const access: Required<import("../gate/read/clusterState").ClusterAccess>;',
+  'void unseal(ctx.bao("openbao-0"), "key");',
+  'void ctx.kube.remove("/pod");',
+  'void access.kube.mergePatch("/pod", {}, { dryRun: "All" });',
+];
+const DO_NOT_COMPILE = [
+  'void unseal(access.openBao("openbao-0"), "key");',
+  'void access.openBao("openbao-0").request("GET", "/", { token: "token" });',
+  'void serverClient({ kube: access.kube, server: ctx.input }, "openbao-0");',
+  'void access.kube.remove("/pod");',
+  'void access.kube.create("/pods", {});',
+  'void access.kube.mergePatch("/pod", {}, {});',
+];
+const DO_NOT_LINT = [
+  'export { podAgent } from "../cluster/podSocket";',
+  'export * as all from "../cluster/podSocket";',
+  'export { openBaoAt } from "../openbao/openBaoClient";',
+  'export { serverClient } from "../access/serverClients";',
+  'export { request } from "node:https";',
+  'export { kubeClient } from "../cluster/kubeClient";',
+  'export { uncheckedWriter } from "../access/uncheckedWriter";',
+  'export { CoreV1Api } from "@kubernetes/client-node";',
+  "export const writer = access.kube as KubeClient;",
+];
+
+describe("a new command that sends a key to a pod's name, or writes without the Lease", () => {
+  it("does not compile", () => {
+    const project = tempFolder("new-command");
+    for (const part of ["components", "package.json", "tsconfig.json"])
+      cpSync(join(PROJECT_ROOT, part), join(project, part), { recursive: true });
+    symlinkSync(join(PROJECT_ROOT, "node_modules"), join(project, "node_modules"));
+    const lines = [...START, ...DO_NOT_COMPILE];
+    writeFileSync(join(project, FILE), lines.join("\n"));
+    const { stdout } = spawnSync("npm", ["run", "-s", "typecheck"], { cwd: project, encoding: "utf8" });
+    const rejected = lines.filter((_, at) => stdout.includes(`${FILE}(${at + 1},`));
+    assert.deepEqual(rejected, DO_NOT_COMPILE, stdout);
+  });
+
+  it("does not lint", async () => {
+    const eslint = new ESLint({ cwd: PROJECT_ROOT, overrideConfig: tseslint.configs.disableTypeChecked });
+    const lines = ['export { runOnCluster } from "./commandContext";', ...DO_NOT_LINT];
+    const [result] = await eslint.lintText(lines.join("\n"), { filePath: FILE });
+    const restricted = result?.messages.filter(({ ruleId }) => ruleId?.includes("no-restricted"));
+    assert.deepEqual([...new Set(restricted?.map(({ line }) => lines[line - 1]))], DO_NOT_LINT);
+  });
+});
