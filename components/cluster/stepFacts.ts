@@ -36,8 +36,16 @@ export type Facts<S extends string> = S extends StepId ? Readonly<Partial<EveryS
 export interface EveryStep {
   /** The reason why the step had nothing to do. */
   note?: string;
-  /** The message of a refusal or a failure. */
+  /** The message of a refusal or a failure. It is for people, and no decision reads it. */
   why?: string;
+  /** The code of a refusal. Read it, and the next four fields, through olderEntries.ts. */
+  hazard?: string;
+  /** True if a rollback could not copy the data back, and the server is available on Raft again. */
+  restartedOnRaft?: boolean;
+  /** The differences that a refusal of stage land has shown, and that the next run therefore accepts. */
+  reported?: readonly ReportedDrift[];
+  podsChanged?: boolean;
+  chartChanged?: boolean;
   /**
    * Set while the step waits for the user to apply the migration's Helm values ("set"), to remove them
    * ("undo"), or to supply a token ("token").
@@ -180,3 +188,5 @@ export interface Comparison extends NotCompared, Record<Difference | Counted, nu
   digestAfter: string;
   warnings: readonly string[];
 }
+
+export type ReportedDrift = Readonly<Record<"object" | "field" | "how", string>>;

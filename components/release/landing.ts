@@ -155,6 +155,8 @@ export interface Drift {
   readonly how: string;
   /** The field manager that wrote the field, if the object's managed fields show it. */
   readonly by?: string;
+  /** True for a chart that has changed since step resume. */
+  readonly isNewChart?: true;
 }
 
 /** The variables that Flux substitutes into the file, as far as they are defined in the cluster. */

@@ -1,6 +1,5 @@
 // Derives how far the migration has come. Commands, the gate, steps and the report all read this one answer.
 // The phase says nothing about health: gate/diagnosis finds out whether OpenBao is available.
-import { textAt } from "../cluster/fields";
 import { isEntryOf, isForward, type JournalEntry } from "../cluster/journal";
 import type { PodView } from "../cluster/readWorkload";
 import { STAGES, type Stage } from "../config/configSchema";
@@ -8,6 +7,7 @@ import { MIGRATION_METHODS, type MigrationMethod } from "../config/migrationMeth
 import { repeatsForMoreNodes } from "./growth";
 import { isMigrated } from "./isMigrated";
 import { planSteps } from "./plan";
+import { refusalIn } from "../cluster/olderEntries";
 
 /**
  * The phases in their order.
@@ -163,11 +163,8 @@ function wasRefused(act: JournalEntry, later: readonly JournalEntry[]): boolean 
   const end = later.find(
     ({ step, holder, beat }) => step === act.step && holder === act.holder && beat !== "act",
   );
-  return (
-    act.beat === "act" &&
-    end?.beat === "refused" &&
-    /\[(?!F53)[FI]\d+\]/.test(textAt(end.observed, "why") ?? "")
-  );
+  const hazard = end && refusalIn(end).hazard;
+  return act.beat === "act" && hazard !== undefined && hazard !== "F53";
 }
 
 function openOutage(entries: readonly JournalEntry[], { stores = [] }: PhaseFacts): Phase["outage"] {

@@ -1,7 +1,7 @@
 import type { Place } from "../config/commands";
 import type { Journal } from "../cluster/journal";
 import type { MigrationMethod } from "../config/migrationMethod";
-import type { Facts } from "../cluster/stepFacts";
+import type { Facts, EveryStep } from "../cluster/stepFacts";
 import type { UnsealKey } from "../openbao/keys/keySecret";
 import type { KubeClient, KubeReader } from "../cluster/kubeClient";
 import type { OwnedLease } from "../cluster/lease";
@@ -25,6 +25,8 @@ export type Refusal = {
   readonly why: string;
   readonly hazard: string;
   readonly remedy?: Remedy;
+  /** Further fields for the journal entry of the refusal. */
+  readonly facts?: EveryStep;
 };
 
 /** What keeps a step from acting, and what the user can do about it. */
@@ -131,6 +133,11 @@ export class Refused extends Error {
     readonly remedy: Remedy = [],
   ) {
     super(`${why} [${hazard}]`);
+  }
+
+  withFacts(facts: EveryStep | undefined): this {
+    this.observed = { ...this.observed, ...facts };
+    return this;
   }
 }
 

@@ -156,7 +156,10 @@ async function runJournalled(step: Step, ctx: StepContext, known?: Observation):
     if (thrown instanceof StillWaiting) throw thrown;
     const error = await explainElections(ctx, thrown);
     const beat = error instanceof Refused ? "refused" : "failed";
-    const reason: EveryStep = { why: (error as Error).message };
+    const reason: EveryStep = {
+      why: (error as Error).message,
+      ...(error instanceof Refused && { hazard: error.hazard }),
+    };
     const observed = { ...(error instanceof Refused && error.observed), ...reason };
     await journal.append({ step: input.step, beat, observed }).catch(() => undefined);
     throw error;
@@ -171,7 +174,7 @@ async function runJournalled(step: Step, ctx: StepContext, known?: Observation):
 export async function runPhases(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {
   const observation = known ?? (await step.observe(ctx));
   if (observation.state === "refuse")
-    throw new Refused(observation.why, observation.hazard, observation.remedy);
+    throw new Refused(observation.why, observation.hazard, observation.remedy).withFacts(observation.facts);
   if (observation.state === "done") return { result: "already-done", observed: { ...observation.observed } };
   await ctx.lease.assertHeld();
   await repeatOutageNotice(ctx);

@@ -2,9 +2,9 @@
 // holders or a hook can unseal the server while no run is active. Such an outage has no duration, because the
 // next journal entry may be days younger than its end.
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { SERVES_FROM_RAFT_AGAIN } from "../../cluster/storedPhrases";
 import { firstHasEveryWrite } from "../../run/rollbackState";
 import { STOP_STEPS, UNSEAL_STEPS } from "../../run/phase";
+import { refusalIn } from "../../cluster/olderEntries";
 
 export interface Outage {
   /** Such as "cutover", or "cutover and rollback" if the server was not seen available between the two. */
@@ -118,8 +118,7 @@ function showsAvailable(entry: JournalEntry): boolean {
   if (isEntryOf("rollback-inventory", "done")(entry)) return entry.observed.entries !== undefined;
   if (isEntryOf("rollback-one-voter")(entry)) return entry.observed.leader !== undefined;
   // If the rollback could not copy the data back to file storage, it has restarted the server on Raft.
-  if (isEntryOf("rollback-swap", "refused")(entry))
-    return (entry.observed.why ?? "").includes(SERVES_FROM_RAFT_AGAIN);
+  if (isEntryOf("rollback-swap", "refused")(entry)) return refusalIn(entry).restartedOnRaft === true;
   if (isEntryOf(UNSEAL_STEPS, "done", "found")(entry)) return entry.observed.note === undefined;
   return (
     isEntryOf("rollback-trial", "act")(entry) || (entry.beat === "done" && NEEDS_SERVER.test(entry.step))

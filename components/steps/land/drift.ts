@@ -3,20 +3,9 @@ import type { ReleaseName } from "../../release/release";
 import { partsOf, type Remedy } from "../../config/remedy";
 import { kubectl } from "../../config/commands";
 import type { Drift } from "../../release/landing";
-
-/**
- * The phrase by which the next run recognises a refusal about restarted pods, so that it accepts those pods.
- * Do not change it: released versions have stored it in the journal, and landingPods.ts searches for it
- * there.
- */
-export const PODS_CHANGED_PHRASE = "changed since step resume";
-
-/**
- * The phrase by which the next run recognises a refusal about a chart that Flux upgraded after it was
- * resumed, so that it accepts that chart. Do not change it: released versions have stored it in the journal,
- * and landingPods.ts searches for it there.
- */
-export const CHART_CHANGED_PHRASE = "before step resume";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
+import { hasReported } from "../../cluster/olderEntries";
+import type { EveryStep } from "../../cluster/stepFacts";
 
 const SHOWN = 12;
 const PARTS = ["pods", "values", "release", "objects"] as const;
@@ -47,8 +36,7 @@ export function driftRemedy(drifts: readonly Drift[], name: ReleaseName): Remedy
 
 /** Returns one message for all differences. It lists the pods first, and at most 12 differences. */
 export function driftMessage(drifts: readonly Drift[]): string {
-  const sorted = PARTS.flatMap((part) => drifts.filter((one) => one.part === part));
-  return `the cluster differs from what stage land made permanent: ${listDrifts(sorted)}. Expected no difference`;
+  return `the cluster differs from what stage land made permanent: ${listDrifts(drifts)}. Expected no difference`;
 }
 
 /** Returns the message for objects that differ from Helm's manifest while a rollback is still possible. */
@@ -62,29 +50,35 @@ export function earlyDriftMessage(drifts: readonly Drift[]): string {
 
 function listDrifts(drifts: readonly Drift[]): string {
   const more = drifts.length > SHOWN ? ` and ${drifts.length - SHOWN} more` : "";
-  return `${drifts.slice(0, SHOWN).map(formatDrift).join("; ")}${more}`;
+  return `${shownOf(drifts).map(formatDrift).join("; ")}${more}`;
 }
 
-function formatDrift(drift: Drift): string {
-  return `${formatDriftPlace(drift)}${drift.by === undefined ? "" : `, by ${drift.by}`})`;
+function shownOf(drifts: readonly Drift[]): Drift[] {
+  return PARTS.flatMap((part) => drifts.filter((one) => one.part === part)).slice(0, SHOWN);
 }
 
-/**
- * Formats a difference up to, but without, the name of its writer. Do not change the format: released
- * versions have stored it in the journal, and `newDrifts` searches for it there.
- */
-function formatDriftPlace({ object, field, how }: Drift): string {
-  return `${object} ${field} (${how}`;
+function formatDrift({ object, field, how, by }: Drift): string {
+  return `${object} ${field} (${how}${by === undefined ? "" : `, by ${by}`})`;
+}
+
+/** Returns what the journal records about the differences that a refusal shows. */
+export function driftFacts(drifts: readonly Drift[]): EveryStep {
+  const shown = shownOf(drifts);
+  return {
+    reported: shown.flatMap(({ part, object, field, how }) =>
+      part === "objects" ? { object, field, how } : [],
+    ),
+    podsChanged: shown.some(({ part }) => part === "pods"),
+    chartChanged: shown.some(({ isNewChart }) => isNewChart),
+  };
 }
 
 /**
  * Returns the differences that still count. A difference in a Kubernetes object no longer counts once an
  * earlier refusal has reported it: an admission webhook may change the object each time that Helm applies it,
  * and then no run would ever succeed.
- * @param refusals the messages with which steps resume and zero-drift have refused
  */
-export function newDrifts(drifts: readonly Drift[], refusals: readonly string[]): Drift[] {
-  return drifts.filter(
-    (one) => one.part !== "objects" || !refusals.some((text) => text.includes(formatDriftPlace(one))),
-  );
+export function newDrifts(drifts: readonly Drift[], journal: readonly JournalEntry[]): Drift[] {
+  const refusals = journal.filter(isEntryOf(["resume", "zero-drift"], "refused"));
+  return drifts.filter((one) => one.part !== "objects" || !refusals.some((entry) => hasReported(entry, one)));
 }

@@ -6,7 +6,6 @@ import type { HelmRecord } from "../../release/record/helmRecord";
 import { manifestDrift } from "../../release/record/manifestDrift";
 import { dependencyWith, manifestParts } from "../../release/record/manifestParts";
 import { valueDifferences } from "../../release/values/valueDifferences";
-import { CHART_CHANGED_PHRASE } from "./drift";
 import type { StepContext } from "../../run/step";
 import { helmReleaseOf, type Release } from "../../release/release";
 import type { Drift, AppliedRelease } from "../../release/landing";
@@ -51,7 +50,7 @@ export async function compareRelease(
     ? dependencyWith(applied.recorded.manifest, ctx.input.release)
     : helmReleaseOf(ctx.input).dependency;
   const expected = [
-    ...(before.chart === undefined ? [] : [[CHART_CHANGED_PHRASE, before.chart] as const]),
+    ...(before.chart === undefined ? [] : [["before step resume", before.chart, true] as const]),
     // A wrapper chart cannot be compared with the preview: the preview names OpenBao's chart, while Helm
     // names the wrapper.
     ...(dependency === undefined && EXACT_CHART.test(ctx.input.chart ?? "")
@@ -70,7 +69,10 @@ export async function compareRelease(
         : [makeDrift(`revision ${revision}`, `status ${applied.status}`)]),
       ...expected
         .filter(([, expectedChart]) => !isSameChart(expectedChart, chart))
-        .map(([when, expectedChart]) => makeDrift("chart", `${chart}, but ${when} ${expectedChart}`)),
+        .map(([when, expectedChart, isNewChart]) => ({
+          ...makeDrift("chart", `${chart}, but ${when} ${expectedChart}`),
+          ...(isNewChart && { isNewChart }),
+        })),
       // If the user keeps the release suspended, nothing applies its desired values, so they are not
       // compared.
       ...(release.suspended || !readsValues

@@ -1,14 +1,15 @@
 import type { PodIdentities } from "../../cluster/stepFacts";
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { record } from "../../openbao/openBaoStatus";
-import { CHART_CHANGED_PHRASE, earlyDriftMessage, newDrifts, PODS_CHANGED_PHRASE } from "./drift";
+import { earlyDriftMessage, newDrifts, driftFacts } from "./drift";
 import { compareRelease } from "./landedRelease";
 import { appliedByHelm } from "../../release/record/appliedByHelm";
 import { isMarked } from "../../release/pause/pauseRecord";
-import type { Facts, StepContext } from "../../run/step";
+import type { Facts, StepContext, Refusal } from "../../run/step";
 import { podUids, restartedPods } from "../../server/serverPods";
 import type { Release } from "../../release/release";
 import type { AppliedRelease, Drift } from "../../release/landing";
+import { refusalIn } from "../../cluster/olderEntries";
 
 /**
  * Returns the pods, Helm revision and chart with which step zero-drift will compare. Returns nothing if the
@@ -26,13 +27,14 @@ export async function recordBeforeResume(ctx: StepContext, release: Release): Pr
 
 /**
  * Compares the live objects with Helm's manifest before the point of no return, as step zero-drift does after it.
- * @returns the reason to refuse, or undefined
  */
-export async function driftBeforeResume(ctx: StepContext, release: Release): Promise<string | undefined> {
+export async function driftBeforeResume(ctx: StepContext, release: Release): Promise<Refusal | undefined> {
   if (!isMarked(release)) return undefined;
   const objects = (await compareRelease(ctx, release, {})).drift.filter(({ part }) => part === "objects");
-  const drifts = newDrifts(objects, earlierRefusals(await ctx.journal.entries()));
-  return drifts.length === 0 ? undefined : earlyDriftMessage(drifts);
+  const drifts = newDrifts(objects, await ctx.journal.entries());
+  return drifts.length === 0
+    ? undefined
+    : { state: "refuse", hazard: "I39", why: earlyDriftMessage(drifts), facts: driftFacts(drifts) };
 }
 
 export interface Baseline extends Partial<AppliedRelease> {
@@ -52,9 +54,7 @@ export interface Baseline extends Partial<AppliedRelease> {
 export function readBaseline(entries: readonly JournalEntry[]): Baseline {
   const found = entries.filter(isEntryOf("resume", "act")).findLast(hasPods);
   const since = entries.slice(found ? entries.indexOf(found) + 1 : 0).filter(isEntryOf("zero-drift"));
-  const refusedWith = (phrase: string) => (one: JournalEntry<"zero-drift">) =>
-    one.beat === "refused" && String(one.observed.why).includes(phrase);
-  const refused = since.findLastIndex(refusedWith(PODS_CHANGED_PHRASE));
+  const refused = since.findLastIndex((one) => refusalIn(one).podsChanged);
   const told = since.slice(0, refused + 1).findLast((one) => one.beat === "act" && hasPods(one));
   const { revision, chart } = found?.observed ?? {};
   const pods = (told ?? found)?.observed.pods;
@@ -63,15 +63,8 @@ export function readBaseline(entries: readonly JournalEntry[]): Baseline {
     ...(typeof pods === "object" && { pods }),
     ...(typeof revision === "number" && { revision }),
     // A newer chart from Git is also reported only once, and is accepted afterwards.
-    ...(typeof chart === "string" && !since.some(refusedWith(CHART_CHANGED_PHRASE)) && { chart }),
+    ...(typeof chart === "string" && !since.some((one) => refusalIn(one).chartChanged) && { chart }),
   };
-}
-
-/** Returns the messages with which steps resume and zero-drift have refused. */
-export function earlierRefusals(entries: readonly JournalEntry[]): string[] {
-  return entries
-    .filter(isEntryOf(["resume", "zero-drift"], "refused"))
-    .map(({ observed }) => String(observed.why));
 }
 
 /** Returns a difference for each pod that was restarted, replaced, removed or added. */
@@ -87,7 +80,7 @@ export function podDrift(before: PodIdentities, now: PodIdentities): Drift[] {
   return [...other, ...added].map((name) => ({
     part: "pods",
     object: `pod ${name}`,
-    field: PODS_CHANGED_PHRASE,
+    field: "changed since step resume",
     how: how(name),
   }));
 }

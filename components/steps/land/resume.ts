@@ -50,7 +50,7 @@ export const resume: Step<"resume"> = {
     const why = await whyNotYet(ctx, release);
     if (why !== undefined) return { state: "refuse", hazard: "F69", why };
     const drift = await driftBeforeResume(ctx, release);
-    if (drift !== undefined) return { state: "refuse", hazard: "I39", why: drift };
+    if (drift !== undefined) return drift;
     // A run that was killed past the point of no return has to finish, or the release would stay half paused.
     const hasLanded = phaseOf(await ctx.journal.entries()).name === "landed";
     const degraded = hasLanded ? undefined : await whyClusterIsDegraded(ctx);

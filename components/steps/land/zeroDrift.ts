@@ -6,8 +6,8 @@
 // or timestamp that a controller such as Reloader writes into the pod template is ignored.
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
-import { driftRemedy, driftMessage, newDrifts } from "./drift";
-import { readBaseline, podDrift, earlierRefusals } from "./landingPods";
+import { driftRemedy, driftMessage, newDrifts, driftFacts } from "./drift";
+import { readBaseline, podDrift } from "./landingPods";
 import { compareRelease } from "./landedRelease";
 import { compareLandedValues } from "./landedValues";
 import { convertLandRefusal } from "./landRefused";
@@ -83,7 +83,7 @@ async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
   refuseDrift(ctx, [
     ...(before.pods === undefined ? [] : podDrift(before.pods, pods)),
     ...values.drift,
-    ...newDrifts(applied.drift, earlierRefusals(entries)),
+    ...newDrifts(applied.drift, entries),
   ]);
   if (values.besides.length > 0) {
     ctx.log(
@@ -114,5 +114,7 @@ async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
 
 function refuseDrift(ctx: StepContext, drifts: readonly Drift[]): void {
   if (drifts.length === 0) return;
-  throw new Refused(driftMessage(drifts), "I39", driftRemedy(drifts, ctx.input));
+  throw new Refused(driftMessage(drifts), "I39", driftRemedy(drifts, ctx.input)).withFacts(
+    driftFacts(drifts),
+  );
 }

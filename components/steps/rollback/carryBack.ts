@@ -2,7 +2,6 @@
 // Raft store into a new file storage.
 import { lastDone } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
-import { SERVES_FROM_RAFT_AGAIN } from "../../cluster/storedPhrases";
 import {
   INACCESSIBLE_FOLDER,
   MISSING_TOOL,
@@ -148,8 +147,8 @@ export async function restartOnRaft(ctx: StepContext, { why, hazard, remedy }: R
     );
   }
   return refusal(
-    `Pod ${pod} ${SERVES_FROM_RAFT_AGAIN}, as the only node`,
+    `Pod ${pod} serves from Raft again, as the only node`,
     "To stay on Raft with one node instead:",
     rollback("one-node"),
-  );
+  ).withFacts({ restartedOnRaft: true });
 }

@@ -43,6 +43,9 @@ describe("the last line of a comparison", () => {
     );
     assert.equal(said.at(-1), "Compared 3 items: 1 lost.");
     const last = (await context.journal.entries()).at(-1);
-    assert.deepEqual([last?.beat, last?.observed], ["refused", { equal: 2, lost: 1, why: "lost [F23]" }]);
+    assert.deepEqual(
+      [last?.beat, last?.observed],
+      ["refused", { equal: 2, lost: 1, why: "lost [F23]", hazard: "F23" }],
+    );
   });
 });

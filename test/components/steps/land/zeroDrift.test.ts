@@ -298,9 +298,9 @@ describe("the proof that what was landed is what runs (I39)", () => {
       landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
       const { context } = landed.fixture;
       const paused = { metadata: { annotations: { [PAUSED_ANNOTATION]: "me" } }, spec: { suspend: true } };
-      const why = await driftBeforeResume(context, fluxRelease(paused));
-      assert.match(why ?? "", /\.image \(different\).*a rollback is still possible/);
-      await context.journal.append({ step: "resume", beat: "refused", observed: { why } });
+      const { why, hazard, facts } = (await driftBeforeResume(context, fluxRelease(paused)))!;
+      assert.match(why, /\.image \(different\).*a rollback is still possible/);
+      await context.journal.append({ step: "resume", beat: "refused", observed: { hazard, ...facts } });
       assert.equal(await driftBeforeResume(context, fluxRelease(paused)), undefined);
       await landed.fixture.wrote("resume", "act", {});
       assert.equal((await landed.run()).observed["differ"], 1);
