@@ -4,6 +4,7 @@ import type { KubeObject } from "./kubeObject";
 import type { Facts, StepId } from "./stepFacts";
 import { OUR_LABELS } from "./fieldOwners";
 import { configMapsPath } from "./paths";
+import { releaseOfOlder } from "./olderEntries";
 
 /**
  * The name of the journal: a ConfigMap that records who ran which step and when. It is in the cluster so that
@@ -28,6 +29,8 @@ export interface JournalEntry<S extends string = string> {
   readonly holder: string;
   readonly step: string;
   readonly beat: Beat;
+  /** The StatefulSet that the entry is about. Releases up to 1.1.0 did not record it. */
+  readonly release?: string;
   /** The SHA-256 of the program that wrote the entry. */
   readonly program?: string;
   /** The version of that program. Releases before 1.0.0 did not record it. */
@@ -98,6 +101,8 @@ export class Journal {
     private readonly program?: string,
     /** For how long a response answers later reads. Only the holder of the Lease may set it, because nobody else writes then. */
     private readonly reuseMs = 0,
+    /** The StatefulSet whose entries are written and read. @default all entries are read */
+    private readonly release?: string,
   ) {}
 
   async append(entry: Omit<JournalEntry, "time" | "holder" | "program" | "programVersion">): Promise<void> {
@@ -112,6 +117,7 @@ export class Journal {
       holder: this.holder,
       ...(this.program !== undefined && { program: this.program }),
       programVersion: programVersion(),
+      ...(this.release !== undefined && { release: this.release }),
       ...entry,
       observed,
     };
@@ -206,7 +212,9 @@ export class Journal {
     const run = parseJournal(await this.read());
     const last = Date.parse(run?.entries.at(-1)?.time ?? "");
     this.newest = Math.max(this.newest ?? 0, last || 0);
-    return run;
+    return run && this.release !== undefined
+      ? { ...run, entries: entriesOf(this.release, run.entries) }
+      : run;
   }
 
   /**
@@ -230,6 +238,19 @@ export function isEntryOf<S extends StepId>(steps: readonly S[], ...beats: Beat[
 export function isEntryOf(steps: string | readonly string[], ...beats: Beat[]) {
   const ids = typeof steps === "string" ? [steps] : steps;
   return ({ step, beat }: JournalEntry) => ids.includes(step) && (beats.length === 0 || beats.includes(beat));
+}
+
+/**
+ * Leaves out the entries that are known to be about another StatefulSet of the namespace.
+ * @param stored the release in the stored settings, which speaks for older entries that show none
+ */
+export function entriesOf(
+  release: string,
+  entries: readonly JournalEntry[],
+  stored?: string,
+): JournalEntry[] {
+  const older = releaseOfOlder(currentEntries(entries)) ?? stored ?? release;
+  return entries.filter((entry) => (entry.release ?? older) === release);
 }
 
 /** The "done" entries of all steps. */

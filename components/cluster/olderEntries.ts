@@ -1,9 +1,15 @@
-// Releases up to 1.1.0 recorded some facts only in the wording of a message. This is the only file that knows that wording.
-import type { JournalEntry } from "./journal";
+// Releases up to 1.1.0 had no field for some facts. This is the only file that derives them, mostly from a message.
 import type { EveryStep, ReportedDrift } from "./stepFacts";
+import { listAt, textAt } from "./fields";
+
+interface StoredEntry {
+  readonly beat: string;
+  readonly release?: string;
+  readonly observed: object;
+}
 
 /** Returns the fields of a refusal, whichever release has written it. Any other entry has none. */
-export function refusalIn({ beat, observed }: JournalEntry): EveryStep {
+export function refusalIn({ beat, observed }: StoredEntry): EveryStep {
   if (beat !== "refused") return {};
   const { hazard, why = "" }: EveryStep = observed;
   if (hazard !== undefined) return observed;
@@ -17,8 +23,16 @@ export function refusalIn({ beat, observed }: JournalEntry): EveryStep {
 }
 
 /** Returns true if this refusal has shown the difference to the user. */
-export function hasReported({ observed }: JournalEntry, { object, field, how }: ReportedDrift): boolean {
+export function hasReported({ observed }: StoredEntry, { object, field, how }: ReportedDrift): boolean {
   const { hazard, why = "", reported = [] }: EveryStep = observed;
   if (hazard === undefined) return why.includes(`${object} ${field} (${how}`);
   return reported.some((one) => one.object === object && one.field === field && one.how === how);
+}
+
+/** Returns the release of the entries that do not name one, as far as the address of a Raft member shows it. */
+export function releaseOfOlder(entries: readonly StoredEntry[]): string | undefined {
+  return entries
+    .flatMap(({ release, observed }) => (release === undefined ? listAt(observed, "peers") : []))
+    .flatMap((peer) => /^([-\w]+)-\d+\.\1-internal\b/.exec(textAt(peer, "address") ?? "")?.[1] ?? [])
+    .at(-1);
 }

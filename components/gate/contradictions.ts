@@ -8,7 +8,7 @@ import type { ClusterState } from "./read/clusterState";
 import { valueOr } from "./read/observed";
 
 export interface Contradiction {
-  readonly key: "release" | "carry" | "delivery" | "performanceMultiplier";
+  readonly key: "carry" | "delivery" | "performanceMultiplier";
   /** The value with which the cutover ran. */
   readonly recorded: string;
 }
@@ -31,7 +31,6 @@ export function contradictions(state: ClusterState, config: MigrationConfig): Co
   // The check carry-unchanged says which methods may follow one that starts with an empty store.
   const isOtherMethod = path?.startsEmpty === false && path.fromFileStorage !== state.path.fromFileStorage;
   const fixed = [
-    ["release", stored?.release],
     ["carry", isOtherMethod ? method : undefined],
     ["delivery", isReplaced === true ? undefined : delivery],
     ["performanceMultiplier", path?.fromFileStorage && !config.rollback ? performanceMultiplier : undefined],

@@ -104,7 +104,14 @@ export function withContexts<T>(
   return withLease(kube, input.namespace, holder, async (lease) => {
     const pods = new Map<string, OpenBao>();
     // The journal only gets new entries, and must record what a run has done even after it has lost the Lease.
-    const journal = new Journal(kube, input.namespace, lease.holder, programDigest(), JOURNAL_REUSE_MS);
+    const journal = new Journal(
+      kube,
+      input.namespace,
+      lease.holder,
+      programDigest(),
+      JOURNAL_REUSE_MS,
+      input.release,
+    );
     const shared = { kube, journal, lease, place, startedJobs: new Set<string>() };
     try {
       return await work((id) => createContext({ ...input, step: id }, target, shared, pods));

@@ -1,5 +1,5 @@
 // Finds a migration that somebody else has begun, and the settings with which `init` adopts it.
-import { currentEntries, isEntryOf, isForward, readJournal, type JournalEntry } from "../../cluster/journal";
+import { currentEntries, isEntryOf, isForward, type JournalEntry } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { STAGES } from "../../config/configSchema";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
@@ -10,6 +10,7 @@ import { findServers, type FoundServer } from "../../gate/read/server/findServer
 import { pausedDelivery } from "../../release/detectDelivery";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings";
 import { phaseOf } from "../../run/phase";
+import { readJournalOf } from "../../run/releaseJournal";
 
 export interface FoundMigration {
   /** All entries of the journal, also those from before a rollback. */
@@ -36,12 +37,15 @@ export async function findMigration(
   { namespace, release }: FoundServer,
   detected: Detected,
 ): Promise<FoundMigration | undefined> {
-  const [history, stored] = await Promise.all([readJournal(kube, namespace), readSettings(kube, namespace)]);
+  const [history, stored] = await Promise.all([
+    readJournalOf(kube, { namespace, release }),
+    readSettings(kube, namespace),
+  ]);
   const last = history.findLastIndex(isForward);
   if (last < 0 || history.slice(last).some(isEntryOf("rollback-flux", "done", "found"))) return undefined;
   if (stored?.settings !== undefined)
     return stored.settings.release === release ? { history, settings: stored.settings } : undefined;
-  // The journal names no release. If a namespace's only server is not on Raft, its old Helm values have returned.
+  // An older journal may show no release. If a namespace's only server is not on Raft, its old Helm values have returned.
   const { isOnRaft, isRollingBack } = phaseOf(currentEntries(history));
   const contradicts = isOnRaft && !isRollingBack && detected.raftConfig === undefined;
   if (contradicts && (await findServers(kube, namespace)).some((one) => one.release !== release))

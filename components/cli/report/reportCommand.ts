@@ -2,17 +2,17 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
 import { nameOf } from "../../cluster/fields";
-import { readJournal } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
-import { withLiveAccess } from "../../gate/read/liveAccess";
+import { withLiveAccess, located } from "../../gate/read/liveAccess";
 import { targetLine } from "../../gate/statusText";
 import { stackConfig, stackName } from "../stackFile";
 import { readStatus } from "../statusCommand";
 import { parseArguments, print, type Command } from "../terminal";
 import { renderHtml, renderMarkdown } from "./document";
 import { buildMigrationReport, type Leftover } from "./migrationReport";
+import { readJournalOf } from "../../run/releaseJournal";
 
 const USAGE = `npm run report -- STACK [--out FOLDER]
   (with the installed package: npx openbao-raft-migration report STACK)
@@ -43,7 +43,7 @@ export async function writeReport(folder: string, stack: string, out: string): P
       throw new Error(
         `No report was written: the journal of ${targetLine(status)} cannot be read. ${status.clients.why ?? ""}`,
       );
-    const history = await readJournal(kube, config.namespace);
+    const history = await readJournalOf(kube, await located(config, { kube }));
     if (history.length === 0)
       throw new Error(`No report was written: no stage has run on ${targetLine(status)}.`);
     return buildMigrationReport({

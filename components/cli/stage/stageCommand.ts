@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { currentEntries, isEntryOf, readJournal, type JournalEntry } from "../../cluster/journal";
+import { currentEntries, isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { STAGES } from "../../config/configSchema";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { VERBOSE } from "../../gate/report";
-import { withLiveAccess } from "../../gate/read/liveAccess";
+import { withLiveAccess, located } from "../../gate/read/liveAccess";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { isRolledBack } from "../../run/rollbackState";
 import { lastScreen } from "./lastScreen";
@@ -32,6 +32,7 @@ import type { V1Pod } from "@kubernetes/client-node";
 import { podsPath } from "../../cluster/paths";
 import { canRehearse } from "../canRehearse";
 import { applyDecision } from "../decide";
+import { readJournalOf } from "../../run/releaseJournal";
 
 type Env = Readonly<Record<string, string>>;
 
@@ -210,7 +211,9 @@ async function isCopying(folder: string, stack: string): Promise<boolean> {
 function liveHistory(folder: string, stack: string): Promise<readonly JournalEntry[] | undefined> {
   const config = stackConfig(folder, stack);
   return withLiveAccess(config, async ({ kube }) =>
-    kube === undefined ? undefined : await readJournal(kube, config.namespace).catch(() => undefined),
+    kube === undefined
+      ? undefined
+      : await readJournalOf(kube, await located(config, { kube })).catch(() => undefined),
   );
 }
 

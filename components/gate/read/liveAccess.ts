@@ -66,7 +66,7 @@ export function contextOf(config: MigrationConfig, { kube }: Pick<ClusterAccess,
  */
 export async function located(
   config: MigrationConfig,
-  { kube, groupTimeoutMs }: ClusterAccess,
+  { kube, groupTimeoutMs }: Pick<ClusterAccess, "kube" | "groupTimeoutMs">,
 ): Promise<MigrationConfig> {
   if (kube === undefined) return config;
   const timeoutMs = groupTimeoutMs ?? config.readTimeoutSeconds * 1000;

@@ -1,6 +1,6 @@
 // Reads the part of the cluster state that the diagnosis and the status report need. The commands `init` and
 // `status` read only this part.
-import { currentEntries, readJournal } from "../../cluster/journal";
+import { currentEntries } from "../../cluster/journal";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { leasePath } from "../../cluster/lease";
 import { podsPath, statefulSetsPath } from "../../cluster/paths";
@@ -23,6 +23,7 @@ import { describeOtherNamespace, readNamespaceUid } from "../../access/provenTar
 import type { KubeReader } from "../../cluster/kubeClient";
 import { docsPath } from "../../config/commands";
 import { ifForbidden } from "../../release/ifForbidden";
+import { readJournalOf } from "../../run/releaseJournal";
 
 export type StatusFacts = Pick<
   ClusterState,
@@ -89,7 +90,7 @@ export async function readStatusFacts(
   );
   const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), access.openBao));
   const journal = reader.read("the journal", async (kube) =>
-    currentEntries(await readJournal(kube, namespace)),
+    currentEntries(await readJournalOf(kube, config)),
   );
   const { nextPod, troubles, elections, peerLogs, revisions } = readSymptoms(reader, {
     set,

@@ -8,6 +8,8 @@ import { isPastOldServer, hasLanded } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { fail, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { describeOtherNamespace, otherNamespaceRemedy } from "../../../access/provenTarget";
+import { migratedRelease } from "../../../run/releaseJournal";
+import { clean } from "../../../cluster/text";
 
 const CHOOSE_CONTEXT: readonly RemedyPart[] = [
   "If this is the wrong cluster, list your contexts, and put the right one into the config key context:",
@@ -87,8 +89,18 @@ export const targetChecks: readonly Check[] = [
     alsoRollback: true,
     explains: "all",
     observe:
-      "the config keys release, carry, delivery and performanceMultiplier, compared with the journal and the stored settings, from the stop of the old server until stage land",
+      "the config key release, compared with the journal and the stored settings, and from the stop of the old server until stage land also carry, delivery and performanceMultiplier",
     judge: (state, config) => {
+      const release = migratedRelease(valueOr(state.journal, []), valueOr(state.settings, undefined));
+      if (release !== undefined && release !== config.release)
+        return fail(
+          `the config key release is ${config.release}`,
+          `release ${clean(release)}, whose migration the journal of this namespace records`,
+          [
+            "This program migrates one release in each namespace. To continue with that one:",
+            setConfig({ release }),
+          ],
+        );
       if (!isPastOldServer(state) || hasLanded(state))
         return notApplicable("the settings are only fixed from the stop of the old server until stage land");
       const wrong = contradictions(state, config);
