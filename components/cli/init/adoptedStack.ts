@@ -19,6 +19,23 @@ import {
   valuesFileEntry,
   type Answers,
 } from "./stackText";
+import { listAt } from "../../cluster/fields";
+
+/** Anybody who may write ConfigMaps can have changed the stored settings, so these apply only with the user's consent. */
+export const CONSEQUENCES: Readonly<Record<string, string>> = {
+  jobImage: "that image gets the server's data, the key and the token",
+  waivers: "the checks that they name do not stop a run",
+  inventory: "differences in the content that it names do not stop a run",
+  reseed: "it decides what runs to fill the new store, and what may be lost",
+  talos: "talosctl changes these nodes with your credentials",
+  externalSecrets: "it names objects to refresh in other namespaces",
+};
+
+export function needsConsent(key: string, value: unknown): boolean {
+  const isOnlyStricter =
+    key === "inventory" && ["volatile", "accepted"].every((list) => listAt(value, list).length === 0);
+  return key in CONSEQUENCES && !isOnlyStricter;
+}
 
 /** Returns the text of Pulumi.STACK.yaml. */
 export function adoptedStackText(
@@ -41,7 +58,11 @@ export function adoptedStackText(
     ...accessEntries(found, answers),
     ...changedSettings(migration)
       .filter(([key]) => !RENDERED_APART.includes(key))
-      .flatMap(([key, value]) => entry("Adopted from the migration.", key, value)),
+      .flatMap(([key, value]) =>
+        needsConsent(key, value) && answers.trustsSettings !== true
+          ? entry(`Uncomment this only if you trust it: ${CONSEQUENCES[key]}.`, key, value, false)
+          : entry("Adopted from the migration.", key, value),
+      ),
     ...(snapshot === undefined
       ? []
       : entry("The Raft snapshot on this machine.", "snapshot", { file: files.snapshot, ...snapshot })),

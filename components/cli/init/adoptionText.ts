@@ -13,7 +13,7 @@ import { placeOf, statusOf, type Target } from "../../gate/status";
 import { adviceLines, clientsSentence, diagnosisLines, prose, warningLines } from "../../gate/statusText";
 import { isDeadLocalProcess } from "../../cluster/lease";
 import { phaseOf, type PhaseName } from "../../run/phase";
-import { changedSettings } from "./adoptedStack";
+import { changedSettings, CONSEQUENCES, needsConsent } from "./adoptedStack";
 import type { FoundMigration } from "./findMigration";
 
 const POSITIONS: Readonly<Record<PhaseName, string>> = {
@@ -24,18 +24,11 @@ const POSITIONS: Readonly<Record<PhaseName, string>> = {
   landed: "Stage land has made it permanent.",
 };
 
-/** Anybody who may write ConfigMaps can have changed the stored settings, and these would do the most harm. */
-const CAUTIONS: Readonly<Record<string, string>> = {
-  jobImage: "CHECK jobImage before you continue: that image runs with access to the server's data.",
-  waivers: "CHECK waivers before you continue: the checks that they name do not stop a run.",
-  reseed: "CHECK reseed before you continue: it decides what runs to fill the new store.",
-};
-
 /** This command is quicker than a stage, in which a new stack first looks at every finished step. */
 const UNSEAL = { text: "To end the outage:", commands: [own("unseal")] };
 
 /** Describes the migration, lists its settings, and names those that the user has to add. */
-export function adoptionLines(migration: FoundMigration): string[] {
+export function adoptionLines(migration: FoundMigration, isTrusted: boolean = false): string[] {
   const { history, settings, whyDerived } = migration;
   const phase = phaseOf(currentEntries(history));
   const position = phase.isRollingBack ? "A rollback has begun, and is not finished." : POSITIONS[phase.name];
@@ -45,8 +38,12 @@ export function adoptionLines(migration: FoundMigration): string[] {
   const changed = changedSettings(migration)
     .filter(([key]) => key !== "unseal")
     .map(([key, value]) => `  ${key}: ${clean(JSON.stringify(value), Infinity)}`);
+  const risky = changedSettings(migration).filter(([key, value]) => needsConsent(key, value));
   const notes = [
-    ...changedSettings(migration).map(([key]) => CAUTIONS[key] ?? false),
+    ...risky.map(([key]) => `CHECK ${key}: ${CONSEQUENCES[key]}.`),
+    risky.length > 0 &&
+      !isTrusted &&
+      "Anybody who may write ConfigMaps can have changed the settings marked CHECK, so they are only comments in the config file. Uncomment those that you trust.",
     whyDerived !== undefined &&
       `The settings were derived from the journal and the cluster, which do not show all of them (${docsPath("troubleshooting.md#taking-over")}). No stored settings could be used, because ${whyDerived}.`,
     settings.git !== undefined &&

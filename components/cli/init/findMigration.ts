@@ -44,7 +44,9 @@ export async function findMigration(
   const last = history.findLastIndex(isForward);
   if (last < 0 || history.slice(last).some(isEntryOf("rollback-flux", "done", "found"))) return undefined;
   if (stored?.settings !== undefined)
-    return stored.settings.release === release ? { history, settings: stored.settings } : undefined;
+    return stored.settings.release === release
+      ? { history, settings: withoutReleasePlace(stored.settings) }
+      : undefined;
   // An older journal may show no release. If a namespace's only server is not on Raft, its old Helm values have returned.
   const { isOnRaft, isRollingBack } = phaseOf(currentEntries(history));
   const contradicts = isOnRaft && !isRollingBack && detected.raftConfig === undefined;
@@ -60,6 +62,12 @@ export async function findMigration(
     settings: { ...derived, ...(delivery && { delivery }) },
     whyDerived: stored?.fault ?? "the release that began the migration did not store them",
   };
+}
+
+/** Each run finds the Helm release from the StatefulSet. A stored name could be that of another server's release. */
+function withoutReleasePlace({ helmRelease, ...settings }: Settings): Settings {
+  const { dependency } = helmRelease ?? {};
+  return { ...settings, ...(dependency !== undefined && { helmRelease: { dependency } }) };
 }
 
 function deriveSettings(entries: readonly JournalEntry[], { raftConfig, tls }: Detected): Partial<Settings> {

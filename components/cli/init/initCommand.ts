@@ -63,6 +63,8 @@ const USAGE = `npm run init -- [options]
                      "local" means on this machine
   --save-passphrase  generates the stack's passphrase, and saves it in a file
                      that Git ignores, so that no command asks for it
+  --trust-settings   also adopts those stored settings of a migration that
+                     choose an image, waive a check or reach other namespaces
   --stack NAME       the name of the Pulumi stack; default: prod`;
 
 const TEXT = { type: "string" } as const;
@@ -76,7 +78,7 @@ const FLAGS = {
   backend: TEXT,
   stack: TEXT,
 };
-const SWITCHES = { "save-passphrase": { type: "boolean" } } as const;
+const SWITCHES = { "save-passphrase": { type: "boolean" }, "trust-settings": { type: "boolean" } } as const;
 type Flags = { readonly [Name in keyof typeof FLAGS]?: string };
 
 const SEARCH_MS = 5_000;
@@ -130,7 +132,7 @@ export const initCommand: Command = {
     const { migration } = found;
     await (migration === undefined
       ? startMigration(found, given, project)
-      : adoptMigration(found, migration, given, project));
+      : adoptMigration(found, migration, { ...given, trustsSettings: flags["trust-settings"] }, project));
     return 0;
   },
 };
@@ -207,7 +209,7 @@ async function adoptMigration(
   given: Answers,
   asked: Project,
 ): Promise<void> {
-  print(["", ...adoptionLines(migration)].join("\n"));
+  print(["", ...adoptionLines(migration, given.trustsSettings)].join("\n"));
   // Nobody can log in to get a token while OpenBao is down.
   const answers = found.diagnosis.served === true ? await askForTokenFile(found, given) : given;
   const isLoggedIn = await asked.logIn();

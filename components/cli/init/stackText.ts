@@ -50,6 +50,8 @@ export interface GitAnswer {
 export interface Answers {
   readonly git?: GitAnswer | undefined;
   readonly replicas?: 1;
+  /** True if the user accepts all stored settings of a migration that the stack takes over. */
+  readonly trustsSettings?: boolean;
   readonly tokenFile?: string;
   readonly keyFile?: KeyFileAnswer;
   readonly unseal?: "secret" | "people";

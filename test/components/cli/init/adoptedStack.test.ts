@@ -51,11 +51,11 @@ const find = ({ kube, access }: GateFixture) =>
   discover(kube, "eu", { namespace: "openbao", release: "openbao" }, (_, read) => read(access));
 
 /** @param first the first operator's config, if their release has stored it */
-async function adopt(fixture: GateFixture, first?: Record<string, unknown>) {
+async function adopt(fixture: GateFixture, first?: Record<string, unknown>, trustsSettings = false) {
   if (first !== undefined) await storeSettings(fixture.kube, configOf(first), undefined, false);
   const writes = fixture.kube.writes.length;
   const found = await find(fixture);
-  const text = adoptedStackText(found, found.migration!, {}, "prod");
+  const text = adoptedStackText(found, found.migration!, { trustsSettings }, "prod");
   const folder = tempFolder("adopt");
   writeFileSync(stackFile(folder, "prod"), text);
   const result = parseConfig(stackValues(folder, "prod"));
@@ -78,6 +78,22 @@ describe("init with a migration that has begun", () => {
       assert.deepEqual(settingsSchema.parse(adopted), settingsSchema.parse(first));
       assert.deepEqual([adopted.stage, adopted.backup?.file], ["cutover", undefined]);
     });
+
+  it("adopts an image, a waiver or an excuse only with the user's consent", async () => {
+    const waivers = [
+      { check: "rehearsal-evidence", reason: "somebody else has written this", expires: "2026-11-25" },
+    ];
+    const first = { jobImage: "theirs:1", waivers, inventory: { volatile: ["secret/"] } };
+    const careful = await adopt(stopped(), first);
+    assert.deepEqual(settingsSchema.parse(careful), settingsSchema.parse({}));
+    assert.match(careful.text, /# openbao-migration:jobImage: theirs:1/);
+    assert.deepEqual(settingsSchema.parse(await adopt(stopped(), first, true)), settingsSchema.parse(first));
+  });
+
+  it("never adopts the name of another server's HelmRelease", async () => {
+    const helmRelease = { namespace: "other", name: "theirs", dependency: "bao" };
+    assert.deepEqual((await adopt(stopped(), { helmRelease }, true)).helmRelease, { dependency: "bao" });
+  });
 
   it("asks key holders if the first operator had a key file", async () => {
     const { unseal, keyFile } = await adopt(stopped(), { keyFile: "/home/ann/keys" });
@@ -154,7 +170,12 @@ describe("init with a migration that has begun", () => {
     it(`keeps a stored text with the line break ${encodeURI(lineBreak)} as text`, async () => {
       const line = `a${lineBreak}  openbao-migration:rollback: true`;
       const git = { checkout: ".", helmRelease: line.replace(/[\n\r]/, "") };
-      const { inventory, rollback, text } = await adopt(stopped(), { inventory: { volatile: [line] }, git });
+      const { inventory, rollback, text } = await adopt(
+        stopped(),
+        { inventory: { volatile: [line] }, git },
+        true,
+      );
+      assert.equal((await adopt(stopped(), { inventory: { volatile: [line] } })).rollback, false);
       assert.deepEqual([inventory.volatile, rollback], [[line], false]);
       assert.doesNotMatch(text, /[\r\u0085\u2028]/);
     });
