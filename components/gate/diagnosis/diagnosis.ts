@@ -2,7 +2,7 @@
 // this same diagnosis first.
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
-import { sealIsChanging, phaseIn } from "../progress";
+import { sealIsChanging, phaseIn, server0 } from "../progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { cutOffServer } from "./cutOffServer";
@@ -128,6 +128,7 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
   if (blocked !== undefined) return { ...blocked, served: false, ...(since && { since }) };
   const restart = cutoverRestart(facts, config, main);
   if (restart !== undefined) return { ...restart, served: false, since };
+  if (main?.acceptsKey === true && isOldServerInCharge(facts)) return { ...main, served: false };
   if (since !== undefined || sealIsChanging(facts)) {
     const cause = pods.length === 0 ? "the server is stopped" : (main?.cause ?? "no node is active yet");
     const evidence = main?.state === "empty" ? [] : (main?.evidence ?? []);
@@ -138,6 +139,11 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
   const isAnyUnsealed = findings.length < names.length;
   const finding = main === undefined || isAnyUnsealed ? noLeader(facts, config, findings) : main;
   return { ...finding, served: finding.state === "unknown" ? null : false };
+}
+
+/** Returns true if step stop has begun, but the server still runs on its file storage. */
+function isOldServerInCharge(facts: StatusFacts): boolean {
+  return phaseIn(facts).outage?.of === "cutover" && server0(facts)?.seal.storageType === "file";
 }
 
 /**

@@ -12,6 +12,7 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Finding } from "./finding";
 import { describeKeyFile } from "../../openbao/keys/keyFile";
+import { phaseOf } from "../../run/phase";
 
 /** Returns true if the remedy is the command repair, which has to come before any stage or rollback. */
 export function needsRepair({ remedy }: Finding): boolean {
@@ -41,10 +42,13 @@ export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): Se
   const begun = rollbackState(journal).underWay ? currentRollbackMode(journal) : undefined;
   // A rollback that discards writes would lose what clients wrote to Raft from now on.
   const raftIsAbandoned = (requestedRollbackMode(config) ?? begun) === "discard-writes";
-  // Once the cutover has stopped the server, anything that clients wrote to the file storage would be missing
-  // on Raft.
-  const filesAreAbandoned =
-    journal.some(isEntryOf("stop", "act")) && !journal.some(isEntryOf("rollback-values", "done"));
+  // Once the data may have been copied, anything that clients wrote to the file storage would be missing on Raft. A step
+  // stop that ended before that point has left the old server in charge.
+  const mayBeCopied =
+    journal.some(isEntryOf("stop", "done", "found")) ||
+    phaseOf(journal).copiesInPod ||
+    (journal.some(isEntryOf("stop", "act")) && rollbackState(journal).underWay);
+  const filesAreAbandoned = mayBeCopied && !journal.some(isEntryOf("rollback-values", "done"));
   return Object.entries(facts.servers).flatMap(([pod, answer]) => {
     if (!answer.known) return [];
     const { initialized, sealed, threshold, progress, recoverySeal, migrating, storageType } =

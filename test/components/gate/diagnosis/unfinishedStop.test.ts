@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { pendingServers, requireOperable } from "../../../../components/cli/servers/unsealPlan";
+import { own } from "../../../../components/config/commands";
+import { commandsOf } from "../../../../components/config/remedy";
+import { unsealCommand } from "../../../../components/gate/diagnosis/remedies";
+import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts";
+import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture";
+import { sealed, UNTIL_BACKUP, withJournal, type Entries } from "../../../support/fixtures/movedStates";
+import { rendered } from "../../../support/fixtures/sickServers";
+
+function restarted(end: Entries, unseal = "secret") {
+  const fixture = sealed(rendered(standaloneFixture(), { storage: "file" }));
+  withJournal(fixture, [...UNTIL_BACKUP, ["pause", "done"], ["stop", "act"], ...end]);
+  return readStatusFacts(configOf({ unseal }), fixture.access, () => false);
+}
+
+describe("an old server that restarts after step stop has begun", () => {
+  const ENDS: Record<string, Entries> = {
+    refused: [["stop", "refused", { hazard: "F33" }]],
+    "found the pause broken": [["stop", "refused", { hazard: "F53" }]],
+    failed: [["stop", "failed"]],
+    died: [],
+  };
+  for (const [how, end] of Object.entries(ENDS))
+    for (const unseal of ["secret", "people"])
+      it(`is unsealed with one command if the step has ${how} (${unseal})`, async () => {
+        const { facts, config } = await restarted(end, unseal);
+        const command = unseal === "secret" ? own("unseal") : unsealCommand("openbao-0", config);
+        assert.deepEqual(commandsOf(requireOperable(facts, config).remedy), [command]);
+        assert.equal(pendingServers(facts, config)[0]?.action, "unseal");
+      });
+
+  it("stays sealed once its data may have been copied", async () => {
+    for (const end of [
+      ["stop", "done"],
+      ["stop", "found"],
+      ["stop", "act", { copiesInPod: true }],
+    ] as const) {
+      const { facts, config } = await restarted([end]);
+      assert.equal(pendingServers(facts, config)[0]?.action, "leave");
+    }
+  });
+});
