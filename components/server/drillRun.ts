@@ -19,7 +19,7 @@ import {
   type Copy,
   type RunningCopy,
 } from "./testServer";
-import { keyPlace, keyPlaceNoun } from "../openbao/keys/keySource";
+import { keyPlace, addRightKey } from "../openbao/keys/keySource";
 import { findPod } from "./serverPods";
 
 /**
@@ -96,7 +96,7 @@ function unsealCopy(ctx: StepContext, { pod }: RunningCopy, port: number): Promi
   return unsealTestServer(ctx, pod, () => ctx.keys(), port).catch((error: unknown) => {
     if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
     throw new Refused(
-      `the key in ${keyPlace(ctx.input)} does not unseal the restored snapshot, so it will not unseal a real server after a restart either. Put the correct unseal key into that ${keyPlaceNoun(ctx.input)}`,
+      `the key in ${keyPlace(ctx.input)} does not unseal the restored snapshot, so it will not unseal a real server after a restart either. ${addRightKey(ctx.input)}`,
       "F29",
     );
   });

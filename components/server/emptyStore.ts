@@ -15,6 +15,7 @@ import { waitForSealStatus, readServerState, scale, waitForPod, stopServer } fro
 import { kubectl, docsPath } from "../config/commands";
 import { remedyOf, type RemedyPart } from "../config/remedy";
 import { withoutLeaseCheck } from "../access/uncheckedWriter";
+import { addRightKey } from "../openbao/keys/keySource";
 
 const WIPE = "openbao-raft-wipe-fresh";
 /**
@@ -140,7 +141,7 @@ export async function resetNewStore(ctx: StepContext): Promise<void> {
   const claim = await readClaim(ctx.kube, ctx.input.namespace);
   if (claim?.state === "kept") {
     throw new Refused(
-      `the key in the key Secret does not unseal ${pod}. This migration has already filled that store with data, and clients write to it, so nothing was removed. Put the correct unseal key back into the key Secret`,
+      `the key in the key Secret does not unseal ${pod}. This migration has already filled that store with data, and clients write to it, so nothing was removed. ${addRightKey(ctx.input)}`,
       "F26",
     );
   }

@@ -11,7 +11,7 @@ import { assertNotStuck, explainingStuck } from "./stuckFollower";
 import { kubectl } from "../config/commands";
 import { adviseOnTimeout } from "../run/until";
 import type { Remedy } from "../config/remedy";
-import { keyPlace } from "../openbao/keys/keySource";
+import { keyPlace, addRightKey } from "../openbao/keys/keySource";
 import { findPod } from "./serverPods";
 
 const NO_ANSWER = "no answer";
@@ -81,7 +81,7 @@ function wrongKeyRemedy({ input }: StepContext, pod: string, unsealMethod: Unsea
   return [
     "If the node got a wrong key while it joined, it answers only after a restart.",
     unsealMethod === "secret"
-      ? `Put the correct unseal key into ${keyPlace(input)}, and then restart the node:`
+      ? `The key in ${keyPlace(input)} may be wrong. ${addRightKey(input)}. Then restart the node:`
       : "Restart the node:",
     kubectl(["delete", "pod", pod]),
   ];

@@ -100,7 +100,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F24: [
     "The unseal key does not unseal this store, there are too few key shares, or the auto-unseal key cannot be reached.",
-    "Put the correct key into the key Secret and list all required shares in `keySecret.unsealKey`, or set `unseal: people`. With `keyFile`, correct that file. With auto-unseal, make sure that the server can reach its key.",
+    "Keep the rejected key. Add the right one to the key Secret, and list all required shares in `keySecret.unsealKey`, or set `unseal: people`. With `keyFile`, name a new file. With auto-unseal, make sure that the server can reach its key.",
   ],
   F25: [
     "The key Secret or the key file is missing or empty, or contains a placeholder.",

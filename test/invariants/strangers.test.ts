@@ -106,6 +106,12 @@ describe("a key or token goes to no stranger", () => {
       assert.deepEqual([code, told()], [0, ["openbao-2"]], screen);
     });
 
+  it("unseal does not advise overwriting a key that the server rejects", async () => {
+    cluster.rejecting = [2];
+    const { screen } = await run(COMMANDS.unseal, { namespaceUid: "here" });
+    assert.match(screen, /Do not overwrite that key.* in a new file/);
+  });
+
   it("restart keeps a token file from a cluster of which nothing is known", async () => {
     const { code } = await run(COMMANDS.restart, { keyFile: undefined, tokenFile: keyFileWith(ROOT_TOKEN) });
     assert.deepEqual([code, told()], [10, []]);

@@ -73,6 +73,15 @@ export function keyPlaceNoun({ keyFile }: Pick<KeySource, "keyFile">): "Secret" 
   return keyFile === undefined ? "Secret" : "file";
 }
 
+/** Returns the advice for a key that does not unseal this store. It may be the only key of another one. */
+export function addRightKey({ keyFile }: Pick<KeySource, "keyFile">): string {
+  const where =
+    keyFile === undefined
+      ? "under a new name in that Secret, and put that name into the config key keySecret.unsealKey"
+      : "in a new file, and put its path into the config key keyFile";
+  return `Do not overwrite that key, because another store may need it. Save the right key ${where}`;
+}
+
 /** Returns the advice for somebody who cannot supply the stored key. */
 export function useKeyHolders({ keyFile }: Pick<KeySource, "keyFile">): readonly RemedyPart[] {
   return [

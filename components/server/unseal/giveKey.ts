@@ -3,7 +3,7 @@ import { type OpenBao } from "../../openbao/openBaoClient";
 import { sealStatusIfUp, unseal, UnexpectedReply } from "../../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../../run/step";
 import { untilServer } from "../crashLog";
-import { keyPlaceNoun } from "../../openbao/keys/keySource";
+import { keyPlaceNoun, addRightKey } from "../../openbao/keys/keySource";
 import { throwIfStopped } from "../../access/underLease";
 
 /**
@@ -70,7 +70,7 @@ export async function unsealPod(
     if (status?.sealed === false) return { value: true };
     if (wrong && ++rejected === MAX_REJECTIONS) {
       throw new Refused(
-        `the key in the key ${keyPlaceNoun(ctx.input)} does not unseal ${pod} (${lastError}). Nothing is lost, because a wrong key changes nothing on the volume. Put the correct unseal key into the key ${keyPlaceNoun(ctx.input)}`,
+        `the key in the key ${keyPlaceNoun(ctx.input)} does not unseal ${pod} (${lastError}). Nothing is lost, because a wrong key changes nothing on the volume. ${addRightKey(ctx.input)}`,
         WRONG_KEY,
       );
     }

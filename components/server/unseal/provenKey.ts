@@ -16,7 +16,7 @@ import { recordedSnapshot, keyFacts } from "../snapshotFile";
 import { keyProofJob } from "../../jobs/stepJobs";
 import { baoInPod } from "../../openbao/tlsOptions";
 import { partsOf, type Remedy } from "../../config/remedy";
-import { keyPlace, keyPlaceNoun, useKeyHolders } from "../../openbao/keys/keySource";
+import { keyPlace, keyPlaceNoun, useKeyHolders, addRightKey } from "../../openbao/keys/keySource";
 import { currentLeader, readServerState } from "../serverState";
 
 /**
@@ -165,7 +165,7 @@ export async function testKeyAfterKeyHolders(ctx: StepContext): Promise<void> {
       `the key in ${keyPlace(ctx.input)} does not unseal the store that was migrated: ${proof.why}. Nothing was stopped`,
       "F24",
       [
-        `Put enough of this store's key shares into that ${keyPlaceNoun(ctx.input)}.`,
+        `${addRightKey(ctx.input)}.`,
         ctx.input.step.startsWith("rollback-")
           ? "If the store was rekeyed on Raft, this rollback needs the key shares from before the cutover."
           : "If the store was rekeyed on Raft, your key may be right, but only the old file storage is available to test it. Do not put the old key back. Type the new shares by hand.",

@@ -20,7 +20,7 @@ import {
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import type { OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts";
-import { keyPlace, keyPlaceNoun } from "../../openbao/keys/keySource";
+import { keyPlace, addRightKey } from "../../openbao/keys/keySource";
 import { factsWhileDown } from "../../server/stoppedServer";
 
 interface KeyProofFacts extends OnNode, ProvenKey, TestedStore {
@@ -111,10 +111,10 @@ async function testAndCopyKey(
       wrongName === "" ? `together, the key shares in "${names.join('", "')}"` : `key "${wrongName}"`;
     const fix =
       proof.reason === "wrong-key"
-        ? `put the unseal key of this store into that ${keyPlaceNoun(ctx.input)}. Do not restart ${ctx.input.release}-0 before that, because you could not unseal it`
-        : "this program does not know how this version of OpenBao stores its keys";
+        ? `${addRightKey(ctx.input)}. Do not restart ${ctx.input.release}-0 before that, because you could not unseal it`
+        : "This program does not know how this version of OpenBao stores its keys";
     throw new Refused(
-      `${what} of ${place} ${wrongName === "" ? "do" : "does"} not unseal this store: ${proof.why}. To fix it: ${fix}`,
+      `${what} of ${place} ${wrongName === "" ? "do" : "does"} not unseal this store: ${proof.why}. ${fix}`,
       "F24",
     );
   }

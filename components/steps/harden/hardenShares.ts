@@ -21,6 +21,7 @@ import { podUids, findPod } from "../../server/serverPods";
 import { adviseOnTimeout } from "../../run/until";
 import { formatShareCount } from "../../run/stepEvents";
 import type { Concealed, Credential } from "../../openbao/keys/concealed";
+import { addRightKey } from "../../openbao/keys/keySource";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -75,7 +76,7 @@ export const hardenShares: Step<"harden-shares"> = {
     const counts = await readShareCounts(ctx);
     if (isWanted(ctx, counts) && (await wasKeyReplaced(ctx))) return counts;
     throw new Refused(
-      `the key in Secret "${ctx.input.keySecret.name}" is not the unseal key of this OpenBao, so no key shares were created. Put the correct key into that Secret`,
+      `the key in Secret "${ctx.input.keySecret.name}" is not the unseal key of this OpenBao, so no key shares were created. ${addRightKey(ctx.input)}`,
       "F24",
     );
   },

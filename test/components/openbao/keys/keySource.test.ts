@@ -85,6 +85,6 @@ describe("steps with a key file", () => {
     const fixture = new StepFixture("key-proof");
     provesKeys(fixture, sealedStore());
     const { message } = await refuses(runPhases(keyProof, withKeyFile(fixture)), "F24");
-    assert.match(message, /of the key file ".*" do not unseal this store.*into that file/);
+    assert.match(message, /of the key file ".*" do not unseal this store.*in a new file/);
   });
 });
