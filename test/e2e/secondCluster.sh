@@ -53,7 +53,9 @@ mount_cache() {
   local name point
   # This namespace has copies of the first cluster's mounts. Once hidden, they could not be unmounted any more.
   while read -r point; do
-    if [[ $point == "$CACHE"/cluster/* ]]; then umount --lazy "$point"; fi
+    [[ $point == "$CACHE"/cluster/* ]] || continue
+    # A copy vanishes by itself when the first cluster removes that container.
+    umount --lazy "$point" 2> /dev/null || ! mountpoint --quiet "$point" || umount --lazy "$point"
   done < <(findmnt --noheadings --list --output TARGET | sort --reverse)
   for name in "${SHARED_CACHES[@]}"; do
     mkdir -p "$CACHE/$name" "$1/$name"
