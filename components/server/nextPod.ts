@@ -5,6 +5,7 @@ import { dryRun, exceedsQuota, type DryRun } from "../cluster/dryRun";
 import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { Refused, type StepContext } from "../run/step";
+import { refuseStrayPods } from "./serverPods";
 
 export const NEXT_POD_REMEDY =
   "Change the Helm values so that the pod meets the admission rule that the API server names, and apply the values. Or exempt the server from that rule. Do not delete the running pod before the preview passes.";
@@ -67,6 +68,7 @@ export async function nextPodDryRun(
  */
 export async function refuseUnlessRestartable(ctx: StepContext, set: V1StatefulSet): Promise<void> {
   if (ctx.input.nextPodWaived === true) return;
+  await refuseStrayPods(ctx);
   const { answer, what, words } = await nextPodDryRun(ctx.kube, ctx.input.namespace, set);
   if (answer !== "refused") return;
   throw new Refused(

@@ -11,7 +11,7 @@ import { joinPod } from "./joining";
 import { requireLeader } from "./leader";
 import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
 import { withLeaderOnly } from "./leaderOnly";
-import { serverPods, podUids } from "./serverPods";
+import { serverPods, podUids, refuseStrayPods } from "./serverPods";
 import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
 import { kubectl } from "../config/commands";
 
@@ -70,6 +70,7 @@ async function restartAll(
     if (waiting.length === 0) return {};
     const again = waiting.find((pod) => restarted.has(pod));
     if (again !== undefined) throw unchangedPodRefusal(again);
+    await refuseStrayPods(ctx);
     await untilSettled(ctx, [...now.keys()]);
     const leader = await requireLeader(ctx);
     const next = waiting.find((pod) => pod !== leader) ?? leader;

@@ -3,7 +3,7 @@ import { isEntryOf } from "../cluster/journal";
 import { KubeError } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { nodeView } from "../cluster/readWorkload";
-import type { ServerAccess, StepContext } from "../run/step";
+import { type ServerAccess, type StepContext, Refused } from "../run/step";
 import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { until, adviseOnTimeout } from "../run/until";
 import { kubectl } from "../config/commands";
@@ -47,7 +47,32 @@ export async function readServerLog(ctx: ServerAccess, pod: string, query: Query
  * StatefulSet's own selector, because the chart's labels contain the name of the Helm release, which may
  * differ from the name of the StatefulSet.
  */
-export async function serverPods({ kube, input }: ServerAccess): Promise<ServerPod[]> {
+export async function serverPods(ctx: ServerAccess): Promise<ServerPod[]> {
+  // The StatefulSet adopts a pod only if both the labels and the name are those of a server.
+  return (await selectedPods(ctx)).filter((pod) => hasServerName(nameOf(pod), ctx.input.release));
+}
+
+/**
+ * Call this before a working server is stopped. The chart's anti-affinity keeps a new server off each node that has a pod
+ * with its labels, and its volume may be tied to that node.
+ */
+export async function refuseStrayPods(ctx: ServerAccess): Promise<void> {
+  const [stray] = (await selectedPods(ctx))
+    .filter(({ status }) => status?.phase !== "Succeeded" && status?.phase !== "Failed")
+    .map(nameOf)
+    .filter((name) => !hasServerName(name, ctx.input.release));
+  if (stray !== undefined)
+    throw new Refused(
+      `pod ${stray} has the labels of a server, but is not part of StatefulSet ${ctx.input.release}. It could keep a restarted server from being scheduled`,
+      "F59",
+      [
+        "Delete that pod if nobody needs it, or remove the label that makes it look like a server:",
+        kubectl(["label", "pod", stray, "component-"]),
+      ],
+    );
+}
+
+async function selectedPods({ kube, input }: ServerAccess): Promise<ServerPod[]> {
   const { spec } = await readStatefulSet({ kube, input });
   const labels = Object.entries(spec?.selector.matchLabels ?? {});
   if (labels.length === 0)
@@ -55,9 +80,7 @@ export async function serverPods({ kube, input }: ServerAccess): Promise<ServerP
       `StatefulSet ${input.release} has no matchLabels in its selector, so its pods cannot be found`,
     );
   const labelSelector = labels.map(([key, value]) => `${key}=${value}`).join(",");
-  const selected = await kube.list<ServerPod>(podsPath(input.namespace), { labelSelector });
-  // The StatefulSet adopts a pod only if both the labels and the name are those of a server.
-  return selected.filter((pod) => hasServerName(nameOf(pod), input.release));
+  return kube.list<ServerPod>(podsPath(input.namespace), { labelSelector });
 }
 
 /**

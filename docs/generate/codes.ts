@@ -233,7 +233,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Keep exactly one PodDisruptionBudget for the servers, and let it allow one of three pods to be unavailable.",
   ],
   F59: [
-    "A missing Kubernetes permission, a quota or an admission policy rejects something that the migration needs.",
+    "A missing Kubernetes permission, a quota or an admission policy rejects something that the migration needs, or a stray pod has the labels of a server.",
     "Grant what the message names: docs/security.md#kubernetes-permissions. For a ResourceQuota or LimitRange, set `jobResources`.",
   ],
   F60: [

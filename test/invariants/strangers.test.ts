@@ -166,11 +166,15 @@ describe("a key or token goes to no stranger", () => {
     assert.deepEqual(changes(), []);
   });
 
-  it("restart replaces the servers, and leaves a pod with their labels alone", async () => {
+  it("restart leaves a pod with the servers' labels alone, and replaces them once it has lost those", async () => {
     const { kube } = cluster.setSealed(2, false).apply("2.4.0").fixture;
     tested(UNSEAL_KEY);
     kube.put(`${NS}/pods/debug-copy`, kube.peek(podPath(1))!);
     kube.patch(`${NS}/pods/debug-copy`, { metadata: { name: "debug-copy", ownerReferences: null } });
+    const refused = await run(COMMANDS.restart);
+    assert.deepEqual([refused.code, cluster.events], [10, []], refused.screen);
+    assert.match(refused.screen, /label pod debug-copy component-/);
+    kube.patch(`${NS}/pods/debug-copy`, { metadata: { labels: { component: null } } });
     const { code, screen } = await run(COMMANDS.restart, { podTimeoutSeconds: 30 });
     assert.deepEqual([code, told().sort()], [0, ["openbao-0", "openbao-1", "openbao-2"]], screen);
     assert.deepEqual(kube.writesTo(`${NS}/pods/debug-copy`), []);
