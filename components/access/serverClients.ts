@@ -26,7 +26,7 @@ export function serverClient(target: ProvenTarget, pod: string, options?: Client
 
 /** Returns a client that needs no proven target, because it can only ask for a server's status. */
 export function statusClient(kube: KubeReader, server: TrustedServer, pod: string): StatusClient {
-  // A server has no controller while its StatefulSet is being recreated, and still has a status.
+  // After `kubectl delete statefulset --cascade=orphan`, a server's pod has no owner. Its status may still be read.
   const bao = connect(
     kube,
     server,

@@ -45,7 +45,7 @@ export interface OwnedLease {
   readonly value: number;
   /** @throws LeaseHeld if this run no longer owns the Lease. */
   assertHeld(): Promise<void>;
-  /** Present if `assertHeld` also checks that the release is still paused. */
+  /** In a step that needs the Helm release paused, `assertHeld` checks the pause, too. This one checks only the Lease. */
   readonly withoutPause?: OwnedLease;
 }
 

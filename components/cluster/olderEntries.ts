@@ -29,7 +29,7 @@ export function hasReported({ observed }: StoredEntry, { object, field, how }: R
   return reported.some((one) => one.object === object && one.field === field && one.how === how);
 }
 
-/** Returns the release of the entries that do not name one, as far as the address of a Raft member shows it. */
+/** Older entries do not name their StatefulSet. This takes its name from a recorded Raft address, such as bao-0.bao-internal. */
 export function releaseOfOlder(entries: readonly StoredEntry[]): string | undefined {
   return entries
     .flatMap(({ release, observed }) => (release === undefined ? listAt(observed, "peers") : []))

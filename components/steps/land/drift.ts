@@ -61,7 +61,7 @@ function formatDrift({ object, field, how, by }: Drift): string {
   return `${object} ${field} (${how}${by === undefined ? "" : `, by ${by}`})`;
 }
 
-/** Returns what the journal records about the differences that a refusal shows. */
+/** Returns the journal fields that tell the next run which differences the user has already been shown. */
 export function driftFacts(drifts: readonly Drift[]): EveryStep {
   const shown = shownOf(drifts);
   return {
