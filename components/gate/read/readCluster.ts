@@ -14,7 +14,7 @@ import { readOpenEbsVolume } from "./storage/readOpenEbs";
 import { quotaView } from "./cluster/quota";
 import { leaseView } from "./cluster/readLease";
 import { findKeySecret } from "../../openbao/keys/keySecret";
-import { keyProofView, keySecretView } from "./keys/keySecretView";
+import { keyProofView, keySecretView } from "../../openbao/keys/keySecretView";
 import { tokenInFile } from "./server/readServers";
 import { endpointsView, podWebhooks, serviceView, type EndpointsView } from "./raft/readNetwork";
 import { budgetView } from "../../cluster/budget";

@@ -17,7 +17,7 @@ import { readCheckout, type CheckoutView, type LiveServer } from "./readCheckout
 import { readHelm } from "../deliveries/helm/readHelm";
 import { readDelivery } from "../../release/detectDelivery";
 import { readGitKey } from "./keys/readGitKey";
-import { readKeyCopies } from "./keys/readKeyCopies";
+import { readKeyCopies } from "../../openbao/keys/readKeyCopies";
 import { readVelero } from "./backup/readVelero";
 import { HELM_TIMEOUT_FACTOR, type Reader } from "./reader";
 import { remedyOf } from "../../config/remedy";

@@ -13,7 +13,7 @@ import {
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, server0, migrationHasBegun, endsOutage } from "../../progress";
-import type { KeyShape } from "../../read/keys/keySecretView";
+import type { KeyShape } from "../../../openbao/keys/keySecretView";
 import type { ClusterState } from "../../read/clusterState";
 import { shareNames } from "../../../openbao/keys/keySecret";
 import type { SealStatus } from "../../../openbao/openBaoStatus";

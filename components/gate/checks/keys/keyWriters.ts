@@ -1,7 +1,7 @@
 // Identifies the tools that write the key Secret, and gives the remedy that stops each of them.
 import { kubectl } from "../../../config/commands";
 import type { RemedyPart } from "../../../config/remedy";
-import type { KeySecretView } from "../../read/keys/keySecretView";
+import type { KeySecretView } from "../../../openbao/keys/keySecretView";
 
 export interface KeyWriter {
   readonly found: string;

@@ -1,5 +1,5 @@
-import type { JournalEntry } from "../../../cluster/journal";
-import type { MigrationConfig } from "../../../config/configSchema";
+import type { JournalEntry } from "../../cluster/journal";
+import type { MigrationConfig } from "../../config/configSchema";
 import {
   unlessNoKey,
   initOutputIn,
@@ -11,14 +11,14 @@ import {
   tokenInText,
   unsealKeyOf,
   type KeySecretObject,
-} from "../../../openbao/keys/keySecret";
-import { readKeyFile } from "../../../openbao/keys/keyFile";
-import { keyFileView, type KeyFileView } from "../../../openbao/keys/keyFileView";
-import { storedKeys } from "../../../openbao/keys/storedKeys";
-import { keyBytes } from "../../../openbao/keys/shamir";
-import { isProvenKey, isProvenMethod, newestProof } from "../../../openbao/keys/unsealMethod";
-import { at, booleanAt, labelsAt, listAt, textAt } from "../../../cluster/fields";
-import { reveal, type Concealed } from "../../../openbao/keys/concealed";
+} from "./keySecret";
+import { readKeyFile } from "./keyFile";
+import { keyFileView, type KeyFileView } from "./keyFileView";
+import { storedKeys } from "./storedKeys";
+import { keyBytes } from "./shamir";
+import { isProvenKey, isProvenMethod, newestProof } from "./unsealMethod";
+import { at, booleanAt, labelsAt, listAt, textAt } from "../../cluster/fields";
+import { reveal, type Concealed } from "./concealed";
 
 /** Describes the format of a stored key or token. It never contains the key itself. */
 export interface KeyShape {

@@ -4,10 +4,10 @@ import { lstat, readFile } from "node:fs/promises";
 import { join, normalize, resolve } from "node:path";
 import { promisify } from "node:util";
 import { parseAllDocuments } from "yaml";
-import { at } from "../../../cluster/fields";
-import { asHex, secretText, type KeySecretObject } from "../../../openbao/keys/keySecret";
-import { bareValue, storedKeys } from "../../../openbao/keys/storedKeys";
-import { reveal } from "../../../openbao/keys/concealed";
+import { at } from "../../cluster/fields";
+import { asHex, secretText, type KeySecretObject } from "./keySecret";
+import { bareValue, storedKeys } from "./storedKeys";
+import { reveal } from "./concealed";
 
 const run = promisify(execFile);
 const MAX_BYTES = 1_000_000;
