@@ -11,11 +11,12 @@ import { waitUntilGone } from "./serverPods";
 import { SERVER_RUNS, timeName, VOLUME_FULL } from "../run/setAside";
 import { finalSnapshotJob } from "../jobs/stepJobs";
 import { untilServer } from "./crashLog";
-import { waitForSealStatus, readServerState, scale, waitForPod, stopServer } from "./serverState";
+import { waitForSealStatus, readServerState, waitForPod } from "./serverState";
 import { kubectl, docsPath } from "../config/commands";
 import { remedyOf, type RemedyPart } from "../config/remedy";
 import { withoutLeaseCheck } from "../access/uncheckedWriter";
 import { addRightKey } from "../openbao/keys/keySource";
+import { scale, stopServer } from "./podControl";
 
 const WIPE = "openbao-raft-wipe-fresh";
 /**

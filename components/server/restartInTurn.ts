@@ -12,8 +12,9 @@ import { requireLeader } from "./leader";
 import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
 import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids, refuseStrayPods } from "./serverPods";
-import { endBackOff, leaderPod, replacePod, untilActive, waitForPod, waitForRunning } from "./serverState";
+import { leaderPod, untilActive, waitForPod, waitForRunning } from "./serverState";
 import { kubectl } from "../config/commands";
+import { endBackOff, replacePod } from "./podControl";
 
 /**
  * How long to wait for all nodes to be healthy voters. Autopilot needs ten seconds to consider a node stable

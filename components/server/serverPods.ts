@@ -1,6 +1,5 @@
 import type { V1Pod, V1StatefulSet, V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import { isEntryOf } from "../cluster/journal";
-import { KubeError } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { nodeView } from "../cluster/readWorkload";
 import { type ServerAccess, type StepContext, Refused } from "../run/step";
@@ -126,24 +125,6 @@ export async function waitUntilStopped(ctx: StepContext): Promise<void> {
     remaining = (await remainingServerPods(ctx)).map(({ metadata }) => metadata?.name ?? "");
     return remaining.length === 0 ? { value: true } : { seen: remaining.join(", ") };
   }).catch((error: unknown) => adviseOnTimeout(lostNodeRemedy(remaining))(error));
-}
-
-/**
- * Deletes pods in parallel, whereas a StatefulSet with OrderedReady would stop them one at a time. Use it
- * only for pods beyond the replica count, which are not recreated. Each deletion has the uid as a
- * precondition, so that a newer pod with the same name is not deleted.
- */
-export async function stopPods(ctx: StepContext, pods: readonly ServerPod[]): Promise<void> {
-  await Promise.all(pods.map(({ metadata }) => deletePod(ctx, metadata?.name ?? "", metadata?.uid)));
-}
-
-/** Deletes the pod with this uid. Nothing happens if that pod is gone, even if a newer one has its name. */
-export async function deletePod(ctx: StepContext, pod: string, uid: string | undefined): Promise<void> {
-  try {
-    await ctx.kube.remove(`${podsPath(ctx.input.namespace)}/${pod}`, { preconditions: { uid } });
-  } catch (error) {
-    if (!(error instanceof KubeError) || (error.status !== 404 && error.status !== 409)) throw error;
-  }
 }
 
 /** Returns the node that openbao-0 ran on when step stop began. The data volume may be tied to that node. */

@@ -1,6 +1,5 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
-import type { KubeClient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { serverContainer } from "../cluster/serverContainer";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
@@ -12,12 +11,12 @@ import { isMigrated } from "../run/isMigrated";
 import type { StepContext } from "../run/step";
 import { wantsRaft, type Release } from "../release/release";
 import { untilServer, withServerLog } from "./crashLog";
-import { statefulSetsPath, podsPath } from "../cluster/paths";
+import { podsPath } from "../cluster/paths";
 import { kubectl } from "../config/commands";
 import { baoInPod } from "../openbao/tlsOptions";
 import { adviseOnTimeout } from "../run/until";
 import type { RemedyPart } from "../config/remedy";
-import { deletePod, findPod, readStatefulSet, waitUntilGone, type ServerPod } from "./serverPods";
+import { findPod, readStatefulSet, type ServerPod } from "./serverPods";
 
 /** How long a busy openbao-0 may fail to respond before it is treated as down. */
 const BUSY_SECONDS = 60;
@@ -189,23 +188,6 @@ export async function untilActive(ctx: StepContext, pod: string, what = pod): Pr
   });
 }
 
-/** Sets a StatefulSet's replica count through its scale subresource. */
-export async function scale(
-  kube: KubeClient,
-  namespace: string,
-  name: string,
-  replicas: number,
-): Promise<void> {
-  await kube.mergePatch(`${statefulSetsPath(namespace)}/${name}/scale`, { spec: { replicas } });
-}
-
-/** Stops the single running server by scaling the StatefulSet to 0, and waits until its pod is gone. */
-export async function stopServer(ctx: StepContext): Promise<void> {
-  const { namespace, release } = ctx.input;
-  await scale(ctx.kube, namespace, release, 0);
-  await waitUntilGone(ctx, [`${release}-0`]);
-}
-
 /**
  * Waits until the pod is scheduled on a node and is not terminating. It does not wait for the phase Running,
  * because a slow postStart hook keeps the pod Pending while a port-forward can already reach the server.
@@ -257,33 +239,6 @@ export function serverRuns(pod: ServerPod | undefined): boolean {
 /** Returns the restart count of the pod's server container. */
 export function serverRestartCount(pod: V1Pod | undefined): number {
   return serverContainer(pod?.status?.containerStatuses)?.restartCount ?? 0;
-}
-
-/**
- * Deletes the pod with this uid, and waits until it is gone. The uid ensures that a repeated call does not
- * delete the replacement that the StatefulSet creates.
- */
-export async function replacePod(ctx: StepContext, pod: string, uid: string): Promise<void> {
-  await deletePod(ctx, pod, uid);
-  const gone = (seen: ServerPod | undefined) => seen?.metadata?.uid !== uid;
-  await ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, gone, {
-    what: `the old ${pod} to be gone`,
-    timeoutSeconds: ctx.input.podTimeoutSeconds,
-  });
-}
-
-/**
- * Replaces the pod if its server is in CrashLoopBackOff. The kubelet would wait up to five minutes before the
- * next start, although the cause of the crashes may already be fixed.
- */
-export async function endBackOff(ctx: StepContext, pod: string): Promise<void> {
-  const object = await findPod(ctx, pod);
-  const server = serverContainer(object?.status?.containerStatuses);
-  if (server?.state?.waiting?.reason !== "CrashLoopBackOff") return;
-  ctx.log(
-    `the server in ${pod} has exited several times (CrashLoopBackOff). Replacing its pod, so that it starts without further delay`,
-  );
-  await replacePod(ctx, pod, object?.metadata?.uid ?? "");
 }
 
 function isScheduled(pod: ServerPod | undefined): boolean {

@@ -7,11 +7,11 @@ import { readKeySecret } from "../../components/openbao/keys/keySecret";
 import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
 import { raftConfig } from "../../components/openbao/config/raftConfig";
 import { buildJob, removeJob } from "../../components/jobs/nodeJob";
-import { scale } from "../../components/server/serverState";
 import { until } from "../../components/run/until";
 import { KEY_SECRET } from "../objects/names";
 import { SOURCE_NAMESPACE as NS } from "../objects/namespaces";
 import { openBaoInPod } from "../cluster/servers";
+import { scale } from "../../components/server/podControl";
 
 const RELEASE = "openbao";
 const POD = "openbao-0";

@@ -3,10 +3,10 @@ import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import { listAt, nameOf, textAt } from "../../components/cluster/fields";
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { scale } from "../../components/server/serverState";
 import { podsPath, statefulSetsPath } from "../../components/cluster/paths";
 import type { SourceNames } from "./names";
 import { ignoreStatus, listIfKnown } from "./requests";
+import { scale } from "../../components/server/podControl";
 
 export const SOURCE_NAMESPACE = "openbao";
 

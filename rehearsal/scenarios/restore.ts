@@ -3,7 +3,6 @@ import { join } from "node:path";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
-import { scale } from "../../components/server/serverState";
 import { podsPath } from "../../components/cluster/paths";
 import { volumeFolder } from "../cluster/claimVolume";
 import { dataClaim, firstPod } from "../objects/names";
@@ -11,6 +10,7 @@ import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { type ConnectionSettings, withServer, clusterIdOf } from "../cluster/servers";
 import { waitForServerAnswer } from "../source/sourceServer";
 import { readSourceRootToken } from "../source/tokens";
+import { scale } from "../../components/server/podControl";
 
 const SNAPSHOT_MS = 600_000;
 const POD_SECONDS = 120;

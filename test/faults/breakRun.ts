@@ -5,7 +5,6 @@ import { FAILPOINT, RECORD_CALLS, REACHED } from "../../components/cluster/failp
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { READ_DURATION } from "../../components/gate/report";
-import { scale } from "../../components/server/serverState";
 import { statefulSetsPath } from "../../components/cluster/paths";
 import type { FaultProxy } from "./inject/faultProxy";
 import { fillDiskOf, freeDiskOf } from "./inject/fullDisk";
@@ -21,6 +20,7 @@ import { InitJobBeside } from "./initJobBeside";
 import { SecondRun, sleepingRun } from "./secondRun";
 import type { ClusterFault } from "./clusterFault";
 import type { BesideRun } from "./besideRun";
+import { scale } from "../../components/server/podControl";
 
 /** Between two interrupts, as a person's. */
 const SECOND_INTERRUPT_MS = 700;

@@ -13,13 +13,13 @@ import { joinedNodes } from "../../run/joinedNodes";
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { rendersRaft } from "../../server/renderedConfig";
-import { replacePod } from "../../server/serverState";
 import { EXIT } from "../../steps/runStep";
 import { runOnCluster, type CommandContext } from "../commandContext";
 import { stackConfig, stackName } from "../stackFile";
 import { parseArguments, type Command } from "../terminal";
 import { refusalFor, whyUnread } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
+import { replacePod } from "../../server/podControl";
 
 const USAGE = `npm run repair -- STACK
   (with the installed package: npx openbao-raft-migration repair STACK)

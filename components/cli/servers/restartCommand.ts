@@ -17,7 +17,7 @@ import { endLeaderOnly } from "../../server/leaderOnly";
 import { outdatedPods } from "../../server/outdatedPods";
 import { rollingRestart, untilSettled } from "../../server/restartInTurn";
 import { podUids } from "../../server/serverPods";
-import { replacePod, waitForSealStatus } from "../../server/serverState";
+import { waitForSealStatus } from "../../server/serverState";
 import { requireEnoughShares } from "../../server/unseal/unseal";
 import { EXIT } from "../../steps/runStep";
 import { runOnCluster, type CommandContext } from "../commandContext";
@@ -27,6 +27,7 @@ import { askUser, INTERRUPTED, parseArguments, type Command } from "../terminal"
 import { planRestart, refuseUnsafeChange, requireMigrated, type RestartPlan } from "./restartPlan";
 import { pendingServers } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
+import { replacePod } from "../../server/podControl";
 
 const USAGE = `npm run restart -- STACK [--yes]
   (with the installed package: npx openbao-raft-migration restart STACK)

@@ -27,15 +27,10 @@ import {
   type Observation,
 } from "../../run/step";
 import { isBlockedByGuard } from "../../server/volumeGuard";
-import {
-  isStarted,
-  readServerState,
-  stopServerRemedy,
-  stopServer,
-  type ServerState,
-} from "../../server/serverState";
+import { isStarted, readServerState, stopServerRemedy, type ServerState } from "../../server/serverState";
 import { runMigrateJob, assertCopied, LIVE_COPY, OTHER_TABLES } from "./runMigrateJob";
 import { kubectl, rollback } from "../../config/commands";
+import { stopServer } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

@@ -11,9 +11,10 @@ import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
 import { repeatMigrateJob, mayHaveServed } from "./repeatMigrateJob";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { hasNodeId, readServerState, scale, type ServerState } from "../../server/serverState";
+import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
 import { wantedReplicas } from "../../release/release";
 import { rendersRaft } from "../../server/renderedConfig";
+import { scale } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

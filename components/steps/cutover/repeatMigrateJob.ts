@@ -3,7 +3,8 @@
 // the file storage, and would be missing on Raft (F68).
 import type { StepContext } from "../../run/step";
 import { runMigrateJob, LIVE_COPY, assertCopied } from "./runMigrateJob";
-import { stopServer, type ServerState } from "../../server/serverState";
+import { type ServerState } from "../../server/serverState";
+import { stopServer } from "../../server/podControl";
 
 /**
  * Returns true if a server may have run on the file storage since step carry copied it to Raft. Call this

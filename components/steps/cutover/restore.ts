@@ -27,7 +27,7 @@ import { provenKey } from "../../server/unseal/provenKey";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { verifySnapshotAndKey } from "../../server/snapshotFile";
 import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
-import { waitForSealStatus, readServerState, untilActive, stopServer } from "../../server/serverState";
+import { waitForSealStatus, readServerState, untilActive } from "../../server/serverState";
 import { untilServer } from "../../server/crashLog";
 import { snapshotAgain } from "./finalSnapshot";
 import { kubectl, setConfig } from "../../config/commands";
@@ -35,6 +35,7 @@ import { adviseOnTimeout } from "../../run/until";
 import type { Remedy } from "../../config/remedy";
 import type { Credential } from "../../openbao/keys/concealed";
 import { throwIfStopped } from "../../access/underLease";
+import { stopServer } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

@@ -6,16 +6,9 @@
 import { hasCopyContainer, revisionOf, withoutCopyContainer } from "../../cluster/copyContainer";
 import { repeatMigrateJob } from "./repeatMigrateJob";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import {
-  waitForSealStatus,
-  endBackOff,
-  readServerState,
-  replacePod,
-  scale,
-  waitForPod,
-  type ServerState,
-} from "../../server/serverState";
+import { waitForSealStatus, readServerState, waitForPod, type ServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
+import { endBackOff, replacePod, scale } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

@@ -18,13 +18,7 @@ import { isLeftResumed, refuseObstacle } from "../../release/applyRelease";
 import { isPaused, pauseBroken } from "../../release/pause/pauseRecord";
 import { outageSteps, preStopSteps } from "../../run/plan";
 import { actAndRecord } from "../runStep";
-import {
-  lostNodeRemedy,
-  serverPods,
-  stopPods,
-  waitUntilGone,
-  waitUntilStopped,
-} from "../../server/serverPods";
+import { lostNodeRemedy, serverPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods";
 import { applyRaftValues, isGoingDown } from "./applyRaftValues";
 import { failureTexts, migrateJob } from "./runMigrateJob";
 import { refuseUnready } from "./readyToStop";
@@ -38,12 +32,13 @@ import {
 } from "../../run/step";
 import { recordedDone } from "../../server/snapshotFile";
 import { isBlockedByGuard } from "../../server/volumeGuard";
-import { readServerState, replacePod, scale, type ServerState } from "../../server/serverState";
+import { readServerState, type ServerState } from "../../server/serverState";
 import { loadStep } from "../loadStep";
 import { announceOutage, outlastLostConnection } from "../../run/outageNotice";
 import { keyPlace } from "../../openbao/keys/keySource";
 import { refuseUnwatchedOutage } from "../../run/unwatched";
 import { stepTitle } from "../../run/stepTitles";
+import { stopPods, replacePod, scale } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

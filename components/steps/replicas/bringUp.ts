@@ -7,21 +7,14 @@ import { joinPod } from "../../server/joining";
 import { describePodTrouble } from "../../server/crashLog";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
-import {
-  endBackOff,
-  readServerState,
-  replacePod,
-  serverRestartCount,
-  scale,
-  serverRuns,
-  waitForRunning,
-} from "../../server/serverState";
+import { readServerState, serverRestartCount, serverRuns, waitForRunning } from "../../server/serverState";
 import { makeLogFolders } from "../auditVolumes";
 import { assertSameCluster, catchUp } from "./probation";
 import { clearVolume } from "./removeFollowers";
 import { hasVote, withholdVote, readMembership } from "./votes";
 import { kubectl } from "../../config/commands";
 import { findPod } from "../../server/serverPods";
+import { endBackOff, replacePod, scale } from "../../server/podControl";
 
 /**
  * The number of restarts that counts as a crash loop. Fewer are normal, because a postStart hook may fail

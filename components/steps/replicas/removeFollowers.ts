@@ -16,8 +16,8 @@ import { hasResumed } from "../../release/pause/pauseRecord";
 import { timeName, VOLUME_FULL } from "../../run/setAside";
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
-import { serverPods, stopPods, waitUntilGone, findDataClaim } from "../../server/serverPods";
-import { readServerState, podNames, scale } from "../../server/serverState";
+import { serverPods, waitUntilGone, findDataClaim } from "../../server/serverPods";
+import { readServerState, podNames } from "../../server/serverState";
 import {
   cannotMarkEarly,
   controlsVotes,
@@ -26,6 +26,7 @@ import {
   clearNonVoterMarks,
   type Membership,
 } from "./votes";
+import { stopPods, scale } from "../../server/podControl";
 
 /**
  * The timeout for autopilot to notice that a member is gone. It reports a member as healthy for ten seconds

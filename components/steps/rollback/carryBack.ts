@@ -18,10 +18,11 @@ import { carryBackJob, fitsMemory } from "../../jobs/stepJobs";
 import { Refused, type Facts, type StepContext } from "../../run/step";
 import { AGAIN_ON_DISK } from "../../server/outOfMemory";
 import { rendersRaft } from "../../server/renderedConfig";
-import { waitForSealStatus, scale, untilActive, waitForPod } from "../../server/serverState";
+import { waitForSealStatus, untilActive, waitForPod } from "../../server/serverState";
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { tryStoppedStore } from "./rollbackTrial";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem";
+import { scale } from "../../server/podControl";
 
 /**
  * The Job's exit code if Raft's mount tables differ from those that step rollback-trial converted for file

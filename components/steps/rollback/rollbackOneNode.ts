@@ -12,13 +12,14 @@ import { wantedReplicas } from "../../release/release";
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
 import { until, keepWaiting } from "../../run/until";
-import { isOnLostNode, serverPods, stopPods, waitUntilGone } from "../../server/serverPods";
-import { readServerState, scale } from "../../server/serverState";
+import { isOnLostNode, serverPods, waitUntilGone } from "../../server/serverPods";
+import { readServerState } from "../../server/serverState";
 import { removeRaftPeers } from "../replicas/removeFollowers";
 import { readMembership, type Membership } from "../replicas/votes";
 import { layerPath } from "../../release/values/layers";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
 import { mergedChanges } from "../../release/values/mergeValues";
+import { stopPods, scale } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

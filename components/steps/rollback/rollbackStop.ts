@@ -11,10 +11,9 @@ import {
   lostNodeRemedy,
   remainingServerPods,
   serverPods,
-  stopPods,
   waitUntilStopped,
 } from "../../server/serverPods";
-import { readServerState, scale, type ServerState } from "../../server/serverState";
+import { readServerState, type ServerState } from "../../server/serverState";
 import { runsOnFileStorage } from "./runsOnFileStorage";
 import { assertReadyToKeepWrites } from "./rollbackTrial";
 import { loadStep } from "../loadStep";
@@ -23,6 +22,7 @@ import { setConfig } from "../../config/commands";
 import { announceOutage } from "../../run/outageNotice";
 import { keyPlace } from "../../openbao/keys/keySource";
 import { refuseUnwatchedOutage } from "../../run/unwatched";
+import { stopPods, scale } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

@@ -10,8 +10,9 @@ import { isPaused } from "../../release/pause/pauseRecord";
 import { rendersRaft } from "../../server/renderedConfig";
 import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
 import { setGuard } from "../../server/volumeGuard";
-import { readServerState, scale } from "../../server/serverState";
+import { readServerState } from "../../server/serverState";
 import { kubectl, docsPath } from "../../config/commands";
+import { scale } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

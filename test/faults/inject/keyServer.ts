@@ -2,9 +2,9 @@ import type { V1StatefulSet } from "@kubernetes/client-node";
 import type { KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
 import { podsPath } from "../../../components/cluster/paths";
-import { scale } from "../../../components/server/serverState";
 import { KEY_SERVER } from "../../../rehearsal/objects/names";
 import { isReady, type Pod } from "../../../rehearsal/source/sourceServer";
+import { scale } from "../../../components/server/podControl";
 
 const { namespace, release } = KEY_SERVER;
 const POD = `${release}-0`;
