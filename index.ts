@@ -1,8 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { readConfig } from "./config";
-import { reaches, type Stage } from "./components/config/configSchema";
+import { reaches } from "./components/config/configSchema";
 import { lastDone, readJournal } from "./components/cluster/journal";
-import { clusterProvider } from "./components/stages/resources/clusterProvider";
 import { passGate } from "./components/gate/gate";
 import { valueOr } from "./components/gate/read/observed";
 import { planPartsOf } from "./components/gate/planParts";
@@ -13,7 +12,6 @@ import {
   exportAfter,
   exportEarly,
   outageWarning,
-  readEvidence,
   targetOf,
 } from "./components/stages/stackOutputs";
 import { shareSettings } from "./components/stages/shareSettings";
@@ -31,13 +29,11 @@ import { LandStage } from "./components/stages/landStage";
 import { NetworkStage } from "./components/stages/networkStage";
 import { ReplicasStage } from "./components/stages/replicasStage";
 import { RollbackStage } from "./components/stages/rollbackStage";
-import { StagePassed } from "./components/stages/stagePassed";
 import { VerifyStage } from "./components/stages/verifyStage";
-import type { Evidence } from "./components/run/evidence/evidence";
-import { lastMigrationStepTime, stageName } from "./components/run/rollbackState";
+import { lastMigrationStepTime } from "./components/run/rollbackState";
 import { readableConfig } from "./components/config/readableConfig";
 import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
-import { rehearsedStages } from "./components/gate/checks/backup/rehearsalChecks";
+import { StageChain } from "./components/stages/stageChain";
 
 /**
  * The Pulumi program. It reads the config, runs the gate's checks, and then declares the stages up to the
@@ -66,59 +62,26 @@ async function plan() {
   // stages run with a config that cannot be converted to Raft.
   const live = reaches(config.stage, "cutover") ? await readLiveConfig(kube, config, journal) : undefined;
 
-  const provider = clusterProvider(config);
   const parts = planPartsOf(state, config);
-  let previous: StagePassed[] = [];
-  // The evidence is read after each stage has passed. It becomes a stack output, which the gate of another
-  // stack reads as proof of a rehearsal.
-  let evidence = pulumi.output<Evidence | undefined>(undefined);
-  const stage = (
-    id: Stage,
-    make: (name: string, opts: pulumi.ComponentResourceOptions) => pulumi.Resource,
-  ): void => {
-    if (!reaches(config.stage, id)) return;
-    const name = stageName(id, history);
-    const resource = make(name, { dependsOn: previous, providers: { kubernetes: provider } });
-    const args = { stage: id, config, plan: parts, rehearsed: rehearsedStages(state, config) };
-    const passed = new StagePassed(`${name}-passed`, args, { dependsOn: [resource] });
-    previous = [passed];
-    evidence = pulumi.all([passed.finished, evidence]).apply(async () => {
-      const read = await readEvidence(gate, id);
-      const stopsNext =
-        id === "backup" && !state.path.keepsStore && lastDone(journal, "unseal-0") === undefined;
-      if (id !== config.stage)
-        exportEarly({ target, evidence: read, ...(stopsNext && outageWarning(config)) });
-      return read;
-    });
-  };
-
-  stage("network", (name, o) => {
-    const args = { config, restricted: restrictedDirections(state), ...policiesDigest(state) };
-    return new NetworkStage(name, { ...args, ...unusualLabels(state, config.release) }, o);
-  });
-  stage(
-    "backup",
-    (name, o) =>
-      new BackupStage(name, { config, ...keySecretVersion(state), moved: isDataMigrated(state) }, o),
-  );
-  if (live !== undefined)
-    stage(
-      "cutover",
-      (name, o) => new CutoverStage(name, { config, ...live, applied: isDataMigrated(state) }, o),
-    );
-  const serviceValues = plannedServiceValues(state, config);
-  stage("replicas", (name, o) => new ReplicasStage(name, { config, serviceValues }, o));
-  stage(
-    "verify",
-    (name, o) => new VerifyStage(name, { config, rulesServed: valueOr(state.prometheusRules, true) }, o),
-  );
+  const isOnRaft = isDataMigrated(state);
   const hasEnded = lastDone(journal, "ending") !== undefined;
-  stage("land", (name, o) => new LandStage(name, { config, chart: parts.chart, hasEnded }, o));
-  stage("harden", (name, o) => new HardenStage(name, { config }, o));
 
-  if (config.cleanup !== undefined) new CleanupStage("cleanup", { config }, { dependsOn: previous });
+  const stages = new StageChain(gate, history, parts);
+  stages.add("network", NetworkStage, {
+    config,
+    restricted: restrictedDirections(state),
+    ...policiesDigest(state),
+    ...unusualLabels(state, config.release),
+  });
+  stages.add("backup", BackupStage, { config, ...keySecretVersion(state), moved: isOnRaft });
+  if (live !== undefined) stages.add("cutover", CutoverStage, { config, ...live, applied: isOnRaft });
+  stages.add("replicas", ReplicasStage, { config, serviceValues: plannedServiceValues(state, config) });
+  stages.add("verify", VerifyStage, { config, rulesServed: valueOr(state.prometheusRules, true) });
+  stages.add("land", LandStage, { config, chart: parts.chart, hasEnded });
+  stages.add("harden", HardenStage, { config });
+  if (config.cleanup !== undefined) new CleanupStage("cleanup", { config }, { dependsOn: stages.end });
 
-  return { stage: config.stage, target, evidence, ...dutiesOutput(gate, evidence) };
+  return { stage: config.stage, target, evidence: stages.evidence, ...dutiesOutput(gate, stages.evidence) };
 }
 
 /**

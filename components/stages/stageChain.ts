@@ -1,0 +1,58 @@
+import * as pulumi from "@pulumi/pulumi";
+import { lastDone, type JournalEntry } from "../cluster/journal";
+import { reaches, type Stage } from "../config/configSchema";
+import { rehearsedStages } from "../gate/checks/backup/rehearsalChecks";
+import type { PassedGate } from "../gate/gate";
+import type { Evidence } from "../run/evidence/evidence";
+import type { PlanParts } from "../run/evidence/planDigest";
+import { stageName } from "../run/rollbackState";
+import { clusterProvider } from "./resources/clusterProvider";
+import { exportEarly, outageWarning, readEvidence, targetOf } from "./stackOutputs";
+import { StagePassed } from "./stagePassed";
+
+type StageClass<Args> = new (
+  name: string,
+  args: Args,
+  opts: pulumi.ComponentResourceOptions,
+) => pulumi.Resource;
+
+/** Declares stages so that each begins when the one before it has passed. */
+export class StageChain {
+  /** What a resource has to depend on in order to follow the stages so far. */
+  end: pulumi.Resource[] = [];
+  /** The record of the passed stages, which the gate of another stack reads as proof of a rehearsal. */
+  evidence = pulumi.output<Evidence | undefined>(undefined);
+  private readonly providers: Record<string, pulumi.ProviderResource>;
+
+  /** @param history all journal entries, also those from before a rollback */
+  constructor(
+    private readonly gate: PassedGate,
+    private readonly history: readonly JournalEntry[],
+    private readonly plan: PlanParts,
+  ) {
+    this.providers = { kubernetes: clusterProvider(gate.config) };
+  }
+
+  /** Declares the stage, unless it comes after the one that the config key `stage` names. */
+  add<Args>(stage: Stage, Component: StageClass<Args>, args: NoInfer<Args>): void {
+    const { config, snapshot: state } = this.gate;
+    if (!reaches(config.stage, stage)) return;
+    const name = stageName(stage, this.history);
+    const resource = new Component(name, args, { dependsOn: this.end, providers: this.providers });
+    const record = { stage, config, plan: this.plan, rehearsed: rehearsedStages(state, config) };
+    const passed = new StagePassed(`${name}-passed`, record, { dependsOn: [resource] });
+    this.end = [passed];
+    this.evidence = pulumi.all([passed.finished, this.evidence]).apply(() => this.exportEvidence(stage));
+  }
+
+  /** Exports the evidence at once, so that it is kept if a later stage fails. */
+  private async exportEvidence(stage: Stage): Promise<Evidence | undefined> {
+    const { config, snapshot: state, journal } = this.gate;
+    const evidence = await readEvidence(this.gate, stage);
+    const stopsNext =
+      stage === "backup" && !state.path.keepsStore && lastDone(journal, "unseal-0") === undefined;
+    if (stage !== config.stage)
+      exportEarly({ target: targetOf(this.gate), evidence, ...(stopsNext && outageWarning(config)) });
+    return evidence;
+  }
+}
