@@ -51,7 +51,10 @@ export function pendingManualAction(
   // follower's pod before any run has begun.
   const addsNodes =
     seen.diagnosis.served !== false && repeatsForMoreNodes("replicas", journal, config.replicas);
-  const isUnderWay = addsNodes || seen.stages.some(({ state }) => state !== "passed" && state !== "to do");
+  const isUnderWay =
+    addsNodes ||
+    rollbackState(journal).underWay ||
+    seen.stages.some(({ state }) => state !== "passed" && state !== "to do");
   // Without key holders, nobody has to act: the next run unseals the servers with the key from the key
   // Secret.
   if (isUnderWay && unsealMethodIn(facts, config) !== "people") return undefined;

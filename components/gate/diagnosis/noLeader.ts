@@ -29,6 +29,15 @@ export function noLeader(facts: StatusFacts, config: MigrationConfig, others: re
       remedy: (others.find(({ state }) => state === "sealed") ?? main).remedy,
     };
   const evidence = others.map(({ cause }) => `${cause}.`);
+  // While steps add or remove voters, most nodes can be unsealed although most voters are not.
+  const sealed = others.find(({ acceptsKey }) => acceptsKey === true);
+  if (sealed !== undefined)
+    return {
+      state: "no-leader",
+      cause: "there is no Raft leader, and the election may need the vote of a sealed node",
+      evidence,
+      remedy: sealed.remedy,
+    };
   const elections = valueOr(facts.elections, undefined);
   if (elections !== undefined)
     return { state: "no-leader", cause: elections.cause, evidence, remedy: partsOf(elections.remedy) };
