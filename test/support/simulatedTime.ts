@@ -19,6 +19,12 @@ export function simulateTime(): void {
   afterEach(() => restore());
 }
 
+/** Gives one piece of work such a clock. Timers that it leaves behind never fire. */
+export function withSimulatedTime<T>(work: () => Promise<T>): Promise<T> {
+  const restore = install();
+  return work().finally(restore);
+}
+
 function install(): () => void {
   const pending = new Set<Timer>();
   const [startedAt, startDate] = [performance.now(), Date.now()];

@@ -105,7 +105,8 @@ export class FakeArgoCd {
       const committed = this.commits[Number(textAt(sync, "revision")?.replace("commit-", ""))]!;
       const { config, replicas, env } = this.render(merged(committed, record(at(inline, "openbao"))));
       this.kube.patch(CONFIG_MAP, { data: { [HCL]: config } });
-      const template = { spec: { containers: [{ name: "openbao", env }] } };
+      const [server] = listAt(this.kube.peek(STATEFUL_SET), "spec", "template", "spec", "containers");
+      const template = { spec: { containers: [{ ...record(server), env }] } };
       this.kube.patch(STATEFUL_SET, { spec: { replicas, template } });
     }
     const syncResult = { resources: outcome === undefined ? listAt(sync, "resources") : [] };

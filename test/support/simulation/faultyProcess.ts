@@ -1,0 +1,82 @@
+// The clients of one run of the program, which fails or dies at one of its calls.
+import { EventEmitter } from "node:events";
+import { PassThrough } from "node:stream";
+import { text } from "node:stream/consumers";
+import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
+import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
+import type { SimulatedCluster } from "./simulatedCluster";
+
+export const FAULTS = ["dies", "is refused", "loses the reply"] as const;
+
+export interface Fault {
+  readonly kind: (typeof FAULTS)[number];
+  /** The index of the call. */
+  readonly call: number;
+}
+
+export class FaultyProcess {
+  /** Each call, such as "stop: remove /api/v1/...". */
+  readonly calls: string[] = [];
+  step = "";
+  readonly kube: KubeClient;
+  private isDead = false;
+  private onDeath!: (error: Error) => void;
+  readonly death = new Promise<never>((_, reject) => (this.onDeath = reject));
+
+  constructor(
+    private readonly cluster: SimulatedCluster,
+    private readonly fault?: Fault,
+  ) {
+    const status = fault?.kind === "is refused" ? 403 : 0;
+    this.kube = this.watched(cluster.kube, () => new KubeError("planted", status, "Planted"));
+  }
+
+  readonly bao = (pod: string) =>
+    this.watched(this.cluster.servers.client(pod), () => new OpenBaoUnreachable("planted"));
+
+  /** After this, no call has an effect or returns, so no clean-up runs. */
+  end(): void {
+    this.isDead = true;
+  }
+
+  /** A stand-in for the child process `helm`. */
+  spawnHelm(args: readonly string[]) {
+    const [stdin, stdout, stderr] = [new PassThrough(), new PassThrough(), new PassThrough()];
+    const child = Object.assign(new EventEmitter(), { stdin, stdout, stderr, kill: () => undefined });
+    const run = async (values: string) => {
+      stdout.emit("data", Buffer.from(args[0] === "version" ? "v3.19.5" : "{}"));
+      if (args[0] === "version" || args.includes("--dry-run=server")) return;
+      for (const request of this.cluster.helmUpgrade(JSON.parse(values) as never))
+        await this.call("helm upgrade", request, Error);
+    };
+    const exit = (code: number) => () => ["exit", "close"].map((event) => child.emit(event, code));
+    text(stdin).then(run).then(exit(0), exit(1));
+    return child;
+  }
+
+  private watched<Client extends object>(client: Client, failure: () => Error): Client {
+    return new Proxy(client, {
+      get: (target, name) => {
+        const member: unknown = Reflect.get(target, name);
+        if (typeof member !== "function" || name === "close") return member;
+        return (...args: unknown[]) => {
+          const words = [String(name), ...args.filter((one) => typeof one === "string")];
+          return this.call(words.join(" "), () => member.apply(target, args), failure);
+        };
+      },
+    });
+  }
+
+  private async call(name: string, send: () => unknown, failure: () => Error): Promise<unknown> {
+    if (this.isDead) return new Promise(() => undefined);
+    const kind = this.calls.push(`${this.step}: ${name}`) - 1 === this.fault?.call && this.fault.kind;
+    if (kind === "dies") {
+      this.end();
+      this.onDeath(new Error("the run has died"));
+      return new Promise(() => undefined);
+    }
+    const reply = kind === "is refused" ? undefined : await send();
+    if (kind) throw failure();
+    return reply;
+  }
+}

@@ -1,0 +1,127 @@
+// A model of the OpenBao processes, of their Raft cluster, and of a client that keeps writing.
+import { gunzipSync } from "node:zlib";
+import type { OpenBaoCall, OpenBaoReply, StreamingOpenBao } from "../../../components/openbao/openBaoClient";
+import { FakeOpenBao, fakeServer, peer } from "../fakes/fakeOpenBao";
+import { modelContent, ModelOpenBao } from "../fakes/modelOpenBao";
+import { ROOT_TOKEN } from "../fixtures/gateFixture";
+import { packed, snapshotParts } from "../fixtures/snapshotFile";
+import type { Store } from "./volume";
+
+export interface Server {
+  readonly storage: "file" | "raft";
+  /** Undefined if the server is not initialised. */
+  readonly store: Store | undefined;
+  sealed: boolean;
+  /** Only a Job's test server has this. It is called when the server is sealed, which ends it. */
+  readonly onSealed?: () => void;
+}
+
+const ABOUT_NODE =
+  /^\/v1\/(sys\/(seal-status|health|leader|storage|capabilities-self|internal)|auth\/token\/lookup-self)/;
+/** It has one entry. It is not compressed, because the simulated clock would not wait for zlib's threads. */
+const SNAPSHOT = gunzipSync(packed(snapshotParts(Buffer.from("\x08\x0a\x06core/a"))));
+
+export class Servers {
+  readonly running = new Map<string, Server>();
+  /** The storage that has acknowledged each of the client's writes. */
+  readonly acknowledged: Server["storage"][] = [];
+  private readonly members = new Set(["openbao-0"]);
+  private readonly nonVoters = new Set<string>();
+  private readonly content = new ModelOpenBao(modelContent());
+  private leader = "openbao-0";
+
+  constructor(private readonly hasAutoUnseal: boolean) {}
+
+  start(pod: string, server: Omit<Server, "sealed">): void {
+    this.running.set(pod, { ...server, sealed: true });
+    if (pod === "openbao-0") Object.assign(server.store ?? {}, { isOpen: true, wasOpened: true });
+    if (this.hasAutoUnseal) this.unseal(pod);
+  }
+
+  stop(pod: string): void {
+    this.write();
+    if (pod === "openbao-0") Object.assign(this.running.get(pod)?.store ?? {}, { isOpen: false });
+    this.running.delete(pod);
+  }
+
+  unseal(pod: string): void {
+    const server = this.running.get(pod);
+    if (server?.store === undefined) return;
+    server.sealed = false;
+    if (server.storage === "raft" && !server.onSealed) this.members.add(pod);
+    this.write();
+  }
+
+  /** Returns the server that answers clients, if there is one. */
+  active(): Server | undefined {
+    const first = this.running.get("openbao-0");
+    if (first?.storage === "file" && !first.sealed) return first;
+    const voters = [...this.members].filter((pod) => !this.nonVoters.has(pod));
+    const present = voters.filter((pod) => this.isUnsealed(pod));
+    if (2 * present.length <= voters.length) return undefined;
+    if (!present.includes(this.leader)) this.leader = present[0]!;
+    return this.running.get(this.leader);
+  }
+
+  write(): void {
+    const server = this.active();
+    server?.store?.writes.push(this.acknowledged.push(server.storage) - 1);
+  }
+
+  readonly client = (pod: string): StreamingOpenBao => ({
+    where: pod,
+    close: () => undefined,
+    request: (method, path, call) => this.answer(pod, method, path, call),
+    stream: async (_method, _path, { sink, body }) => {
+      sink?.end(SNAPSHOT);
+      await body?.source.toArray();
+      this.running.get(pod)?.onSealed?.();
+      return 200;
+    },
+  });
+
+  private isUnsealed(pod: string): boolean {
+    return this.running.get(pod)?.sealed === false;
+  }
+
+  private async answer(pod: string, method: string, path: string, call?: OpenBaoCall): Promise<OpenBaoReply> {
+    const server = this.running.get(pod);
+    const ofNode = (asked = path) => this.node(pod, server).request(method, asked, call);
+    if (server === undefined || /\/(seal-status|health)$/.test(path)) return ofNode();
+    if (path === "/v1/sys/unseal") return (this.unseal(pod), ofNode("/v1/sys/seal-status"));
+    if (path === "/v1/sys/init") return { status: 200, body: { root_token: "t", keys_base64: ["k"] } };
+    const isServed = !server.sealed && (server.onSealed ?? this.active()) !== undefined;
+    if (server.sealed || (!isServed && path !== "/v1/sys/leader"))
+      return { status: 503, body: { errors: [] } };
+    if (path === "/v1/sys/seal") server.onSealed?.();
+    if (path === "/v1/sys/step-down") this.leader = "";
+    if (path.endsWith("/remove-peer")) this.members.delete((call?.body as { server_id: string }).server_id);
+    if (ABOUT_NODE.test(path)) return ofNode();
+    return method === "PUT" ? { status: 204, body: {} } : this.content.request(method, path, call);
+  }
+
+  private node(pod: string, server: Server | undefined): FakeOpenBao {
+    const base = fakeServer(server?.storage ?? "file", ROOT_TOKEN);
+    if (server === undefined) return new FakeOpenBao(pod, { ...base, up: false });
+    const { sealed, store, storage, onSealed } = server;
+    const isActive = !sealed && (onSealed !== undefined || this.active() === server);
+    const members = [...this.members];
+    return new FakeOpenBao(pod, {
+      ...base,
+      seal: {
+        ...{ ...base.seal, sealed, initialized: store !== undefined },
+        ...(sealed && { cluster_id: undefined }),
+        ...(this.hasAutoUnseal && { type: "transit", recovery_seal: true }),
+      },
+      health: store === undefined ? 501 : sealed ? 503 : isActive ? 200 : 429,
+      ...(storage === "raft" && {
+        isLeader: isActive,
+        held: this.nonVoters,
+        healthy: Object.fromEntries(members.map((one) => [one, this.isUnsealed(one)])),
+        peers: members.map((one) =>
+          peer(Number(one.at(-1)), { leader: one === this.leader, voter: !this.nonVoters.has(one) }),
+        ),
+      }),
+    });
+  }
+}

@@ -1,0 +1,178 @@
+// A user who types the program's commands at a simulated cluster. The gate, the resources, the steps and `status` are
+// the real ones. A loop stands in for Pulumi's engine, and the Lease of a dead run is free at once.
+import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
+import { parse } from "yaml";
+import { underLease } from "../../../components/access/underLease";
+import { repair } from "../../../components/cli/servers/repairCommand";
+import { unseal } from "../../../components/cli/servers/unsealCommand";
+import { planMultiStage } from "../../../components/cli/stage/multiStagePlan";
+import { readStatus } from "../../../components/cli/statusCommand";
+import { at, textAt } from "../../../components/cluster/fields";
+import { Journal, readJournal } from "../../../components/cluster/journal";
+import { reaches, type Stage } from "../../../components/config/configSchema";
+import { partsOf } from "../../../components/config/remedy";
+import { evaluate } from "../../../components/gate/evaluate";
+import { isDataMigrated } from "../../../components/gate/progress";
+import { readClusterState, type ClusterAccess } from "../../../components/gate/read/clusterState";
+import { readStatusFacts } from "../../../components/gate/read/readStatusFacts";
+import { blocks, formatReport } from "../../../components/gate/report";
+import { readKeys, readToken } from "../../../components/openbao/keys/keySource";
+import { merged } from "../../../components/release/values/mergeValues";
+import { stepInput } from "../../../components/run/inputFromConfig";
+import { stageName } from "../../../components/run/rollbackState";
+import type { StepContext, Step } from "../../../components/run/step";
+import { readStepInput, STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
+import { loadStep } from "../../../components/steps/loadStep";
+import { runWithNext } from "../../../components/steps/runStep";
+import { configOf, NS, POLICIES, RELEASE } from "../fixtures/gateFixture";
+import { previewProgram } from "../previewError";
+import { PLACE, printed } from "../printed";
+import type { Recorded } from "../recordResources";
+import { FaultyProcess, type Fault } from "./faultyProcess";
+import type { SimulatedCluster } from "./simulatedCluster";
+
+/** Pulumi's SDK takes longer to declare the resources than the steps take to run, so equal previews share them. */
+const declared = new Map<string, Recorded[]>();
+const steps: Record<string, Step> = {};
+
+export class SimulatedUser {
+  /** What was typed, and how it ended. */
+  readonly transcript: string[] = [];
+  process: FaultyProcess;
+  /** Pulumi's state: the inputs of each resource that has been created. */
+  private readonly state = new Map<string, string>();
+  private readonly access: ClusterAccess;
+  private runs = 0;
+
+  constructor(
+    private readonly cluster: SimulatedCluster,
+    readonly config: Record<string, unknown>,
+  ) {
+    const { client } = cluster.servers;
+    const { now: _fixed, ...access } = cluster.fixture.access;
+    this.access = { ...access, openBao: client, provenServer: async (pod) => client(pod) };
+    this.process = new FaultyProcess(cluster);
+  }
+
+  status() {
+    return readStatus(configOf(this.config), this.access, "prod");
+  }
+
+  /**
+   * Types a line as the program prints it. The command `stage` ends after the cutover.
+   * @returns true if the command has succeeded
+   */
+  async type(line: string, fault?: Fault): Promise<boolean> {
+    this.transcript.push(`$ ${line}`);
+    this.process = new FaultyProcess(this.cluster, fault);
+    try {
+      await Promise.race([this.run(line), this.process.death]);
+      return true;
+    } catch (error) {
+      if (error instanceof assert.AssertionError || error instanceof TypeError) throw error;
+      this.transcript.push(`${this.process.step}: ${printed(error)}`);
+      return false;
+    } finally {
+      this.process.end();
+    }
+  }
+
+  private async run(line: string): Promise<unknown> {
+    const [, verb, argument] = /^npm run (\w+) -- prod ?(.*)$/.exec(line) ?? [];
+    const [pod = "", ordinal] = /openbao-(\d)/.exec(line) ?? [];
+    if (verb === "stage") return this.stage(argument as Stage);
+    if (verb === "rollback") return this.up({ rollback: argument === "" ? "keep-writes" : true });
+    if (verb === "unseal" || verb === "repair") return this.command({ unseal, repair }[verb]);
+    if (/ bao operator unseal$/.test(line)) return this.cluster.servers.unseal(pod);
+    if (/ delete pod /.test(line)) return this.cluster.pods.delete(Number(ordinal));
+    if (/ label pod \S+ openbao-active=true/.test(line))
+      return this.cluster.kube.patch(`${NS}/pods/${pod}`, {
+        metadata: { labels: { "openbao-active": "true" } },
+      });
+    assert.fail(`The simulation does not know the command "${line}".`);
+  }
+
+  private async stage(goal: Stage): Promise<void> {
+    const position = {
+      ...(await this.status()),
+      configured: configOf(this.config).stage,
+      isRolledBack: false,
+    };
+    const plan = planMultiStage({ stack: "prod", stage: goal }, position);
+    if ("refusal" in plan) throw new Error(plan.refusal);
+    for (const stage of plan.stages.filter((one) => reaches("cutover", one))) await this.up({ stage }, goal);
+  }
+
+  async up(settings: object, goal?: Stage): Promise<void> {
+    const config = configOf({ ...this.config, ...settings });
+    const seen = await readClusterState(config, this.access);
+    const { report } = evaluate({ ok: true, config }, config, seen, undefined, goal);
+    if (blocks(report)) throw new Error(formatReport({ ...report, seal: [], place: PLACE }, false));
+    Object.assign(this.config, settings);
+    const attempt = stageName("", await readJournal(this.cluster.kube, "openbao"));
+    const key = JSON.stringify([this.config, attempt, !config.rollback && isDataMigrated(seen)]);
+    if (!declared.has(key)) {
+      const { resources, errors } = await previewProgram(this.config, this.access);
+      assert.deepEqual(errors, []);
+      declared.set(key, resources);
+    }
+    this.runs++;
+    for (const resource of declared.get(key)!.filter(({ type }) => /^(command|kubernetes):/.test(type))) {
+      const [inputs, stored] = [JSON.stringify(resource.inputs), this.state.get(resource.urn)];
+      const isIgnored = resource.ignoreChanges.some((name) => ["environment", "metadata"].includes(name));
+      if (stored === undefined || (stored !== inputs && !isIgnored)) await this.apply(resource);
+      this.state.set(resource.urn, inputs);
+    }
+  }
+
+  private async apply({ type, inputs }: Recorded): Promise<unknown> {
+    const { process } = this;
+    await delay(100);
+    if (inputs["kind"] === "HelmRelease") return process.kube.mergePatch(RELEASE, { spec: inputs["spec"] });
+    if (type.startsWith("kubernetes:")) {
+      const collection = inputs["kind"] === "ConfigMap" ? `${NS}/configmaps` : POLICIES;
+      return this.cluster.kube.put(`${collection}/${textAt(inputs, "metadata", "name")}`, { ...inputs });
+    }
+    const input = readStepInput(at(inputs, "environment") as NodeJS.ProcessEnv);
+    const contextOf = (step: string) => this.context({ ...input, step: (process.step = step) });
+    // The simulation has no network to probe.
+    if (input.step === "network-probe")
+      return contextOf(input.step).journal.append({ step: input.step, beat: "done", observed: {} });
+    const script = textAt(inputs, "create")!;
+    return runWithNext((steps[script] ??= loadStep(script)), input.step, contextOf, () => undefined);
+  }
+
+  private command(work: typeof unseal): Promise<number> {
+    const config = configOf(this.config);
+    const input = readStepInput({
+      [STEP_INPUT]: JSON.stringify(stepInput("unseal-command", config, "verify")),
+    });
+    const readFacts = async () => (await readStatusFacts(config, this.access, () => true)).facts;
+    return work({ config, log: this.read, readFacts, withLease: (locked) => locked(this.context(input)) });
+  }
+
+  private context(input: StepInput): StepContext {
+    const { kube, bao } = this.process;
+    const holder = `run-${this.runs}`;
+    return underLease({
+      ...{ input, kube, bao, place: PLACE, startedJobs: new Set(), log: this.read },
+      journal: new Journal(kube, "openbao", holder, undefined, 5000, "openbao"),
+      lease: { holder, value: 1, assertHeld: async () => this.cluster.servers.write() },
+      keys: () => readKeys(kube, input),
+      token: () => readToken(kube, input),
+    });
+  }
+
+  /** Does what a run asks for a moment later, even if that run has died meanwhile. */
+  private readonly read: StepContext["log"] = (message, remedy = [], kind) => {
+    const { cluster } = this;
+    if (kind?.type === "key-shares") setTimeout(() => cluster.servers.unseal(kind.target), 500);
+    const shown = partsOf(remedy).find((part) => typeof part === "object" && "snippet" in part);
+    if (shown === undefined || !message.includes("The chart is applied by")) return;
+    const values = message.includes("Remove these settings")
+      ? cluster.oldValues
+      : merged(cluster.values, parse(shown.snippet.join("\n")) as never);
+    setTimeout(() => cluster.applyChart(values), 500);
+  };
+}
