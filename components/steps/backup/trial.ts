@@ -8,18 +8,8 @@
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the
 // digests come from the live server instead.
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
-import {
-  damagedItems,
-  describeDifferences,
-  differences,
-  NOT_ON_COPIES,
-} from "../../openbao/inventory/compareCopies";
-import {
-  compareInventory,
-  differenceNames,
-  type CompareOptions,
-  type Difference,
-} from "../../openbao/inventory/compareInventory";
+import { damagedItems, describeDifferences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
+import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { takeInventory, isSecret, withoutSelfMade } from "../../openbao/inventory/inventory";
 import { inventoryKey, loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
@@ -46,6 +36,7 @@ import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFac
 import { windowFor } from "../../openbao/inventory/readWindow";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
 import { NOTE } from "../../run/stepEvents";
+import { differsFromLiveServer, warnOfRestart, writeRestartNames } from "./liveDifferences";
 
 interface TrialFacts extends OnNode, TestedStore, TrialComparison {
   entries: number;
@@ -53,6 +44,8 @@ interface TrialFacts extends OnNode, TestedStore, TrialComparison {
   repaired: number;
   /** True if the migrated copy was compared with the same copy on file storage. */
   control: boolean;
+  /** The ids of the items in which that copy on file storage differs from the live server. */
+  changedByRestart: readonly string[];
   /** When the Job began to copy the file storage, in seconds since 1970. */
   frozenAt: number;
   onDisk: boolean;
@@ -76,7 +69,10 @@ export const trial: Step<"trial", Facts<"trial">> = {
 
   async observe(ctx): Promise<Observation<"trial">> {
     const done = await ctx.journal.done(ctx.input.step);
-    if (done !== undefined) return { state: "done", observed: done.observed };
+    if (done !== undefined) {
+      await nameRecordedChanges(ctx, done.observed);
+      return { state: "done", observed: done.observed };
+    }
     const { moved, pod0 } = await readServerState(ctx);
     if (moved || (await ctx.journal.done("carry")) !== undefined)
       return { state: "done", observed: { note: "the data is on Raft already" } };
@@ -96,12 +92,31 @@ export const trial: Step<"trial", Facts<"trial">> = {
     );
     if (isRunning) await readSecrets(ctx);
     // The counts are left out, because this step has compared nothing.
-    const { compared: _c, lost: _l, excused: _x, entries: _e, control: _k, ...kept } = earlier;
+    const {
+      compared: _c,
+      lost: _l,
+      excused: _x,
+      entries: _e,
+      control: _k,
+      changedByRestart: _r,
+      ...kept
+    } = earlier;
     return { ...kept, reused: true };
   },
 
   verify: verifiedByAct,
 };
+
+/** Pulumi runs the step again once the user has asked for the names, and that needs no new trial. */
+async function nameRecordedChanges(ctx: StepContext, { changedByRestart }: Facts<"trial">): Promise<void> {
+  if (changedByRestart === undefined || ctx.input.namesFile === undefined) return;
+  const listing = await loadInventory(ctx.kube, ctx.input.namespace, inventoryLabel(ctx.input.step));
+  if (listing !== undefined) writeRestartNames(ctx, listing, changedByRestart);
+}
+
+function inventoryLabel(step: string): string {
+  return step === "trial-cutover" ? "cutover" : "backup";
+}
 
 /**
  * Reads the secrets from the live server and adds their digests to the content inventory. This is needed when
@@ -154,29 +169,16 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     ...mountsNotCompared([...notCompared.mounts, ...mounts.described]),
   };
   concludeComparison(ctx, counts, { basis: ON_TRIAL_COPY, judge: () => refuseChanged(damaged) });
+  const changedByRestart = control && (await warnOfRestart(ctx, before, control, allowed));
   const values = withoutRecentCreationTimes(migrated, facts.frozenAt ?? 0);
   await saveInventory(kube, input.namespace, label, withValues(before, values));
-  return { ...facts, ...counts, entries: migrated.entries.length, control: control !== undefined };
-}
-
-/**
- * Returns true if the migrated copy lacks or has changed an item that the live server has left alone since it was listed.
- * That is only a suspicion, which the control has to decide. Without one, the key holders are spared an unseal round.
- */
-async function differsFromLiveServer(
-  ctx: StepContext,
-  before: Inventory,
-  migrated: Inventory,
-  allowed: CompareOptions,
-): Promise<boolean> {
-  // The listing has only the names of secrets, so it cannot show whether such a secret was readable before.
-  if (migrated.entries.some((entry) => isSecret(entry) && entry.digests.some((one) => /(^|:)u$/.test(one))))
-    return true;
-  const suspects = differences(compareInventory(before, migrated, allowed));
-  if (suspects.length === 0) return false;
-  const now = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before, namesOnly: true });
-  const written = new Set(differences(compareInventory(before, now, allowed)).map(({ id }) => id));
-  return suspects.some(({ id }) => !written.has(id));
+  return {
+    ...facts,
+    ...counts,
+    entries: migrated.entries.length,
+    control: control !== undefined,
+    changedByRestart,
+  };
 }
 
 /**
@@ -187,7 +189,7 @@ async function loadLiveInventory({
   kube,
   input,
 }: StepContext): Promise<{ before: Inventory; label: string }> {
-  const label = input.step === "trial-cutover" ? "cutover" : "backup";
+  const label = inventoryLabel(input.step);
   const before = await loadInventory(kube, input.namespace, label);
   if (before !== undefined) return { before, label };
   throw new Refused(

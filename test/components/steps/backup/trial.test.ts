@@ -73,6 +73,18 @@ describe("what differs on the trial's copy (F23)", () => {
     assert.deepEqual(policies((await loadInventory(kube, "openbao", "backup"))!), policies(before));
   });
 
+  it("is reported where a mere restart causes it, and named later without another trial", async () => {
+    const { fixture, raft, file, said, jobs, run } = await listed();
+    for (const copy of [raft, file]) delete copy.policies["default"];
+    await fixture.done("trial", await run());
+    assert.match(said.at(-1)!, /Any restart of the server may change 1 item.*policy item.*namesFile/s);
+    assert.doesNotMatch(said.join(), /acl\/default/);
+    const namesFile = join(tempFolder("names"), "names");
+    await runPhases(trial, fixture.with({ namesFile }));
+    assert.match(readFileSync(namesFile, "utf8"), /^[^\n]*: policy "sys\/policies\/acl\/default"\n$/);
+    assert.equal(jobs.length, 1);
+  });
+
   it("is none where clients change the live server before and after the copy is made", async () => {
     const { live, raft, file, run } = await listed();
     for (const copy of [raft, file]) {
@@ -80,7 +92,8 @@ describe("what differs on the trial's copy (F23)", () => {
       delete copy.kv1["top"];
     }
     live.policies["default"] = "created again";
-    assert.equal((await run()).lost, 0);
+    const { lost, changedByRestart } = await run();
+    assert.deepEqual([lost, changedByRestart], [0, undefined]);
   });
 
   it("is none where a timer has rotated a key or deleted a version between the two starts", async () => {
