@@ -30,7 +30,7 @@ export function assertKeyDecryptsSnapshot(
   }
   if (raw === undefined || !decryptsToSums(sealed, raw, facts.sums)) {
     throw new SnapshotProblem(
-      "the stored unseal key does not decrypt it: the snapshot is from another cluster, or the store was rekeyed since. Put the key that was valid then into the key Secret or the key file, or take another snapshot",
+      "the stored unseal key does not decrypt it: the snapshot is from another cluster, or the store was rekeyed since. Take another snapshot, or add the key that was valid then under a new name, and point the config key keySecret.unsealKey or keyFile at it. Do not overwrite the stored key",
       "F29",
     );
   }

@@ -16,7 +16,13 @@ import { recordedSnapshot, keyFacts } from "../snapshotFile";
 import { keyProofJob } from "../../jobs/stepJobs";
 import { baoInPod } from "../../openbao/tlsOptions";
 import { partsOf, type Remedy } from "../../config/remedy";
-import { keyPlace, keyPlaceNoun, useKeyHolders, addRightKey } from "../../openbao/keys/keySource";
+import {
+  keyPlace,
+  keyPlaceNoun,
+  useKeyHolders,
+  addRightKey,
+  SAVE_PRESENT_KEY,
+} from "../../openbao/keys/keySource";
 import { currentLeader, readServerState } from "../serverState";
 
 /**
@@ -213,8 +219,8 @@ export async function provenKey(
   const copy = proof.keyCopy ?? (await ctx.journal.done("set-aside"))?.observed.keyCopy;
   const restore =
     typeof copy === "string" && ctx.input.keyFile === undefined
-      ? ["Put the tested key back, from its backup copy:", putBack(keySecret, copy)]
-      : ["Put the tested key back."];
+      ? [`${SAVE_PRESENT_KEY} Then put the tested key back, from its backup copy:`, putBack(keySecret, copy)]
+      : [`${addRightKey(ctx.input)}.`];
   throw new Refused(
     `somebody has changed the unseal key in ${keyPlace(ctx.input)} since it was tested, so it may not unseal this store`,
     "F26",

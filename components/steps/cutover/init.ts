@@ -28,6 +28,7 @@ import { Refused, type Step, type StepContext, type Facts, type Observation } fr
 import { keyFacts } from "../../server/snapshotFile";
 import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
 import { waitForSealStatus, readServerState, untilActive } from "../../server/serverState";
+import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -116,9 +117,9 @@ async function keysLostRefusal(ctx: StepContext): Promise<Refused> {
   const { name } = keySecret;
   const kept = (await readClaim(ctx.kube, namespace))?.state === "kept";
   const next = kept
-    ? `Clients use that store, so remove nothing. Its keys are in a Secret "${name}-kept-...". Put them back into "${name}".`
+    ? `${SAVE_PRESENT_KEY} Clients use the running store, so remove nothing. Its keys are in a Secret "${name}-kept-...". Put them back into "${name}".`
     : [
-        `If there is a Secret "${name}-init-...", put its keys into "${name}". Otherwise find out who has them. Go on with the following only if nobody has them.`,
+        `${SAVE_PRESENT_KEY} If there is a Secret "${name}-init-...", put its keys into "${name}". Otherwise find out who has them. Go on with the following only if nobody has them.`,
         ...removeEmptyStoreRemedy(ctx),
       ];
   return new Refused(

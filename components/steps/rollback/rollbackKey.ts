@@ -18,6 +18,7 @@ import {
 import { readServerState } from "../../server/serverState";
 import { runsOnFileStorage } from "./runsOnFileStorage";
 import { setConfig } from "../../config/commands";
+import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -66,7 +67,7 @@ async function readKeysFrom({ kube, input }: StepContext, name: string): Promise
 
 function missingKey(why: string): Refused {
   return new Refused(`there is no key for the old file storage: ${why}. Nothing was stopped`, "F24", [
-    "Put the keys of the old file storage into that Secret. Or, to stay on Raft, cancel the rollback:",
+    `${SAVE_PRESENT_KEY} Then put the keys of the old file storage into that Secret. Or, to stay on Raft, cancel the rollback:`,
     setConfig({ rollback: "false" }),
   ]);
 }

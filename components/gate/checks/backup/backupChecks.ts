@@ -328,7 +328,7 @@ export const backupChecks: readonly Check[] = [
       });
     },
     remedy:
-      "Step key-proof of stage backup shows which key unseals the store. Put that key into the other copy. Use SOPS to edit an encrypted file.",
+      "Step key-proof of stage backup shows which key unseals the store. Save the other key elsewhere, because another store may need it. Then put the right key into the other copy. Use SOPS to edit an encrypted file.",
   },
   // See github.com/devantler-tech/platform#1979.
   {
@@ -357,7 +357,7 @@ export const backupChecks: readonly Check[] = [
       );
     },
     remedy: (config, now) => [
-      "Step key-proof of stage backup shows which key unseals the store. Put that key into the other copy, or remove the copy from Git. If it belongs to another environment, waive this check:",
+      "Step key-proof of stage backup shows which key unseals the store. Save the other key elsewhere, because another store may need it. Then put the right key into the other copy, or remove the copy from Git. If it belongs to another environment, waive this check:",
       waive("key-copies-generation", "The copy belongs to another environment", config, now),
     ],
   },

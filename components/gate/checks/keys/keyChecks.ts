@@ -24,7 +24,7 @@ import { keyWriters } from "./keyWriters";
 import { docsPath, setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { runStage } from "../remedyParts";
-import { keyPlaceNoun } from "../../../openbao/keys/keySource";
+import { keyPlaceNoun, SAVE_PRESENT_KEY, addRightKey } from "../../../openbao/keys/keySource";
 
 /**
  * Checks the format of the Secret with the unseal key and the root token. Whether the key really unseals this
@@ -186,7 +186,7 @@ export const keyChecks: readonly Check[] = [
       });
     },
     remedy: (config) => [
-      `Put the tested key back into the ${config.keyFile === undefined ? `Secret. ${describeKeyCopy(config.keySecret.name)}` : "key file."} If the new key is the right one, let stage backup test it:`,
+      `${config.keyFile === undefined ? `${SAVE_PRESENT_KEY} Then put the tested key back into the Secret. ${describeKeyCopy(config.keySecret.name)}` : `${addRightKey(config)}.`} If the new key is the right one, let stage backup test it:`,
       ...runStage(config, "backup"),
     ],
   },
