@@ -37,6 +37,13 @@ export function evenIfResumed({ kube, lease }: StepContext): KubeClient {
   );
 }
 
+/** Returns a client for code that has the token but no Lease, such as the gate. It refuses every write. */
+export function readOnlyServer(bao: OpenBao): OpenBao {
+  return checkedServer(bao, () =>
+    Promise.reject(new Error("a write to OpenBao needs the Lease; this is a bug")),
+  );
+}
+
 /** Code that tolerates a failed write must still stop if the write was refused because of the Lease or the pause. */
 export function throwIfStopped(error: unknown): void {
   if (error instanceof LeaseHeld || error instanceof Refused) throw error;
@@ -56,12 +63,16 @@ function checkedKube(kube: KubeClient, check: Check): KubeClient {
 }
 
 function checkedServer(plain: OpenBao, check: Check): OpenBao {
-  const before = (method: string, path: string): Promise<void> =>
-    method === "GET" || method === "LIST" || QUESTIONS.test(path) ? Promise.resolve() : check();
+  const before = (method: string, path: string, wrapSeconds?: number): Promise<void> => {
+    const isRead = method === "GET" || method === "LIST" || QUESTIONS.test(path);
+    // OpenBao stores a response that it wraps.
+    return isRead && wrapSeconds === undefined ? Promise.resolve() : check();
+  };
   const checked: StreamingOpenBao = {
     where: plain.where,
     close: () => plain.close(),
-    request: (method, path, call) => before(method, path).then(() => plain.request(method, path, call)),
+    request: (method, path, call) =>
+      before(method, path, call?.wrapSeconds).then(() => plain.request(method, path, call)),
     stream: (method, path, call) =>
       before(method, path).then(() => streaming(plain).stream(method, path, call)),
   };

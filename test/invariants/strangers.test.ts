@@ -22,6 +22,9 @@ import { configOf, NS, ROOT_TOKEN, UNSEAL_KEY } from "../support/fixtures/gateFi
 import { initOutput, keyFileWith } from "../support/fixtures/keyFiles";
 import { keepEnvironment } from "../support/keptEnvironment";
 import { tempFolder } from "../support/tempFolder";
+import { withLiveAccess } from "../../components/gate/read/liveAccess";
+import { runOnCluster } from "../../components/cli/commandContext";
+import { loadStep } from "../../components/steps/loadStep";
 
 const COMMANDS = {
   unseal: () => unsealCommand.run(["prod"]),
@@ -152,6 +155,54 @@ describe("a key or token goes to no stranger", () => {
       assert.deepEqual(
         [report.rows.find(({ check }) => check.id === "stack-target")?.outcome, told(), changes()],
         [outcome, pods, []],
+      );
+    });
+
+  it("the gate's client cannot write to OpenBao", async () => {
+    const write = withLiveAccess(configOf({ namespaceUid: "here" }), async ({ provenServer }) =>
+      (await provenServer("openbao-0")).request("PUT", "/v1/sys/step-down", { token: ROOT_TOKEN }),
+    );
+    await assert.rejects(write, /needs the Lease/);
+    assert.deepEqual(told(), []);
+  });
+
+  const restartInStageVerify = () => {
+    const config = configOf({ keyFile, namespaceUid: "here", podTimeoutSeconds: 30 });
+    const step = loadStep("restartNodes");
+    return runOnCluster(
+      { stack: "prod", config, step: "restart-command", title: "", failure: "" },
+      (command) =>
+        command
+          .withLease((ctx) => step.act({ ...ctx, input: { ...ctx.input, step: step.id } }))
+          .then(() => 0),
+    );
+  };
+
+  for (const [name, command, pods] of [
+    ["unseal", COMMANDS.unseal, ["openbao-2"]],
+    ["repair", COMMANDS.repair, ["openbao-2"]],
+    ["snapshot", COMMANDS.snapshot, ["openbao-0"]],
+    ["stage verify", restartInStageVerify, ["openbao-2"]],
+  ] as const)
+    it(`${name} tells a pod with the servers' labels nothing`, async () => {
+      const { kube, servers } = cluster.journal(
+        ["pause", "done"],
+        ["unseal-0", "done"],
+        ["passed-replicas", "done"],
+        ["restart-nodes", "act", { pods: { "openbao-1": "start-2/0" } }],
+      ).fixture;
+      // One stray pod claims to be sealed, and the other to be the leader.
+      for (const [stray, n] of Object.entries({ "a-sealed-copy": 2, "a-leading-copy": 0 })) {
+        kube.put(`${NS}/pods/${stray}`, kube.peek(podPath(n))!);
+        kube.patch(`${NS}/pods/${stray}`, { metadata: { name: stray, ownerReferences: null } });
+        servers[stray] = structuredClone(cluster.server(n));
+      }
+      const { screen } = await run(command, { carry: "none", podTimeoutSeconds: 30 }, "here");
+      assert.deepEqual(told(), pods, screen);
+      if (name === "stage verify") assert.match(screen, /label pod a-/);
+      assert.deepEqual(
+        changes().filter(({ path }) => path.endsWith("-copy")),
+        [],
       );
     });
 

@@ -10,6 +10,7 @@ import type { ClusterAccess } from "./clusterState";
 import { observe } from "./observed";
 import { proveTarget } from "../../access/provenTarget";
 import { serverClient, statusClient } from "../../access/serverClients";
+import { readOnlyServer } from "../../access/underLease";
 
 /**
  * Runs `read` against the cluster of the kubeconfig, and then closes all connections, because an open
@@ -43,7 +44,7 @@ export async function withLiveAccess<T>(
     const namespaceUid = config.namespaceUid ?? (await recordedUid?.(kube));
     const bao = serverClient(await proveTarget(kube, { ...serverOf(pod), namespaceUid }), pod);
     proven.push(bao);
-    return bao;
+    return readOnlyServer(bao);
   };
   try {
     await awaitCredentials(kube.config);

@@ -21,6 +21,7 @@ const WRITES: Record<string, (ctx: StepContext) => Promise<unknown>> = {
   delete: ({ kube }) => kube.remove(POD),
   "clean-up": (ctx) => evenIfResumed(ctx).remove(POD),
   "request to OpenBao": (ctx) => ctx.bao("openbao-0").request("PUT", "/v1/sys/step-down"),
+  "request for a wrapped response": (ctx) => ctx.bao("openbao-0").request("GET", "/", { wrapSeconds: 10 }),
   "upload to OpenBao": (ctx) =>
     streaming(ctx.bao("openbao-0")).stream("POST", "/", { token: "", timeoutMs: 1 }),
 };
