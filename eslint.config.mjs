@@ -1,4 +1,5 @@
 import tseslint from "typescript-eslint";
+import { securityRules, WRITER_CAST } from "./eslint.security.mjs";
 
 /** The top of a module, or of a function that makes a step. */
 const OUTLIVES_A_RUN =
@@ -15,66 +16,6 @@ const UNTYPED_FACTS = {
     "CallExpression[callee.property.name=append] Property[key.name=observed] > ObjectExpression",
   ].join(", "),
   message: "Name the type of these facts, Facts<ID> or Observation<ID>, or a misspelt field would compile.",
-};
-
-/** What can reach a pod or change the cluster, and the only files of components/ that may import it. */
-const CAPABILITIES = [
-  { from: "/kubeClient$", names: ["kubeClient"], files: [] },
-  {
-    from: "/kubeTransport$",
-    names: ["KubeTransport"],
-    files: ["cluster/kubeClient", "cluster/link/leaseProbe"],
-  },
-  {
-    from: "/uncheckedWriter$",
-    files: [
-      "access/underLease",
-      "steps/runStep",
-      "server/emptyStore",
-      "release/argocd/applicationRequests",
-      "release/flux/fluxApply",
-      "stages/shareSettings",
-      "cli/decide",
-    ],
-  },
-  { from: "/serverClients$", files: ["steps/runStep", "gate/read/liveAccess"] },
-  {
-    from: "/(podSocket|openBaoClient)$",
-    names: ["podAgent", "streamAgent", "openBaoOver", "openBaoAt"],
-    files: ["access/serverClients"],
-  },
-  { from: "/podSocket$", names: ["openPodSocket"], files: ["steps/backup/backupFile"] },
-  { from: "/kubernetesLibrary$", names: ["PortForward"], files: ["cluster/podSocket"] },
-  {
-    from: "^@kubernetes/client-node|/kubernetesExports$",
-    files: ["cluster/kubernetesLibrary", "cluster/kubernetesExports"],
-  },
-  {
-    from: "^(node:)?http[s2]?$",
-    files: [
-      "cluster/kubeTransport",
-      "cluster/kubernetesLibrary",
-      "cluster/link/apiAgent",
-      "cluster/podSocket",
-      "openbao/openBaoClient",
-    ],
-  },
-  { from: "/rehearsal/cluster/", files: [] },
-];
-
-function importRules(file) {
-  const patterns = CAPABILITIES.filter(({ files }) => !files.includes(file)).map(({ from, names }) => ({
-    regex: from,
-    ...(names && { importNames: names }),
-    allowTypeImports: true,
-    message: "Use the clients of a StepContext, which prove the target and check the Lease (SECURITY.md).",
-  }));
-  return { "@typescript-eslint/no-restricted-imports": ["error", { patterns }] };
-}
-
-const WRITER_CAST = {
-  selector: "TSAsExpression > TSTypeReference[typeName.name=/^(KubeClient|OpenBao|ProvenTarget)$/]",
-  message: "Only components/access/ makes a value of this type.",
 };
 
 export default tseslint.config(
@@ -102,15 +43,10 @@ export default tseslint.config(
     rules: {
       "no-console": "error",
       "no-restricted-syntax": ["error", UNTYPED_FACTS, WRITER_CAST],
-      "no-restricted-globals": ["error", "fetch"],
-      ...importRules(),
     },
   },
   { files: ["components/access/*.ts"], rules: { "no-restricted-syntax": "off" } },
-  ...CAPABILITIES.flatMap(({ files }) => files).map((file) => ({
-    files: [`components/${file}.ts`],
-    rules: importRules(file),
-  })),
+  ...securityRules,
   {
     files: ["components/steps/**/*.ts"],
     rules: {

@@ -1,5 +1,5 @@
-// The clients that can change the cluster without a check of the Lease. eslint.config.mjs lists the files that may
-// import this one, and SECURITY.md says why each of them does.
+// The clients that can change the cluster without a check of the Lease. SECURITY.md lists the files that may
+// import this one.
 import type { KubeClient } from "../cluster/kubeClient";
 import type { ProvenTarget } from "./provenTarget";
 

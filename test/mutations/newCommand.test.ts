@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { cpSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import tseslint from "typescript-eslint";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { tempFolder } from "../support/tempFolder";
 
@@ -36,6 +35,11 @@ const DO_NOT_LINT = [
   'export { uncheckedWriter } from "../access/uncheckedWriter";',
   'export { CoreV1Api } from "@kubernetes/client-node";',
   "export const writer = access.kube as KubeClient;",
+  'export { reveal } from "../openbao/keys/concealed";',
+  'export { replacePod } from "../server/podControl";',
+  'export { runJob } from "../jobs/nodeJob";',
+  'void ctx.kube.replace("/pod", {});',
+  "export const { remove } = ctx.kube;",
 ];
 
 describe("a new command that sends a key to a pod's name, or writes without the Lease", () => {
@@ -52,10 +56,28 @@ describe("a new command that sends a key to a pod's name, or writes without the 
   });
 
   it("does not lint", async () => {
-    const eslint = new ESLint({ cwd: PROJECT_ROOT, overrideConfig: tseslint.configs.disableTypeChecked });
-    const lines = ['export { runOnCluster } from "./commandContext";', ...DO_NOT_LINT];
-    const [result] = await eslint.lintText(lines.join("\n"), { filePath: FILE });
-    const restricted = result?.messages.filter(({ ruleId }) => ruleId?.includes("no-restricted"));
-    assert.deepEqual([...new Set(restricted?.map(({ line }) => lines[line - 1]))], DO_NOT_LINT);
+    const allowed = [
+      START[2]!,
+      'export { runOnCluster } from "./commandContext";',
+      'void "a".replace("a", "b");',
+    ];
+    assert.deepEqual(await restrictedLines("cli/main.ts", [...allowed, ...DO_NOT_LINT]), DO_NOT_LINT);
   });
 });
+
+describe("a file of the core", () => {
+  it("cannot import the gate, the command line or a single delivery", async () => {
+    const lines = ["release/deliveryOf", "gate/gate", "cli/terminal", "release/flux/fluxApply"].map(
+      (path) => `export * from "../${path}";`,
+    );
+    assert.deepEqual(await restrictedLines("server/podControl.ts", lines), lines.slice(1));
+  });
+});
+
+/** Lints the lines in place of an existing file, because the linter only has types for those. */
+async function restrictedLines(file: string, lines: readonly string[]) {
+  const eslint = new ESLint({ cwd: PROJECT_ROOT });
+  const [result] = await eslint.lintText(lines.join("\n"), { filePath: `components/${file}` });
+  const restricted = result?.messages.filter(({ ruleId }) => ruleId?.includes("no-restricted"));
+  return [...new Set(restricted?.map(({ line }) => lines[line - 1]))];
+}
