@@ -30,7 +30,7 @@ import { NetworkStage } from "./components/stages/networkStage";
 import { ReplicasStage } from "./components/stages/replicasStage";
 import { RollbackStage } from "./components/stages/rollbackStage";
 import { VerifyStage } from "./components/stages/verifyStage";
-import { lastMigrationStepTime } from "./components/run/rollbackState";
+import { rollbackAttemptTime } from "./components/run/rollbackState";
 import { readableConfig } from "./components/config/readableConfig";
 import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
 import { StageChain } from "./components/stages/stageChain";
@@ -54,7 +54,7 @@ async function plan() {
     exportEarly({ stage: "rollback", target, ...(config.rollback !== "one-node" && outageWarning(config)) });
     // A rollback replaces all stages. Pulumi removes their resources from its state, which deletes nothing in
     // the cluster.
-    const rollback = new RollbackStage("rollback", { config, movedAt: lastMigrationStepTime(history) });
+    const rollback = new RollbackStage("rollback", { config, movedAt: rollbackAttemptTime(history) });
     return { stage: "rollback", target: exportAfter(rollback.finished, target) };
   }
   await shareSettings(gate);

@@ -101,13 +101,18 @@ function changedNothing(act: JournalEntry, later: readonly JournalEntry[]): bool
 }
 
 /**
- * Returns the time of the last journal entry of a migration step, as opposed to a rollback step. The time
- * distinguishes a new rollback from an earlier one, whose steps may still be in Pulumi's state because a
- * failed run removes nothing from it.
+ * Returns a time that is part of each rollback step's input, so that Pulumi runs the finished steps again when it changes.
+ * It changes with each migration, because a failed run leaves the steps of an earlier rollback in Pulumi's state. From
+ * step rollback-stop until the rollback's end, it also changes with each attempt, because a restart between two attempts
+ * can undo what a finished step has found.
  * @param entries all entries, including those from before a rollback
  */
-export function lastMigrationStepTime(entries: readonly JournalEntry[]): string | undefined {
-  return entries.findLast(isForward)?.time;
+export function rollbackAttemptTime(entries: readonly JournalEntry[]): string | undefined {
+  const own = entries.slice(entries.findLastIndex(isForward) + 1);
+  const end = own.find(isEntryOf([ROLLBACK_END, ONE_NODE_END], "done", "found"));
+  const interrupted = own.slice(0, end && own.findIndex(({ holder }) => holder === end.holder));
+  const isPastStop = interrupted.some(isEntryOf("rollback-stop", "done", "found"));
+  return (isPastStop ? interrupted.at(-1) : entries.findLast(isForward))?.time;
 }
 
 /**

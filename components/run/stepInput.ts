@@ -136,10 +136,7 @@ const schema = z.strictObject({
   standbyReads: z.boolean().optional(),
   /** The name and version of the chart that the preflight gate found. Set only for step zero-drift. */
   chart: z.string().optional(),
-  /**
-   * When a migration step last ran. Set only for stage rollback, so that a later rollback has a different
-   * input and runs each step again.
-   */
+  /** Set only for a rollback, whose finished steps run again when it changes (`rollbackAttemptTime`). */
   movedAt: z.string().optional(),
   /**
    * The rollback mode. Set only for stage rollback, and absent if the rollback discards the writes made on

@@ -3,10 +3,7 @@ import { stepsForConfig } from "../run/plan";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface RollbackStageArgs extends StageArgs {
-  /**
-   * When a migration step last ran (RFC 3339). As part of each step's input, it keeps the steps of an earlier
-   * rollback from counting as done.
-   */
+  /** The result of `rollbackAttemptTime`. Stacks store it under this name. */
   readonly movedAt?: string | undefined;
 }
 
