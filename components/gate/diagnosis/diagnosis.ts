@@ -18,6 +18,8 @@ import { phaseOf } from "../../run/phase";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart";
 import { unblockedEvidence } from "../deliveries/argocd/pausedApplication";
 import { activePod } from "../read/server/readServers";
+import { currentRollbackMode } from "../../run/rollbackState";
+import { isEntryOf } from "../../cluster/journal";
 
 export type { Diagnosis };
 
@@ -128,7 +130,7 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
   if (blocked !== undefined) return { ...blocked, served: false, ...(since && { since }) };
   const restart = cutoverRestart(facts, config, main);
   if (restart !== undefined) return { ...restart, served: false, since };
-  if (main?.acceptsKey === true && isOldServerInCharge(facts)) return { ...main, served: false };
+  if (main?.acceptsKey === true && needsKeyBeforeRun(facts)) return { ...main, served: false };
   if (since !== undefined || sealIsChanging(facts)) {
     const cause = pods.length === 0 ? "the server is stopped" : (main?.cause ?? "no node is active yet");
     const evidence = main?.state === "empty" ? [] : (main?.evidence ?? []);
@@ -141,9 +143,18 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
   return { ...finding, served: finding.state === "unknown" ? null : false };
 }
 
-/** Returns true if step stop has begun, but the server still runs on its file storage. */
-function isOldServerInCharge(facts: StatusFacts): boolean {
-  return phaseIn(facts).outage?.of === "cutover" && server0(facts)?.seal.storageType === "file";
+/**
+ * Returns true if the journal has an open outage, but the next run needs an unsealed server. Either step stop has not
+ * stopped the old server, or the user has chosen to stay on Raft after an attempt to return to file storage.
+ */
+function needsKeyBeforeRun(facts: StatusFacts): boolean {
+  const journal = valueOr(facts.journal, []);
+  const { outage } = phaseIn(facts);
+  if (outage?.of !== "cutover") return outage !== undefined && currentRollbackMode(journal) === "one-node";
+  const { startsEmpty, fromSnapshotFile } = facts.path;
+  const isOldRaftStore =
+    startsEmpty && !fromSnapshotFile && !journal.some(isEntryOf("stop", "done", "found"));
+  return isOldRaftStore || server0(facts)?.seal.storageType === "file";
 }
 
 /**

@@ -18,7 +18,7 @@ import { serversToUnseal, showLog, unsealRemedy } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
-import { hasLanded } from "../progress";
+import { hasLanded, phaseIn } from "../progress";
 import { activePod } from "../read/server/readServers";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */
@@ -61,11 +61,13 @@ function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): F
 }
 
 function fencedServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
+  // A rollback has asked for the old Helm values, and removes the fence file when it continues.
+  const revert = phaseIn(facts).isRollingBack ? [] : revertChange(facts, config);
   return {
     state: "not-running",
     cause: `${pod.name} was started on the old file storage, which the migration has blocked with the fence file`,
     evidence: ["The data on Raft is intact."],
-    remedy: mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config),
+    remedy: mayReplace(facts, pod) ? replace(pod) : revert,
   };
 }
 

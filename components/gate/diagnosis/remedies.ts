@@ -48,7 +48,7 @@ export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): Se
     journal.some(isEntryOf("stop", "done", "found")) ||
     phaseOf(journal).copiesInPod ||
     (journal.some(isEntryOf("stop", "act")) && rollbackState(journal).underWay);
-  const filesAreAbandoned = mayBeCopied && !journal.some(isEntryOf("rollback-values", "done"));
+  const filesAreAbandoned = mayBeCopied && !journal.some(isEntryOf("rollback-values", "done", "found"));
   return Object.entries(facts.servers).flatMap(([pod, answer]) => {
     if (!answer.known) return [];
     const { initialized, sealed, threshold, progress, recoverySeal, migrating, storageType } =

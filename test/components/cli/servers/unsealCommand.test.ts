@@ -97,6 +97,27 @@ describe("the command unseal", () => {
       assert.deepEqual(cluster.events, []);
     });
 
+  for (const [name, config, entries] of [
+    [
+      "that a restore has not stopped yet",
+      { carry: "restore", snapshot: { file: "a.snap", from: "source" } },
+      [["stop", "act"]],
+    ],
+    [
+      "that stays on Raft after a refused rollback",
+      {},
+      [
+        ["rollback-stop", "done"],
+        ["rollback-begin", "act", { way: "one-node" }],
+      ],
+    ],
+  ] as const)
+    it(`unseals a server ${name}`, async () => {
+      const cluster = restarted([0], 1).journal(...entries);
+      await unseal(cluster.command(config));
+      assert.deepEqual(cluster.events, ["key 0"]);
+    });
+
   it("sends no key if the journal cannot be read", async () => {
     const cluster = restarted();
     cluster.fixture.kube.answer("get", JOURNAL, () => assert.fail("forbidden"));
