@@ -53,18 +53,20 @@ describe("no state of a cutover or a rollback is a dead end", function () {
 
   for (const [state, run, call, restart] of [
     ["the old server is sealed before its stop", "cutover", /^stop: create .*jobs$/, "the pod"],
-    ["the only voter is sealed", "rollback of three nodes", /^rollback-one-voter: mergePatch/, "the pod"],
-    ["a follower is sealed", "rollback of three nodes", /^rollback-trial: mergePatch/, "all pods"],
+    ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: /, "the pod"],
+    ["a follower is sealed", "rollback of three nodes", /^rollback-trial: /, "all pods"],
+    ["the server is sealed on file storage", "rollback of three nodes", /^rollback-unseal: /, "the pod"],
     [
-      "the server is sealed on file storage",
-      "rollback of three nodes",
-      /^rollback-unseal: mergePatch/,
+      "the server is sealed after its unseal",
+      "rollback before the Raft values",
+      /^rollback-compare: /,
       "the pod",
     ],
+    ["the guard keeps the server down", "rollback before the stop", /^rollback-values: /, "the pod"],
   ] as const)
     it(`if ${state} in a ${run}`, async () => {
       const setup: Run = { run, delivery: "flux", unseal: "key holders", statefulSet: "OnDelete" };
-      const at = (await callsOf(setup)).findLastIndex((name) => call.test(name));
+      const at = (await callsOf(setup)).findIndex((name) => call.test(name));
       assert.ok(at >= 0, `no call matches ${call}`);
       await assertNoDeadEnd({ ...setup, restart, fault: { kind: "dies", call: at } });
     });

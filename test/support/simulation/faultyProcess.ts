@@ -10,8 +10,8 @@ export const FAULTS = ["dies", "is refused", "loses the reply"] as const;
 
 export interface Fault {
   readonly kind: (typeof FAULTS)[number];
-  /** The index of the call. */
-  readonly call: number;
+  /** The index of the call, or a pattern that matches it. */
+  readonly call: number | RegExp;
 }
 
 export class FaultyProcess {
@@ -69,7 +69,10 @@ export class FaultyProcess {
 
   private async call(name: string, send: () => unknown, failure: () => Error): Promise<unknown> {
     if (this.isDead) return new Promise(() => undefined);
-    const kind = this.calls.push(`${this.step}: ${name}`) - 1 === this.fault?.call && this.fault.kind;
+    const index = this.calls.push(`${this.step}: ${name}`) - 1;
+    const { call } = this.fault ?? {};
+    const kind =
+      (call instanceof RegExp ? call.test(this.calls[index]!) : call === index) && this.fault?.kind;
     if (kind === "dies") {
       this.end();
       this.onDeath(new Error("the run has died"));

@@ -18,13 +18,15 @@ import { SimulatedUser } from "./simulatedUser";
 const CUTOVER = "npm run stage -- prod cutover";
 const ROLLBACK = "npm run rollback -- prod";
 
-/** The stage that has passed before each run, and the run's command. */
+/** The stage that has passed before each run, the run's command, and the call at which a cutover has died before it. */
 export const RUNS = {
   cutover: ["backup", CUTOVER],
   "rollback of one node": ["cutover", ROLLBACK],
   "rollback of three nodes": ["replicas", ROLLBACK],
   "discarding rollback of one node": ["cutover", `${ROLLBACK} --discard-writes`],
   "discarding rollback of three nodes": ["replicas", `${ROLLBACK} --discard-writes`],
+  "rollback before the Raft values": ["backup", ROLLBACK, /^stop: find .*copy-scripts/],
+  "rollback before the stop": ["backup", ROLLBACK, /^stop: (remove .*pods\/|mergePatch .*scale)/],
 } as const;
 
 /** Pods, Jobs and controllers have come to rest after this much simulated time. */
@@ -43,7 +45,7 @@ export interface Run extends Setup {
 }
 
 export interface Interruption extends Run {
-  readonly fault: Fault;
+  readonly fault: Fault & { readonly call: number };
   readonly restart: keyof typeof RESTARTS;
   /** True if the user takes the rollback that `status` offers after an interrupted cutover. */
   readonly goesBack?: boolean;
@@ -132,7 +134,9 @@ function simulate<T>(run: Run, work: (user: SimulatedUser, cluster: SimulatedClu
     try {
       await settle();
       cluster.servers.unseal("openbao-0");
-      await user.up({ stage: RUNS[run.run][0] });
+      const [stage, , call] = RUNS[run.run];
+      await user.up({ stage });
+      if (call !== undefined) assert.ok(!(await user.type(CUTOVER, { kind: "dies", call })));
       return await work(user, cluster);
     } catch (cause) {
       throw new Error([(cause as Error).message, JSON.stringify(run), ...user.transcript].join("\n"), {

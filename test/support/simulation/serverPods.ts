@@ -26,7 +26,12 @@ export class ServerPods {
     private readonly fixture: GateFixture,
     private readonly volume: Volume,
     private readonly servers: Servers,
+    private readonly isReadyWhileSealed: boolean,
   ) {
+    servers.onUnsealed = (pod) => {
+      this.kube.patch(`${NS}/pods/${pod}`, { status: { conditions: [{ type: "Ready", status: "True" }] } });
+      this.reconcile();
+    };
     this.kube = fixture.kube.drop(pathOf(0));
     this.kube.answer("text", /openbao-\d\/log$/, (path) => this.logs.get(path) ?? "");
     for (const n of [0, 1, 2])
@@ -117,7 +122,7 @@ export class ServerPods {
     const { hasGuard, hasFence, file, raft } = this.volume;
     const crashes = n === 0 && storage === "raft" && hasGuard;
     const isFenced = n === 0 && storage === "file" && hasFence;
-    const ready = !crashes && !isFenced;
+    const ready = !crashes && !isFenced && this.isReadyWhileSealed;
     const state = crashes
       ? { state: { waiting: { reason: "CrashLoopBackOff" } }, lastState: { terminated: { exitCode: 1 } } }
       : { state: { running: {} } };
@@ -129,7 +134,8 @@ export class ServerPods {
         containerStatuses: [{ name: "openbao", ready, restartCount: crashes ? 3 : 0, ...state }],
       },
     });
-    if (!ready) return this.after(n, 10_000, () => this.startServer(n, isFenced ? storage : undefined));
+    if (crashes || isFenced)
+      return this.after(n, 10_000, () => this.startServer(n, isFenced ? storage : undefined));
     this.servers.start(`openbao-${n}`, {
       storage,
       store: storage === "raft" ? raft : n === 0 ? file : undefined,

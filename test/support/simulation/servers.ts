@@ -25,6 +25,7 @@ export class Servers {
   readonly running = new Map<string, Server>();
   /** The storage that has acknowledged each of the client's writes. */
   readonly acknowledged: Server["storage"][] = [];
+  onUnsealed: (pod: string) => void = () => undefined;
   private readonly members = new Set(["openbao-0"]);
   private readonly nonVoters = new Set<string>();
   private readonly content = new ModelOpenBao(modelContent());
@@ -49,6 +50,7 @@ export class Servers {
     if (server?.store === undefined) return;
     server.sealed = false;
     if (server.storage === "raft" && !server.onSealed) this.members.add(pod);
+    if (!server.onSealed) this.onUnsealed(pod);
     this.write();
   }
 

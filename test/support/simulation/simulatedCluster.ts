@@ -49,7 +49,8 @@ export class SimulatedCluster {
   constructor(readonly setup: Setup) {
     const { kube, volume } = this;
     this.servers = new Servers(setup.unseal === "auto-unseal");
-    this.pods = new ServerPods(this.fixture, volume, this.servers);
+    // With the chart's default probe, a sealed server is not ready. One set-up stands for the users of another probe.
+    this.pods = new ServerPods(this.fixture, volume, this.servers, setup.unseal === "key Secret");
     kube.answer("create", `${NS}/configmaps`, (_path, query) =>
       query["dryRun"] ? { metadata: { creationTimestamp: new Date().toISOString() } } : undefined,
     );

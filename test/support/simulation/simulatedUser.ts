@@ -9,7 +9,7 @@ import { unseal } from "../../../components/cli/servers/unsealCommand";
 import { planMultiStage } from "../../../components/cli/stage/multiStagePlan";
 import { readStatus } from "../../../components/cli/statusCommand";
 import { at, textAt } from "../../../components/cluster/fields";
-import { Journal, readJournal } from "../../../components/cluster/journal";
+import { Journal, readJournal, isForward } from "../../../components/cluster/journal";
 import { reaches, type Stage } from "../../../components/config/configSchema";
 import { partsOf } from "../../../components/config/remedy";
 import { evaluate } from "../../../components/gate/evaluate";
@@ -110,16 +110,27 @@ export class SimulatedUser {
     const { report } = evaluate({ ok: true, config }, config, seen, undefined, goal);
     if (blocks(report)) throw new Error(formatReport({ ...report, seal: [], place: PLACE }, false));
     Object.assign(this.config, settings);
-    const attempt = stageName("", await readJournal(this.cluster.kube, "openbao"));
-    const key = JSON.stringify([this.config, attempt, !config.rollback && isDataMigrated(seen)]);
+    const history = await readJournal(this.cluster.kube, "openbao");
+    const isRetry = history.some(({ step }) => step === "rollback-stop");
+    const position = config.rollback
+      ? isRetry && history.at(-1)
+      : [stageName("", history), isDataMigrated(seen)];
+    const key = JSON.stringify([this.config, position]);
     if (!declared.has(key)) {
       const { resources, errors } = await previewProgram(this.config, this.access);
       assert.deepEqual(errors, []);
       declared.set(key, resources);
     }
+    // The time of the last step of the migration is an input of the rollback, and differs between simulations.
+    const inputsOf = ({ inputs }: Recorded) => {
+      const text = JSON.stringify(inputs);
+      return isRetry
+        ? text
+        : text.replace(/(?<=movedAt\W+)\d[^\\]+/, history.findLast(isForward)?.time ?? "");
+    };
     this.runs++;
     for (const resource of declared.get(key)!.filter(({ type }) => /^(command|kubernetes):/.test(type))) {
-      const [inputs, stored] = [JSON.stringify(resource.inputs), this.state.get(resource.urn)];
+      const [inputs, stored] = [inputsOf(resource), this.state.get(resource.urn)];
       const isIgnored = resource.ignoreChanges.some((name) => ["environment", "metadata"].includes(name));
       if (stored === undefined || (stored !== inputs && !isIgnored)) await this.apply(resource);
       this.state.set(resource.urn, inputs);

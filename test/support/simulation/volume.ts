@@ -38,6 +38,7 @@ export class Volume {
 
   /** carry.sh */
   copy(): ScriptResult {
+    if (this.file.isOpen) return [36, { problem: "source-changed" }];
     if (this.raft?.wasOpened)
       return this.hasNewFiles() ? [25, { problem: "both-have-been-live" }] : [26, { carried: COPIED }];
     this.raft = { writes: [...this.file.writes] };
