@@ -18,7 +18,7 @@ import { writeNames } from "../namesFile";
 const MOST_RECORDED_IDS = 100;
 
 const ASK_FOR_NAMES = [
-  "To get their names in a file, set this config key, and run this stage again:",
+  `To get up to ${MOST_RECORDED_IDS} of their names in a file, set this config key, and run this stage again:`,
   setConfig({ "inventory.namesFile": "names.txt" }),
 ];
 
@@ -52,7 +52,13 @@ export async function warnOfRestart(
 ): Promise<string[] | undefined> {
   // The listing has only the names of secrets, so it cannot show that a client has deleted one and created it again.
   const withoutSecrets = { ...before, entries: before.entries.filter((entry) => !isSecret(entry)) };
-  const found = await unexplainedDifferences(ctx, withoutSecrets, control, allowed);
+  const found = await unexplainedDifferences(ctx, withoutSecrets, control, allowed).catch((error: Error) => {
+    // A warning is not worth another trial, for which key holders would have to unseal again.
+    ctx.log(
+      `It is not known what a restart changes, because the running server could not be read again: ${error.message}`,
+    );
+    return [];
+  });
   if (found.length === 0) return undefined;
   ctx.log(
     `Any restart of the server may change ${amount(found.length, "item")}, and the cutover includes a restart. A copy that was started on file storage differs from the running server (${describeDifferences(found)}).`,
