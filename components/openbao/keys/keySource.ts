@@ -84,7 +84,7 @@ export function addRightKey({ keyFile }: Pick<KeySource, "keyFile">): string {
 
 /** The first advice if a Secret has to get its key back, because hooks and other tools read it under that name. */
 export const SAVE_PRESENT_KEY =
-  "First save a copy of the key that is there now, because another store may need it.";
+  "First save a copy of any key that is there now, because another store may need it.";
 
 /** Returns the advice for somebody who cannot supply the stored key. */
 export function useKeyHolders({ keyFile }: Pick<KeySource, "keyFile">): readonly RemedyPart[] {

@@ -220,7 +220,11 @@ export async function provenKey(
   const restore =
     typeof copy === "string" && ctx.input.keyFile === undefined
       ? [`${SAVE_PRESENT_KEY} Then put the tested key back, from its backup copy:`, putBack(keySecret, copy)]
-      : [`${addRightKey(ctx.input)}.`];
+      : [
+          ctx.input.keyFile === undefined
+            ? `${SAVE_PRESENT_KEY} Then put the tested key back.`
+            : `${addRightKey(ctx.input)}.`,
+        ];
   throw new Refused(
     `somebody has changed the unseal key in ${keyPlace(ctx.input)} since it was tested, so it may not unseal this store`,
     "F26",
