@@ -4,7 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { sendUnsealKey } from "../../components/server/unseal/giveKey";
-import { health, isLeader, raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
+import {
+  health,
+  isLeader,
+  raftPeers,
+  sealStatus,
+  appliedIndex,
+} from "../../components/openbao/openBaoStatus";
 import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer";
 import { KEY_SERVER } from "../../rehearsal/objects/names";
 import { SEAL_VARIABLE, STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
@@ -94,6 +100,15 @@ class Cluster {
     });
   }
 
+  /** A node that restarts before it has received the change of the seal asks for the old key again. */
+  async catchUp(): Promise<void> {
+    // The new leader accepts a write only after it has changed the seal.
+    await this.write(1, "changed");
+    const indexes = () => Promise.all(this.nodes.map(async ({ bao }) => (await appliedIndex(bao)) ?? 0));
+    const target = Math.max(...(await indexes()));
+    await eventually("all nodes to catch up", async () => Math.min(...(await indexes())) >= target);
+  }
+
   async stop(): Promise<void> {
     for (const node of this.nodes) await node.stop();
   }
@@ -128,6 +143,7 @@ describe("three real servers that change their seal (I45)", () => {
     await cluster.migrate(2, seal);
     await cluster.write(1, "before");
     await cluster.stepDown(0);
+    await cluster.catchUp();
     let seen = "";
     for (const at of [0, 1, 2]) {
       await cluster.boot(at, seal);
