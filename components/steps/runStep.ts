@@ -155,7 +155,7 @@ async function runJournalled(step: Step, ctx: StepContext, known?: Observation):
   const { journal, input } = ctx;
   try {
     const result = await whileWatched(ctx, () => runPhases(step, ctx, known));
-    if (result.result === "done" || (await recordFound(journal, input.step, result.observed)))
+    if (result.result === "done" || (await recordFound(ctx, result.observed)))
       withdrawOutageNotice(ctx, result.observed);
     return result;
   } catch (thrown) {
@@ -221,8 +221,13 @@ export async function actAndRecord(step: Step, ctx: StepContext, stillPaused?: S
  * result of that step. A stage counts as passed only with a record for every step.
  * @returns true if an entry was added
  */
-async function recordFound(journal: Journal, step: string, observed: object): Promise<boolean> {
-  const isRecorded = (await journal.entries()).some(isEntryOf(step, "done", "found"));
+async function recordFound(
+  { journal, lease, input: { step } }: StepContext,
+  observed: object,
+): Promise<boolean> {
+  const results = (await journal.entries()).filter(isEntryOf(step, "done", "found"));
+  // Each attempt at a rollback leaves an entry, from which the next one gets a new input (`rollbackAttemptTime`).
+  const isRecorded = results.some(({ holder }) => step !== "rollback-begin" || holder === lease.holder);
   if (!isRecorded) await journal.append({ step, beat: "found", observed });
   return !isRecorded;
 }

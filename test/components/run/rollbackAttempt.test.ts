@@ -1,8 +1,15 @@
 import assert from "node:assert/strict";
+import { setTimeout } from "node:timers/promises";
 import type { JournalEntry } from "../../../components/cluster/journal";
 import { rollbackAttemptTime } from "../../../components/run/rollbackState";
+import { rollbackBegin } from "../../../components/steps/rollback/rollbackBegin";
+import { runWithNext } from "../../../components/steps/runStep";
+import { pausedOnRaft } from "../../support/fixtures/stepContext";
+import { simulateTime } from "../../support/simulatedTime";
 
 describe("the input of a rollback's steps", () => {
+  simulateTime();
+
   it("changes with each attempt after the stop, and stays that of the attempt that has ended the rollback", () => {
     const runs = [
       ["stop"],
@@ -20,5 +27,21 @@ describe("the input of a rollback's steps", () => {
       return rollbackAttemptTime(entries);
     });
     assert.equal(times.join(), "0,0,2,3,3,3,6");
+  });
+
+  it("changes after an attempt that has only found finished steps", async () => {
+    const fixture = await (await pausedOnRaft("rollback-begin").done("rollback-begin")).done("rollback-stop");
+    const { context } = fixture;
+    const before = rollbackAttemptTime(await context.journal.entries());
+    await setTimeout(1000);
+    const next = { ...context, lease: { ...context.lease, holder: "the next run" } };
+    const { result } = await runWithNext(
+      rollbackBegin,
+      rollbackBegin.id,
+      () => next,
+      () => undefined,
+    );
+    assert.equal(result, "already-done");
+    assert.notEqual(rollbackAttemptTime(await context.journal.entries()), before);
   });
 });
