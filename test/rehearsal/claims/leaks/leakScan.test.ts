@@ -53,7 +53,7 @@ describe("the leak scan", () => {
 
   it("finds a secret in an object of Git, which is compressed", () => {
     const git = (...args: string[]) => execFileSync("git", ["-C", dir, ...args], { input: `a ${SECRET} b` });
-    git("init", "-q");
+    execFileSync("git", ["init", "-q", dir]);
     const id = git("hash-object", "-w", "--stdin").toString().trim();
     assert.deepEqual(filesWith(encodingsOf(SECRET), [dir]), [
       join(dir, ".git/objects", id.slice(0, 2), id.slice(2)),
