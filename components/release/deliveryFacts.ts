@@ -1,13 +1,14 @@
 import type { KubeReader } from "../cluster/kubeClient";
 import type { KubePermission } from "../cluster/permission";
 import { setConfig } from "../config/commands";
-import type { Remedy } from "../config/remedy";
+import type { Remedy, RemedyPart } from "../config/remedy";
 import type { ReleaseName, Release } from "./release";
 import type { DeliveryAdvice } from "./deliveryAdvice";
 import type { HelmPlace } from "./record/helmName";
 import type { Obstacle } from "../run/step";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { PlannedWrite } from "../cluster/dryRun";
+import { clean } from "../cluster/text";
 
 /**
  * The properties and read-only queries of a delivery, which is the way in which the chart is deployed (Flux,
@@ -113,6 +114,8 @@ export interface DetectedDelivery {
    * does not exist.
    */
   readonly helm?: string;
+  /** The subcharts of that release, if it has any. This program cannot upgrade it then. */
+  readonly subcharts?: readonly string[];
   /** A description of any other tool that deploys the chart, such as Argo CD. */
   readonly tool?: string;
   /** A description of the Argo CD Application that renders the chart with Helm, if there is one. */
@@ -127,6 +130,17 @@ export interface Fit {
   /** A description of what was found in the cluster. */
   readonly found: string;
   readonly remedy?: Remedy;
+}
+
+export const UPGRADE_YOURSELF: readonly RemedyPart[] = [
+  "Set the delivery to external. The program then shows the values, and you pass them to your own Helm upgrade:",
+  setConfig({ delivery: "external" }),
+];
+
+/** Returns the result for a config that should use delivery external, because Helm's record lacks the subcharts. */
+export function blockedBySubcharts(names: readonly string[]): Fit {
+  const found = `the chart has subcharts (${clean(names.join(", "))}), which Helm does not record, so this program cannot upgrade the release`;
+  return { fits: false, found, remedy: UPGRADE_YOURSELF };
 }
 
 /** Returns the result for a config that should use delivery argocd or external, because `tool` deploys the chart. */

@@ -4,7 +4,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import type { DetectedDelivery } from "./deliveryFacts";
 import { fluxFacts } from "./flux/fluxFacts";
 import { helmOwnerOf, plainRelease } from "./record/helmName";
-import { helmRevisions } from "./record/helmRecord";
+import { helmRevisions, deployedOf, helmRecord, type HelmRevision } from "./record/helmRecord";
 import { FLUX_OWNER } from "./locateRelease";
 import { helmReleaseOf, type ReleaseName } from "./release";
 import { detectDeploymentTool } from "./detectTool";
@@ -14,6 +14,7 @@ import { findServerApplication } from "./argocd/serverApplication";
 import { SYNC_STATE } from "./argocd/pinnedRelease";
 import { pauseSecretPath } from "./pause/pauseSecret";
 import { ifForbidden } from "./ifForbidden";
+import { subcharts } from "./helm/helmChart";
 
 /**
  * Detects how the chart is deployed. It looks for a Flux HelmRelease first, and otherwise for Helm's release
@@ -29,20 +30,22 @@ export async function readDelivery(kube: KubeReader, name: ReleaseName): Promise
   const ours = helmReleaseOf(name);
   if (await hasHelmRelease(kube, name)) return { flux: `${ours.namespace}/${ours.name}` };
   const inHelm = helmOwnerOf(object) ?? plainRelease(name).name;
-  const newest = (await helmRevisions(kube, { namespace, name: inHelm })).at(-1);
+  const revisions = await helmRevisions(kube, { namespace, name: inHelm });
+  const newest = revisions.at(-1);
   const tool = await detectDeploymentTool(kube, name, object, newest?.secret);
   return {
     ...(newest !== undefined && { helm: `revision ${newest.revision}, ${newest.status}` }),
-    ...(tool !== undefined && { tool }),
+    ...(tool === undefined ? detectSubcharts(deployedOf(revisions)) : { tool }),
     ...((tool !== undefined || usesDelivery("argocd", name)) && (await detectApplication(kube, name))),
   };
 }
 
 /** Returns the delivery that `init` proposes, or undefined if no tool was detected. */
-export function likelyDelivery({ flux, application, tool, helm }: DetectedDelivery): Delivery | undefined {
+export function likelyDelivery(detected: DetectedDelivery): Delivery | undefined {
+  const { flux, application, tool, helm } = detected;
   if (flux !== undefined) return "flux";
   if (application !== undefined) return "argocd";
-  if (tool !== undefined) return "external";
+  if (tool !== undefined || detected.subcharts !== undefined) return "external";
   return helm === undefined ? undefined : "helm";
 }
 
@@ -59,6 +62,16 @@ export async function pausedDelivery(
   const record = await kube.find<KubeObject>(pauseSecretPath(namespace));
   if (record?.metadata?.annotations?.[SYNC_STATE] !== undefined) return "argocd";
   return record !== undefined && likely === "argocd" ? "external" : likely;
+}
+
+function detectSubcharts(revision: HelmRevision | undefined): DetectedDelivery {
+  try {
+    const names = revision === undefined ? [] : subcharts(helmRecord(revision));
+    return names.length === 0 ? {} : { subcharts: names };
+  } catch {
+    // The checks that need the record's content report that it cannot be decoded.
+    return {};
+  }
 }
 
 async function detectApplication(kube: KubeReader, name: ReleaseName): Promise<DetectedDelivery> {

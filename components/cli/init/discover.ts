@@ -48,6 +48,8 @@ export interface Discovered extends FoundServer {
   readonly delivery?: Delivery;
   /** A description of the Argo CD Application that renders the chart with Helm. */
   readonly application?: string;
+  /** True if plain Helm has installed a chart with subcharts. */
+  readonly hasSubcharts?: boolean;
   /** Where the tool takes the Helm values from, if the delivery can tell. So far only Argo CD's can. */
   readonly argoCd?: ValuesSource;
   readonly storage?: string;
@@ -120,6 +122,7 @@ export async function discover(
     ...(helmRelease && { helmRelease }),
     ...(delivery && { delivery }),
     ...(deliveryFacts?.application && { application: deliveryFacts.application }),
+    ...(deliveryFacts?.subcharts && { hasSubcharts: true }),
     ...(argoCd && { argoCd }),
     ...(storage && { storage }),
     ...((hasTls === true || tls) && { tls: tls ?? {} }),

@@ -358,11 +358,12 @@ async function chooseServer(servers: readonly FoundServer[]): Promise<FoundServe
 function describeServer(found: Discovered, given: Answers): string[] {
   const { context, helmRelease, delivery, storage, tls, seal, autoUnseal, keySecret } = found;
   const server = [seal && `OpenBao ${seal.version}`, storage && `storage ${storage}`, tls ? "TLS" : "no TLS"];
+  const tool = found.hasSubcharts ? "Helm with subcharts (delivery external)" : found.application;
   const rows = {
     Installed:
       delivery === undefined
         ? "could not be detected; assuming a tool other than Flux or Helm"
-        : `by ${found.application ?? deliveryOf({ delivery }).title}${helmRelease ? `, release ${helmRelease}` : ""}`,
+        : `by ${tool ?? deliveryOf({ delivery }).title}${helmRelease ? `, release ${helmRelease}` : ""}`,
     Server: server.filter(Boolean).join(", "),
     Unsealed: {
       itself: `by auto-unseal (${seal?.type ?? autoUnseal})`,

@@ -1,6 +1,6 @@
 import { kubePermissions } from "../../cluster/permission";
 import { removeConfig, setConfig, kubectl } from "../../config/commands";
-import { appliedBy, type DeliveryFacts } from "../deliveryFacts";
+import { appliedBy, type DeliveryFacts, blockedBySubcharts } from "../deliveryFacts";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { ownValues, helmReleaseOf, type ReleaseName, APPLYING_ANNOTATION } from "../release";
 import { ownChart } from "./ownChart";
@@ -92,7 +92,7 @@ export const fluxFacts: DeliveryFacts = {
   // Flux finishes an interrupted upgrade by itself, so only the state of the live objects matters.
   isApplied: () => true,
 
-  fits({ flux, helm, tool, application }, of) {
+  fits({ flux, helm, tool, application, subcharts }, of) {
     const { namespace, name } = helmReleaseOf(of);
     const ours = `${namespace}/${name}`;
     if (flux !== undefined && flux !== ours)
@@ -106,6 +106,7 @@ export const fluxFacts: DeliveryFacts = {
       };
     if (flux !== undefined) return { fits: true, found: `HelmRelease ${flux}` };
     if (tool !== undefined) return appliedBy({ tool, application });
+    if (subcharts !== undefined) return blockedBySubcharts(subcharts);
     return helm === undefined
       ? { fits: undefined, found: "there is neither a HelmRelease nor a Helm release of this name" }
       : {

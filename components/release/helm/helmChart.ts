@@ -2,14 +2,18 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, normalize } from "node:path";
 import { record } from "../../openbao/openBaoStatus";
+import { listAt, textAt } from "../../cluster/fields";
+import type { HelmRecord } from "../record/helmRecord";
+import { renderingSubcharts } from "../record/manifestParts";
 
 /**
- * Returns the names of a chart's dependencies. Helm does not store subcharts in its release record, so a
- * chart that has any cannot be rebuilt from the record.
+ * Returns the names of a release's subcharts. Helm does not store subcharts in its release record, so a
+ * chart that has any cannot be rebuilt from the record. One that is only in the folder charts/, and not among the
+ * dependencies of Chart.yaml, shows in the manifest.
  */
-export function subcharts(chart: Readonly<Record<string, unknown>>): string[] {
-  const wanted = record(chart["metadata"])["dependencies"];
-  return Array.isArray(wanted) ? wanted.map((one) => String(record(one)["name"] ?? "?")) : [];
+export function subcharts({ chart, manifest }: Pick<HelmRecord, "chart" | "manifest">): string[] {
+  const declared = listAt(chart, "metadata", "dependencies").map((one) => textAt(one, "name") ?? "?");
+  return [...new Set([...declared, ...renderingSubcharts(manifest)])];
 }
 
 /**

@@ -31,7 +31,7 @@ export const helmDelivery: Delivery = {
 
   async obstacle(ctx) {
     const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));
-    const why = deployed && lostSubcharts(helmRecord(deployed).chart);
+    const why = deployed && lostSubcharts(helmRecord(deployed));
     return why === undefined ? undefined : { why };
   },
 

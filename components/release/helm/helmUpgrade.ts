@@ -56,8 +56,8 @@ async function upgradeOnce(ctx: StepContext, pendingSeconds: number): Promise<vo
       ["This command shows what is left of it:", helm(["history", plainRelease(ctx.input).name])],
     );
   }
-  const { chart } = helmRecord(deployed);
-  const lost = lostSubcharts(chart);
+  const { chart, manifest } = helmRecord(deployed);
+  const lost = lostSubcharts({ chart, manifest });
   if (lost !== undefined) throw new Refused(lost, "F54");
   const { values } = await readRelease(ctx.kube, ctx.input);
   await ctx.lease.assertHeld();
@@ -110,12 +110,12 @@ export async function renderManifest(
  * Explains why the chart cannot be rebuilt from Helm's release record if it has subcharts. Returns undefined
  * if it has none.
  */
-export function lostSubcharts(chart: HelmRecord["chart"]): string | undefined {
-  const lost = subcharts(chart);
+export function lostSubcharts(recorded: Pick<HelmRecord, "chart" | "manifest">): string | undefined {
+  const lost = subcharts(recorded);
   if (lost.length === 0) return undefined;
   return (
     `the chart has subcharts (${lost.join(", ")}). Helm does not record them, so this program cannot upgrade the release. ` +
-    `Nothing is changed. Install the official OpenBao chart directly, not as a subchart`
+    `Nothing is changed. Such a chart needs delivery external`
   );
 }
 

@@ -25,6 +25,11 @@ export function dependencyWith(manifest: string, statefulSet: string): string | 
   return dependencyOf(partsOf(manifest).find(isIt) ?? "");
 }
 
+/** Returns the name of the subchart for each object that a subchart has rendered. */
+export function renderingSubcharts(manifest: string): string[] {
+  return partsOf(manifest).flatMap((part) => dependencyOf(part) ?? []);
+}
+
 function partsOf(manifest: string): string[] {
   return manifest.split(/^---\s*$/m);
 }

@@ -2,10 +2,14 @@ import { notApplicable, fail, judgeObserved, failIfAny, unclear, type Check } fr
 import { valueOr } from "../../read/observed";
 import { isPastStage } from "../../progress";
 import { reviewRevision } from "../../../release/helm/plainHelmRelease";
-import { docsPath, helm } from "../../../config/commands";
+import { docsPath } from "../../../config/commands";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { isRecent } from "./readHelm";
-import { helmReleaseOf } from "../../../release/release";
+import { blockedBySubcharts, UPGRADE_YOURSELF } from "../../../release/deliveryFacts";
+
+const INSTALL_HELM = "Install Helm 3.13 or newer, and put it first on your PATH.";
+const RESTORE_CHART =
+  "Upgrade the release to the chart with which the cutover began, and keep its present values.";
 
 /** Checks that this program can safely upgrade a release that was installed with plain Helm. */
 export const helmChecks: readonly Check[] = [
@@ -53,30 +57,33 @@ export const helmChecks: readonly Check[] = [
         "Helm 3.13 or newer, and an upgrade with the recorded chart and values that changes nothing";
       return judgeObserved(helmView, expected, (view) => {
         if (view === undefined) return notApplicable("the config key delivery is not helm");
+        // The delivery must not change once this program has paused the release.
+        const isPausedByUs = valueOr(release, undefined)?.pausedByUs === true;
         if (view.subcharts.length > 0)
           return fail(
-            `the chart has subcharts (${view.subcharts.join(", ")}), which Helm does not record`,
+            blockedBySubcharts(view.subcharts).found,
             expected,
+            isPausedByUs ? RESTORE_CHART : UPGRADE_YOURSELF,
           );
         if (view.version !== undefined && !isRecent(view.version))
-          return fail(`Helm ${view.version} is on the PATH`, expected);
-        if (view.changed !== undefined)
-          return failIfAny(
-            view.changed.map((one) => `${one} would change`),
-            `Helm ${view.version} changes nothing`,
-            expected,
-          );
+          return fail(`Helm ${view.version} is on the PATH`, expected, INSTALL_HELM);
+        if (view.changed !== undefined) {
+          const changes = view.changed.map((one) => `${one} would change`);
+          return failIfAny(changes, `Helm ${view.version} changes nothing`, expected);
+        }
         // Helm refuses a dry run while a revision is pending, for example one that a killed run of this
         // program left behind.
-        const isPausedByUs = valueOr(release, undefined)?.pausedByUs === true;
-        return isPausedByUs
-          ? notApplicable("this program has paused the release")
-          : unclear(view.why ?? "the dry run of the upgrade was not made", expected);
+        if (isPausedByUs) return notApplicable("this program has paused the release");
+        const judgement = unclear(view.why ?? "the dry run of the upgrade was not made", expected);
+        return view.version === undefined ? { ...judgement, remedy: INSTALL_HELM } : judgement;
       });
     },
-    remedy: (config) => [
-      "Install Helm 3.13 or newer. Run your usual Helm upgrade once, so that the recorded manifest is the one that you want. This shows it:",
-      helm(["get", "manifest", helmReleaseOf(config).name]),
-    ],
+    remedy: (_config, _now, state) =>
+      state !== undefined && valueOr(state.release, undefined)?.pausedByUs === true
+        ? "Use the Helm version with which the cutover began. If the objects still differ and you accept that, waive this check."
+        : [
+            "Run your usual Helm upgrade once, and fix what it reports, so that Helm's record is up to date. If the finding stays, as it does with a post-renderer or with generated values, this program cannot upgrade the release for you.",
+            ...UPGRADE_YOURSELF,
+          ],
   },
 ];

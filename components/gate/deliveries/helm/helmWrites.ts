@@ -27,7 +27,7 @@ export async function renderWithHelm(
   const revision = place && deployedOf(await helmRevisions(kube, place));
   const raftConfig = await pendingConfig;
   const recorded = revision && raftConfig !== "" ? helmRecord(revision) : undefined;
-  if (recorded === undefined || subcharts(recorded.chart).length > 0) return {};
+  if (recorded === undefined || subcharts(recorded).length > 0) return {};
   try {
     return { writes: await renderedWrites(config, recorded, raftConfig, timeoutMs) };
   } catch (error) {

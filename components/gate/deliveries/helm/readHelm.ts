@@ -41,15 +41,17 @@ export async function readHelm(
   if (revision === undefined) return undefined;
   const { chart, config: values, manifest } = helmRecord(revision);
   const foreign = await foreignRevisions(kube, config, await readRelease(kube, config));
-  const base = { subcharts: subcharts(chart), ...(foreign !== undefined && { foreign }) };
+  const base = { subcharts: subcharts({ chart, manifest }), ...(foreign !== undefined && { foreign }) };
+  let version: string | undefined;
   try {
-    const version = await helmVersion(timeoutMs);
+    version = await helmVersion(timeoutMs);
     if (!isRecent(version) || base.subcharts.length > 0) return { ...base, version };
     const again = await renderManifest(config, chart, values, timeoutMs);
     return { ...base, version, changed: changedObjects(manifest, again) };
   } catch (error) {
     return {
       ...base,
+      ...(version !== undefined && { version }),
       // Helm's own error message is never shown, because a template error quotes the value that it failed on,
       // which may be a secret.
       why:

@@ -15,11 +15,14 @@ import {
   STATEFUL_SET,
   UNSEAL_KEY,
   type GateFixture,
+  configOf,
 } from "../../../support/fixtures/gateFixture";
 import { withShares } from "../../../support/fixtures/movedStates";
 import { tempFolder } from "../../../support/tempFolder";
 import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../support/fixtures/argocdFixture";
+import { commandsOf } from "../../../../components/config/remedy";
+import { setConfig } from "../../../../components/config/commands";
 
 /** The config that init writes for the cluster, as the program reads it. */
 async function configFor(fixture: GateFixture, answers: Answers = {}, context = "eu", stack = "prod") {
@@ -66,6 +69,24 @@ describe("the config that init writes", () => {
   it("has one node if the user has accepted that", async () => {
     assert.equal((await configFor(helmFixture(), { replicas: 1 })).replicas, 1);
   });
+
+  for (const [chart, revision] of [
+    ["a wrapper chart", { dependencies: ["openbao"] }],
+    ["a copy of the chart with a library", { dependencies: ["common"] }],
+    [
+      "a subchart that Chart.yaml does not list",
+      { manifest: "# Source: mine/charts/openbao/templates/a.yaml\n" },
+    ],
+  ] as const)
+    it(`has delivery external for plain Helm with ${chart}, as the gate advises`, async () => {
+      assert.equal((await configFor(helmFixture(revision))).delivery, "external");
+      for (const delivery of ["helm", "flux", "external"]) {
+        const { report } = await helmFixture(revision).gate(configOf({ stage: "network", delivery }));
+        const { outcome, remedy } = report.rows.find(({ check }) => check.id === "delivery-fits")!;
+        if (delivery === "external") assert.equal(outcome, "PASS");
+        else assert.deepEqual([outcome, commandsOf(remedy)], ["FAIL", [setConfig({ delivery: "external" })]]);
+      }
+    });
 
   it("has delivery argocd for an Application with a Helm source, and external for another source", async () => {
     assert.equal((await configFor(argocdSource())).delivery, "argocd");

@@ -22,5 +22,6 @@ export const helmHazards: readonly PlantedHazard[] = [
     fixture: () => helmFixture({ dependencies: ["common"] }),
     plant: () => undefined,
     found: /subcharts \(common\)/,
+    beside: ["delivery-fits"],
   },
 ];
