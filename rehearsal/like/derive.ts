@@ -13,7 +13,7 @@ import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
 import { helmOwnerOf } from "../../components/release/record/helmName";
 import { namesOf, PLATFORM_NAMES } from "../objects/names";
-import { MOST_KEYS, rehearsesWithArgoCd, RELEASE_NAME } from "../options/options";
+import { MOST_KEYS, RELEASE_NAME } from "../options/options";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
 import { parseSeal, sealText, type SourceSeal } from "../options/seal";
 import { likePods } from "./likePods";
@@ -21,6 +21,7 @@ import { likeServerConfig } from "./likeServerConfig";
 import type { Production } from "./production";
 import { amount } from "../../components/cluster/text";
 import { usesDelivery } from "../../components/config/deliveryConfig";
+import { rehearsesHarden } from "../../components/gate/rehearsableHarden";
 
 /**
  * Average number of storage entries for one generated secret. Most secrets are in KV version 2, which stores
@@ -177,15 +178,14 @@ function likeSeal(production: Production): {
 } {
   const { config, seal: status } = production;
   const type = status?.type ?? configuredSeal(production);
-  if (unsealMethodOf(config.unseal, { ...status, type }) === "itself") {
+  const unsealMethod = unsealMethodOf(config.unseal, { ...status, type });
+  if (unsealMethod === "itself") {
     const kind = type === "transit" ? "transit" : "static";
     const what =
       type === "static" ? [] : [`the key service of your seal: the rehearsal uses its own ${kind} seal`];
     return { seal: parseSeal(kind)!, notRehearsed: what };
   }
-  // Stage harden can be rehearsed only if the keys start in a Secret and its Helm values need no merge.
-  const hardens =
-    config.harden !== undefined && !rehearsesWithArgoCd(config) && !migrationMethod(config).makesNewKeys;
+  const hardens = config.harden !== undefined && rehearsesHarden(config, unsealMethod);
   const kind =
     config.keyFile !== undefined ? "file" : config.unseal === "people" && !hardens ? "people" : "shamir";
   const same = migrationMethod(config).makesNewKeys

@@ -24,8 +24,10 @@ import {
   replicasAreUnderWay,
 } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
-import { docsPath, own } from "../../../config/commands";
+import { docsPath, own, removeConfig } from "../../../config/commands";
 import { waive } from "../../waivers";
+import { rehearsesHarden } from "../../rehearsableHarden";
+import { unsealMethodIn } from "../../seal";
 
 const HOUR_MS = 3_600_000;
 /** How far the clocks of the rehearsal's machine and this machine may differ (F60). */
@@ -64,10 +66,14 @@ export const rehearsalChecks: readonly Check[] = [
         const remaining = STAGES.filter((stage) => reaches(config.stage, stage) && !isDone(observed, stage));
         if (remaining.length === 0) return notApplicable(`stage ${config.stage} is done`);
         const accepted = acceptedEarlier(state, config);
-        const needed = remaining.filter((stage) => !accepted.includes(stage));
-        if (needed.length === 0)
+        const due = remaining.filter((stage) => !accepted.includes(stage));
+        if (due.length === 0)
           return pass("an earlier run of this migration was allowed to go this far", expected);
         if (view === undefined) return judgeThrowAway(state, config);
+        const needed = due.filter(
+          (stage) => stage !== "harden" || rehearsesHarden(config, unsealMethodIn(state, config)),
+        );
+        if (needed.length === 0) return notApplicable("a rehearsal cannot run stage harden for this server");
         if ("fault" in view) return fail(view.fault, expected);
         const { evidence } = view;
         const source = "file" in view ? view.file : `stack ${view.stack}`;
@@ -134,6 +140,10 @@ function judgeThrowAway(state: ClusterState, config: MigrationConfig): Judgement
       : fail(
           `rehearsal.throwAway is true, but namespace "${config.namespace}" is not labelled as disposable`,
           expected,
+          [
+            `If this is your real server, remove that key. Otherwise label the namespace (${docsPath("rehearsal.md#with-your-own-release")}).`,
+            removeConfig("rehearsal.throwAway"),
+          ],
         ),
   );
 }

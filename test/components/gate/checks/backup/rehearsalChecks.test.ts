@@ -22,6 +22,7 @@ import { rehearsedStages } from "../../../../../components/gate/checks/backup/re
 import { runPhases } from "../../../../../components/steps/runStep";
 import { passed } from "../../../../../components/steps/passed";
 import { StepFixture } from "../../../../support/fixtures/stepContext";
+import { landed } from "../../../../support/fixtures/movedStates";
 
 const JOURNAL = `${NS}/configmaps/openbao-raft-migration-journal`;
 /** The snapshots' time is 2026-11-24T09:00:00Z. */
@@ -61,6 +62,20 @@ describe("the rehearsal's evidence", () => {
     assert.equal(answer.outcome, "PASS", answer.found);
     assert.match(answer.found, /network, backup, cutover/);
   });
+
+  for (const [delivery, type, outcome] of [
+    ["flux", "shamir", "FAIL"],
+    ["flux", "transit", "NONE"],
+    ["argocd", "shamir", "NONE"],
+    ["external", "shamir", "NONE"],
+  ])
+    it(`is asked for stage harden only if a rehearsal runs it: ${delivery}, ${type}`, async () => {
+      const fixture = landed();
+      for (const { seal } of Object.values(fixture.servers)) seal["type"] = type;
+      const values = { stage: "harden", delivery, harden: { rootToken: "revoke" } };
+      const answer = await ask(fixture, { fault: "there is none" }, values);
+      assert.equal(answer.outcome, outcome, answer.found);
+    });
 
   it("is not asked of the rehearsal itself", async () => {
     assert.equal((await ask(standaloneFixture(), undefined)).outcome, "NONE");
