@@ -12,7 +12,10 @@ import { proveTarget } from "../access/provenTarget";
 const TRIES = 3;
 
 /** Returns true if the user answers yes. The question has no default, so that a stray Enter decides nothing. */
-export async function askDecision({ text, question }: Decision, io: Dialogue): Promise<boolean> {
+export async function askDecision(
+  { text, question }: Pick<Decision, "text" | "question">,
+  io: Dialogue,
+): Promise<boolean> {
   io.show(["", ...prose(text)].join("\n"));
   for (let triesLeft = TRIES; triesLeft > 0; triesLeft--) {
     const answer = (await io.ask(`${question} [y/n] `))?.trim() ?? "no";

@@ -58,10 +58,10 @@ const TERMINAL: Streams = { input: process.stdin, output: process.stderr };
 /** The exit code after Ctrl-C, as a shell reports it. */
 export const INTERRUPTED = 130;
 
-/** Ends the command, because the user has pressed Ctrl-C at a question. */
+/** Ends the command, because the user has pressed Ctrl-C at a question or in a rehearsal. */
 export class Interrupted extends Error {
-  constructor() {
-    super("Interrupted before the answer. To be asked again, run the same command.");
+  constructor(what: string = "Interrupted before the answer.") {
+    super(`${what} To be asked again, run the same command.`);
   }
 }
 

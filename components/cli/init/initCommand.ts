@@ -39,7 +39,6 @@ import {
   NO_TOKEN_FILE,
   resolveTokenFile,
 } from "./accessQuestions";
-import { canRehearse } from "../canRehearse";
 import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack";
 import { addIgnoreRules } from "../../cluster/gitIgnore";
 import { acceptsOneNode } from "./roomQuestion";
@@ -177,8 +176,8 @@ async function startMigration(found: Discovered, given: Answers, asked: Project)
       writeFileSync(file, stackText(found, { ...answers, replicas: 1 }, stack));
   });
   const place = placeOf(found, { stack, context: found.context });
-  // At a terminal, the first stage asks how to go on if this machine cannot rehearse.
-  const rehearses = !isTTY || canRehearse();
+  // At a terminal, the stage command offers the rehearsal.
+  const rehearses = !isTTY;
   const advise = (text: string, command: UserCommand): string[] =>
     adviceLines({ text, commands: [command] }, place);
   // The remedy is printed last, because its commands only work once the stack exists.

@@ -23,6 +23,7 @@ import {
 import type { Decision } from "../../gate/approval/decisions";
 import { askDecision } from "../decide";
 import { clean } from "../../cluster/text";
+import { offerRehearsal } from "./rehearsalOffer";
 
 /**
  * Runs the `stage` command. Only a user at a terminal gets a multi-stage run, which advances the config key `stage`.
@@ -84,6 +85,7 @@ class MultiStageReview implements Review {
   private approved: Screen | undefined;
   private readonly seenWarnings = new Set<string>();
   private readonly asked = new Set<Decision["id"]>();
+  private hasRehearsed = false;
   /** True if a decision has changed the config or the cluster. */
   hasDecided = false;
 
@@ -94,8 +96,16 @@ class MultiStageReview implements Review {
     const { io, asked } = this;
     let hasChanged = false;
     for (const decision of decisions) {
-      const { id } = decision;
-      if (asked.has(id) || io.isInterrupted() || (id === "no-rehearsal" && io.canRehearse())) continue;
+      const { id, whyRehearse } = decision;
+      if (asked.has(id) || io.isInterrupted()) continue;
+      if (whyRehearse !== undefined && this.hasRehearsed)
+        io.show(
+          prose(`The rehearsal does not count for this migration: ${clean(whyRehearse, 500)}.`).join("\n"),
+        );
+      else if (whyRehearse !== undefined && (await offerRehearsal(whyRehearse, io))) {
+        hasChanged = this.hasRehearsed = true;
+        continue;
+      }
       asked.add(id);
       await io.discardTypedAhead();
       if (!(await askDecision(decision, io))) continue;

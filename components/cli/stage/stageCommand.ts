@@ -30,7 +30,7 @@ import { phaseOf } from "../../run/phase";
 import { copyStatusOf } from "../../cluster/copyContainer";
 import type { V1Pod } from "@kubernetes/client-node";
 import { podsPath } from "../../cluster/paths";
-import { canRehearse } from "../canRehearse";
+import { rehearsalCluster, rehearseLike } from "../localRehearsal";
 import { applyDecision } from "../decide";
 import { readJournalOf } from "../../run/releaseJournal";
 
@@ -121,7 +121,8 @@ export function createStageIo(
     print,
     ask: (question) => askUser(question, { hidden: false, signal: terminal.closed }),
     discardTypedAhead,
-    canRehearse,
+    rehearsalCluster,
+    rehearse: () => rehearseLike(stack),
     applyDecision: (decision) => applyDecision(decision, folder, stack),
     askHidden: (question) => askUser(question, { hidden: true, signal: terminal.closed }),
     async pulumi(args, env) {

@@ -12,6 +12,7 @@ import { prose } from "../../gate/statusText";
 import { own, setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
 import { createIgnoredFolder } from "../../cluster/gitIgnore";
 import type { Decision } from "../../gate/approval/decisions";
+import type { RehearsalCluster } from "../localRehearsal";
 
 /** The folder for the plans that a preview saves. Git ignores it. */
 export const PLANS = ".pulumi-plans";
@@ -66,8 +67,10 @@ export interface StageIo {
    * @throws Error if the stack's migration method has no rollback to file storage that keeps every write
    */
   canUndoAlone(): boolean;
-  /** Returns true if a rehearsal can create a cluster on this machine. */
-  canRehearse(): boolean;
+  /** Returns the cluster that a rehearsal would create on this machine, or undefined if it can create none. */
+  rehearsalCluster(): RehearsalCluster | undefined;
+  /** Rehearses the stack's migration, and returns true if that has passed. */
+  rehearse(): Promise<boolean>;
   /** Carries out a decision that the user has answered with yes. */
   applyDecision(decision: Decision): Promise<void>;
   /** Asks the user a question. Returns undefined if nobody answers. */

@@ -13,6 +13,8 @@ export const decisionSchema = z.strictObject({
   /** What was found, and the consequence of a yes. */
   text: z.string(),
   question: z.string(),
+  /** Why a rehearsal is due. The command offers one first, and asks the question only if none passes. */
+  whyRehearse: z.string().optional(),
   /** What a yes does: it sets config keys, or it gives a PersistentVolume the reclaim policy Retain. */
   effect: z.union([
     z.strictObject({ config: z.record(z.string(), z.string()) }),
@@ -74,15 +76,19 @@ function retainVolume(
   };
 }
 
-/** The command asks this only on a machine that cannot rehearse. Only a migration from file storage has a trial. */
 function noRehearsal(failed: readonly Row[], { config, snapshot: state }: Gate): Decision | undefined {
   const check = "rehearsal-evidence";
-  const hasFailed = failed.some((row) => row.check.id === check);
-  if (!hasFailed || !state.path.fromFileStorage || config.rehearsal.throwAway) return undefined;
+  const row = failed.find((one) => one.check.id === check);
+  if (row === undefined || config.rehearsal.throwAway) return undefined;
+  const hasTrial = state.path.fromFileStorage && !isDataMigrated(state);
+  const risk = hasTrial
+    ? "Without a rehearsal, the migration is tried on a copy of your data, but its other steps first run on your real server."
+    : "Without a rehearsal, the remaining steps first run on your real server.";
   return {
     id: "no-rehearsal",
-    text: "This machine cannot rehearse on a throw-away cluster, which needs Docker and kind. The migration is still tried on a copy of your data before the outage, but all other steps first run on your real server. A yes records a waiver.",
-    question: "Go on with only the trial on a copy?",
-    effect: { config: waiverValues(check, "This machine cannot rehearse", config, state.takenAt) },
+    whyRehearse: row.judgement.found,
+    text: `${risk} A yes records a waiver.`,
+    question: hasTrial ? "Go on with only the trial on a copy?" : "Go on without a rehearsal?",
+    effect: { config: waiverValues(check, "Decided at the terminal", config, state.takenAt) },
   };
 }

@@ -44,7 +44,8 @@ export class FakePulumi implements StageIo {
   isRolledBack = () => Promise.resolve(this.takenBack);
   isDownInCutover = () => Promise.resolve(this.down);
   canUndoAlone = () => true;
-  canRehearse = () => false;
+  rehearsalCluster: StageIo["rehearsalCluster"] = () => undefined;
+  rehearse = () => Promise.resolve(false);
   readonly decided: Decision["id"][] = [];
   applyDecision = ({ id }: Decision): Promise<void> => Promise.resolve(void this.decided.push(id));
 

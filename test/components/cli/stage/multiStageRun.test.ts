@@ -30,7 +30,13 @@ class MultiStagePulumi extends FakePulumi {
     this.configStage = stage;
     const decisions = this.open
       .filter((id) => !this.decided.includes(id))
-      .map((id) => ({ id, text: `about ${id}`, question: `${id}?`, effect: { config: {} } }));
+      .map((id) => ({
+        id,
+        text: `about ${id}`,
+        question: `${id}?`,
+        effect: { config: {} },
+        ...(id === "no-rehearsal" && { whyRehearse: "no evidence" }),
+      }));
     this.screen = {
       ...{ findings: [`findings of ${stage}`], changes: ["the changes"], briefing: [`briefing of ${stage}`] },
       ...{ question: `${stage}?`, stopsServer: stage === "cutover", subject: "same" },
@@ -238,11 +244,28 @@ describe("the decisions of a multi-stage run", () => {
     assert.deepEqual([io.decided, io.shortCalls()], [[], ["preview"]]);
   });
 
-  it("do not offer to skip a rehearsal that this machine can run", async () => {
-    io.canRehearse = () => true;
-    assert.equal(await runMultiStage(VERIFY, io), 10);
-    assert.deepEqual(io.decided, ["one-node", "retain-volume"]);
-  });
+  const [OFFER, WAIVER, START] = ["Rehearse now? [y/n] ", "no-rehearsal? [y/n] ", "network? Type yes: "];
+  for (const [title, answers, result, questions, code] of [
+    ["go on after a rehearsal", ["y"], "counts", [OFFER, START], 0],
+    ["offer the waiver after a no to the rehearsal", ["n", "y"], undefined, [OFFER, WAIVER, START], 0],
+    ["offer the waiver after a failed rehearsal", ["y", "y"], "fails", [OFFER, WAIVER, START], 0],
+    ["do not repeat a rehearsal that the gate rejects", ["y", "y"], "differs", [OFFER, WAIVER, START], 0],
+    ["change nothing after a no to both", ["n", "n"], undefined, [OFFER, WAIVER], 10],
+  ] as const)
+    it(title, async () => {
+      let rehearsals = 0;
+      Object.assign(io, { open: ["no-rehearsal"], answers: [...answers], rehearsalCluster: () => "kind" });
+      io.rehearse = () => {
+        rehearsals++;
+        if (result === "counts") io.open = [];
+        return Promise.resolve(result !== "fails");
+      };
+      assert.equal(await runMultiStage({ ...VERIFY, stage: "network" }, io), code);
+      assert.deepEqual(
+        [io.questions, rehearsals, io.decided],
+        [questions, result === undefined ? 0 : 1, answers.at(1) === "y" ? ["no-rehearsal"] : []],
+      );
+    });
 
   it("leave the finding if the cluster refuses the change", async () => {
     io.applyDecision = () => Promise.reject(new Error("forbidden"));

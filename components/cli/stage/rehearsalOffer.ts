@@ -1,0 +1,34 @@
+import { clean } from "../../cluster/text";
+import { prose } from "../../gate/statusText";
+import { askDecision } from "../decide";
+import type { RehearsalCluster } from "../localRehearsal";
+import type { StageIo } from "./stageRun";
+
+/** docs/performance.md has the measurements. */
+const COSTS: Readonly<Record<RehearsalCluster, string>> = {
+  kind: "Allow a quarter of an hour, and the time in which kind pulls its images.",
+  built:
+    "Allow a quarter of an hour. The first time, it needs up to 20 minutes more to install Debian packages and to build its tools.",
+};
+
+/**
+ * Offers a rehearsal, and runs it after a yes.
+ * @param whyDue the gate's reason
+ * @returns true if the rehearsal has passed
+ */
+export async function offerRehearsal(whyDue: string, io: StageIo): Promise<boolean> {
+  const show = (text: string): void => io.show(["", ...prose(text)].join("\n"));
+  const cluster = io.rehearsalCluster();
+  if (cluster === undefined) {
+    show("This machine cannot rehearse the migration, which needs Docker and kind.");
+    return false;
+  }
+  const text = `A rehearsal is due: ${clean(whyDue, 500)}. It migrates a server like yours on a throw-away cluster on this machine, and only reads your real one. ${COSTS[cluster]}`;
+  await io.discardTypedAhead();
+  if (!(await askDecision({ text, question: "Rehearse now?" }, io))) return false;
+  if (await io.rehearse()) return true;
+  show(
+    "The rehearsal has not passed. Read its reason above. If one of its stages or checks has failed, the real migration may fail in the same way.",
+  );
+  return false;
+}
