@@ -38,6 +38,11 @@ export async function copyInPodObstacle(
 ): Promise<string | undefined> {
   if (set.spec?.updateStrategy?.type !== "OnDelete")
     return "server.updateStrategyType is not OnDelete, the chart's default";
+  // The kubelet counts the copy's work folder against such a limit. Raising it is not safe either: while the old pod
+  // exists, no dry run shows whether a quota would admit the new one.
+  const { containers = [], initContainers = [] } = withoutCopyContainer(set).spec?.template.spec ?? {};
+  if ([...containers, ...initContainers].some(({ resources }) => resources?.limits?.["ephemeral-storage"]))
+    return "the server's pod limits its ephemeral storage, so copying the data there could get it evicted";
   const withUser = await withImageUser(kube, set);
   const template = templateWithCopy({ set, withUser, expectedFiles: {} }, job, settings);
   const object = { apiVersion: "apps/v1", kind: "StatefulSet", metadata: { name: set.metadata?.name } };

@@ -183,6 +183,10 @@ describe("a cutover that is one restart of the pod", () => {
   const obstacles: Record<string, (fixture: StepFixture) => unknown> = {
     "is not OnDelete": ({ kube }) =>
       kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } }),
+    "limits its ephemeral storage": ({ kube }) => {
+      const initContainers = [{ name: "plugins", resources: { limits: { "ephemeral-storage": "20Mi" } } }];
+      kube.patch(STATEFUL_SET, { spec: { template: { spec: { initContainers } } } });
+    },
     "init container to StatefulSet openbao": ({ kube }) => kube.fail("mergePatch", STATEFUL_SET, 403),
     "init container to Pod openbao-0": ({ kube }) =>
       kube.answer("create", PODS, (_path, _query, pod) => {
