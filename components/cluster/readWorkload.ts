@@ -6,6 +6,7 @@ import {
   withoutCopyContainer,
   type CopyState,
   hasCopyContainer,
+  COPY_CONTAINER,
 } from "./copyContainer";
 import { at, booleanAt, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
 import { hookDelay, hookView, type HookDelay, type HookView } from "./postStartHook";
@@ -290,6 +291,8 @@ export interface PodView {
   readonly isCrashing: boolean;
   /** The state of the init container that copies the data to Raft. Only the pod of the cutover has one. */
   readonly copy?: CopyState;
+  /** For how many seconds the pod's init containers ran, without those of the copy. */
+  readonly initSeconds: number;
   readonly image: string;
   /** The names of the pod's volumes that are not deleted with it. */
   readonly lastingVolumes: readonly string[];
@@ -327,6 +330,7 @@ export function podView(object: unknown, release: string): PodView | undefined {
     ...(waitingFor !== undefined && { waitingFor }),
     isCrashing: isCrashing(status),
     ...(copy !== undefined && { copy }),
+    initSeconds: initSeconds(object),
     image: textAt(server, "image") ?? "",
     lastingVolumes: listAt(object, "spec", "volumes")
       .filter((volume) => (at(volume, "emptyDir") ?? at(volume, "ephemeral")) === undefined)
@@ -335,6 +339,20 @@ export function podView(object: unknown, release: string): PodView | undefined {
     token: serverToken(at(object, "spec")),
     labels,
   };
+}
+
+function initSeconds(pod: unknown): number {
+  return listAt(pod, "status", "initContainerStatuses")
+    .filter((one) => textAt(one, "name")?.startsWith(COPY_CONTAINER) === false)
+    .map((one) => runTimeMs(at(one, "state", "terminated")) / 1000)
+    .filter((seconds) => seconds > 0)
+    .reduce((sum, seconds) => sum + seconds, 0);
+}
+
+/** Returns for how long a terminated container ran, or NaN if its state does not say so. */
+function runTimeMs(terminated: unknown): number {
+  const time = (field: string): number => Date.parse(textAt(terminated, field) ?? "");
+  return time("finishedAt") - time("startedAt");
 }
 
 /**
@@ -352,8 +370,7 @@ function isCrashing(status: unknown): boolean {
   const previous = at(status, "lastState", "terminated");
   if (previous === undefined || booleanAt(status, "ready") === true) return false;
   if (at(status, "state", "running") === undefined) return true;
-  const time = (field: string): number => Date.parse(textAt(previous, field) ?? "");
-  return time("finishedAt") - time("startedAt") < START_MS;
+  return runTimeMs(previous) < START_MS;
 }
 
 function setsNodeId(server: unknown): boolean {

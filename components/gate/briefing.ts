@@ -29,6 +29,7 @@ import { prose } from "./statusText";
 import { addedServiceValues } from "../release/values/serviceValues";
 import { plannedServiceValues } from "./servicePlan";
 import { activePod } from "./read/server/readServers";
+import { startDelays } from "./startDelays";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
 
@@ -226,14 +227,13 @@ export function briefingRow(name: string, text: string | undefined): string[] {
  * backup counted, which may be days old, because no newer count exists.
  */
 function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
-  const { journal, path, statefulSet, roundTripMs } = state;
+  const { journal, path, roundTripMs } = state;
   const copy = path.fromFileStorage ? lastDone(valueOr(journal, []), "file-copy") : undefined;
   const entries = copy?.observed.entries;
   if (entries === undefined) return "from when the server stops until the data is on Raft";
-  const hook = valueOr(statefulSet, undefined)?.hookDelay;
   const task = unsealMethodIn(state, config) === "secret" ? "unseal" : "watch";
   const distance = distanceSeconds(roundTripMs, whyMachineIsNeeded(state) === undefined ? task : "run-job");
-  return `${describeExpectedOutage(entries, hook, distance)} on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} storage entries`;
+  return `${describeExpectedOutage(entries, { ...startDelays(state), distance })} on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} storage entries`;
 }
 
 /** Returns why this machine has to drive the steps of the outage, or undefined if the server's pod copies the data. */

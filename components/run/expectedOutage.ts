@@ -7,14 +7,28 @@ const ENTRIES_A_SECOND = 4_000;
 /** About how many sequential round trips the outage contains, by what this machine has to do in it. */
 const ROUND_TRIPS = { watch: 0, unseal: 10, "run-job": 60 } as const;
 
+/** What this installation adds to the outage, in seconds. */
+export interface OutageDelays {
+  /** The server's postStart hook. */
+  readonly hook?: HookDelay;
+  /** The user's init containers, as long as they took when the server's pod last started. */
+  readonly init?: number;
+  /** The result of `distanceSeconds`. */
+  readonly distance?: number;
+}
+
 /**
  * Estimates for how many seconds clients cannot write during the cutover of a file storage with this number
  * of entries. The estimate is slightly above the medians that `npm run bench` measured with 2 cores, a local
  * disk and OpenBao 2.4.0 (docs/performance.md). A network volume takes longer.
- * @param hook the delay by the server's postStart hook, which is added if it is known
  */
-export function expectedOutageSeconds(entries: number, hook: HookDelay = 0): number {
-  return Math.round(BASE_SECONDS + entries / ENTRIES_A_SECOND + (hook === "unknown" ? 0 : hook));
+export function expectedOutageSeconds(
+  entries: number,
+  { hook = 0, init = 0, distance = 0 }: OutageDelays = {},
+): number {
+  return Math.round(
+    BASE_SECONDS + entries / ENTRIES_A_SECOND + (hook === "unknown" ? 0 : hook) + init + distance,
+  );
 }
 
 /** Returns the seconds that the distance between this machine and the API server adds to the outage. */
@@ -24,11 +38,12 @@ export function distanceSeconds(roundTripMs: number, task: keyof typeof ROUND_TR
 
 /**
  * Returns the estimate in words, such as "about 12 s (including 5 s in which your postStart hook sleeps)".
- * @param distance the result of `distanceSeconds`
  */
-export function describeExpectedOutage(entries: number, hook: HookDelay = 0, distance = 0): string {
+export function describeExpectedOutage(entries: number, delays: OutageDelays): string {
+  const { hook = 0, init = 0, distance = 0 } = delays;
   const sleep = hook === "unknown" ? 0 : Math.round(hook);
   const included = [
+    ...(init > 0 ? [`${init} s for your init containers`] : []),
     ...(sleep > 0 ? [`${sleep} s in which your postStart hook sleeps`] : []),
     ...(distance > 0 ? [`${distance} s for this machine's distance from the cluster`] : []),
   ];
@@ -36,6 +51,6 @@ export function describeExpectedOutage(entries: number, hook: HookDelay = 0, dis
     ...(included.length > 0 ? [`including ${included.join(" and ")}`] : []),
     ...(hook === "unknown" ? ["plus the time of your postStart hook"] : []),
   ];
-  const about = `about ${expectedOutageSeconds(entries, hook) + distance} s`;
+  const about = `about ${expectedOutageSeconds(entries, delays)} s`;
   return notes.length === 0 ? about : `${about} (${notes.join(", ")})`;
 }

@@ -93,6 +93,23 @@ describe("what stage says before its question", () => {
       assert.ok(text.includes(`Outage about ${outage} on a local disk`), text);
     });
 
+  it("counts the user's init containers in the outage, but neither a sidecar nor an earlier copy", async () => {
+    const startedAt = "2026-11-01T00:00:00Z";
+    const ran = (name: string, seconds: number) => ({
+      name,
+      state: { terminated: { exitCode: 0, startedAt, finishedAt: `2026-11-01T00:00:${seconds}Z` } },
+    });
+    const sidecar = { name: "proxy", state: { running: { startedAt } } };
+    const initContainerStatuses = [ran("plugins", 12), sidecar, ran("chown", 10), ran("copy-to-raft", 30)];
+    const fixture = beforeCutover().patch("/api/v1/namespaces/openbao/pods/openbao-0", {
+      status: { initContainerStatuses },
+    });
+    assert.match(
+      await briefed(fixture, { stage: "cutover" }),
+      /Outage about 29 s \(including 22 s for your init containers\)/,
+    );
+  });
+
   it("names the new nodes, the restarts and the key shares after the replica count was raised", async () => {
     const grown = (from: number, replicas: number) =>
       briefed(withJournal(withShares(raftFixture()), landedWith(from)), {

@@ -20,6 +20,7 @@ import { server0, hasLeftOldStore } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { bao, docsPath, kubectl, removeConfig } from "../../../config/commands";
 import { waive } from "../../waivers";
+import { startDelays } from "../../startDelays";
 
 const HOUR = 3_600_000;
 /** Maximum age of a Velero backup. Two days allow a daily backup to miss one run. */
@@ -202,7 +203,7 @@ export const backupChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     observe:
-      "the number of entries in the file storage, as step file-copy counted them, and the sleeps of the server's postStart hook",
+      "the number of entries in the file storage, as step file-copy counted them, the time that the server's init containers took, and the sleeps of its postStart hook",
     judge: (state) => {
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
@@ -212,9 +213,9 @@ export const backupChecks: readonly Check[] = [
         const copy = lastDone(entries, "file-copy");
         const count = Number(copy?.observed.entries);
         if (!(count > 0)) return notApplicable("stage backup has not counted the entries yet");
-        const hook = valueOr(state.statefulSet, undefined)?.hookDelay;
-        const seconds = expectedOutageSeconds(count, hook);
-        const found = `an outage of ${describeExpectedOutage(count, hook)} for ${count} entries, on a local disk`;
+        const delays = startDelays(state);
+        const seconds = expectedOutageSeconds(count, delays);
+        const found = `an outage of ${describeExpectedOutage(count, delays)} for ${count} entries, on a local disk`;
         return seconds <= OUTAGE_SECONDS ? pass(found, expected) : fail(found, expected);
       });
     },
