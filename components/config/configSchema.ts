@@ -163,6 +163,12 @@ const rehearsal = z
       "false, or no rehearsal.stack: a stack is either the rehearsal itself, or names the stack of its rehearsal",
   });
 
+/**
+ * The full name of the rehearsal stack on a self-managed Pulumi backend. It is not built with a template
+ * string, because `pulumi new` would replace the placeholder (see `configKey`).
+ */
+export const REHEARSAL_STACK = ["organization", PROJECT, "dev"].join("/");
+
 export const MAX_READ_TIMEOUT_SECONDS = 600;
 
 /**

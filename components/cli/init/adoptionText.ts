@@ -1,8 +1,9 @@
 // Tells the user of `init` which migration was adopted, and what to type next.
+import { isDeepStrictEqual } from "node:util";
 import { currentEntries } from "../../cluster/journal";
 import { clean } from "../../cluster/text";
 import { docsPath, own } from "../../config/commands";
-import { configKey, type MigrationConfig } from "../../config/configSchema";
+import { configKey, type MigrationConfig, REHEARSAL_STACK } from "../../config/configSchema";
 import type { ClusterAccess } from "../../gate/read/clusterState";
 import { known, valueOr } from "../../gate/read/observed";
 import { isHeld } from "../../gate/read/cluster/readLease";
@@ -15,6 +16,8 @@ import { isDeadLocalProcess } from "../../cluster/lease";
 import { phaseOf, type PhaseName } from "../../run/phase";
 import { changedSettings, CONSEQUENCES, needsConsent } from "./adoptedStack";
 import type { FoundMigration } from "./findMigration";
+import { at, isMap } from "../../cluster/fields";
+import { settingsSchema } from "../../run/storedSettings";
 
 const POSITIONS: Readonly<Record<PhaseName, string>> = {
   preparing: "The server still uses its old storage.",
@@ -27,6 +30,9 @@ const POSITIONS: Readonly<Record<PhaseName, string>> = {
 /** This command is quicker than a stage, in which a new stack first looks at every finished step. */
 const UNSEAL = { text: "To end the outage:", commands: [own("unseal")] };
 
+/** The defaults, and the stack that the project's template names. */
+const UNREMARKABLE = settingsSchema.parse({ rehearsal: { stack: REHEARSAL_STACK } });
+
 /** Describes the migration, lists its settings, and names those that the user has to add. */
 export function adoptionLines(migration: FoundMigration, isTrusted: boolean = false): string[] {
   const { history, settings, whyDerived } = migration;
@@ -37,7 +43,7 @@ export function adoptionLines(migration: FoundMigration, isTrusted: boolean = fa
   // A key file on this machine overrides the stored way of unsealing, and `init` has already printed the result.
   const changed = changedSettings(migration)
     .filter(([key]) => key !== "unseal")
-    .map(([key, value]) => `  ${key}: ${clean(JSON.stringify(value), Infinity)}`);
+    .flatMap(([key, value]) => settingLines(key, value, at(UNREMARKABLE, key)));
   const risky = changedSettings(migration).filter(([key, value]) => needsConsent(key, value));
   const notes = [
     ...risky.map(([key]) => `CHECK ${key}: ${CONSEQUENCES[key]}.`),
@@ -62,6 +68,18 @@ export function adoptionLines(migration: FoundMigration, isTrusted: boolean = fa
       : ["These settings of the migration differ from the defaults:", ...changed]),
     ...notes.flatMap((note) => (note === false ? [] : prose(note))),
   ];
+}
+
+/** Returns a line such as "tls.caKey: ca.pem" for each part of a setting that differs from `usual`. */
+function settingLines(path: string, value: unknown, usual?: unknown): string[] {
+  if (isDeepStrictEqual(value, usual)) return [];
+  if (Array.isArray(value) && value.some(isMap))
+    return value.flatMap((item, index) => settingLines(`${path}[${index}]`, item));
+  if (isMap(value))
+    return Object.entries(value).flatMap(([key, inner]) =>
+      settingLines(`${path}.${key}`, inner, at(usual, key)),
+    );
+  return [`  ${clean(`${path}: ${[value].flat().join(", ") || "none"}`, Infinity)}`];
 }
 
 /** Reads the status with the adopted config, and returns OpenBao's state and the next command. */

@@ -6,8 +6,9 @@ import { isDeepStrictEqual } from "node:util";
 import { readTextFile } from "../../cluster/textFile";
 import { PROJECT_ROOT } from "../../config/projectRoot";
 import { stackFile, stackValues } from "../stackFile";
-import { outputFiles, REHEARSAL_STACK } from "./stackText";
+import { outputFiles } from "./stackText";
 import { addIgnoreRules } from "../../cluster/gitIgnore";
+import { REHEARSAL_STACK } from "../../config/configSchema";
 
 const SETTINGS = ["Pulumi.yaml", "Pulumi.dev.yaml", "Pulumi.prod.yaml"];
 /** These small files in the user's project load the code of the installed package. */

@@ -1,7 +1,7 @@
 // Renders the stack's config file that `init` writes. Each detected key gets a comment that explains it.
 import { stringify } from "yaml";
 import { docsPath } from "../../config/commands";
-import { configKey, PROJECT, type Stage } from "../../config/configSchema";
+import { configKey, type Stage } from "../../config/configSchema";
 import { unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
 import type { Discovered } from "./discover";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -24,12 +24,6 @@ export function outputFiles(stack: string): OutputFiles {
     snapshot: `raft${own}.snap`,
   };
 }
-
-/**
- * The full name of the rehearsal stack on a self-managed Pulumi backend. It is not built with a template
- * string, because `pulumi new` would replace the placeholder (see `configKey`).
- */
-export const REHEARSAL_STACK = ["organization", PROJECT, "dev"].join("/");
 
 /** What `init` knows about the key file. It keeps none of the file's keys. */
 export interface KeyFileAnswer {
@@ -104,13 +98,6 @@ export function stackText(found: Discovered, answers: Answers, stack: string): s
     ...(answers.git === undefined
       ? valuesFileEntry(found, files)
       : entry("Stage land commits the final Helm values to a branch in this clone.", "git", answers.git)),
-    ...entry(
-      "A rehearsal in this stack is accepted as evidence, as is one made with rehearse --like.",
-      "rehearsal",
-      {
-        stack: REHEARSAL_STACK,
-      },
-    ),
     "",
   ].join("\n");
 }

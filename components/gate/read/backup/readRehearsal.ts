@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
-import type { MigrationConfig } from "../../../config/configSchema";
+import { type MigrationConfig, REHEARSAL_STACK } from "../../../config/configSchema";
 import { parseEvidence, type Evidence } from "../../../run/evidence/evidence";
 import { evidenceFile, readEvidenceFile } from "../../../run/evidence/evidenceFile";
 import { clean } from "../../../cluster/text";
@@ -33,6 +33,8 @@ export async function readRehearsal(
   const exported = await readStack(stack);
   if ("evidence" in inFile)
     return exported !== undefined && lastPassed(exported) > lastPassed(inFile) ? exported : inFile;
+  // The project's template names this stack, so its absence is no mistake of the user's.
+  if (exported === undefined && stack === REHEARSAL_STACK) return inFile;
   if (exported === undefined)
     return {
       stack,

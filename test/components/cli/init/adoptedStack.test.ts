@@ -188,6 +188,14 @@ describe("init with a migration that has begun", () => {
     for (const part of [/the-last/, /their-ca/, /CHECK jobImage/]) assert.match(text, part);
   });
 
+  it("lists only the parts of a setting that somebody has chosen, by their config keys", () => {
+    const settings = settingsSchema.parse({
+      rehearsal: { stack: "organization/openbao-migration/dev", maxAgeHours: 9 },
+    });
+    const listed = adoptionLines({ history: [], settings }).filter((line) => line.startsWith(" "));
+    assert.deepEqual(listed, ["  rehearsal.maxAgeHours: 9"]);
+  });
+
   it("does not list the stored way of unsealing, which a key file on this machine overrides", () => {
     const settings = settingsSchema.parse({ unseal: "people", replicas: 5 });
     assert.deepEqual(adoptionLines({ history: [], settings }).slice(-2), [

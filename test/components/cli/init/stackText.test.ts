@@ -66,6 +66,10 @@ describe("the config that init writes", () => {
     ]);
   });
 
+  it("names no stack of a rehearsal", async () => {
+    assert.equal((await configFor(helmFixture())).rehearsal.stack, undefined);
+  });
+
   it("has one node if the user has accepted that", async () => {
     assert.equal((await configFor(helmFixture(), { replicas: 1 })).replicas, 1);
   });

@@ -18,7 +18,8 @@ describe("reading the rehearsal's stack", () => {
         call: ({ token, inputs }) => {
           assert.equal(token, "pulumi:pulumi:readStackOutputs");
           const name = String((inputs as { name: unknown }).name);
-          if (!outputs.has(name)) throw new Error(`unknown stack "${name}"`);
+          // The SDK takes the message of a gRPC error from its details.
+          if (!outputs.has(name)) throw Object.assign(new Error(), { details: `unknown stack "${name}"` });
           return { name, outputs: outputs.get(name), secretOutputNames: [] };
         },
       },
@@ -41,6 +42,12 @@ describe("reading the rehearsal's stack", () => {
       assert.deepEqual(await ask(), { fault: `there is no rehearsal.${name}.evidence.json` });
       assert.equal(await readRehearsal({ throwAway: true }), undefined);
     }
+  });
+
+  it("mentions a missing stack only if the user has chosen its name", async () => {
+    await asStack("prod");
+    assert.deepEqual(await ask("organization/openbao-migration/dev"), await ask());
+    assert.match(JSON.stringify(await ask("organization/openbao-migration/lab")), /does not exist/);
   });
 
   it("gives its evidence", async () => {
