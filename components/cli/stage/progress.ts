@@ -71,6 +71,8 @@ export class Progress {
     private readonly output: ProgressOutput,
     private readonly paint: Paint,
     private readonly now: () => number = () => performance.now(),
+    /** Such a step gets a line only if it has work to do. A new stack or program looks at all of them again. */
+    private readonly isOfEarlierStage: (step: string) => boolean = () => false,
   ) {}
 
   /** Processes one line of Pulumi's event log. */
@@ -151,7 +153,9 @@ export class Progress {
         // Pulumi's error repeats the step's output, and the failure is taken from there.
         return false;
       case "nothing-to-do":
-        if (step !== undefined) step.remark = clean(event.text);
+        if (step === undefined) return false;
+        step.remark = clean(event.text);
+        step.isSkipped ||= this.isOfEarlierStage(step.id);
         return false;
       case "skipped":
         if (step !== undefined) step.isSkipped = true;

@@ -33,6 +33,7 @@ import { podsPath } from "../../cluster/paths";
 import { rehearsalCluster, rehearseLike } from "../localRehearsal";
 import { applyDecision } from "../decide";
 import { readJournalOf } from "../../run/releaseJournal";
+import { stepsForConfig } from "../../run/plan";
 
 type Env = Readonly<Record<string, string>>;
 
@@ -87,7 +88,9 @@ export function createStageIo(
     if (!isQuiet) return runOnScreen(args, env, stream, hooks);
     if (!hasNamedLog) show(`Checking the cluster. Log: ${log.file}`);
     hasNamedLog = true;
-    progress = new Progress(isUpdate ? createProgressOutput(stream) : NO_OUTPUT, paint);
+    progress = new Progress(isUpdate ? createProgressOutput(stream) : NO_OUTPUT, paint, undefined, (step) =>
+      isOfEarlierStage(folder, stack, step),
+    );
     return log.run(args, env, progress, hooks);
   };
   const runOnce = async (args: readonly string[], env: Env): Promise<number> => {
@@ -187,6 +190,14 @@ export function createStageIo(
     },
     configuredStage,
   };
+}
+
+/** Pulumi writes the running stage into the stack's config before the first step. */
+function isOfEarlierStage(folder: string, stack: string, step: string): boolean {
+  const config = tryRead(() => stackConfig(folder, stack));
+  if (config === undefined) return false;
+  const earlier: readonly string[] = STAGES.slice(0, STAGES.indexOf(config.stage));
+  return stepsForConfig(config).some(({ id, stage }) => id === step && earlier.includes(stage));
 }
 
 /**

@@ -40,6 +40,7 @@ function followed(...events: object[]) {
     { line: (text) => lines.push(text), showRunningStep: (text) => working.push(text) },
     (_, text) => text,
     () => 0,
+    (step) => step === "file-copy",
   );
   for (const event of events) progress.handleEventLine(JSON.stringify(event));
   progress.tick();
@@ -131,6 +132,12 @@ describe("the progress of a stage", () => {
       ).lines,
       ["ok Preparing and stopping the server 0.0 s nothing to do"],
     ));
+
+  it("shows a step of an earlier stage only if it has work to do", () => {
+    const nothing = writes("file-copy", "nothing to do", { type: "nothing-to-do" });
+    assert.deepEqual(followed(begins("file-copy"), nothing, ends("file-copy")).lines, []);
+    assert.equal(followed(begins("file-copy"), ends("file-copy")).lines.length, 1);
+  });
 
   it("shows how far a step is in its own line", () => {
     const { lines, working } = followed(
