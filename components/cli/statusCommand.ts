@@ -10,6 +10,7 @@ import { statusLines } from "../gate/statusText";
 import { rehearsalAdvice } from "./rehearsalAdvice";
 import { stackConfig, stackName } from "./stackFile";
 import { paintFor, parseArguments, print, type Command } from "./terminal";
+import { phaseIn } from "../gate/progress";
 
 const STATUS_EXIT = { served: 0, unknown: 1, notServed: 12 } as const;
 
@@ -45,7 +46,7 @@ export async function liveStatus(folder: string, stack: string, afterUpdate = fa
 
 /**
  * Reads the status of the migration. It needs no OpenBao token, and writes nothing. It searches for
- * unsealers only before it advises a change of the Services.
+ * unsealers only before it advises a change of the Services, and for the last screen of stage land.
  * @param afterUpdate true if an update from this machine has just ended. A Lease that this machine still owns
  * then does not mean that a run is active.
  */
@@ -59,7 +60,9 @@ export async function readStatus(
   const hasEnded = (holder: string): boolean =>
     isDeadLocalProcess(holder) || (afterUpdate && holder.startsWith(`${machine}/`));
   const { facts, config, findUnsealers } = await readStatusFacts(configured, live, hasEnded);
-  const status = statusOf(facts, config, { stack, context: contextOf(config, live) });
+  const showsDuties = afterUpdate && phaseIn(facts).name === "landed";
+  const known = { ...facts, ...(showsDuties && { unsealers: await findUnsealers() }) };
+  const status = statusOf(known, config, { stack, context: contextOf(config, live) });
   const { availability, stages, diagnosis, run } = status;
   const unprotected = clientServices(facts, config.release)?.filter(isUnprotected) ?? [];
   // The Helm values must not change under a stage, or while the diagnosis asks for something more urgent.
@@ -69,6 +72,11 @@ export async function readStatus(
     ["available", "sealed"].includes(diagnosis.state);
   if (availability === undefined || availability.members === 1 || unprotected.length === 0 || !mayChange)
     return status;
-  const fix = protectClients(unprotected, { ...facts, unsealers: await findUnsealers() }, config, true);
+  const fix = protectClients(
+    unprotected,
+    { ...facts, unsealers: known.unsealers ?? (await findUnsealers()) },
+    config,
+    true,
+  );
   return { ...status, availability: { ...availability, fix } };
 }

@@ -6,11 +6,14 @@ import { describeKeyFile } from "../openbao/keys/keyFile";
 import { deliveryOf } from "../release/deliveryOf";
 import type { Advice } from "./advice";
 import type { StatusFacts } from "./read/readStatusFacts";
-import { unsealMethodIn } from "./seal";
+import { unsealMethodIn, sharesWereDistributed } from "./seal";
+import type { ClusterState } from "./read/clusterState";
 
 export const DUTIES_TITLE = "What you must do from now on";
 
-export function dutiesAfterLand(facts: StatusFacts, config: MigrationConfig): Advice[] {
+type DutyFacts = StatusFacts & Partial<Pick<ClusterState, "unsealers">>;
+
+export function dutiesAfterLand(facts: DutyFacts, config: MigrationConfig): Advice[] {
   return [
     {
       text: `Keep the migration's Helm values. ${whereValuesAre(config)} Your old values alone would take OpenBao down.`,
@@ -34,7 +37,7 @@ function whereValuesAre(config: MigrationConfig): string {
     : `They are in the file ${valuesFile}. ${duty}`;
 }
 
-function afterRestart(facts: StatusFacts, config: MigrationConfig): Advice {
+function afterRestart(facts: DutyFacts, config: MigrationConfig): Advice {
   const { keyFile, keySecret, replicas } = config;
   const method = unsealMethodIn(facts, config);
   if (method === "itself")
@@ -43,12 +46,23 @@ function afterRestart(facts: StatusFacts, config: MigrationConfig): Advice {
       commands: [own("status")],
     };
   const source = keyFile === undefined ? `Secret ${keySecret.name}` : describeKeyFile(keyFile);
+  const unsealer = unsealerInPod(facts);
   const sentences = [
-    "Unseal every server that restarts, unless an unsealer of your own does that.",
+    unsealer === undefined
+      ? "Unseal every server that restarts, unless an unsealer of your own does that."
+      : `Keep ${unsealer}, which unseals a server after each restart. You have to act only if a server stays sealed.`,
     ...(replicas > 1 ? ["Do not use a Service or the UI, which may not lead to the sealed server."] : []),
     method === "people"
       ? "This command guides the key holders:"
       : `This command takes the key from ${source}:`,
   ];
   return { text: sentences.join(" "), commands: [own("unseal")] };
+}
+
+/** Returns the part of the server's pod that unseals it, such as "the postStart hook", if one is known. */
+function unsealerInPod(facts: DutyFacts): string | undefined {
+  if (facts.unsealers?.known !== true || sharesWereDistributed(facts)) return undefined;
+  return facts.unsealers.value.found.find(
+    ({ part, unseals, target }) => part !== undefined && unseals && target.kind === "own-pod",
+  )?.part;
 }

@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { dutiesAfterLand } from "../../../components/gate/duties";
 import { dutyLines } from "../../../components/gate/statusText";
-import { configOf } from "../../support/fixtures/gateFixture";
+import { configOf, STATEFUL_SET } from "../../support/fixtures/gateFixture";
 import { landed } from "../../support/fixtures/movedStates";
+import { readStatus } from "../../../components/cli/statusCommand";
 
 async function linesFor(values: Record<string, unknown>, fixture = landed()): Promise<string[]> {
   const duties = dutiesAfterLand(await fixture.snapshot(), configOf(values));
@@ -36,6 +37,20 @@ describe("what the user must do after stage land", () => {
     [{ replicas: 1 }, /does that\. This command/],
   ] as const)
     it(`fits ${JSON.stringify(values)}`, async () => assert.match((await linesFor(values)).join(" "), words));
+
+  for (const [script, words] of [
+    ['bao operator unseal "$KEY"', /^Keep the postStart hook, which unseals/],
+    ['bao operator unseal -address=http://127.0.0.1:8200 "$KEY"', /^Keep the postStart hook, which unseals/],
+    ['bao operator unseal -address=http://openbao:8200 "$KEY"', /^Unseal every server/],
+    ["sleep 1", /^Unseal every server/],
+  ] as const)
+    it(`fits the hook ${script} on the last screen`, async () => {
+      const lifecycle = { postStart: { exec: { command: ["sh", "-c", script] } } };
+      const containers = [{ name: "openbao", image: "openbao:2.4.0", lifecycle }];
+      const fixture = landed().patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
+      const { duties } = await readStatus(configOf(), fixture.access, "prod", true);
+      assert.match(duties!.at(-1)!.text, words);
+    });
 
   it("asks nobody to unseal a server with auto-unseal", async () => {
     const fixture = landed();
