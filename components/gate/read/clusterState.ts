@@ -180,6 +180,8 @@ export interface ClusterState extends FluxState {
   readonly podWebhooks: Observed<readonly WebhookView[]>;
   /** How the pod template's containers differ from those of the first server's pod, apart from the node id. */
   readonly pendingContainers: Observed<readonly string[]>;
+  /** The fields in which the pod template differs from each server's pod, by the pod's name. */
+  readonly pendingFields: Observed<Readonly<Record<string, readonly string[]>>>;
   readonly quotas: Observed<readonly QuotaView[]>;
   /**
    * The results of dry runs of the pods and Jobs that the stages will create, and of pausing the HelmRelease.

@@ -25,9 +25,9 @@ import { releaseView } from "./readRelease";
 import { serverConfigView } from "./server/readServerConfig";
 import { claimView, storageClassView, volumeUses, volumeView } from "./storage/readStorage";
 import { withoutCopyContainer } from "../../cluster/copyContainer";
-import { nodeView, podView, statefulSetView, type PodView } from "../../cluster/readWorkload";
+import { nodeView, podView, statefulSetView, type PodView, ordinalOf } from "../../cluster/readWorkload";
 import type { Reader } from "./reader";
-import { pendingContainers } from "./server/pendingContainers";
+import { pendingContainers, pendingFields } from "./server/pendingContainers";
 import { foreignBackups } from "../../steps/localBackupFile";
 
 /**
@@ -172,6 +172,13 @@ export function readNamespaced(reader: Reader) {
       const pod = valueOr(all, []).find((item) => item.metadata?.name === `${release}-0`);
       return pod === undefined ? [] : pendingContainers(valueOr(one, undefined), pod);
     }),
+    pendingFields: then(Promise.all([set, podObjects]).then(known), ([one, all]) =>
+      Object.fromEntries(
+        valueOr(all, [])
+          .filter((pod) => ordinalOf(nameOf(pod), release) !== undefined)
+          .map((pod) => [nameOf(pod), pendingFields(valueOr(one, undefined), pod)]),
+      ),
+    ),
     quotas: then(list("the ResourceQuotas", `${core}/resourcequotas`), (items) => items.map(quotaView)),
   };
   const place = then(set, async (object) => {

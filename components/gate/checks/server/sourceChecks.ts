@@ -10,6 +10,7 @@ import {
   judgeExisting,
   unclear,
   type Check,
+  shortList,
 } from "../check";
 import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
 import { unsealMethodIn } from "../../seal";
@@ -222,7 +223,12 @@ export const sourceChecks: readonly Check[] = [
           failIfAny(
             pods
               .filter((pod) => pod.revision !== set.updateRevision)
-              .map((pod) => `${pod.name} is on ${pod.revision || "no revision"}, not ${set.updateRevision}`),
+              .map(({ name }) => {
+                const fields = valueOr(state.pendingFields, undefined)?.[name] ?? [];
+                return fields.length > 0
+                  ? `a restart of ${name} changes ${shortList(fields)}`
+                  : `${name} is older than the pod template, from which a setting may have been removed`;
+              }),
             set.updateRevision,
             expected,
           ),

@@ -3,6 +3,7 @@ import { at, listAt, textAt } from "../../../cluster/fields";
 import { clean } from "../../../cluster/text";
 import { NODE_ID } from "../../../release/values/raftObjects";
 import { withoutCopyContainer } from "../../../cluster/copyContainer";
+import { fieldDrift } from "../../../release/record/fieldDrift";
 
 /**
  * Describes how the containers of the pod template differ from those of the running pod, apart from the node id
@@ -25,6 +26,16 @@ export function pendingContainers(statefulSet: unknown, pod: unknown): string[] 
       (key) => `the field ${key} of container ${name} has changed`,
     );
   });
+}
+
+/**
+ * Returns the fields of the pod template that the running pod lacks or has with another value. Values are left out,
+ * because they may be secret, and so is what only the pod has, because Kubernetes and webhooks add much.
+ */
+export function pendingFields(statefulSet: unknown, pod: unknown): string[] {
+  return fieldDrift(at(withoutCopyContainer(statefulSet), "spec", "template"), pod)
+    .filter(({ how }) => how !== "added")
+    .map(({ field }) => clean(field));
 }
 
 function containersOf(spec: unknown): readonly unknown[] {

@@ -65,8 +65,12 @@ export const sourceHazards: readonly PlantedHazard[] = [
   {
     check: "pod-revision",
     title: "a change that waits for the next roll (I4)",
-    plant: (fixture) => fixture.patch(STATEFUL_SET, { status: { updateRevision: "rev-2" } }),
-    found: /openbao-0 is on rev-1, not rev-2/,
+    plant: (fixture) =>
+      fixture.patch(STATEFUL_SET, {
+        spec: { template: { metadata: { annotations: { team: "a" } } } },
+        status: { updateRevision: "rev-2" },
+      }),
+    found: /a restart of openbao-0 changes metadata\.annotations/,
   },
   {
     check: "replicas-numeric",
