@@ -112,11 +112,11 @@ export function unread(why: string, expected: string, failure: ReadFailure = "ot
 }
 
 /**
- * Returns the verdict "unknown" for a check that has read its data but cannot decide. The check's remedy
- * tells the user how to resolve that.
+ * Returns the verdict "unknown" for a check that has read its data but cannot decide. The remedy, by
+ * default the check's, tells the user how to resolve that.
  */
-export function unclear(why: string, expected: string): Judgement {
-  return { verdict: "unknown", found: why, expected };
+export function unclear(why: string, expected: string, remedy?: Remedy): Judgement {
+  return { ...fail(why, expected, remedy), verdict: "unknown" };
 }
 
 export function notApplicable(why: string): Judgement {

@@ -28,7 +28,7 @@ import { isExact, plainVersion, valuesTag } from "../server/versionChecks";
 import { tagOf } from "../../imageTag";
 import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
 import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands";
-import { writePolicy } from "../remedyParts";
+import { CLAIM_IN_DELETION, writePolicy } from "../remedyParts";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { keyPlaceNoun } from "../../../openbao/keys/keySource";
 import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks";
@@ -36,6 +36,11 @@ import { newestProof } from "../../../openbao/keys/unsealMethod";
 import { isFirstClaimReplaced } from "../../replacedVolume";
 import { waive } from "../../waivers";
 import { activePod } from "../../read/server/readServers";
+
+const STAY_ON_RAFT = [
+  "Stay on Raft, and repair the cluster there. Turn the rollback off:",
+  setConfig({ rollback: "false" }),
+];
 
 /**
  * Checks the preconditions of a rollback. The first check is the exception: it blocks the migration while a
@@ -98,10 +103,7 @@ export const rollbackChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: [
-      "Stay on Raft, and repair the cluster there. Turn the rollback off:",
-      setConfig({ rollback: "false" }),
-    ],
+    remedy: STAY_ON_RAFT,
   },
   {
     id: "rollback-every-write",
@@ -208,13 +210,13 @@ export const rollbackChecks: readonly Check[] = [
       return judgeObserved(state.claims, expected, (claims) =>
         judgeObserved(state.journal, expected, (entries) => {
           const claim = claims.find((one) => one.name === name);
-          if (claim === undefined) return fail(`no claim ${name}`, expected);
-          if (claim.terminating || claim.phase !== "Bound") {
-            return fail(
-              claim.terminating ? "the claim is being deleted" : claim.phase || "the claim has no phase",
-              expected,
-            );
-          }
+          if (claim === undefined)
+            return fail(`no claim ${name}`, expected, [
+              "If you still have its PersistentVolume or a backup of it, create the claim again from that. Otherwise this rollback is not possible, so turn it off:",
+              setConfig({ rollback: "false" }),
+            ]);
+          if (claim.terminating) return fail("the claim is being deleted", expected, CLAIM_IN_DELETION);
+          if (claim.phase !== "Bound") return fail(claim.phase || "the claim has no phase", expected);
           const progress = rollbackState(entries);
           const otherPath = pathRefusal(state.path, progress, server0(state)?.seal.storageType ?? "file");
           if (otherPath !== undefined)
@@ -224,7 +226,7 @@ export const rollbackChecks: readonly Check[] = [
               `Set the config key carry to the value that the migration used, if you have changed it. Otherwise follow ${docsPath("data-paths.md#rolling-back")}. The old store is still complete on the volume of the first server, so do not delete that volume.`,
             );
           return progress.cleanedUp
-            ? fail("the optional cleanup has deleted the file storage", expected)
+            ? fail("the optional cleanup has deleted the file storage", expected, STAY_ON_RAFT)
             : pass(`volume ${claim.volume}`, expected);
         }),
       );

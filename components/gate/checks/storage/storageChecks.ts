@@ -23,7 +23,7 @@ import type { ClusterState } from "../../read/clusterState";
 import { withFollowersDue } from "../../withFollowersDue";
 import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies";
 import { docsPath, kubectl } from "../../../config/commands";
-import { applyValues, stayWithOneNode } from "../remedyParts";
+import { applyValues, CLAIM_IN_DELETION, stayWithOneNode } from "../remedyParts";
 import type { Remedy } from "../../../config/remedy";
 import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
 import { bytesOf } from "../../../cluster/fields";
@@ -56,7 +56,7 @@ export const storageChecks: readonly Check[] = [
       return judgeObserved(claims, expected, (list) => {
         const claim = list.find((one) => one.name === name);
         if (claim === undefined) return fail(`no claim ${name}`, expected);
-        if (claim.terminating) return fail("the claim is being deleted", expected);
+        if (claim.terminating) return fail("the claim is being deleted", expected, CLAIM_IN_DELETION);
         return claim.phase === "Bound"
           ? pass(`volume ${claim.volume}`, expected)
           : fail(claim.phase || "the claim has no phase", expected);
@@ -171,7 +171,10 @@ export const storageChecks: readonly Check[] = [
           const claim = list.find((one) => one.name === `data-${release}-0`);
           const volume = all.find((one) => one.name === claim?.volume);
           if (volume === undefined)
-            return unclear("the data claim's PersistentVolume was not found", expected);
+            return unclear("the data claim's PersistentVolume was not found", expected, [
+              "The claim has to be bound to an existing volume first. This shows its state:",
+              kubectl(["describe", "pvc", `data-${release}-0`]),
+            ]);
           return volume.reclaimPolicy === "Retain"
             ? pass("Retain", expected)
             : fail(`${volume.reclaimPolicy || "no policy"} on volume ${volume.name}`, expected, [
@@ -414,7 +417,11 @@ export const storageChecks: readonly Check[] = [
             .filter((claim) => !measured.some((use) => use.claim === claim.name))
             .map((claim) => `no usage statistics for ${claim.name}`);
           return full.length === 0 && unmeasured.length > 0
-            ? unclear(shortList(unmeasured), expected)
+            ? unclear(
+                shortList(unmeasured),
+                expected,
+                "If the pod has just started, run the preview again in a few minutes. Otherwise check the free space yourself, because its kubelet does not report it.",
+              )
             : failIfAny(
                 [...full, ...unmeasured],
                 `${amount(measured.length, "volume")} with enough free space`,

@@ -145,7 +145,7 @@ function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement
     const remedy = isIncomplete
       ? "Run the preview again, in a large cluster with a higher value of the config key readTimeoutSeconds. While a read fails, the migration leaves the Services as they are, so clients can reach a sealed server."
       : `If nothing there unseals OpenBao, there is nothing to do. Otherwise let it address each pod as ${docsPath("unsealers.md")} shows, because the Services will leave out sealed servers.`;
-    return { ...unclear(gaps, expected), remedy };
+    return unclear(gaps, expected, remedy);
   });
 }
 

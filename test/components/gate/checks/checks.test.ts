@@ -178,6 +178,7 @@ describe("gate checks", () => {
       const report = reportOn(await look(), checks, settings);
       const row = report.rows.find((one) => one.check.id === hazard.check)!;
       assert.match(row.judgement.found, hazard.found);
+      if (hazard.remedy !== undefined) assert.match(printed(row.remedy), hazard.remedy);
       const complaint = row.check.severity === "block" ? ["FAIL", "UNKNOWN"] : ["WARN"];
       assert.ok(complaint.includes(row.outcome), `${row.outcome}: ${row.judgement.found}`);
       if (row.check.severity === "block") assert.equal(blocks(report), true);

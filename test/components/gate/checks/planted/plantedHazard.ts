@@ -10,6 +10,8 @@ export interface PlantedHazard {
   readonly config?: Record<string, unknown>;
   /** Words that the finding must hold. */
   readonly found: RegExp;
+  /** Words that the printed remedy must contain. @default any */
+  readonly remedy?: RegExp;
   /** Every other check that sees the same hazard from its side: it goes through only without them too. @default none */
   readonly beside?: readonly string[] | "all";
 }

@@ -31,6 +31,16 @@ export const storageHazards: readonly PlantedHazard[] = [
     found: /Lost/,
   },
   {
+    check: "data-claim-bound",
+    title: "a data claim that is being deleted (F38)",
+    plant: (fixture) =>
+      fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
+        metadata: { deletionTimestamp: "2026-11-24T08:00:00Z" },
+      }),
+    found: /being deleted/,
+    remedy: /^Do not restart the server yet.*Retain/,
+  },
+  {
     check: "openebs-volume-shared",
     title: "an OpenEBS volume that refuses a second pod (F37)",
     plant: (fixture) =>
@@ -53,6 +63,13 @@ export const storageHazards: readonly PlantedHazard[] = [
         spec: { persistentVolumeReclaimPolicy: "Delete" },
       }),
     found: /Delete/,
+  },
+  {
+    check: "reclaim-policy",
+    title: "a data claim whose volume is gone (F38)",
+    plant: ({ kube }) => kube.drop("/api/v1/persistentvolumes/pv-data-0"),
+    found: /was not found/,
+    remedy: /describe pvc data-openbao-0/,
   },
   {
     check: "claims-outlive-scaling",
@@ -129,5 +146,6 @@ export const storageHazards: readonly PlantedHazard[] = [
     fixture: raftFixture,
     plant: ({ kube }) => kube.answer("get", "/api/v1/nodes/node-1/proxy/stats/summary", () => ({ pods: [] })),
     found: /^no usage statistics for audit-openbao-1$/,
+    remedy: /check the free space yourself/,
   },
 ];

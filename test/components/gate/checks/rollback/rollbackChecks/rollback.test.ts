@@ -78,6 +78,27 @@ describe("the gate of a rollback (hazard F67)", () => {
     );
   });
 
+  const claim = `${NS}/persistentvolumeclaims/data-openbao-0`;
+  const losses: [title: string, plant: (fixture: GateFixture) => unknown, remedy: RegExp][] = [
+    [
+      "was cleaned up",
+      ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["cleanup-file-data", "act"])),
+      /Stay on Raft/,
+    ],
+    ["has lost its claim", ({ kube }) => kube.drop(claim), /create the claim again/],
+    [
+      "is on a claim that is being deleted",
+      (fixture) => fixture.patch(claim, { metadata: { deletionTimestamp: "2026-11-24T08:00:00Z" } }),
+      /cannot cancel the deletion/,
+    ],
+  ];
+  for (const [title, plant, remedy] of losses)
+    it(`says what to do if the file storage ${title} (F38)`, async () => {
+      const fixture = moved();
+      plant(fixture);
+      assert.match(findingLines(await judge(fixture)).join("\n"), remedy);
+    });
+
   it("lets a reseed of a source on file storage be taken back, whatever key the Secret holds (F67)", async () => {
     const reseed = configOf({
       stage: "replicas",
