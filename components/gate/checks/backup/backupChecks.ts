@@ -19,6 +19,7 @@ import type { ClosedNamespace } from "../../../openbao/namespaces";
 import { server0, hasLeftOldStore } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { bao, docsPath, kubectl, removeConfig } from "../../../config/commands";
+import type { MigrationConfig } from "../../../config/configSchema";
 import { waive } from "../../waivers";
 import { startDelays } from "../../startDelays";
 
@@ -256,7 +257,8 @@ export const backupChecks: readonly Check[] = [
     waivable: true,
     observe:
       "the newest Velero Backup of the namespace: its phase, its age, and the volumes that it contains. A volume counts if there is a pod volume backup, a data upload or a VolumeSnapshot for it, or if there are as many snapshots as bound PersistentVolumeClaims",
-    judge: (state, { release }) => {
+    judge: (state, config) => {
+      const { release } = config;
       const expected = `a Completed Velero backup, at most ${VELERO_HOURS} hours old, with the volume data of ${release}-0`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       // A user with permissions in only one namespace cannot list Backups. Check velero-readable reports
@@ -267,7 +269,10 @@ export const backupChecks: readonly Check[] = [
       if (newest === undefined) return fail("no Velero backup includes this namespace", expected);
       if (newest.phase !== "Completed") return fail(`${newest.name} is ${newest.phase}`, expected);
       if (newest.lostLocation !== undefined)
-        return fail(`${newest.name} is stored at ${newest.lostLocation}, which is Unavailable`, expected);
+        return fail(`${newest.name} is stored at ${newest.lostLocation}, which is Unavailable`, expected, [
+          "Repair that BackupStorageLocation, or take a backup to one that is Available.",
+          ...waiveVelero(config, state.takenAt),
+        ]);
       const hasDataVolume = newest.volumes.some((one) =>
         [`${release}-0/data`, `data-${release}-0`].includes(one),
       );
@@ -296,8 +301,8 @@ export const backupChecks: readonly Check[] = [
       );
     },
     remedy: (config, now) => [
-      `Take a Velero backup of the namespace ${config.namespace} with its volumes while the server runs, and read its warnings. If you have another backup of the volume, waive this check:`,
-      waive("velero-backup", "The volume has another backup", config, now),
+      `Take a Velero backup of the namespace ${config.namespace} with its volumes while the server runs, and read its warnings.`,
+      ...waiveVelero(config, now),
     ],
   },
   // See github.com/devantler-tech/platform#1979.
@@ -329,7 +334,7 @@ export const backupChecks: readonly Check[] = [
       });
     },
     remedy:
-      "Step key-proof of stage backup shows which key unseals the store. Save the other key elsewhere, because another store may need it. Then put the right key into the other copy. Use SOPS to edit an encrypted file.",
+      "Step key-proof of stage backup shows which key unseals the store. Save the other key elsewhere, because another store may need it. Then put the right key into the other copy. An encrypted file is reported even if its key is right. Name it in the config key git.keySecret to have it compared, or compare it yourself with SOPS.",
   },
   // See github.com/devantler-tech/platform#1979.
   {
@@ -363,6 +368,13 @@ export const backupChecks: readonly Check[] = [
     ],
   },
 ];
+
+function waiveVelero(config: MigrationConfig, now: string) {
+  return [
+    "If you have another backup of the volume, waive this check:",
+    waive("velero-backup", "The volume has another backup", config, now),
+  ];
+}
 
 function closedNamespaces(state: ClusterState | undefined): readonly ClosedNamespace[] {
   const closed = state && valueOr(state.token, undefined)?.closedNamespaces;

@@ -4,6 +4,9 @@ import { hasNewKeys, hasLeftOldStore } from "../../progress";
 import { git, removeConfig } from "../../../config/commands";
 
 const NOT_CONFIGURED = "the config key git.keySecret is not set";
+const COMMIT_COPY =
+  "Only the committed file counts, so commit it, on the branch in the config key git.branch if that branch exists.";
+const STOP_COMPARING = ["To stop comparing the file, remove its config key:", removeConfig("git.keySecret")];
 
 /** Checks the SOPS-encrypted copy of the key Secret in Git, which the config key `git.keySecret` names. */
 export const gitKeyChecks: readonly Check[] = [
@@ -32,19 +35,27 @@ export const gitKeyChecks: readonly Check[] = [
         if (view === undefined) return notApplicable(NOT_CONFIGURED);
         const { file, copy, fault } = view;
         if (copy === "same") return pass(`${file}: equal`, expected);
-        if (copy === "faulty") return fail(clean(fault ?? file, 500), expected);
+        if (copy === "faulty")
+          return fail(
+            clean(fault ?? file, 500),
+            expected,
+            `Correct the problem in the finding. ${COMMIT_COPY}`,
+          );
         if (copy === "unreadable")
           return unclear(`${file}: encrypted, and none of your age identities can decrypt it`, expected);
         if (copy !== "missing")
           return fail(`${file}: contains different keys than the Secret in the cluster`, expected);
         return reseed
           ? pass(`${file}: does not exist yet, and step git-keys will write it`, expected)
-          : fail(`${file}: no such file`, expected);
+          : fail(`${file}: no such file`, expected, [
+              `Correct the path in the config key git.keySecret, or create the file with SOPS. ${COMMIT_COPY}`,
+              ...STOP_COMPARING,
+            ]);
       });
     },
     remedy: [
-      "Edit the file with SOPS so that it contains the live keys. If SOPS cannot decrypt it, set SOPS_AGE_KEY_FILE to your age identity. To stop comparing the file, remove its config key:",
-      removeConfig("git.keySecret"),
+      `If SOPS cannot decrypt the file, set SOPS_AGE_KEY_FILE to your age identity. If its keys differ, keep a copy of it, because another store may need them. Then edit the file with SOPS so that it contains the live keys. ${COMMIT_COPY}`,
+      ...STOP_COMPARING,
     ],
   },
   {
@@ -76,7 +87,7 @@ export const gitKeyChecks: readonly Check[] = [
       });
     },
     remedy: (config) => [
-      "Install SOPS 3.10 or newer, and give .sops.yaml a rule with age and encrypted_regex. Switch the checkout to a branch, and commit or stash what this lists:",
+      "Correct the problem in the finding. Writing the file also needs SOPS 3.10 or newer, a rule with age and encrypted_regex in .sops.yaml, and a checkout that is on a branch and has no uncommitted changes. This lists the changes:",
       git("-C", config.git?.checkout ?? ".", "status"),
     ],
   },

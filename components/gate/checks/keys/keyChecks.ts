@@ -102,7 +102,12 @@ export const keyChecks: readonly Check[] = [
           const fault = keyProblem(shape);
           return fault === undefined ? [] : [`${several ? `key "${name}"` : "the unseal key"} ${fault}`];
         });
-        if (found.length === 0 && sharesProblem !== undefined) found.push(sharesProblem);
+        if (found.length === 0 && sharesProblem !== undefined)
+          return fail(
+            sharesProblem,
+            expected,
+            "In the config key keySecret.unsealKey, list only different shares of the server's present unseal key. If one is missing, add it to the Secret under a new name.",
+          );
         return failIfAny(
           found,
           shapes.map(([, { decodedBytes }]) => `${decodedBytes} bytes`).join(", "),

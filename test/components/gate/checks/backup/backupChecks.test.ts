@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gateRow";
 import { backup } from "../planted/backupHazards";
 import { NS, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
 
@@ -101,26 +101,27 @@ describe("a Velero backup by volume snapshots (I25)", () => {
 });
 
 describe("a Velero backup whose storage location is out of reach (F31)", () => {
-  const outcomeAt = (phase: string, name = "default", namespace = "velero") => {
+  const storedAt = (phase: string, name = "default", namespace = "velero") => {
     const fixture = backedUp(WHOLE, { includedNamespaces: ["openbao"], storageLocation: "default" });
     fixture.patch(BACKUP, { metadata: { namespace: "velero" } });
     fixture.kube.put(`/apis/velero.io/v1/namespaces/${namespace}/backupstoragelocations/${name}`, {
       metadata: { name, namespace },
       status: { phase },
     });
-    return judge(fixture);
+    return fixture;
   };
 
   it("restores nothing", async () => {
-    const { outcome, found } = await outcomeAt("Unavailable");
+    const { outcome, found } = await judge(storedAt("Unavailable"));
     assert.deepEqual([outcome, found], ["FAIL", "daily is stored at default, which is Unavailable"]);
+    assert.match(await gateFindings(storedAt("Unavailable")), /Repair that BackupStorageLocation/);
   });
 
   it("is none where that is another location, or it is there", async () => {
     for (const row of [
-      outcomeAt("Available"),
-      outcomeAt("Unavailable", "other"),
-      outcomeAt("Unavailable", "default", "velero-of-others"),
+      judge(storedAt("Available")),
+      judge(storedAt("Unavailable", "other")),
+      judge(storedAt("Unavailable", "default", "velero-of-others")),
     ])
       assert.equal((await row).outcome, "PASS");
   });

@@ -47,6 +47,7 @@ export const keyHazards: readonly PlantedHazard[] = [
     config: { keySecret: { unsealKey: ["unseal-key", "other-key"] } },
     plant: (fixture) => fixture.patch(SECRET, { data: { "other-key": base64(UNSEAL_KEY) } }),
     found: /"unseal-key" and "other-key" contain the same key share/,
+    remedy: /list only different shares/,
   },
   {
     check: "key-proven",

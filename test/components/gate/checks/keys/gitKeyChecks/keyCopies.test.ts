@@ -78,6 +78,11 @@ describe("copies of the key in Git (H6)", () => {
     });
   }
 
+  it("ask for a comparison by hand if they are encrypted", async () => {
+    add("k.yaml", secret({ data: { "unseal-key": "ENC[AES256_GCM,data:x]" }, sops: { version: "3" } }));
+    assert.match((await look()).text, /compare\s+it\s+yourself/);
+  });
+
   describe("of contains different keys than the Secret in the cluster (H6, I49)", () => {
     const generation = async (more: object = {}) => {
       const { outcome, found, text } = await look(checks, more, "key-copies-generation");

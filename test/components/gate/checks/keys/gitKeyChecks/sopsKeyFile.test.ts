@@ -16,6 +16,7 @@ import {
   UNSEAL_KEY,
 } from "../../../../../support/fixtures/gateFixture";
 import { concealedKeys } from "../../../../../support/fixtures/concealedKeys";
+import { printed } from "../../../../../support/printed";
 
 const FILE = "k8s/unseal.yaml";
 const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
@@ -69,7 +70,12 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     const row = report.rows.find((one) => one.check.id === id);
     const text = formatReport(report);
     for (const secret of [...Object.values(LIVE), ...Object.values(OTHER)]) assert.ok(!text.includes(secret));
-    return { outcome: row?.outcome, found: row?.judgement.found ?? "", blocks: blocks(report) };
+    return {
+      outcome: row?.outcome,
+      found: row?.judgement.found ?? "",
+      blocks: blocks(report),
+      ...(row?.outcome === "FAIL" && { remedy: printed(row.remedy) }),
+    };
   }
 
   it("passes when it holds the live keys", async () => {
@@ -91,12 +97,14 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     const seen = await look("git-key-generation");
     assert.equal(seen.blocks, true);
     assert.match(seen.found, /k8s\/unseal\.yaml: contains different keys than the Secret in the cluster/);
+    assert.match(seen.remedy!, /keep a copy of it.*commit it, on the branch/);
     const without = checks.filter(({ id }) => id !== "git-key-generation");
     assert.equal((await look("git-key-generation", {}, without)).blocks, false);
   });
 
   it("blocks one that lies in the open, one that is missing, and one that nobody here can read", async () => {
     assert.match((await look("git-key-generation")).found, /no such file/);
+    assert.match((await look("git-key-generation")).remedy!, /^Correct the path/);
     await holds(LIVE);
     sops.holdIdentity(false);
     const unread = await look("git-key-generation");
@@ -104,6 +112,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     const open = { kind: "Secret", metadata: { name: REF.name }, stringData: { "unseal-key": UNSEAL_KEY } };
     put(FILE, JSON.stringify(open));
     assert.match((await look("git-key-generation")).found, /key "unseal-key" not encrypted/);
+    assert.match((await look("git-key-generation")).remedy!, /^Correct the problem in the finding/);
   });
 
   it("before a reseed may be missing, when sops is proved to be able to write it", async () => {
@@ -135,6 +144,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
       const sink = await look("git-key-sink", RESEED);
       assert.deepEqual([sink.outcome, sink.blocks], ["FAIL", true]);
       assert.match(sink.found, found);
+      assert.match(sink.remedy!, /^Correct the problem in the finding/);
       const made = standaloneFixture();
       made.kube.put(JOURNAL, journalOf(["init", "done"]));
       assert.equal((await look("git-key-sink", RESEED, checks, made)).outcome, "NONE");
