@@ -32,7 +32,7 @@ const JOB_REMEDY: readonly RemedyPart[] = [
     "jobResources.limits.cpu": "500m",
     "jobResources.limits.memory": "512Mi",
   }),
-  "If a policy has another objection, exempt pods with the label app.kubernetes.io/managed-by: openbao-raft-migration from it.",
+  "If a policy has another objection, exempt pods with the label app.kubernetes.io/managed-by: openbao-raft-migration from it. PodSecurity cannot exempt pods by label, so relax the namespace's label pod-security.kubernetes.io/enforce if the finding names it.",
 ];
 
 /**
@@ -110,7 +110,8 @@ export const admissionChecks: readonly Check[] = [
       return judgeDryRuns(state, ["follower"], expected, () => pass("admitted", expected));
     },
     remedy: (config, _now, state) => [
-      "Change server.statefulSet.securityContext in the Helm values so that the pod meets the rule.",
+      "If the finding names a quota, raise it. If it names a LimitRange or a policy, change the Helm values so that the pod meets that rule, or exempt the servers from it.",
+      "If it names PodSecurity, change server.statefulSet.securityContext in the Helm values so that the pod meets the rule.",
       ...wholeSecurityContext(config, state, {}),
       "Or relax the namespace's label pod-security.kubernetes.io/enforce. This shows the labels:",
       kubectl(["get", "namespace", config.namespace, "--show-labels"], "cluster"),

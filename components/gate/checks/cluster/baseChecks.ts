@@ -153,6 +153,7 @@ export const baseChecks: readonly Check[] = [
             ? fail(
                 `suspended by someone, and specifies chart ${chartVersion} while ${runningChart} is running`,
                 expected,
+                `Set the chart's version back to ${plainVersion(runningChart)}, in the HelmRelease and in Git. Upgrade the chart after stage land.`,
               )
             : pass("suspended by someone", expected);
         }
@@ -166,7 +167,7 @@ export const baseChecks: readonly Check[] = [
       });
     },
     remedy: (config) => [
-      "Find out why the last upgrade did not succeed, and correct that:",
+      "If an upgrade is pending or running, wait until it has ended. Otherwise find out why the last one did not succeed, and correct that:",
       deliveryOf(config).advice.showFailure(config),
     ],
   },

@@ -39,7 +39,7 @@ export const budgetChecks: readonly Check[] = [
       });
     },
     remedy:
-      "Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set server.ha.disruptionBudget.enabled to true in the Helm values.",
+      "Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set server.ha.disruptionBudget.enabled to true in the Helm values. If it is true already, create the chart's budget again from the release's rendered manifest.",
   },
   // See openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; github.com/devantler-tech/platform#2028.
   {

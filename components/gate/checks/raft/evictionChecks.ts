@@ -138,6 +138,7 @@ export const evictionChecks: readonly Check[] = [
         '  karpenter.sh/do-not-disrupt: "true"',
       ]),
       keepRest("server.annotations"),
+      `Remove the annotation ${ASKS_FOR_EVICTION} if the finding names it. If a node is about to be removed, exclude it from your autoscaler's scale-down, or wait until the server runs on another node.`,
     ],
   },
 ];

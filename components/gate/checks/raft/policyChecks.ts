@@ -71,17 +71,26 @@ export const policyChecks: readonly Check[] = [
         if (closed.length > 0) return fail(shortList(closed), expected);
         const denying = untestedDenials(policies, subjects);
         return denying.length > 0
-          ? unclear(`the probe pods cannot test the deny rules of ${titles(denying)}`, expected)
+          ? unclear(`the probe pods cannot test the deny rules of ${titles(denying)}`, expected, [
+              "Exempt the server's pods from these deny rules.",
+              ...waiveOpenPorts(config, state.takenAt),
+            ])
           : pass("no policy closes a port for single servers", expected);
       })(state, config);
     }),
     remedy: (config, now) => [
       "Let the policy select all servers, by the labels of the StatefulSet's selector. Stage network then opens the ports between them.",
-      "If you know that the ports are open, waive this check:",
-      waive("policies-per-pod", "The ports are open between all servers", config, now),
+      ...waiveOpenPorts(config, now),
     ],
   },
 ];
+
+function waiveOpenPorts(config: MigrationConfig, now: string) {
+  return [
+    "If you know that the ports are open, waive this check:",
+    waive("policies-per-pod", "The ports are open between all servers", config, now),
+  ];
+}
 
 /** Gives `judge` the user's own policies. The policy openbao-raft only covers what they restrict already. */
 function withPolicies(
@@ -143,7 +152,7 @@ function judgeEgress(
       remedy,
     );
   const why = `it is not certain that ${titles(restricting)} lets ${pods} reach ${targets}, and the probe pods cannot test it`;
-  return { ...unclear(why, expected), remedy };
+  return unclear(why, expected, remedy);
 }
 
 /** Describes the Raft ports that are closed in a direction which the policy openbao-raft does not cover. */

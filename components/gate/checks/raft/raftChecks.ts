@@ -21,6 +21,9 @@ import {
 } from "../../progress";
 import { amount } from "../../../cluster/text";
 import { bao, docsPath, setConfig } from "../../../config/commands";
+import type { MigrationConfig } from "../../../config/configSchema";
+import type { Remedy } from "../../../config/remedy";
+import type { ClusterState } from "../../read/clusterState";
 import { applyValues, runStage } from "../remedyParts";
 
 /**
@@ -80,7 +83,12 @@ export const raftChecks: readonly Check[] = [
       const expected = "no postStart hook, or one that ends immediately";
       return judgeExisting(statefulSet, "the StatefulSet", expected, ({ hook }) => {
         if (hook === undefined) return pass("no postStart hook that waits", expected);
-        if (hook.seconds === undefined) return fail(`the postStart hook ${hook.how}`, expected);
+        if (hook.seconds === undefined)
+          return fail(
+            `the postStart hook ${hook.how}`,
+            expected,
+            "The hook has to end within podTimeoutSeconds even if the server stays sealed. If it does not, limit its loop or lower the number of rounds in server.postStart.",
+          );
         const totalMinutes = Math.ceil((hook.seconds * (config.replicas - 1)) / 60);
         return fail(
           `${hook.how}: up to ${hook.seconds} s for each follower, and ${totalMinutes} min for stage replicas. The run continues when the hook ends`,
@@ -173,7 +181,7 @@ export const raftChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: restoreVoters(),
+    remedy: votersRemedy,
   },
   {
     id: "raft-healthy",
@@ -207,7 +215,7 @@ export const raftChecks: readonly Check[] = [
         );
       });
     },
-    remedy: restoreVoters(),
+    remedy: votersRemedy,
   },
   // See openbao-helm _helpers.tpl openbao.pdb.maxUnavailable.
   {
@@ -224,7 +232,13 @@ export const raftChecks: readonly Check[] = [
       if (replicas > 1) return notApplicable("the config has more than one replica");
       const isChartBudgetOff = valueOr(release, undefined)?.pdbOff === true;
       const found = `the migration ends with one node${isChartBudgetOff ? "" : ", which a drain cannot evict"}`;
-      return fail(found, "three nodes, or a waiver if one node is enough");
+      const remedy =
+        "If one node is enough, there is nothing to do. Otherwise set the config key replicas to 3.";
+      return fail(
+        found,
+        "three nodes, or a waiver if one node is enough",
+        isChartBudgetOff ? remedy : undefined,
+      );
     },
     remedy: "To let nodes drain, set server.ha.disruptionBudget.enabled to false in the Helm values.",
   },
@@ -282,3 +296,14 @@ export const raftChecks: readonly Check[] = [
     remedy: (config) => ["Set server.updateStrategyType to OnDelete.", applyValues(config)],
   },
 ];
+
+/** If the config key replicas was lowered after the followers had joined, no voter is missing. */
+function votersRemedy({ replicas }: MigrationConfig, _now: string, state?: ClusterState): Remedy {
+  const running = (state && valueOr(state.statefulSet, undefined)?.replicas) ?? 0;
+  if (state === undefined || running <= replicas || !replicasWereAdded(state, running))
+    return restoreVoters();
+  return [
+    "Lowering the config key replicas does not remove servers that have joined. Set it back:",
+    setConfig({ replicas: String(running) }),
+  ];
+}

@@ -80,7 +80,7 @@ export const raftStartChecks: readonly Check[] = [
       });
     },
     remedy: [
-      "Leave server.service.active and server.serviceAccount.serviceDiscovery enabled, and remove server.service.clusterIP from the Helm values. If a quota is named, raise it. This shows the quotas:",
+      "Leave server.service, server.service.active and server.serviceAccount.serviceDiscovery enabled, and remove server.service.clusterIP from the Helm values. If a quota is named, raise it. This shows the quotas:",
       showQuotas(),
     ],
   },

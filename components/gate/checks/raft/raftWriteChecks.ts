@@ -22,6 +22,9 @@ import { amount } from "../../../cluster/text";
 import { docsPath, pulumi } from "../../../config/commands";
 import { applyValues, stayWithOneNode, showQuotas } from "../remedyParts";
 
+const UNDECIDED =
+  "The API server could not complete the dry run. If the finding names a webhook, repair that webhook, or exempt the object from it. Then run the preview again.";
+
 /**
  * Checks with dry runs, before the server is stopped, that the API server will accept the objects that the
  * Helm values for Raft and a rollback need.
@@ -189,6 +192,7 @@ function judgeLabel(
   return (label.answer === "refused" ? fail : unclear)(
     `${routeChange}, which is refused: ${label.words}`,
     expected,
+    label.answer === "refused" ? undefined : UNDECIDED,
   );
 }
 
@@ -199,9 +203,9 @@ function judgeLabel(
 function judgeDryRuns(views: readonly WriteView[], expected: string): Judgement {
   if (views.length === 0) return notApplicable("no object has to be created or changed");
   const tried = views.filter(({ lacks }) => lacks === undefined);
-  for (const [answer, judge] of [
-    ["refused", fail],
-    ["unknown", unclear],
+  for (const [answer, judge, remedy] of [
+    ["refused", fail, undefined],
+    ["unknown", unclear, UNDECIDED],
   ] as const) {
     const [first, ...others] = tried.filter((one) => one.answer === answer);
     if (first === undefined) continue;
@@ -209,6 +213,7 @@ function judgeDryRuns(views: readonly WriteView[], expected: string): Judgement 
     return judge(
       `${first.what}: ${first.words}${names.length === 0 ? "" : `; the same applies to ${shortList(names)}`}`,
       expected,
+      remedy,
     );
   }
   return pass(amount(tried.length, "dry run"), expected);

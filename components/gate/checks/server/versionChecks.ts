@@ -52,7 +52,13 @@ export const versionChecks: readonly Check[] = [
         return pass(`storage ${config.storage ?? "?"}, audit ${devices}`, expected);
       });
     },
-    remedy: (config) => ["Correct server.standalone.config in the Helm values.", applyValues(config)],
+    remedy: (config, _now, state) => [
+      state !== undefined && hasValuesAheadOfStop(state)
+        ? "Correct server.ha.raft.config in the Helm values. Do not restart the server."
+        : "Correct server.standalone.config in the Helm values.",
+      "If the setting is in an additional config file, correct it there.",
+      applyValues(config),
+    ],
   },
   {
     id: "listener-tls",

@@ -86,7 +86,10 @@ export const fieldChecks: readonly Check[] = [
         views.length === 0 ? notApplicable("there is no HelmRelease") : pass("admitted", expected),
       );
     }),
-    remedy: EXEMPT_RELEASE,
+    remedy: [
+      EXEMPT_RELEASE,
+      "If the finding names another rule, such as one against spec.suspend, exempt the HelmRelease from that rule.",
+    ],
   },
 ];
 

@@ -26,6 +26,7 @@ export const admissionHazards: readonly PlantedHazard[] = [
     plant: (fixture) => refuse(fixture, /^openbao-raft-probe/, RESTRICTED),
     found:
       /^Pod openbao-raft-probe-0: HTTP 403 Forbidden pods "x" is forbidden: violates PodSecurity "restricted:latest": seccompProfile; the same applies to Pod openbao-raft-probe-client-0/,
+    remedy: /relax the namespace's label/,
   },
   {
     check: "probe-pods-admitted",
@@ -68,6 +69,13 @@ export const admissionHazards: readonly PlantedHazard[] = [
     title: "Pod Security that refuses a pod of the StatefulSet's template (F59)",
     plant: (fixture) => refuse(fixture, /^openbao-1$/, RESTRICTED),
     found: /^Pod openbao-1: .*violates PodSecurity/,
+  },
+  {
+    check: "followers-admitted",
+    title: "a quota that refuses a follower's pod (F59)",
+    plant: (fixture) => refuse(fixture, /^openbao-1$/, "exceeded quota: small"),
+    found: /exceeded quota/,
+    remedy: /names a quota, raise it/,
   },
   {
     check: "followers-quota",

@@ -17,6 +17,7 @@ export const baseHazards: readonly PlantedHazard[] = [
         status: { history: [{ chartVersion: "0.29.2", status: "deployed" }] },
       }),
     found: /suspended by someone, and specifies chart 0\.30\.0 while 0\.29\.2 is running/,
+    remedy: /version back to 0\.29\.2/,
   },
   {
     check: "api-reachable",
@@ -104,6 +105,7 @@ export const baseHazards: readonly PlantedHazard[] = [
     title: "a HelmRelease whose newest generation Flux has not seen yet (F53)",
     plant: ({ kube }) => kube.put(RELEASE, unseen(kube.peek(RELEASE)!)),
     found: /^Ready is True .*observed 0/,
+    remedy: /wait until it has ended/,
   },
   {
     check: "clock-skew",

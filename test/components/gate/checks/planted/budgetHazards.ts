@@ -50,6 +50,7 @@ export const budgetHazards: readonly PlantedHazard[] = [
     fixture: flippedFixture,
     plant: ({ kube }) => kube.drop(`${BUDGETS}/openbao`),
     found: /^none$/,
+    remedy: /create the chart's budget again/,
   },
   {
     check: "disruption-budget-value",

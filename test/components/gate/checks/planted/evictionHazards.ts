@@ -40,6 +40,7 @@ export const evictionHazards: readonly PlantedHazard[] = [
     title: "an annotation for the descheduler (I41)",
     plant: (fixture) => annotated(fixture, { "descheduler.alpha.kubernetes.io/evict": "" }),
     found: /^annotation descheduler\.alpha\.kubernetes\.io\/evict$/,
+    remedy: /Remove the annotation descheduler/,
   },
   {
     check: "evictable-pods",
@@ -55,6 +56,7 @@ export const evictionHazards: readonly PlantedHazard[] = [
         spec: { taints: [{ key: "DeletionCandidateOfClusterAutoscaler", effect: "PreferNoSchedule" }] },
       }),
     found: /^node node-0 is about to be removed \(taint DeletionCandidateOfClusterAutoscaler\)$/,
+    remedy: /exclude it from your autoscaler/,
   },
   {
     check: "evictable-pods",

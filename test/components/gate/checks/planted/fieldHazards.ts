@@ -44,5 +44,6 @@ export const fieldHazards: readonly PlantedHazard[] = [
         throw new KubeError(`PATCH ${path}: HTTP 400  ${words}`, 400, "");
       }),
     found: /^HelmRelease openbao: HTTP 400 +admission webhook "validate\.kyverno/,
+    remedy: /names another rule/,
   },
 ];

@@ -4,9 +4,10 @@ import {
   NS,
   raftFixture,
   raftFixtureAfter,
+  RELEASE,
   STATEFUL_SET,
 } from "../../../../support/fixtures/gateFixture";
-import { template } from "./hazardParts";
+import { server, template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
 /** The server's container with a postStart hook, else as it is. */
@@ -33,6 +34,14 @@ export const raftHazards: readonly PlantedHazard[] = [
     found: /^the migration ends with one node, which a drain cannot evict$/,
   },
   {
+    check: "one-node",
+    title: "one node without the chart's budget (I36)",
+    plant: (fixture) => fixture.patch(RELEASE, server({ ha: { disruptionBudget: { enabled: false } } })),
+    found: /with one node$/,
+    remedy: /replicas to 3/,
+    config: { replicas: 1 },
+  },
+  {
     check: "raft-leader",
     title: "two voters, of which one does not stay up (F42)",
     fixture: raftFixture,
@@ -56,6 +65,7 @@ export const raftHazards: readonly PlantedHazard[] = [
     title: "a postStart hook without a bound",
     plant: (fixture) => fixture.patch(STATEFUL_SET, hooked("until bao status; do sleep 2; done")),
     found: /a loop whose length is not known/,
+    remedy: /even if the server stays sealed/,
   },
   {
     check: "liveness-probe",
@@ -92,12 +102,30 @@ export const raftHazards: readonly PlantedHazard[] = [
     found: /3 leader/,
   },
   {
+    check: "raft-voters",
+    title: "replicas lowered after the followers have joined (F43)",
+    plant: () => undefined,
+    found: /^3 voters/,
+    remedy: /Set it back:\s.*replicas.3/,
+    fixture: () => raftFixtureAfter("replicas"),
+    config: { replicas: 1 },
+  },
+  {
     check: "raft-healthy",
     title: "a follower that was sealed after stage verify (F43)",
     fixture: () => raftFixtureAfter("verify"),
     plant: ({ servers }) => (servers["openbao-1"]!.seal["sealed"] = true),
     config: { stage: "land" },
     found: /^openbao-1 is sealed$/,
+  },
+  {
+    check: "raft-healthy",
+    title: "replicas lowered after stage verify (F43)",
+    plant: () => undefined,
+    found: /^voter openbao-1/,
+    remedy: /Set it back:\s.*replicas.3/,
+    fixture: () => raftFixtureAfter("verify"),
+    config: { stage: "land", replicas: 1 },
   },
   {
     check: "replicas-landed",

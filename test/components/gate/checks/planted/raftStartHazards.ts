@@ -50,6 +50,13 @@ export const raftStartHazards: readonly PlantedHazard[] = [
     found: /the leader's pod would not get the label/,
   },
   {
+    check: "raft-services",
+    title: "a chart with all Services disabled (F54)",
+    plant: (fixture) => fixture.patch(RELEASE, server({ service: { enabled: false } })),
+    found: /Service is disabled/,
+    remedy: /Leave server\.service, /,
+  },
+  {
     check: "shared-claims",
     title: "a claim that only one node can mount (I42)",
     plant: (fixture) => {

@@ -85,6 +85,14 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
     found: /^Ingress openbao: HTTP 422/,
   },
   {
+    check: "raft-objects-admitted",
+    title: "a dry run that ends in a server error (F59)",
+    plant: ({ kube }) => kube.fail("create", /poddisruptionbudgets/, 500, "InternalError"),
+    found: /HTTP 500/,
+    remedy: /could not complete the dry run/,
+    beside: ["replica-objects-admitted"],
+  },
+  {
     check: "replica-objects-admitted",
     title: "a policy that allows at most two replicas (F59)",
     plant: (fixture) => rule(fixture, STATEFUL_SET, (body) => body.includes('"replicas":3')),
@@ -115,6 +123,15 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
         { annotations: { "external-dns.alpha.kubernetes.io/hostname": "bao.example.test" } },
       ),
     found: /^external-dns would send bao.example.test to Service openbao-standby, too/,
+  },
+  {
+    check: "clients-served",
+    title: "a dry run of the label that ends in a server error (I7)",
+    plant: (fixture) =>
+      withIngress(fixture).kube.fail("mergePatch", `${NS}/pods/openbao-0`, 500, "InternalError"),
+    found: /HTTP 500/,
+    remedy: /could not complete the dry run/,
+    beside: ["sealed-traffic"],
   },
   {
     check: "added-load-balancers",

@@ -48,6 +48,7 @@ export const versionHazards: readonly PlantedHazard[] = [
         }),
       ),
     found: /2 storage blocks/,
+    remedy: /server\.standalone\.config.*\s.*additional config file/,
   },
   {
     check: "server-config",

@@ -170,6 +170,10 @@ describe("check server-egress (I10, F49)", () => {
       assert.match(await verdict(withCilium(CILIUM, spec)), /^NONE/);
       assert.match(await verdict(withCilium(CLUSTER_WIDE, spec)), /^UNKNOWN/);
       assert.match(await verdict(withCilium(CLUSTER_WIDE, spec), {}, "policies-per-pod"), /^UNKNOWN/);
+      assert.match(
+        await gateFindings(withCilium(CLUSTER_WIDE, spec)),
+        /Exempt the server's pods from these deny rules/,
+      );
     });
 
     it("knows the labels that Cilium derives from the ServiceAccount", async () => {

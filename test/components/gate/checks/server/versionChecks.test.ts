@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { versionChecks } from "../../../../../components/gate/checks/server/versionChecks";
-import { gateRow } from "../../../../support/gateRow";
-import { configOf, raftFixture, RELEASE, standaloneFixture } from "../../../../support/fixtures/gateFixture";
+import { askedSource, RAFT, withRaftValues } from "../../../../support/fixtures/externalFixture";
+import { gateFindings, gateRow } from "../../../../support/gateRow";
+import {
+  configOf,
+  NS,
+  raftFixture,
+  RELEASE,
+  standaloneFixture,
+} from "../../../../support/fixtures/gateFixture";
 
 const check = (name: string) => versionChecks.find(({ id }) => id === name)!;
 const WITH_TLS = { tls: { caSecret: "bao-ca", caFile: "/openbao/tls/ca.crt" } };
@@ -47,6 +54,18 @@ describe("gate check listener-tls (F61)", () => {
     const { verdict: said, found } = await verdict(mutual, WITH_TLS);
     assert.equal(said, "fail");
     assert.match(found, /no client certificate/);
+  });
+});
+
+describe("gate check server-config (I27)", () => {
+  it("names the Raft config once the values for Raft are applied", async () => {
+    const fixture = withRaftValues(askedSource()).patch(`${NS}/configmaps/openbao-config`, {
+      data: { "extraconfig-from-values.hcl": `${RAFT}\ninitialize "x" {}` },
+    });
+    assert.match(
+      await gateFindings(fixture, { delivery: "external", stage: "cutover" }),
+      /Correct server\.ha\.raft\.config/,
+    );
   });
 });
 
