@@ -22,6 +22,7 @@ import { bao, docsPath, kubectl, removeConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { waive } from "../../waivers";
 import { startDelays } from "../../startDelays";
+import type { RemedyPart } from "../../../config/remedy";
 
 const HOUR = 3_600_000;
 /** Maximum age of a Velero backup. Two days allow a daily backup to miss one run. */
@@ -369,7 +370,7 @@ export const backupChecks: readonly Check[] = [
   },
 ];
 
-function waiveVelero(config: MigrationConfig, now: string) {
+function waiveVelero(config: MigrationConfig, now: string): RemedyPart[] {
   return [
     "If you have another backup of the volume, waive this check:",
     waive("velero-backup", "The volume has another backup", config, now),

@@ -21,6 +21,7 @@ import {
   type Check,
   type Judgement,
 } from "../check";
+import type { RemedyPart } from "../../../config/remedy";
 
 /**
  * Evaluates the network policies against the labels that each server will really have. These checks name a certain
@@ -85,7 +86,7 @@ export const policyChecks: readonly Check[] = [
   },
 ];
 
-function waiveOpenPorts(config: MigrationConfig, now: string) {
+function waiveOpenPorts(config: MigrationConfig, now: string): RemedyPart[] {
   return [
     "If you know that the ports are open, waive this check:",
     waive("policies-per-pod", "The ports are open between all servers", config, now),

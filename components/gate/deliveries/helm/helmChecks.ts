@@ -74,8 +74,8 @@ export const helmChecks: readonly Check[] = [
         // Helm refuses a dry run while a revision is pending, for example one that a killed run of this
         // program left behind.
         if (isPausedByUs) return notApplicable("this program has paused the release");
-        const judgement = unclear(view.why ?? "the dry run of the upgrade was not made", expected);
-        return view.version === undefined ? { ...judgement, remedy: INSTALL_HELM } : judgement;
+        const why = view.why ?? "the dry run of the upgrade was not made";
+        return unclear(why, expected, view.version === undefined ? INSTALL_HELM : undefined);
       });
     },
     remedy: (_config, _now, state) =>
