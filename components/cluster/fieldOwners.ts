@@ -58,8 +58,16 @@ export function managersOf(object: unknown): readonly ManagedFields[] {
  * it. It never throws.
  */
 export function ownersOf(object: unknown, path: FieldPath): FieldOwner[] {
-  return managersOf(object)
-    .filter(({ fieldsV1 }) => includesField(fieldsV1, path))
+  const entries = managersOf(object);
+  // A map is also listed as empty after others have taken all its keys. It is atomic only if nobody lists a key of it.
+  const isAtomic = (map: FieldPath): boolean =>
+    entries.every(({ fieldsV1 }) => Object.keys(nodeAt(fieldsV1, map) ?? {}).length === 0);
+  const atomicMaps = path
+    .slice(1)
+    .map((_, depth) => path.slice(0, depth + 1))
+    .filter(isAtomic);
+  return entries
+    .filter(({ fieldsV1 }) => [path, ...atomicMaps].some((one) => nodeAt(fieldsV1, one) !== undefined))
     .map(toFieldOwner);
 }
 
@@ -98,18 +106,14 @@ export function toFieldOwner(entry: ManagedFields): FieldOwner {
   };
 }
 
-/**
- * Returns true if a `fieldsV1` tree includes `path`. An empty node on the way means that the manager owns
- * everything below that node.
- */
-function includesField(fields: unknown, path: FieldPath): boolean {
+/** Returns the node of a `fieldsV1` tree at `path`, if the tree has one. */
+function nodeAt(fields: unknown, path: FieldPath): Record<string, unknown> | undefined {
   let node = asMap(fields);
-  for (const [depth, key] of path.entries()) {
-    const name = `f:${key}`;
-    if (!Object.hasOwn(node, name)) return depth > 0 && Object.keys(node).length === 0;
-    node = asMap(node[name]);
+  for (const key of path) {
+    if (!Object.hasOwn(node, `f:${key}`)) return undefined;
+    node = asMap(node[`f:${key}`]);
   }
-  return true;
+  return node;
 }
 
 function asMap(value: unknown): Record<string, unknown> {

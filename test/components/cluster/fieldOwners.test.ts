@@ -43,6 +43,17 @@ describe("the owners of a field", () => {
     assert.equal(owned({}), false);
   });
 
+  it("are not those who created a map whose keys another manager has taken", () => {
+    const managedFields = [
+      managedBy("kubectl-client-side-apply", "Update", T0, [REPLICAS.slice(0, -1)]),
+      managedBy("other", "Update", T1, [REPLICAS]),
+    ];
+    assert.deepEqual(
+      ownersOf({ metadata: { managedFields } }, REPLICAS).map(({ manager }) => manager),
+      ["other"],
+    );
+  });
+
   it("do not count where a subresource is written, and are read from any JSON", () => {
     const status = { manager: "m", subresource: "status", fieldsV1: { "f:spec": {} } };
     assert.deepEqual(ownersOf({ metadata: { managedFields: [status] } }, ["spec", "suspend"]), []);
