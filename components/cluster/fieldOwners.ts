@@ -80,12 +80,19 @@ export function disowningPatch({
   metadata,
 }: {
   metadata?: { managedFields?: readonly ManagedFields[] };
-}): object | undefined {
+}): { metadata: object } | undefined {
   const all = metadata?.managedFields ?? [];
   const others = all.filter(({ manager = "" }) => !isOurs({ manager }));
   return others.length === all.length || others.length === 0
     ? undefined
     : { metadata: { managedFields: others } };
+}
+
+/** Returns the entry with one more field. */
+export function withField(entry: ManagedFields, path: FieldPath): ManagedFields {
+  const fieldsV1 = structuredClone(asMap(entry.fieldsV1));
+  path.reduce((node, key) => asMap((node[`f:${key}`] ??= {})), fieldsV1);
+  return { ...entry, fieldsV1 };
 }
 
 export function isOurs({ manager }: Pick<FieldOwner, "manager">): boolean {

@@ -2,7 +2,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import type { PauseRecord } from "./pause/pauseRecord";
 import type { StepContext, Obstacle } from "../run/step";
 import type { DeliveryFacts } from "./deliveryFacts";
-import type { Release } from "./release";
+import type { Release, ReleaseName } from "./release";
 import type { Landing, OverrideLanding } from "./landing";
 
 /**
@@ -41,6 +41,12 @@ export interface Delivery extends DeliveryFacts {
    * migration (F69)
    */
   resume(ctx: StepContext, release: Release, before: PauseRecord): Promise<void>;
+  /** Returns the API paths of the tool's objects that this program patches, besides those that it pauses. */
+  patchedObjects?(ctx: StepContext, release: Release): Promise<string[]>;
+  /** After the pause, makes the tool a field manager of the values that this program has set and Git has, too. */
+  adoptValues?(ctx: StepContext): Promise<void>;
+  /** Returns the patch that the object at `path` still needs before this program gives up its fields, if any. */
+  handBackPatch?(name: ReleaseName, path: string, object: KubeObject): { metadata: object } | undefined;
   /** Waits, with a timeout, until no operation on the paused release is in progress. */
   waitIdle(ctx: StepContext): Promise<Release>;
   /** Waits, with a timeout, until the resumed release has been applied. */

@@ -174,6 +174,8 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["land-git",             "landGit",           "",     EVERY,    "F69"],
     ["resume",               "resume",            "keys", EVERY,    "I39 F53 F69"],
     ["zero-drift",           "zeroDrift",         "",     EVERY,    "I39 I1 F53 F69"],
+    ["hand-back",            "handBack",          "",     EVERY,    "I39",
+      { input: ({ externalSecrets }) => ({ externalSecrets }) }],
     ["ending",               "ending",            "keys", EVERY,    "F38 I12"],
   ],
   harden: [

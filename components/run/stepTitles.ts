@@ -55,6 +55,7 @@ const TITLES: Readonly<Record<PlannedStep, string>> = {
   "land-git": "Writing the Helm values to keep",
   resume: "Resuming what the cutover paused",
   "zero-drift": "Checking the live objects for drift",
+  "hand-back": "Handing your objects back",
   ending: "Removing the migration's Jobs",
   "inventory-harden": LISTING,
   "seal-values": "Applying the values for the new seal",

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { MigrationConfig } from "../config/configSchema";
 import { migrationMethod } from "../config/migrationMethod";
-import type { JournalEntry } from "../cluster/journal";
+import { type JournalEntry, isEntryOf } from "../cluster/journal";
 import type { KubeReader } from "../cluster/kubeClient";
 import { containsCredential } from "../openbao/config/targetValues";
 import { existingRaftConfig, raftTarget } from "../release/values/raftTarget";
@@ -36,7 +36,10 @@ export async function readLiveConfig(
   journal: readonly JournalEntry[],
 ): Promise<LiveConfig> {
   const release = await readRelease(kube, config);
-  if (!migrationMethod(config).fromFileStorage && wantsRaft(release) && !release.hasRaftLayer) {
+  const hasRaftLayer =
+    release.hasRaftLayer ||
+    journal.filter(isEntryOf("hand-back", "act")).some(({ observed }) => observed.hadRaftLayer);
+  if (!migrationMethod(config).fromFileStorage && wantsRaft(release) && !hasRaftLayer) {
     return { maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES };
   }
   const largest = largestFile(journal);

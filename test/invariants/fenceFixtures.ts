@@ -25,6 +25,7 @@ import {
   SCALE,
   SECRETS,
   raftValues,
+  PODS,
 } from "../support/fixtures/stepContext";
 import { follower } from "../../components/steps/replicas/follower";
 import { FollowerFixture } from "../support/fixtures/followerFixture";
@@ -36,6 +37,7 @@ import { carryFixtures, scriptOf, fixtures, withServiceValues } from "../support
 import { tempFolder } from "../support/tempFolder";
 import { UPGRADE_ANNOTATION, fluxRelease } from "../../components/release/flux/helmRelease";
 import { ArgocdFixture, RAFT_LAYER } from "../support/fixtures/argocdFixture";
+import { CHART_REVISION } from "../../components/cluster/copyContainer";
 
 type Make = (fixture: StepFixture) => StepFixture | Promise<StepFixture>;
 
@@ -82,6 +84,12 @@ const further: Readonly<Record<string, Make>> = {
     if (fixture.context.input.step !== "ending") return fixture;
     const status = { conditions: [{ type: "Complete", status: "True" }] };
     fixture.kube.put(`${JOBS}/left`, { metadata: { name: "left", labels: OUR_LABELS }, status });
+    return fixture.done("resume");
+  },
+  /** Landed, with a pod that has copied the data. */
+  copiedInPod: (fixture) => {
+    if (fixture.context.input.step !== "hand-back") return fixture;
+    fixture.kube.patch(`${PODS}/openbao-0`, { metadata: { annotations: { [CHART_REVISION]: "rev-2" } } });
     return fixture.done("resume");
   },
   /** A killed run has left its Job. */

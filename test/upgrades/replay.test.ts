@@ -25,10 +25,11 @@ const WORK: Readonly<Record<string, Partial<Record<Point, string>>>> = {
     cutover: "fence-file-storage",
     replicas: "fence-file-storage service-values",
     verify: "fence-file-storage service-values restart-nodes compare-restarted",
-    land: "fence-file-storage ending",
+    land: "fence-file-storage hand-back ending",
   },
-  "729c86a": { land: "fence-file-storage ending" },
+  "729c86a": { land: "fence-file-storage hand-back ending" },
   "80648c44": { verify: "service-values" },
+  c603e2e2: { land: "hand-back" },
 };
 const INTERRUPTED: Partial<Record<Point, string>> = { stopped: "carry", copied: "flip" };
 

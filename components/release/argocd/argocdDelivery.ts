@@ -18,7 +18,7 @@ import {
   terminateSync,
   waitForRunningSync,
 } from "./applicationRequests";
-import { applicationPath, describeApplication } from "./argoApplications";
+import { applicationPath, describeApplication, applicationsOf } from "./argoApplications";
 import { argocdFacts } from "./argocdFacts";
 import { pauseSync, resumeSync } from "./argoSync";
 import {
@@ -57,6 +57,7 @@ export const argocdDelivery: Delivery = {
   apply,
   repair,
   removeRaftObjects,
+  patchedObjects: async ({ kube, input }) => (await applicationsOf(kube, input)).map(applicationPath),
   override: argocdLanding,
   // After stage land, the user commits each change.
   changeValues: () => Promise.resolve(),

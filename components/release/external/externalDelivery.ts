@@ -10,6 +10,7 @@ import { readRelease } from "../releaseReader";
 import { removeIfExists } from "../../cluster/kubeClient";
 import { layerPath } from "../values/layers";
 import { untilApplied } from "../untilApplied";
+import { applicationPath, applicationsOf } from "../argocd/argoApplications";
 
 /**
  * The delivery for a chart that is deployed by a tool that this program does not control. The user gives that
@@ -48,6 +49,7 @@ export const externalDelivery: Delivery = {
   resumeAutoSync: resumeSync,
   pauseSelfHeal,
   resumeSelfHeal,
+  patchedObjects: async ({ kube, input }) => (await applicationsOf(kube, input)).map(applicationPath),
 
   // The desired values are stored in the external tool, so there is nothing to patch.
   patchValues: () => Promise.resolve(),

@@ -12,7 +12,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { isPauseActive, originalValues } from "../values/originalValues";
-import { wantsRaft } from "../release";
+import { wantsRaft, PAUSED_ANNOTATION } from "../release";
 import { type HelmRelease, fluxRelease } from "./helmRelease";
 import { OPERATOR_MANAGER } from "./resourceSet";
 import { applierOf, type Applier } from "./fluxOwner";
@@ -54,9 +54,7 @@ export interface FieldConflict {
  */
 export function ownersRecord(release: HelmRelease): Record<string, string> {
   const hasRecord = release.metadata?.annotations?.[OWNERS_ANNOTATION] !== undefined;
-  return hasRecord && (isPauseActive(fluxRelease(release)) || wantsRaft(fluxRelease(release)))
-    ? {}
-    : ownersNow(release);
+  return hasRecord && (isPausedByUs(release) || wantsRaft(fluxRelease(release))) ? {} : ownersNow(release);
 }
 
 /** Returns the annotation that records the HelmRelease's current field managers. */
@@ -76,13 +74,13 @@ export function ownersNow(release: HelmRelease): Record<string, string> {
  * the HelmRelease's Kustomization or ResourceSet, Flux's helm-controller, and tools that a person runs.
  */
 export function fieldConflicts(release: HelmRelease): FieldConflict[] {
-  const recorded = isPauseActive(fluxRelease(release)) ? recordedOwners(release) : undefined;
+  const recorded = isPausedByUs(release) ? recordedOwners(release) : undefined;
   return WRITTEN_FIELDS.flatMap((path) => {
     const field = path.join(".");
     const expected = (owner: FieldOwner): boolean => {
       if (recorded === undefined) return isPausedWithUs(owner, applierOf(release));
       const then = recorded[field] ?? [];
-      return then.includes(describeOwner(owner)) || isAsRecorded(release, path, owner, then);
+      return then.includes(describeOwner(owner)) || isAsRecorded(release, path, owner);
     };
     return foreignOwners(release, path)
       .filter((owner) => !expected(owner))
@@ -99,7 +97,7 @@ export function describeConflict({ field, owner }: FieldConflict): string {
  * map from manager name to value paths. Never throws.
  */
 export function takenFrom(release: HelmRelease): ReadonlyMap<string, readonly string[]> {
-  const recorded = isPauseActive(fluxRelease(release)) ? recordedOwners(release) : undefined;
+  const recorded = isPausedByUs(release) ? recordedOwners(release) : undefined;
   const found = new Map<string, string[]>();
   for (const path of OWNED_VALUES) {
     const field = [...VALUES, ...path];
@@ -125,6 +123,12 @@ export function wasFromGit(release: HelmRelease, path: FieldPath): boolean {
   return owners.some((description) => GIT_MANAGERS.some((manager) => description.startsWith(manager)));
 }
 
+/** Returns true if the field manager owned this field before the pause. */
+export function wasOwner(release: HelmRelease, path: FieldPath, { manager, operation }: FieldOwner): boolean {
+  const owners = recordedOwners(release)?.[path.join(".")] ?? [];
+  return owners.some((description) => description.startsWith(`${manager} (${operation},`));
+}
+
 /**
  * Describes the field manager that set `field`, or returns undefined if `managedFields` does not show
  * one. A removed field has no manager, so in that case the description names the object's most recent other
@@ -142,6 +146,11 @@ export function whoResumed(object: KubeObject, field: FieldPath = ["spec", "susp
     : `the field was removed; the last other writer was ${describeOwner(newest)}`;
 }
 
+/** The record outlasts the pause until the hand-back, and a HelmRelease that the user had suspended stays suspended. */
+function isPausedByUs(release: HelmRelease): boolean {
+  return isPauseActive(fluxRelease(release)) && PAUSED_ANNOTATION in (release.metadata?.annotations ?? {});
+}
+
 function foreignOwners(object: unknown, path: FieldPath): FieldOwner[] {
   return ownersOf(object, path).filter((owner) => !isOurs(owner));
 }
@@ -156,21 +165,13 @@ function isPausedWithUs({ manager }: FieldOwner, applier: Applier | undefined): 
  * timestamp also advances when the manager writes other fields. This applies only until this program has
  * written its own values.
  */
-function isAsRecorded(
-  release: HelmRelease,
-  path: FieldPath,
-  owner: FieldOwner,
-  recorded: readonly string[],
-): boolean {
+function isAsRecorded(release: HelmRelease, path: FieldPath, owner: FieldOwner): boolean {
   const value = path.slice(VALUES.length);
   const original = originalValues(fluxRelease(release));
   if (original === undefined || !OWNED_VALUES.some((owned) => owned.join() === value.join())) return false;
   if (OWNED_VALUES.some((owned) => ownersOf(release, [...VALUES, ...owned]).some(isOurs))) return false;
   const now = path.reduce<unknown>((node, key) => record(node)[key], release);
-  const same = recorded.some((description) =>
-    description.startsWith(`${owner.manager} (${owner.operation},`),
-  );
-  return same && isDeepStrictEqual(now, original[value.join(".")]);
+  return wasOwner(release, path, owner) && isDeepStrictEqual(now, original[value.join(".")]);
 }
 
 function recordedOwners(release: HelmRelease): Readonly<Record<string, readonly string[]>> | undefined {

@@ -30,6 +30,7 @@ import {
 import { RECONCILE, applierOf } from "./fluxOwner";
 import { fluxLanding } from "./fluxLanding";
 import { ownedValues } from "../values/serviceValues";
+import { adoptFromGit, helmReleasePatch, reconciledObjects } from "./fluxHandBack";
 
 /**
  * The delivery for a chart that Flux's helm-controller deploys from a HelmRelease. The HelmRelease is
@@ -48,6 +49,9 @@ export const fluxDelivery: Delivery = {
   resume: (ctx, release, before) => resumeFromGit(ctx, requireHelmRelease(release), before),
   apply: applyOnce,
   repair: repairValues,
+  patchedObjects: reconciledObjects,
+  adoptValues: adoptFromGit,
+  handBackPatch: helmReleasePatch,
 
   async waitIdle(ctx) {
     const idle = await ctx.kube.waitFor<HelmRelease>(

@@ -1,7 +1,7 @@
 import type { EveryStep } from "../../cluster/stepFacts";
 import { differenceLine, valueDifferences } from "../values/valueDifferences";
 import { ownedValues } from "../values/serviceValues";
-import { OWNERS_ANNOTATION, ownersNow } from "./fieldConflicts";
+import { ownersNow } from "./fieldConflicts";
 import { appliedSince, describeReadyCondition, runSeconds, type Kustomization } from "./fluxObjects";
 import { restorePatch, VALUES_ANNOTATION, valuesAsRecord } from "../values/originalValues";
 import {
@@ -53,8 +53,7 @@ export async function resumeFromGit(
   if (owner !== undefined) await resumeOwner(ctx, owner, before[owner], patched);
   else if (isAppliedByResourceSet(release)) await resumeResourceSets(ctx, before, patched);
   const patch = unpausePatch(before[path]);
-  const records = { [VALUES_ANNOTATION]: null, [OWNERS_ANNOTATION]: null };
-  const annotations = { ...patch.metadata.annotations, ...records, ...requestNow() };
+  const annotations = { ...patch.metadata.annotations, [VALUES_ANNOTATION]: null, ...requestNow() };
   await ctx.kube.mergePatch(path, { ...patch, metadata: { annotations } });
 }
 

@@ -33,8 +33,8 @@ export class ReplicaChange extends pulumi.ComponentResource {
         values: replicasLayer(replicas, serviceValues),
       },
       // The values are kept when Pulumi deletes this resource, because going back to one replica would lose
-      // the quorum.
-      { parent: this, retainOnDelete: true },
+      // the quorum. Step hand-back removes the annotations, and a refresh must not bring them back.
+      { parent: this, retainOnDelete: true, ignoreChanges: ["metadata.annotations"] },
     );
     this.registerOutputs({});
   }

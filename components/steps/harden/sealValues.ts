@@ -17,6 +17,7 @@ import { readServerState } from "../../server/serverState";
 import { sealInGit } from "./sealInGit";
 import { asRefusal, wantedSeal } from "./wantedSeal";
 import { untilApplied } from "../../release/untilApplied";
+import { handBackObjects } from "../../release/handBack";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -67,6 +68,7 @@ export const sealValues: Step<"seal-values"> = {
     );
     const missing = () => findMissingSetting(ctx, wanted);
     await delivery.changeValues(ctx, release, patch, missing);
+    await handBackObjects(ctx);
     if (!commits && patch !== undefined)
       await showValues(ctx, "The servers keep running as they are.", "set", patch);
     const what = `${delivery.who} to apply the values`;

@@ -2,14 +2,15 @@
 // them paused.
 // Before: the rollback has ended. The paused objects are either resumed, or wait until Git selects the
 // standalone server again.
-// After: all paused objects are resumed. Until Git selects the standalone server, this step refuses and
-// explains why, and each `pulumi up` checks again.
+// After: all paused objects are resumed, and this program is no field manager of them. Until Git selects the
+// standalone server, this step refuses and explains why, and each `pulumi up` checks again.
 import { checkGitIsStandalone } from "../land/gitProof";
 import { writersOf, isPaused } from "../../release/pause/pauseRecord";
 import { resumeWithoutRestart } from "../land/resuming";
 import type { Step, Facts, Observation } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import { refuseRaft, refusalUnlessOnFileStorage } from "./rollbackResume";
+import { handBackObjects, handBackPatches } from "../../release/handBack";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -25,8 +26,10 @@ export const rollbackFlux: Step<"rollback-flux"> = {
     // Check all paused objects, not only the HelmRelease: a run that died may have resumed only the
     // HelmRelease, or paused only its owner. Check `suspend` too, because an object that somebody resumed by
     // hand keeps the pause annotation.
-    if (!(await writersOf(ctx)).some(isPaused))
-      return { state: "done", observed: { suspended: release.suspended } };
+    if (!(await writersOf(ctx)).some(isPaused)) {
+      const state = (await handBackPatches(ctx)).size === 0 ? "done" : "todo";
+      return { state, observed: { suspended: release.suspended } };
+    }
     const refusal = await refusalUnlessOnFileStorage(ctx);
     if (refusal !== undefined) return refusal;
     const proof = await checkGitIsStandalone(ctx, release);
@@ -40,7 +43,10 @@ export const rollbackFlux: Step<"rollback-flux"> = {
         };
   },
 
-  act: resumeWithoutRestart,
+  async act(ctx) {
+    if ((await writersOf(ctx)).some(isPaused)) await resumeWithoutRestart(ctx);
+    await handBackObjects(ctx);
+  },
 
   async verify(ctx): Promise<Facts<"rollback-flux">> {
     return { suspended: await refuseRaft(ctx) };

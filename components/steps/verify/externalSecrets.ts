@@ -111,6 +111,12 @@ function isNewer(now: ExternalSecret["status"], old: ExternalSecret["status"]): 
     : version !== old?.syncedResourceVersion;
 }
 
+/** Returns the API paths of the configured ExternalSecrets that exist. */
+export async function externalSecretPaths(ctx: StepContext): Promise<string[]> {
+  const paths = await Promise.all(configuredSecrets(ctx).map((one) => findPath(ctx, one)));
+  return paths.filter((path) => path !== undefined);
+}
+
 function configuredSecrets(ctx: StepContext): readonly SecretRef[] {
   return ctx.input.externalSecrets ?? [];
 }

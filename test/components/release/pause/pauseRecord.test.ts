@@ -19,11 +19,12 @@ import {
   UPGRADE,
 } from "../../../support/fixtures/fluxWriters";
 import { UPGRADE_ANNOTATION } from "../../../../components/release/flux/helmRelease";
+import { handBack } from "../../../../components/steps/land/handBack";
 
 const JOURNAL = `/api/v1/namespaces/openbao/configmaps/${JOURNAL_NAME}`;
 const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 
-describe("resuming puts back exactly what was there", () => {
+describe("stage land puts back exactly what was there", () => {
   const cases: Record<string, Before> = {
     "nothing was set": {},
     "suspend: false was written out": { release: { suspend: false }, owner: { suspend: false } },
@@ -49,6 +50,7 @@ describe("resuming puts back exactly what was there", () => {
       await fixture.runAs(pause);
       assert.notDeepEqual(asFound(fixture), found);
       await landAndResume(fixture);
+      await fixture.runAs(handBack);
       assert.deepEqual(asFound(fixture), found);
     });
   }
@@ -63,6 +65,7 @@ describe("resuming puts back exactly what was there", () => {
     await assert.rejects(fixture.runAs(pause), /killed/);
     await fixture.runAs(pause);
     await landAndResume(fixture);
+    await fixture.runAs(handBack);
     assert.deepEqual(asFound(fixture), found);
   });
 

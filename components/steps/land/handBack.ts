@@ -1,0 +1,38 @@
+// Before: step resume has resumed everything that was paused.
+// After: this program is no field manager of the objects that deploy and run the server, and the HelmRelease has no
+// annotation of Pulumi's. The StatefulSet counts the pod that has copied the data as updated. No pod has restarted.
+import { handBackObjects, handBackPatches } from "../../release/handBack";
+import { readRelease } from "../../release/releaseReader";
+import { type Facts, type Observation, type Step, verifiedByAct } from "../../run/step";
+import { externalSecretPaths } from "../verify/externalSecrets";
+
+declare module "../../cluster/stepFacts" {
+  interface StepRegistry {
+    /** `hadRaftLayer` keeps what the HelmRelease's field managers showed. `denied` counts the objects that are left. */
+    "hand-back": { file: "handBack"; facts: { hadRaftLayer: boolean; denied: number } };
+  }
+}
+
+export const handBack: Step<"hand-back", Facts<"hand-back">> = {
+  id: "hand-back",
+
+  async observe(ctx): Promise<Observation<"hand-back">> {
+    if ((await ctx.journal.done("resume")) === undefined)
+      return {
+        state: "refuse",
+        hazard: "F72",
+        why: "step resume is not done, so the release is still paused",
+      };
+    // The journal does not decide this, because a stack with a new Pulumi state patches the HelmRelease again.
+    if ((await handBackPatches(ctx, await externalSecretPaths(ctx))).size === 0)
+      return { state: "done", observed: {} };
+    return {
+      state: "todo",
+      observed: { hadRaftLayer: (await readRelease(ctx.kube, ctx.input)).hasRaftLayer },
+    };
+  },
+
+  act: async (ctx) => ({ denied: await handBackObjects(ctx, await externalSecretPaths(ctx)) }),
+
+  verify: verifiedByAct,
+};
