@@ -14,6 +14,7 @@ import { landedClaims, alertClaim } from "./landedClaims";
 import type { ArgoCdReview } from "./argoCdReview";
 import type { FluxReview } from "./fluxReview";
 import type { Claim } from "./claim";
+import { handedBackClaim } from "./handedBackClaim";
 
 export interface AfterMigration {
   readonly options: RehearsalOptions;
@@ -45,6 +46,7 @@ export async function claimsAfterMove(
   if (!includesStage(options, "land")) return sinceCutover;
   return [
     ...sinceCutover,
+    await handedBackClaim(kube, options),
     ...(rehearsesWithArgoCd(options) ? [] : await landedClaims(kube, checkout, options.replicas)),
     ...(options.cleanup ? await cleanupClaims(kube, names) : []),
     ...(options.context === undefined ? [await alertClaim(kube, names)] : []),

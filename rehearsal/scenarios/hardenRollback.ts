@@ -86,7 +86,8 @@ async function interruptAndRollBack(
   const { revision } = await readRendered(kube, options.names);
   const now = (await kube.get<Release>(release)).spec?.values ?? {};
   const values = exactPatch(now, spec?.values ?? {});
-  if (values !== undefined) await kube.mergePatch(release, { spec: { values } });
+  if (values !== undefined)
+    await kube.mergePatch(release, { spec: { values } }, { fieldManager: "kubectl-patch" });
   await deleteHardenBranch(checkoutIn(run.runDir));
   const hasNewRevision = revision !== before.revision;
   await waitFor("the former values to be applied", APPLIED_SECONDS, async () => {

@@ -235,7 +235,9 @@ async function applyObjects(
     ...secrets,
     ...rest,
   ];
-  for (const object of all) await kube.create(collectionOf(object), object);
+  // The objects stand for those of a user, so the program's own field manager must not create them.
+  for (const object of all)
+    await kube.create(collectionOf(object), object, { fieldManager: "kubectl-create" });
   log(`applied ${all.map(({ kind, metadata }) => `${kind}/${metadata?.name}`).join(", ")}`);
 }
 

@@ -44,7 +44,11 @@ export async function upgradeSource(kube: KubeClient, upgrade: Upgrade): Promise
   if (!usesDelivery("flux", variant)) await apply(variant);
   else {
     const tag = image.split(":").at(-1);
-    await kube.mergePatch(HELM_RELEASE, { spec: { values: { server: { image: { tag } } } } });
+    await kube.mergePatch(
+      HELM_RELEASE,
+      { spec: { values: { server: { image: { tag } } } } },
+      { fieldManager: "kubectl-patch" },
+    );
   }
   const usesNewImage = (set: V1StatefulSet | undefined) =>
     set?.spec?.template.spec?.containers.some((one) => one.image === image) ?? false;

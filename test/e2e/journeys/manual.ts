@@ -196,6 +196,10 @@ export function manual(): void {
     assert.ok(steady(shown).includes(question), question);
   });
 
+  it("leaves a StatefulSet that counts the first pod as updated, although it has not restarted", () => {
+    assert.equal(kubectl("get", "statefulsets", "-o", "jsonpath={.items[0].status.updatedReplicas}"), "3");
+  });
+
   it("asks the key holders six times, and shows no key share and no token", () => {
     assert.equal(rounds, 6);
     assert.ok([...keys.unseal_keys_b64, keys.root_token].every((secret) => !shown.includes(secret)));
