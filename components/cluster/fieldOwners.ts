@@ -59,7 +59,8 @@ export function managersOf(object: unknown): readonly ManagedFields[] {
  */
 export function ownersOf(object: unknown, path: FieldPath): FieldOwner[] {
   const entries = managersOf(object);
-  // A map is also listed as empty after others have taken all its keys. It is atomic only if nobody lists a key of it.
+  // In managedFields, an empty map means that its manager owns the whole map, or that other managers have taken all
+  // its keys. The first is assumed only if no manager lists a key of that map.
   const isAtomic = (map: FieldPath): boolean =>
     entries.every(({ fieldsV1 }) => Object.keys(nodeAt(fieldsV1, map) ?? {}).length === 0);
   const atomicMaps = path

@@ -69,7 +69,7 @@ function detectSubcharts(revision: HelmRevision | undefined): DetectedDelivery {
     const names = revision === undefined ? [] : subcharts(helmRecord(revision));
     return names.length === 0 ? {} : { subcharts: names };
   } catch {
-    // The checks that need the record's content report that it cannot be decoded.
+    // Helm's release Secret cannot be decoded. The gate reports that, so the detection goes on without it.
     return {};
   }
 }

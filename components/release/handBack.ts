@@ -53,7 +53,7 @@ export async function handBackObjects(ctx: StepContext, more?: readonly string[]
   );
 }
 
-/** Sends the patch. If the object has changed meanwhile, the caller's next round reads it again. */
+/** Sends the patch, and returns true if the API server denies it. After a conflict, the caller has to try again. */
 async function isDenied(ctx: StepContext, path: string, patch: object): Promise<boolean> {
   try {
     await ctx.kube.mergePatch(path, patch);
@@ -100,7 +100,8 @@ function nextPatch(
   path: string,
   object: KubeObject,
 ): { metadata: object } | undefined {
-  // The pod that has copied the data differs from this revision only by its finished init container.
+  // The first pod started with an extra init container, which copied the data, so the StatefulSet counts it as outdated.
+  // The annotation names the StatefulSet's revision without that container.
   const revision = object.metadata?.annotations?.[CHART_REVISION];
   if (revision)
     return {

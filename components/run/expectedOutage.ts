@@ -7,7 +7,7 @@ const ENTRIES_A_SECOND = 4_000;
 /** About how many sequential round trips the outage contains, by what this machine has to do in it. */
 const ROUND_TRIPS = { watch: 0, unseal: 10, "run-job": 60 } as const;
 
-/** What this installation adds to the outage, in seconds. */
+/** The seconds by which the user's pod and connection lengthen the outage. */
 export interface OutageDelays {
   /** The server's postStart hook. */
   readonly hook?: HookDelay;

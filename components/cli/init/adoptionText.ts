@@ -30,7 +30,7 @@ const POSITIONS: Readonly<Record<PhaseName, string>> = {
 /** This command is quicker than a stage, in which a new stack first looks at every finished step. */
 const UNSEAL = { text: "To end the outage:", commands: [own("unseal")] };
 
-/** The defaults, and the stack that the project's template names. */
+/** The settings that a takeover does not list, because nobody chose them: the defaults and the template's rehearsal stack. */
 const UNREMARKABLE = settingsSchema.parse({ rehearsal: { stack: REHEARSAL_STACK } });
 
 /** Describes the migration, lists its settings, and names those that the user has to add. */

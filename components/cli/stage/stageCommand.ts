@@ -192,7 +192,7 @@ export function createStageIo(
   };
 }
 
-/** Pulumi writes the running stage into the stack's config before the first step. */
+/** Returns true if the step belongs to a stage before the running one, which the stack's config names. */
 function isOfEarlierStage(folder: string, stack: string, step: string): boolean {
   const config = tryRead(() => stackConfig(folder, stack));
   if (config === undefined) return false;

@@ -146,7 +146,10 @@ export function whoResumed(object: KubeObject, field: FieldPath = ["spec", "susp
     : `the field was removed; the last other writer was ${describeOwner(newest)}`;
 }
 
-/** The record outlasts the pause until the hand-back, and a HelmRelease that the user had suspended stays suspended. */
+/**
+ * Returns true while this program has paused the HelmRelease. `spec.suspend` alone does not show that, because a
+ * HelmRelease that the user had suspended stays suspended afterwards.
+ */
 function isPausedByUs(release: HelmRelease): boolean {
   return isPauseActive(fluxRelease(release)) && PAUSED_ANNOTATION in (release.metadata?.annotations ?? {});
 }

@@ -1,5 +1,5 @@
-// Gives the fields of the HelmRelease that this program has written an owner again. A field without one would stay when
-// the user removes it from the manifest.
+// Makes Flux or the user's tool the field manager of the HelmRelease's fields that this program has written.
+// Server-side apply removes a field that has left the manifest only if the applying manager owns it.
 import { isOurs, ownersOf, toFieldOwner, withField, type FieldPath } from "../../cluster/fieldOwners";
 import { at, textAt } from "../../cluster/fields";
 import type { StepContext } from "../../run/step";
