@@ -13,15 +13,17 @@ const SHOWN = 20;
  * Compares the server's data with the test data that was loaded: every KV version, ciphertexts, tokens,
  * logins and certificates. This check does not use the migration's own comparison of the content, so it can
  * find differences which that comparison misses.
+ * @param tokens false for a recorded store, because the tokens of the test data expire after a day or two
  * @returns one line for each difference, without secret values. The list is empty if everything matches.
  */
 export async function verifySource(
   bao: OpenBao,
   rootToken: string,
   content: SourceContent,
+  { tokens = true }: { readonly tokens?: boolean } = {},
 ): Promise<string[]> {
   const root = baoSession(bao, rootToken);
-  return [...(await checkKv(root, content)), ...(await checkEngines(root))];
+  return [...(await checkKv(root, content)), ...(await checkEngines(root, tokens))];
 }
 
 /**
@@ -84,7 +86,7 @@ function same(actual: unknown, expected: unknown): boolean {
  * ciphertexts, looks up each token, logs in, and reads the certificates.
  * @returns one line for each item that no longer works. The list is empty if everything works.
  */
-async function checkEngines(root: BaoSession): Promise<string[]> {
+async function checkEngines(root: BaoSession, withTokens: boolean): Promise<string[]> {
   const path = `${KV2_MOUNT}/data/${WITNESS_PATH}`;
   const { status, body } = await root.reply("GET", path, undefined, [404]);
   if (status !== 200)
@@ -108,7 +110,7 @@ async function checkEngines(root: BaoSession): Promise<string[]> {
       return answer["plaintext"] === plaintext;
     });
   }
-  for (const [name, token] of Object.entries(witness.tokens)) {
+  for (const [name, token] of Object.entries(withTokens ? witness.tokens : {})) {
     await expect(`token "${name}"`, async () => {
       const answer = await root.call("POST", "auth/token/lookup", { token });
       return typeof answer["ttl"] === "number" && answer["ttl"] > 0;

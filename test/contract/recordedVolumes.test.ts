@@ -29,6 +29,17 @@ describe("a volume that a release has left during the outage", () => {
         if (sum !== undefined)
           assert.equal(script.read(SUM).slice(0, 64), sum.slice(0, 64), "it was copied again");
 
+        // The server revokes the recorded tokens when it starts, because they have expired since. So their storage
+        // entries are compared before that.
+        const store = readFileSync(join(script.data, "vault.db"));
+        const tokens = Object.keys(record.volume).filter((path) => /^sys\/(?:token|expire)\//.test(path));
+        assert.ok(tokens.length >= 15, "five tokens have an entry, an accessor and a lease each");
+        for (const path of tokens) {
+          const { Value } = JSON.parse(readFileSync(join(volume, path), "utf8")) as { Value: string };
+          const key = Buffer.from(path.replace(/_([^/]*)$/, "$1"));
+          assert.ok(store.includes(Buffer.concat([key, Buffer.from(Value, "base64")])), path);
+        }
+
         const server = new RealBao(tempFolder("server"));
         cpSync(script.data, server.data, { recursive: true });
         try {
@@ -36,7 +47,8 @@ describe("a volume that a release has left during the outage", () => {
           await unseal(server.bao, keyOf(record, "unseal-key"));
           await server.active();
           assert.equal((await sealStatus(server.bao)).storageType, "raft");
-          assert.deepEqual(await verifySource(server.bao, keyOf(record, "root-token"), CONTENT), []);
+          const rootToken = keyOf(record, "root-token");
+          assert.deepEqual(await verifySource(server.bao, rootToken, CONTENT, { tokens: false }), []);
         } finally {
           await server.stop();
         }
