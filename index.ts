@@ -44,7 +44,7 @@ async function plan() {
   for (const warning of ignoreSensitiveFiles([readableConfig(configured)])) await pulumi.log.warn(warning);
   // The gate only reads the cluster. It reports all findings at once, before the first resource is declared.
   const gate = await passGate(configured);
-  const { config, snapshot: state, kube, journal } = gate;
+  const { config, state, kube, journal } = gate;
   const target = targetOf(gate);
   exportEarly({ target });
   // `journal` contains the entries since the last rollback, and `history` all entries since the first run.

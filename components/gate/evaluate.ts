@@ -20,7 +20,7 @@ import { setConfig } from "../config/commands";
 export interface Gate {
   /** The parsed config. If the config has errors, this is the part that could still be parsed. */
   readonly config: MigrationConfig;
-  readonly snapshot: ClusterState;
+  readonly state: ClusterState;
   /** The last stage that is complete according to the cluster state. */
   readonly observed: Stage | "none";
   readonly report: GateReport;
@@ -67,7 +67,7 @@ export function evaluate(
     ...(isUnhealthy && { unhealthy: diagnosis }),
     ...(!state.api.known && { blind: state.api.why }),
   };
-  return { config, snapshot: state, observed, report };
+  return { config, state, observed, report };
 }
 
 /**

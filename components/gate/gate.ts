@@ -35,7 +35,7 @@ export interface PassedGate extends Gate {
  */
 export async function passGate(result: ConfigResult, access?: ClusterAccess): Promise<PassedGate> {
   const gate = await runGate(result, access);
-  const { config, kube, snapshot: state } = gate;
+  const { config, kube, state } = gate;
   const run = { preview: pulumi.runtime.isDryRun(), stack: pulumi.getStack() };
   const status = statusOf(state, config, { stack: run.stack, context: contextOf(config, gate) });
   const report = { ...gate.report, status, place: placeOf(config, status), isUpdate: !run.preview };

@@ -36,8 +36,8 @@ export class BackupStage extends MigrationStage {
  * makes the key test run again when the Secret changes (F26). With a key file, it returns the time of that
  * file's last change instead.
  */
-export function keySecretVersion(snapshot: ClusterState): { readonly keySecretVersion?: string } {
-  const { keyFile, resourceVersion } = valueOr(snapshot.keySecret, undefined) ?? {};
+export function keySecretVersion(state: ClusterState): { readonly keySecretVersion?: string } {
+  const { keyFile, resourceVersion } = valueOr(state.keySecret, undefined) ?? {};
   const version = keyFile !== undefined && keyFile.fault === undefined ? keyFile.version : resourceVersion;
   return version === undefined ? {} : { keySecretVersion: version };
 }

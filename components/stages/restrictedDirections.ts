@@ -22,10 +22,10 @@ export interface RestrictedDirections {
 }
 
 /** Returns the directions in which policies other than this program's own restrict the server's pods. */
-export function restrictedDirections(snapshot: ClusterState): RestrictedDirections {
+export function restrictedDirections(state: ClusterState): RestrictedDirections {
   return {
-    kubernetes: isolatedBy(valueOr(snapshot.policies, [])),
-    cilium: isolatedBy(valueOr(snapshot.ciliumPolicies, undefined) ?? []),
+    kubernetes: isolatedBy(valueOr(state.policies, [])),
+    cilium: isolatedBy(valueOr(state.ciliumPolicies, undefined) ?? []),
   };
 }
 

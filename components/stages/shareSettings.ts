@@ -14,8 +14,8 @@ import { proveTarget } from "../access/provenTarget";
 export async function shareSettings({
   kube,
   config,
-  snapshot: state,
-}: Pick<PassedGate, "kube" | "config" | "snapshot">): Promise<void> {
+  state,
+}: Pick<PassedGate, "kube" | "config" | "state">): Promise<void> {
   if (pulumi.runtime.isDryRun()) return;
   const warn = (why: string) =>
     pulumi.log.warn(

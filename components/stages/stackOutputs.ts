@@ -18,8 +18,8 @@ import { commandLine, own, pulumi as pulumiCommand } from "../config/commands";
 import { remedyText } from "../config/remedy";
 
 /** Returns the cluster context and the namespace that the preflight gate has approved for this run. */
-export function targetOf({ config, snapshot, kube }: PassedGate): StackTarget {
-  const namespaceUid = valueOr(snapshot.namespace, undefined)?.uid ?? "";
+export function targetOf({ config, state, kube }: PassedGate): StackTarget {
+  const namespaceUid = valueOr(state.namespace, undefined)?.uid ?? "";
   return { context: kube.config.getCurrentContext(), namespace: config.namespace, namespaceUid };
 }
 
@@ -58,14 +58,14 @@ export function outageWarning({ namespace }: MigrationConfig): { readonly warnin
  * because Pulumi prints the outputs after it. The name sorts after those of the other outputs.
  */
 export function dutiesOutput(
-  { config, snapshot }: PassedGate,
+  { config, state }: PassedGate,
   steps: pulumi.Output<unknown>,
 ): { readonly whatYouMustDo?: pulumi.Output<string[]> } {
   if (config.stage !== "land") return {};
   const place = { stack: pulumi.getStack(), namespace: config.namespace };
   const lines = [
-    ...dutyLines(dutiesAfterLand(snapshot, config), place),
-    ...staleReadsLines(staleReadsOf(snapshot, config, true), place),
+    ...dutyLines(dutiesAfterLand(state, config), place),
+    ...staleReadsLines(staleReadsOf(state, config, true), place),
   ];
   return { whatYouMustDo: steps.apply(() => lines) };
 }
@@ -77,13 +77,13 @@ export function dutiesOutput(
  * @returns undefined if there is no journal, or, after a warning, if it cannot be read
  */
 export async function readEvidence(
-  gate: Pick<PassedGate, "config" | "snapshot"> & { readonly kube: KubeReader },
+  gate: Pick<PassedGate, "config" | "state"> & { readonly kube: KubeReader },
   stage: Stage,
 ): Promise<Evidence | undefined> {
   try {
     const run = await readJournalRun(gate.kube, gate.config.namespace);
     // If the server is on Raft, its live state shows which stages are done, even if the journal was lost.
-    const { isOnRaft, completed } = phaseIn(gate.snapshot);
+    const { isOnRaft, completed } = phaseIn(gate.state);
     const observedStage = isOnRaft ? completed : "none";
     const lacking = stage === gate.config.stage ? lackingSteps(gate.config, run, observedStage) : [];
     if (lacking.length > 0) await pulumi.log.error(notDoneMessage(stage, lacking, gate.config.namespace));

@@ -35,7 +35,7 @@ export class StageChain {
 
   /** Declares the stage, unless it comes after the one that the config key `stage` names. */
   add<Args>(stage: Stage, Component: StageClass<Args>, args: NoInfer<Args>): void {
-    const { config, snapshot: state } = this.gate;
+    const { config, state } = this.gate;
     if (!reaches(config.stage, stage)) return;
     const name = stageName(stage, this.history);
     const resource = new Component(name, args, { dependsOn: this.end, providers: this.providers });
@@ -47,7 +47,7 @@ export class StageChain {
 
   /** Exports the evidence at once, so that it is kept if a later stage fails. */
   private async exportEvidence(stage: Stage): Promise<Evidence | undefined> {
-    const { config, snapshot: state, journal } = this.gate;
+    const { config, state, journal } = this.gate;
     const evidence = await readEvidence(this.gate, stage);
     const stopsNext =
       stage === "backup" && !state.path.keepsStore && lastDone(journal, "unseal-0") === undefined;

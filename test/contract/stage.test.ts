@@ -146,7 +146,7 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
       assert.equal(made.code, 0, made.text);
     }
     const config = configOf();
-    const plan = planPartsOf(await standaloneFixture().snapshot(config), config);
+    const plan = planPartsOf(await standaloneFixture().readState(config), config);
     good = evidence(new Date().toISOString(), plan, ["network"]);
     await stacks.rehearse(good);
   });

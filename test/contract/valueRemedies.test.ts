@@ -44,7 +44,7 @@ async function remedyFor(
   const fixture = standaloneFixture();
   const set = objects["StatefulSet/openbao"]!;
   fixture.kube.put(STATEFUL_SET, set).put(`${NS}/services/openbao`, objects["Service/openbao"]!);
-  return partsOf(remedy(config, await fixture.snapshot(), set));
+  return partsOf(remedy(config, await fixture.readState(), set));
 }
 
 function snippetIn(parts: readonly RemedyPart[]): string {

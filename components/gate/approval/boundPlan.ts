@@ -89,7 +89,7 @@ export function bindPlan(
     format: 1,
     stack: run.stack,
     stage: gate.config.stage,
-    takenAt: gate.snapshot.takenAt,
+    takenAt: gate.state.takenAt,
     facts: previewedState(gate),
     report: JSON.parse(reportJson(gate.report)) as unknown,
     ...(run.screen && { screen: run.screen }),

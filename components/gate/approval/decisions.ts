@@ -36,13 +36,13 @@ const ROOM_CHECKS: readonly string[] = ["nodes-for-replicas", "free-volumes", "f
  * hides those findings, or during an outage.
  */
 export function decisionsOf(gate: Gate): Decision[] {
-  const { report, snapshot: state } = gate;
+  const { report, state } = gate;
   if (report.unhealthy !== undefined || report.isGuessed === true || isDown(state)) return [];
   const failed = shownRows(report).filter(({ outcome }) => outcome === "FAIL");
   return [oneNode, retainVolume, noRehearsal].flatMap((decide) => decide(failed, gate) ?? []);
 }
 
-function oneNode(failed: readonly Row[], { config, snapshot: state }: Gate): Decision | undefined {
+function oneNode(failed: readonly Row[], { config, state }: Gate): Decision | undefined {
   const rows = failed.filter(({ check }) => ROOM_CHECKS.includes(check.id));
   const passesAlone = ({ check }: Row): boolean =>
     check.followersOnly === true || check.judge(state, { ...config, replicas: 1 }).verdict === "pass";
@@ -57,10 +57,7 @@ function oneNode(failed: readonly Row[], { config, snapshot: state }: Gate): Dec
   };
 }
 
-function retainVolume(
-  failed: readonly Row[],
-  { config, snapshot: state, report }: Gate,
-): Decision | undefined {
+function retainVolume(failed: readonly Row[], { config, state, report }: Gate): Decision | undefined {
   const claim = valueOr(state.claims, []).find(({ name }) => name === `data-${config.release}-0`);
   if (claim === undefined || !failed.some(({ check }) => check.id === "reclaim-policy")) return undefined;
   return {
@@ -76,7 +73,7 @@ function retainVolume(
   };
 }
 
-function noRehearsal(failed: readonly Row[], { config, snapshot: state }: Gate): Decision | undefined {
+function noRehearsal(failed: readonly Row[], { config, state }: Gate): Decision | undefined {
   const check = "rehearsal-evidence";
   const row = failed.find((one) => one.check.id === check);
   if (row === undefined || config.rehearsal.throwAway) return undefined;

@@ -12,7 +12,7 @@ export type PreviewedState = Readonly<Record<string, string>>;
  * Returns the facts that must not change between the preview and the update (F64). Values that always change,
  * such as free space or times, are left out, but the results of the checks that read them are included.
  */
-export function previewedState({ snapshot: state, config, report, observed }: Gate): PreviewedState {
+export function previewedState({ state, config, report, observed }: Gate): PreviewedState {
   const facts: Record<string, string> = {
     config: digest(config),
     plan: planDigest(planPartsOf(state, config)),

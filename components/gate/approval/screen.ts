@@ -19,7 +19,7 @@ const CHANGES_MS = 20_000;
  * @param target the context, namespace and release
  */
 export async function screenOf(gate: Gate, asked: MigrationConfig, target: string): Promise<Screen> {
-  const { config, snapshot: state, report, kube } = gate;
+  const { config, state, report, kube } = gate;
   const findings = shortReport(report);
   if (blocks(report) || kube === undefined) return { findings, briefing: [], decisions: decisionsOf(gate) };
   const { goal = config.stage, diagnosis } = report;

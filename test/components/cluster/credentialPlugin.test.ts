@@ -99,10 +99,10 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
   it("has its answer before the gate's look begins, whose bounds are those of the API server", async () => {
     usePlugin('{"status":{"token":"example"}}');
     const config = configOf({});
-    const { snapshot, kube } = await runGate({ ok: true, config });
+    const { state, kube } = await runGate({ ok: true, config });
     (kube as { close?: () => void }).close?.();
     assert.equal(runs().length, 1);
-    assert.ok(Date.parse(snapshot.takenAt) >= runs()[0]!, "the look began before the plugin had ended");
+    assert.ok(Date.parse(state.takenAt) >= runs()[0]!, "the look began before the plugin had ended");
   });
 
   for (const [what, script] of [

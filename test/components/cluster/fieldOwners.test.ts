@@ -24,7 +24,7 @@ const REPLICAS = ["spec", "values", "server", "ha", "replicas"];
 
 async function judge(fixture: GateFixture, stage = "verify") {
   const config = configOf({ stage });
-  return fieldChecks[0]!.judge(await fixture.snapshot(config), config);
+  return fieldChecks[0]!.judge(await fixture.readState(config), config);
 }
 
 describe("the owners of a field", () => {

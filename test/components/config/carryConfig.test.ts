@@ -117,7 +117,7 @@ describe("the plan of each migration method", () => {
         .filter(({ id, stage }) => !left.includes(id) && stage !== "harden")
         .map(({ id }) => id),
     );
-    const look = await standaloneFixture().snapshot(config);
+    const look = await standaloneFixture().readState(config);
     const [own, other] = [config, configOf()].map((one) => planPartsOf(look, one));
     assert.notEqual(own!.steps, other!.steps);
     assert.deepEqual([own!.carry, other!.carry], ["restore-file", "migrate"]);

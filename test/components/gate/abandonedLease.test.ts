@@ -5,7 +5,7 @@ import { LEASE, standaloneFixture } from "../../support/fixtures/gateFixture";
 async function withLease(renewTime: string) {
   const fixture = standaloneFixture();
   fixture.kube.put(LEASE, { spec: { holderIdentity: "ann@desk/7", renewTime, leaseDurationSeconds: 30 } });
-  const state = await fixture.snapshot();
+  const state = await fixture.readState();
   return { fixture, wait: () => outlastLease(fixture.kube, "openbao", state) };
 }
 

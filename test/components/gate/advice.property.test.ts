@@ -68,8 +68,8 @@ interface Case {
 
 async function caseOf(scenario: Scenario): Promise<Case> {
   const world = worldOf(scenario);
-  const { config, snapshot, report } = await runGate(parseConfig(world.config), world.fixture.access);
-  const status = statusOf(snapshot, config, TARGET);
+  const { config, state, report } = await runGate(parseConfig(world.config), world.fixture.access);
+  const status = statusOf(state, config, TARGET);
   const preview = formatReport({ ...report, status, place: placeOf(config, TARGET) });
   const isShown = (id: string, isUnread: boolean): boolean =>
     isUnread || new RegExp(`^- ${id}[: ]`, "m").test(preview);

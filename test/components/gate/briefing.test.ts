@@ -25,7 +25,7 @@ import { hooked } from "./checks/planted/raftHazards";
 
 async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
   const config = configOf(values);
-  const { lines, question } = briefingOf(await fixture.snapshot(config), config);
+  const { lines, question } = briefingOf(await fixture.readState(config), config);
   assert.deepEqual(
     lines.filter((line) => line.length > 80),
     [],
@@ -168,7 +168,7 @@ describe("what stage says before its question", () => {
   it("says what the failover test can cost clients, only if it spares key holders the restarts", async () => {
     const says = async (values: Record<string, unknown>) => {
       const config = configOf(values);
-      return briefingOf(await beforeCutover().snapshot(config), config)
+      return briefingOf(await beforeCutover().readState(config), config)
         .lines.join()
         .includes("Failover");
     };
@@ -178,7 +178,7 @@ describe("what stage says before its question", () => {
 
   it("shows the changes of the values and of the server config", async () => {
     const [fixture, config] = [beforeCutover(), configOf({ stage: "cutover" })];
-    const lines = await readChanges(fixture.kube, await fixture.snapshot(config), config);
+    const lines = await readChanges(fixture.kube, await fixture.readState(config), config);
     assert.ok(
       lines.some((line) => /^ {2}server\.ha\.enabled: .* -> true$/.test(line)),
       lines.join("\n"),
@@ -240,7 +240,7 @@ describe("what stage says before its question if the user applies the values", (
 
   it("shows one replica before all of them", async () => {
     const [fixture, config] = [source(), configOf(LAND)];
-    const lines = await readChanges(fixture.kube, await fixture.snapshot(config), config);
+    const lines = await readChanges(fixture.kube, await fixture.readState(config), config);
     assert.ok(
       lines.includes("  server.ha.replicas: not set -> 1 in stage cutover, then 3"),
       lines.join("\n"),

@@ -9,7 +9,7 @@ import { landed } from "../../support/fixtures/movedStates";
 import { readStatus } from "../../../components/cli/statusCommand";
 
 async function linesFor(values: Record<string, unknown>, fixture = landed()): Promise<string[]> {
-  const duties = dutiesAfterLand(await fixture.snapshot(), configOf(values));
+  const duties = dutiesAfterLand(await fixture.readState(), configOf(values));
   return dutyLines(duties, { stack: "prod", namespace: "openbao", installed: true });
 }
 

@@ -79,8 +79,8 @@ describe("gate with hostile answers", () => {
         const encode = (text: string) => Buffer.from(text).toString("base64");
         fixture.patch(SECRET, { data: { "unseal-key": encode(key), "root-token": encode(token) } });
         const config = configOf();
-        const { report, snapshot } = await runGate({ ok: true, config }, fixture.access);
-        const text = formatReport(report) + reportJson(report) + JSON.stringify(snapshot);
+        const { report, state } = await runGate({ ok: true, config }, fixture.access);
+        const text = formatReport(report) + reportJson(report) + JSON.stringify(state);
         for (const secret of [key, token]) {
           const plain = secret.trim();
           // A text that the report has by itself, such as "openbao", proves nothing.
@@ -125,12 +125,12 @@ describe("config with hostile values", () => {
   });
 
   it("gives a bounded, inert report (F62)", async () => {
-    const snapshot = await standaloneFixture().snapshot();
+    const state = await standaloneFixture().readState();
     fc.assert(
       fc.property(raw, (values) => {
         const result = parseConfig(values);
         const config = result.ok ? result.config : configOf();
-        assertInert(formatReport(evaluate(result, config, snapshot).report));
+        assertInert(formatReport(evaluate(result, config, state).report));
       }),
       propertyRuns(500),
     );
@@ -138,9 +138,9 @@ describe("config with hostile values", () => {
 
   it("cuts a value and a key of 1 MB short", async () => {
     const big = "x".repeat(1_000_000);
-    const snapshot = await standaloneFixture().snapshot();
+    const state = await standaloneFixture().readState();
     const result = parseConfig({ stage: "network", context: big, [big]: big, namespace: big });
-    assertInert(formatReport(evaluate(result, configOf(), snapshot).report));
+    assertInert(formatReport(evaluate(result, configOf(), state).report));
   });
 
   it("lets no name through that is more than a name (F62)", () => {

@@ -59,7 +59,7 @@ describe("gate", () => {
 
   it("changes nothing: it asks for rights, and for the time by a dry run", async () => {
     const fixture = standaloneFixture();
-    await fixture.snapshot();
+    await fixture.readState();
     const stored = fixture.kube.writes.filter(
       (write) => !write.path.endsWith("/selfsubjectaccessreviews") && write.query?.["dryRun"] !== "All",
     );
@@ -69,14 +69,12 @@ describe("gate", () => {
   });
 
   it("freezes what it saw, and keeps no secret in it", async () => {
-    const snapshot = await standaloneFixture().snapshot();
-    assert.throws(() => ((snapshot as { takenAt: string }).takenAt = "x"), TypeError);
+    const state = await standaloneFixture().readState();
+    assert.throws(() => ((state as { takenAt: string }).takenAt = "x"), TypeError);
     assert.ok(
-      Object.isFrozen(snapshot.keySecret) &&
-        snapshot.keySecret.known &&
-        Object.isFrozen(snapshot.keySecret.value),
+      Object.isFrozen(state.keySecret) && state.keySecret.known && Object.isFrozen(state.keySecret.value),
     );
-    const text = JSON.stringify(snapshot);
+    const text = JSON.stringify(state);
     for (const secret of [UNSEAL_KEY, ROOT_TOKEN]) {
       assert.ok(!text.includes(secret) && !text.includes(Buffer.from(secret).toString("base64")));
     }
@@ -92,8 +90,8 @@ describe("gate", () => {
     const kube = Object.create(fixture.kube) as typeof fixture.kube;
     kube.find = () => new Promise<never>(() => undefined);
     const { now: _now, ...access } = fixture.access;
-    const snapshot = await readClusterState(configOf(), { ...access, kube, groupTimeoutMs: 50 });
-    assert.ok(Date.parse(snapshot.takenAt) <= asked, `${snapshot.takenAt}, asked ${asked}`);
+    const state = await readClusterState(configOf(), { ...access, kube, groupTimeoutMs: 50 });
+    assert.ok(Date.parse(state.takenAt) <= asked, `${state.takenAt}, asked ${asked}`);
   });
 
   it("ends within its bound when nothing answers", async () => {
@@ -115,10 +113,10 @@ describe("gate", () => {
     for (const verb of ["get", "find", "list", "create"] as const)
       kube[verb] = () => new Promise<never>(() => undefined);
     const look = { ...fixture.access, kube, groupTimeoutMs: 400, lookTimeoutMs: 60 };
-    const snapshot = await readClusterState(configOf(), look);
-    assert.ok(snapshot.tookMs < 400, `${snapshot.tookMs} ms`);
-    assert.deepEqual(snapshot.servers, {});
-    const { report } = evaluate({ ok: true, config: configOf() }, configOf(), snapshot);
+    const state = await readClusterState(configOf(), look);
+    assert.ok(state.tookMs < 400, `${state.tookMs} ms`);
+    assert.deepEqual(state.servers, {});
+    const { report } = evaluate({ ok: true, config: configOf() }, configOf(), state);
     const row = report.rows.find((one) => one.check.id === "api-reachable")!;
     assert.deepEqual(
       [row.outcome, row.judgement.found],
@@ -172,7 +170,7 @@ describe("gate", () => {
     const fixture = standaloneFixture();
     fixture.servers["openbao-0"]!.seal["version"] = "2.5.0";
     const straight = await gateOf(fixture);
-    const turned = evaluate(ok(straight.config), straight.config, straight.snapshot, [...checks].reverse());
+    const turned = evaluate(ok(straight.config), straight.config, straight.state, [...checks].reverse());
     assert.equal(formatReport(turned.report), formatReport(straight.report));
   });
 

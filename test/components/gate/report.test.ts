@@ -17,13 +17,13 @@ import { sealedInCutover } from "../../support/fixtures/movedStates";
 const TARGET = { stack: "prod", context: "eu" };
 
 async function reportOf(fixture: GateFixture, values: Record<string, unknown>): Promise<string> {
-  const { report, snapshot, config } = await runGate(
+  const { report, state, config } = await runGate(
     parseConfig({ stage: "network", ...values }),
     fixture.access,
   );
   return formatReport({
     ...report,
-    status: statusOf(snapshot, config, TARGET),
+    status: statusOf(state, config, TARGET),
     place: placeOf(config, TARGET),
   });
 }

@@ -28,7 +28,7 @@ function withServices(fixture = standaloneFixture(), names = ["openbao", "openba
 
 async function planned(fixture: GateFixture, values = {}) {
   const config = configOf(values);
-  return plannedServiceValues(await fixture.snapshot(config), config);
+  return plannedServiceValues(await fixture.readState(config), config);
 }
 
 describe("the Helm values that the migration sets for the Services", () => {
@@ -92,7 +92,7 @@ describe("the Helm values that the migration sets for the Services", () => {
   it("are shown before the question, also if an earlier release has passed stage replicas", async () => {
     const fixture = withJournal(withServices(raftFixture()), [["passed-verify", "done"]]);
     const config = configOf({ stage: "land" });
-    assert.deepEqual(await readChanges(fixture.kube, await fixture.snapshot(config), config), [
+    assert.deepEqual(await readChanges(fixture.kube, await fixture.readState(config), config), [
       "Changes to the Helm values:",
       `  ${MAIN}: true -> false in stage replicas`,
       `  ${UI}: true -> false in stage replicas`,

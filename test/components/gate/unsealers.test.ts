@@ -10,7 +10,7 @@ import {
 import { job } from "./checks/planted/hazardParts";
 
 const servicesIn = async (fixture: GateFixture, config = configOf({})) =>
-  servicesOfUnsealers(await fixture.snapshot(config), config);
+  servicesOfUnsealers(await fixture.readState(config), config);
 const ALL = ["openbao", "openbao-active", "openbao-standby", "openbao-ui"];
 
 describe("the Services that unsealers need", () => {
@@ -39,7 +39,7 @@ describe("the Services that unsealers need", () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/batch/v1/cronjobs", 500, "etcd is down");
     const config = configOf({});
-    const state = await fixture.snapshot(config);
+    const state = await fixture.readState(config);
     assert.deepEqual(servicesOfUnsealers(state, config), ALL);
     const waivers = [{ check: "unsealers", reason: "Key holders unseal by hand", expires: "2026-12-01" }];
     assert.deepEqual(servicesOfUnsealers(state, configOf({ waivers })), []);

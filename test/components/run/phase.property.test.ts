@@ -30,9 +30,9 @@ describe("a sick server or a missing token, at any point of a migration or a rol
     const cases = fc.tuple(scenarios, fc.constantFrom(...FAULTS));
     for (const [scenario, fault] of fc.sample(cases, propertyRuns(200))) {
       const [healthy, sick] = [await gateWith(scenario), await gateWith(scenario, fault)];
-      const phase = phaseIn(healthy.snapshot);
+      const phase = phaseIn(healthy.state);
       const where = `${fault} in ${JSON.stringify(scenario)}`;
-      assert.deepEqual([phaseIn(sick.snapshot), sick.observed], [phase, healthy.observed], where);
+      assert.deepEqual([phaseIn(sick.state), sick.observed], [phase, healthy.observed], where);
       // A server that is down in this phase is the cutover's outage, which checks must not prolong.
       if (phase.name === "switching") continue;
       const skipped = sick.report.rows

@@ -11,7 +11,7 @@ describe("sharing the settings", () => {
     it(isPreview ? "writes nothing in a preview" : "writes them in an update", async () => {
       await pulumi.runtime.setMocks(MOCKS, "project", "stack", isPreview);
       const fixture = standaloneFixture();
-      await shareSettings({ kube: fixture.kube, config: configOf(), snapshot: await fixture.snapshot() });
+      await shareSettings({ kube: fixture.kube, config: configOf(), state: await fixture.readState() });
       assert.equal(
         (await readSettings(fixture.kube, "openbao"))?.settings?.carry,
         isPreview ? undefined : "migrate",

@@ -96,7 +96,7 @@ describe("replicas: 1", () => {
 
   it("has done stage replicas with one voter, and a larger cluster has not", async () => {
     const fixture = soleRaftFixture();
-    assert.equal(observedStage(await fixture.snapshot(config)), "replicas");
-    assert.equal(observedStage(await fixture.snapshot({ ...config, replicas: 3 })), "cutover");
+    assert.equal(observedStage(await fixture.readState(config)), "replicas");
+    assert.equal(observedStage(await fixture.readState({ ...config, replicas: 3 })), "cutover");
   });
 });

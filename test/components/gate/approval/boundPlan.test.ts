@@ -122,7 +122,7 @@ describe("an update that is bound to its preview", () => {
     const gate = await gateOf(standaloneFixture());
     const crashing = (why: string): Gate => ({
       ...gate,
-      snapshot: { ...gate.snapshot, servers: { "openbao-0": { known: false, why } } },
+      state: { ...gate.state, servers: { "openbao-0": { known: false, why } } },
     });
     bindPlan(crashing("connection refused on port 40001"), { preview: true, stack: "prod", file });
     const moved = bindPlan(crashing("socket hang up"), { preview: false, stack: "prod", file });

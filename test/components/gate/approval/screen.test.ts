@@ -18,7 +18,7 @@ async function screenIn(
   process.env[FINAL_STAGE_VARIABLE] = goal;
   const asked = configOf(values);
   const gate = await runGate({ ok: true, config: asked }, fixture.access);
-  const status = statusOf(gate.snapshot, gate.config, TARGET);
+  const status = statusOf(gate.state, gate.config, TARGET);
   const report = { ...gate.report, status, place: placeOf(gate.config, TARGET) };
   return screenOf({ ...gate, report }, asked, "eu / openbao / openbao");
 }

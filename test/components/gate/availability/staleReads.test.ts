@@ -63,7 +63,7 @@ describe("what the status says about reads on standbys (F112)", () => {
     [{ helmRelease: { dependency: "safe" } }, /server\.ha\.raft\.config below safe/],
   ] as const)
     it(`fits ${JSON.stringify(values)}`, async () => {
-      const advice = staleReadsOf(await cluster("2.6.2").snapshot(), configOf(values));
+      const advice = staleReadsOf(await cluster("2.6.2").readState(), configOf(values));
       assert.match(printed(advice?.fix ?? []).replace(/\s+/g, " "), words);
     });
 
@@ -87,7 +87,7 @@ describe("what the status says about reads on standbys (F112)", () => {
   it("asks for no change of the Helm values before stage land, which ends with the change", async () => {
     const fixture = cluster("2.6.2", "", "verify");
     assert.match((await statusIn(fixture)).json.fix, /^Do not change the Helm values yet\.[^\n]*$/);
-    assert.match(printed(staleReadsOf(await fixture.snapshot(), configOf(), true)!.fix), new RegExp(LINE));
+    assert.match(printed(staleReadsOf(await fixture.readState(), configOf(), true)!.fix), new RegExp(LINE));
     const { status } = await statusIn(cluster("2.6.2"));
     const run = { name: "land", afterUpdate: true, isWaiting: false };
     const screen = lastScreen(status, [], run, (_, text) => text).join("\n");

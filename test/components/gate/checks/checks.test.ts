@@ -37,11 +37,11 @@ const onDisk = [
 const always = ["backup-off-volume", "snapshot-proved", "plaintext-listener", "weak-seal"];
 
 async function judge(fixture: GateFixture) {
-  return reportOn(await fixture.snapshot(config));
+  return reportOn(await fixture.readState(config));
 }
 
-function reportOn(snapshot: ClusterState, among = checks, settings = config): GateReport {
-  return evaluate({ ok: true, config: settings }, settings, snapshot, among).report;
+function reportOn(state: ClusterState, among = checks, settings = config): GateReport {
+  return evaluate({ ok: true, config: settings }, settings, state, among).report;
 }
 
 describe("gate checks", () => {
@@ -172,7 +172,7 @@ describe("gate checks", () => {
     });
     let taken: Promise<ClusterState> | undefined;
     // Nothing of a snapshot changes: each verdict on the hazard is one on the same look.
-    const look = () => (taken ??= planted(hazard).snapshot(settings));
+    const look = () => (taken ??= planted(hazard).readState(settings));
 
     it(`${hazard.check} finds ${hazard.title}`, async () => {
       const report = reportOn(await look(), checks, settings);

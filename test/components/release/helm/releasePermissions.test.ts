@@ -50,7 +50,7 @@ const CONFIG = { stage: "cutover", delivery: "helm" };
 
 describe("Helm reads every object of the release in an upgrade (F59)", () => {
   it("so what is missing on one of them is told in preview, by kind, name and place", async () => {
-    const { access } = await fixtureOf(false).snapshot(configOf(CONFIG));
+    const { access } = await fixtureOf(false).readState(configOf(CONFIG));
     const wanted = [
       'clusterroles.rbac.authorization.k8s.io "openbao-agent-injector-clusterrole" in the cluster',
       'deployments.apps "openbao-agent-injector" in openbao',

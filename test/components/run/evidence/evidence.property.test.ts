@@ -135,7 +135,7 @@ describe("answers of 1 MB", () => {
       return mutated(answer, () => undefinedUnless(turn++ % 9 === 8, big)) as never;
     };
     const gate = await runGate({ ok: true, config: configOf() }, access);
-    assert.ok(JSON.stringify(gate.snapshot).length < 2_000_000, `${JSON.stringify(gate.snapshot).length}`);
+    assert.ok(JSON.stringify(gate.state).length < 2_000_000, `${JSON.stringify(gate.state).length}`);
     assert.ok(formatReport(gate.report).length < 200_000);
     assert.ok(JSON.stringify(previewedState(gate)).length < 200_000);
   }).timeout(60_000);

@@ -66,7 +66,7 @@ describe("gate check alert-rules", () => {
     const fixture = standaloneFixture();
     if (served) fixture.kube.serve("/apis/monitoring.coreos.com/v1/namespaces/openbao/prometheusrules");
     const config = configOf({ alerts: { enabled } });
-    return alertChecks[0]!.judge(await fixture.snapshot(config), config).verdict;
+    return alertChecks[0]!.judge(await fixture.readState(config), config).verdict;
   };
 
   it("passes where the kind is served, and is silent when alerts are off", async () => {

@@ -20,7 +20,7 @@ function withPolicy(spec: object, path = `${CNP}/allow-openbao`): GateFixture {
 }
 
 async function opened(fixture: GateFixture) {
-  return restrictedDirections(await fixture.snapshot()).cilium;
+  return restrictedDirections(await fixture.readState()).cilium;
 }
 
 const where = { namespace: "vault", release: "bao" };
@@ -56,7 +56,7 @@ describe("the CiliumNetworkPolicy of stage network", () => {
 
   it("opens what Cilium policies restrict, beside the NetworkPolicies", async () => {
     const fixture = withPolicy({ endpointSelector: server, ingress: client });
-    assert.deepEqual(restrictedDirections(await fixture.snapshot()), {
+    assert.deepEqual(restrictedDirections(await fixture.readState()), {
       kubernetes: ["Ingress", "Egress"],
       cilium: ["Ingress"],
     });
@@ -71,11 +71,11 @@ describe("the CiliumNetworkPolicy of stage network", () => {
   it("opens what empty deny rules restrict: they switch default-deny on, and deny nobody (F44)", async () => {
     const fixture = withPolicy({ endpointSelector: {}, ingressDeny: [{}], egressDeny: [{}] });
     const denies = async () =>
-      (valueOr((await fixture.snapshot()).ciliumPolicies, undefined) ?? []).map((policy) => policy.denies);
+      (valueOr((await fixture.readState()).ciliumPolicies, undefined) ?? []).map((policy) => policy.denies);
     assert.deepEqual(await opened(fixture), ["Ingress", "Egress"]);
     assert.deepEqual(await denies(), [false]);
     fixture.kube.put(`${CNP}/openbao-raft`, { spec: ciliumPolicySpec("openbao", ["Ingress", "Egress"]) });
-    assert.deepEqual(openRaftPorts(await fixture.snapshot()).closed.filter(ofCilium), []);
+    assert.deepEqual(openRaftPorts(await fixture.readState()).closed.filter(ofCilium), []);
     fixture.kube.put(`${CNP}/allow-openbao`, {
       spec: { endpointSelector: {}, egressDeny: [{}, { toEntities: ["world"] }] },
     });
@@ -101,9 +101,9 @@ describe("the CiliumNetworkPolicy of stage network", () => {
 
   it("is read back by the gate as open", async () => {
     const fixture = withPolicy({ endpointSelector: server, ingress: client, egress: [{}] });
-    assert.equal(openRaftPorts(await fixture.snapshot()).closed.filter(ofCilium).length > 0, true);
+    assert.equal(openRaftPorts(await fixture.readState()).closed.filter(ofCilium).length > 0, true);
     fixture.kube.put(`${CNP}/openbao-raft`, { spec: ciliumPolicySpec("openbao", ["Ingress", "Egress"]) });
-    assert.deepEqual(openRaftPorts(await fixture.snapshot()).closed.filter(ofCilium), []);
+    assert.deepEqual(openRaftPorts(await fixture.readState()).closed.filter(ofCilium), []);
   });
 
   for (const [title, rule] of [
@@ -112,7 +112,7 @@ describe("the CiliumNetworkPolicy of stage network", () => {
   ] as const) {
     it(`is missed by the gate beside ${title}: it lets nobody in on TCP (F46)`, async () => {
       const fixture = withPolicy({ endpointSelector: server, ingress: [rule], egress: [rule] });
-      assert.deepEqual(openRaftPorts(await fixture.snapshot()).closed.filter(ofCilium), [
+      assert.deepEqual(openRaftPorts(await fixture.readState()).closed.filter(ofCilium), [
         "ingress 8200 (CiliumNetworkPolicy)",
         "ingress 8201 (CiliumNetworkPolicy)",
         "egress 8200 (CiliumNetworkPolicy)",

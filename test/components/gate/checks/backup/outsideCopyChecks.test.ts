@@ -18,7 +18,7 @@ async function judged(
   const config = configOf(values);
   return checks
     .find((one) => one.id === id)!
-    .judge({ ...(await fixture.snapshot(config)), ...state }, config);
+    .judge({ ...(await fixture.readState(config)), ...state }, config);
 }
 
 function journal(...steps: string[]) {

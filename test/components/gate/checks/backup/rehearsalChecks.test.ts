@@ -37,7 +37,7 @@ async function rehearsed(
   runId?: string,
 ) {
   const config = configOf();
-  const plan = { ...planPartsOf(await fixture.snapshot(config), config), ...part };
+  const plan = { ...planPartsOf(await fixture.readState(config), config), ...part };
   return (stages?: Parameters<typeof evidence>[2]): RehearsalView => ({
     stack: "dev",
     evidence: evidence(passedAt, plan, stages, runId),
@@ -197,13 +197,13 @@ describe("the rehearsal's evidence", () => {
         },
       });
       const config = configOf();
-      assert.equal(planPartsOf(await fixture.snapshot(config), config).chart, "openbao 0.29.2");
+      assert.equal(planPartsOf(await fixture.readState(config), config).chart, "openbao 0.29.2");
     });
 
     it("is the recorded chart where Helm itself delivers: it knows no range", async () => {
       const config = configOf({ delivery: "helm" });
       const fixture = helmFixture();
-      assert.match(planPartsOf(await fixture.snapshot(config), config).chart, /^openbao \d+\.\d+\.\d+$/);
+      assert.match(planPartsOf(await fixture.readState(config), config).chart, /^openbao \d+\.\d+\.\d+$/);
     });
   });
 
@@ -246,7 +246,7 @@ describe("the rehearsal's evidence", () => {
   describe("that an earlier run has recorded in the journal", () => {
     /** Returns the outcome for a colleague without evidence, after the first operator has passed stage network. */
     async function outcome(fixture: GateFixture, view: RehearsalView, values: Record<string, unknown>) {
-      const state = await inProduction(standaloneFixture(), view).snapshot();
+      const state = await inProduction(standaloneFixture(), view).readState();
       const input = {
         plan: planPartsOf(state, configOf()),
         rehearsed: rehearsedStages(state, configOf()),
@@ -277,7 +277,7 @@ describe("the rehearsal's evidence", () => {
 
   it("compares what no move changes: the plan is the same before, in and after it", async () => {
     const config = configOf();
-    const parts = async (fixture: GateFixture) => planPartsOf(await fixture.snapshot(config), config);
+    const parts = async (fixture: GateFixture) => planPartsOf(await fixture.readState(config), config);
     assert.deepEqual(await parts(raftFixture()), await parts(standaloneFixture()));
     const down = standaloneFixture().patch(STATEFUL_SET, { spec: { replicas: 0 } });
     down.kube.drop(`${NS}/pods/openbao-0`);
@@ -285,8 +285,8 @@ describe("the rehearsal's evidence", () => {
   });
 
   it("leaves names of release and namespace out of the plan", async () => {
-    const snapshot = await standaloneFixture().snapshot();
+    const state = await standaloneFixture().readState();
     const other = configOf({ release: "vault", namespace: "vault" });
-    assert.deepEqual(planPartsOf(snapshot, other), planPartsOf(snapshot, configOf()));
+    assert.deepEqual(planPartsOf(state, other), planPartsOf(state, configOf()));
   });
 });

@@ -19,7 +19,7 @@ describe("a Role that lacks one verb (F59)", () => {
   it("is refused in preview, by that verb and where it is missing: each in turn", async () => {
     const config = configOf({ stage: "land", alerts: { enabled: true } });
     const fixture = standaloneFixture();
-    const snapshot = await fixture.snapshot(config);
+    const state = await fixture.readState(config);
     let lacks = "";
     fixture.kube.answer("create", /selfsubjectaccessreviews$/, (_path, _query, body) => ({
       status: { allowed: nameOf(body as Review) !== lacks },
@@ -27,7 +27,7 @@ describe("a Role that lacks one verb (F59)", () => {
     const permissions = checks.filter(({ id }) => id === "rights");
     const judge = async () => {
       const value = await readAccess(fixture.kube, config, fixture.kube.peek(RELEASE));
-      const seen = { ...snapshot, access: { known: true as const, value } };
+      const seen = { ...state, access: { known: true as const, value } };
       return { asked: value.asked, report: evaluate({ ok: true, config }, config, seen, permissions).report };
     };
     const { asked, report } = await judge();

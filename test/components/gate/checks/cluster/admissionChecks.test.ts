@@ -25,7 +25,7 @@ import { node, statefulSet } from "../../../../support/fixtures/workloadObjects"
 
 /** What was sent as a dry run, by kind and name. */
 async function dryRuns(fixture: GateFixture, values: Record<string, unknown> = {}) {
-  await fixture.snapshot(configOf(values));
+  await fixture.readState(configOf(values));
   const sent = fixture.kube.writes.filter(
     ({ path, query }) => /\/(pods|jobs)$/.test(path) && query?.["dryRun"] === "All",
   );
@@ -209,8 +209,8 @@ describe("the gate's dry runs (F59)", () => {
     const kube = Object.create(fixture.kube) as typeof fixture.kube;
     kube.create = (path, body, query) =>
       path.endsWith("/pods") ? new Promise<never>(() => undefined) : fixture.kube.create(path, body, query);
-    const snapshot = await readClusterState(configOf(), { ...fixture.access, kube, groupTimeoutMs: 30 });
-    assert.deepEqual(snapshot.admission, {
+    const state = await readClusterState(configOf(), { ...fixture.access, kube, groupTimeoutMs: 30 });
+    assert.deepEqual(state.admission, {
       known: false,
       why: "the dry runs of pods and Jobs: no answer within 120 ms",
       failure: "timeout",
@@ -277,7 +277,7 @@ describe("room in ResourceQuotas (F59)", () => {
     const config = configOf();
     const judgement = checks
       .find(({ id }) => id === "followers-quota")!
-      .judge(await fixture.snapshot(config), config);
+      .judge(await fixture.readState(config), config);
     assert.equal(judgement.verdict, "pass");
   });
 });

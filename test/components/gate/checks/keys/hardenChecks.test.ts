@@ -83,7 +83,7 @@ describe("the token for the key shares of people (F27)", () => {
     const fixture = changing();
     for (const server of Object.values(fixture.servers)) server.capabilities = permissions;
     const check = checks.find(({ id }) => id === "token-rights")!;
-    return check.judge(await fixture.snapshot(asked), config).found;
+    return check.judge(await fixture.readState(asked), config).found;
   }
 
   it("must be a root token, which the first preview asks for", async () =>

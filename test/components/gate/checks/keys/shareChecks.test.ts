@@ -30,15 +30,15 @@ function source(seal: object = { t: 2, n: 3 }): GateFixture {
 }
 
 async function preview(fixture: GateFixture, keyFile: string, values: Record<string, unknown> = {}) {
-  const { report, snapshot } = await fixture.gate(configOf({ stage: "network", keyFile, ...values }));
+  const { report, state } = await fixture.gate(configOf({ stage: "network", keyFile, ...values }));
   const text = formatReport(report).replace(/\s+/g, " ");
-  const all = text + JSON.stringify(snapshot);
+  const all = text + JSON.stringify(state);
   assert.ok(![...SHARES, STEP_KEY, ROOT_TOKEN].some((key) => all.includes(key)), "a key has leaked");
   const failed = report.rows
     .filter(({ outcome }) => ["FAIL", "UNKNOWN", "LATER"].includes(outcome))
     .filter(({ check }) => check.severity === "block")
     .map(({ check, judgement }) => `${check.id}: ${judgement.found}`);
-  return { text, failed: failed.join("\n"), snapshot };
+  return { text, failed: failed.join("\n"), state };
 }
 
 describe("the gate with a key file", () => {
@@ -93,7 +93,7 @@ describe("the gate with a key file", () => {
     utimesSync(file, 1, 1);
     const other = await provenWith("0d".repeat(32));
     assert.match(other.failed, /key-proven: the key in the file has changed/);
-    assert.notDeepEqual(keySecretVersion(other.snapshot), keySecretVersion(same.snapshot));
+    assert.notDeepEqual(keySecretVersion(other.state), keySecretVersion(same.state));
   });
 
   it("points to the file when the server is sealed", async () => {
@@ -103,10 +103,10 @@ describe("the gate with a key file", () => {
 
   it("accepts a rehearsal whose key file is elsewhere, and gives the steps only the path", async () => {
     const keyFile = keyFileWith(WHOLE);
-    const { snapshot } = await preview(source(), keyFile);
+    const { state } = await preview(source(), keyFile);
     assert.deepEqual(
-      planPartsOf(snapshot, configOf({ keyFile })),
-      planPartsOf(snapshot, configOf({ keyFile: "other" })),
+      planPartsOf(state, configOf({ keyFile })),
+      planPartsOf(state, configOf({ keyFile: "other" })),
     );
     assert.deepEqual(stepInput("stop", configOf({ keyFile }), "cutover"), {
       ...stepInput("stop", configOf({}), "cutover"),

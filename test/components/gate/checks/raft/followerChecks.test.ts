@@ -58,7 +58,7 @@ describe("what keeps a follower from joining", () => {
 
   it("leaves no proxy's password in the look", async () => {
     const { plant } = followerHazards.find(({ check }) => check === "join-proxy")!;
-    assert.doesNotMatch(JSON.stringify(await planted(plant).snapshot()), /canary@/);
+    assert.doesNotMatch(JSON.stringify(await planted(plant).readState()), /canary@/);
   });
 });
 

@@ -203,7 +203,7 @@ describe("a policy that selects only some servers (F46)", () => {
     };
     for (const selector of [pod(0), followers])
       assert.deepEqual(
-        restrictedDirections(await withPolicies(egress(selector, {})).snapshot()).kubernetes,
+        restrictedDirections(await withPolicies(egress(selector, {})).readState()).kubernetes,
         [],
       );
   });
@@ -211,7 +211,7 @@ describe("a policy that selects only some servers (F46)", () => {
 
 describe("the input that makes the probe run again", () => {
   it("changes with the user's policies for the server, and with no others", async () => {
-    const digest = async (fixture: GateFixture) => policiesDigest(await fixture.snapshot()).policiesDigest;
+    const digest = async (fixture: GateFixture) => policiesDigest(await fixture.readState()).policiesDigest;
     const own = egress(SERVERS, DNS, toAddress("10.0.0.0/8"));
     const before = await digest(withPolicies(own));
     assert.equal(await digest(withPolicies()), undefined);

@@ -22,8 +22,8 @@ async function verdict(
   const config = `listener "tcp" {\n address = "[::]:8200"\n${listener}}\nstorage "file" {\n path = "/d"\n}\n`;
   fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config } } } } });
   const settings = configOf({ ...values });
-  const snapshot = await fixture.snapshot(settings);
-  return { ...judge(snapshot, settings), server: snapshot.serverConfig };
+  const state = await fixture.readState(settings);
+  return { ...judge(state, settings), server: state.serverConfig };
 }
 
 const CERTIFICATE = ' tls_cert_file = "/c"\n tls_key_file = "/k"\n';

@@ -41,7 +41,7 @@ const withCron = (container: object, fixture?: GateFixture) =>
 
 async function judge(fixture: GateFixture, id = "unsealers", values: object = {}) {
   const config = configOf({ stage: "network", ...values });
-  const state = await fixture.snapshot(config);
+  const state = await fixture.readState(config);
   const { report } = evaluate({ ok: true, config }, config, state);
   assert.ok(!JSON.stringify([state.unsealers, report]).includes(UNSEAL_KEY));
   const { outcome, judgement, remedy } = report.rows.find(({ check }) => check.id === id)!;

@@ -106,7 +106,7 @@ describe("the gate with delivery argocd", () => {
 
   it("says before the cutover that syncs are blocked", async () => {
     const config = configOf({ stage: "cutover", delivery: "argocd" });
-    const { lines } = briefingOf(await argocdSource().snapshot(config), config);
+    const { lines } = briefingOf(await argocdSource().readState(config), config);
     assert.match(lines.join(" ").replace(/ +/g, " "), /Argo CD.* syncs are blocked.* until stage land/);
   });
 });

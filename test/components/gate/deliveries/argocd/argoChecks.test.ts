@@ -11,7 +11,7 @@ async function verdict(syncPolicy: object | undefined, namespace = "openbao") {
     metadata: { namespace: "argocd" },
     spec: { destination: { namespace }, ...(syncPolicy && { syncPolicy }) },
   });
-  return argoChecks[0]!.judge(await fixture.snapshot(), configOf());
+  return argoChecks[0]!.judge(await fixture.readState(), configOf());
 }
 
 describe("gate check argo-applications (I1, I38, F53)", () => {
@@ -36,14 +36,14 @@ describe("gate check argo-applications (I1, I38, F53)", () => {
   });
 
   it("does not apply without Argo CD", async () => {
-    const judgement = argoChecks[0]!.judge(await standaloneFixture().snapshot(), configOf());
+    const judgement = argoChecks[0]!.judge(await standaloneFixture().readState(), configOf());
     assert.equal(judgement.verdict, "not-applicable");
   });
 
   it("is not known, and so stops, when Applications may not be listed", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/argoproj.io/v1alpha1/applications", 403, "Forbidden");
-    assert.equal(argoChecks[0]!.judge(await fixture.snapshot(), configOf()).verdict, "unknown");
+    assert.equal(argoChecks[0]!.judge(await fixture.readState(), configOf()).verdict, "unknown");
   });
 });
 
@@ -60,7 +60,7 @@ describe("gate check argo-sync, where another Application makes that of the serv
       },
     });
     const config = configOf({ delivery: "external" });
-    return argoChecks[1]!.judge(await fixture.snapshot(config), config).found;
+    return argoChecks[1]!.judge(await fixture.readState(config), config).found;
   }
   const automated = { prune: true, selfHeal: true };
   const ignoreDifferences = [
