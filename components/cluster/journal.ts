@@ -16,7 +16,7 @@ export const JOURNAL_NAME = "openbao-raft-migration-journal";
  * The kind of a journal entry. "act" is written before a step changes anything, and "done" when the step has
  * finished. "found" means that the step found its work already done, and did not repeat it.
  */
-export type Beat = "act" | "done" | "found" | "refused" | "failed";
+export type EntryKind = "act" | "done" | "found" | "refused" | "failed";
 
 /**
  * One entry of the journal.
@@ -28,7 +28,8 @@ export interface JournalEntry<S extends string = string> {
   readonly time: string;
   readonly holder: string;
   readonly step: string;
-  readonly beat: Beat;
+  /** The kind of the entry. Existing journals store it under this name. */
+  readonly beat: EntryKind;
   /** The StatefulSet that the entry is about. Releases up to 1.1.0 did not record it. */
   readonly release?: string;
   /** The SHA-256 of the program that wrote the entry. */
@@ -230,14 +231,14 @@ type Filter<S extends string> = (entry: JournalEntry) => entry is JournalEntry &
 
 /**
  * Returns a type-narrowing filter that matches the journal entries of one step or of several steps.
- * @param beats the kinds of entry to match, such as "act" (the step began its change) or "done". @default all
+ * @param kinds the kinds of entry to match, such as "act" (the step began its change) or "done". @default all
  * kinds
  */
-export function isEntryOf<S extends string>(step: KnownStepId<S>, ...beats: Beat[]): Filter<S>;
-export function isEntryOf<S extends StepId>(steps: readonly S[], ...beats: Beat[]): Filter<S>;
-export function isEntryOf(steps: string | readonly string[], ...beats: Beat[]) {
+export function isEntryOf<S extends string>(step: KnownStepId<S>, ...kinds: EntryKind[]): Filter<S>;
+export function isEntryOf<S extends StepId>(steps: readonly S[], ...kinds: EntryKind[]): Filter<S>;
+export function isEntryOf(steps: string | readonly string[], ...kinds: EntryKind[]) {
   const ids = typeof steps === "string" ? [steps] : steps;
-  return ({ step, beat }: JournalEntry) => ids.includes(step) && (beats.length === 0 || beats.includes(beat));
+  return ({ step, beat }: JournalEntry) => ids.includes(step) && (kinds.length === 0 || kinds.includes(beat));
 }
 
 /**

@@ -162,13 +162,13 @@ async function runJournalled(step: Step, ctx: StepContext, known?: Observation):
     // The journal's last entry already says that the step has asked the user.
     if (thrown instanceof StillWaiting) throw thrown;
     const error = await explainElections(ctx, thrown);
-    const beat = error instanceof Refused ? "refused" : "failed";
+    const kind = error instanceof Refused ? "refused" : "failed";
     const reason: EveryStep = {
       why: (error as Error).message,
       ...(error instanceof Refused && { hazard: error.hazard }),
     };
     const observed = { ...(error instanceof Refused && error.observed), ...reason };
-    await journal.append({ step: input.step, beat, observed }).catch(() => undefined);
+    await journal.append({ step: input.step, beat: kind, observed }).catch(() => undefined);
     throw error;
   }
 }

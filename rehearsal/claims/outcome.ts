@@ -6,7 +6,7 @@ import {
   isEntryOf,
   lastDone,
   type JournalEntry,
-  type Beat,
+  type EntryKind,
   type KnownStepId,
 } from "../../components/cluster/journal";
 import { parseEvidence } from "../../components/run/evidence/evidence";
@@ -282,7 +282,7 @@ function abandonedStoreClaims({ givenUp, journal, sourceId }: Outcome, load: Loa
       },
     ];
   }
-  const at = (step: string, beat: Beat) => Date.parse(journal.find(isEntryOf(step, beat))?.time ?? "");
+  const at = (step: string, kind: EntryKind) => Date.parse(journal.find(isEntryOf(step, kind))?.time ?? "");
   const outage = longestOutage(load, at("rollback-stop", "act"), at("rollback-unseal", "done"));
   return [
     rollbackClaim(journal, `no write for ${(outage.lengthMs / 1000).toFixed(1)} s`),

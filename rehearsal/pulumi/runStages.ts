@@ -372,9 +372,9 @@ async function killOnce(
 ): Promise<void> {
   // A rollback step may find its work already done, for example because a hook has unsealed the server or
   // Flux is no longer suspended.
-  const beats = stage === "rollback" ? (["act", "found"] as const) : (["act"] as const);
+  const kinds = stage === "rollback" ? (["act", "found"] as const) : (["act"] as const);
   const acts = async () =>
-    (await readJournal(kube, SOURCE_NAMESPACE)).filter(isEntryOf(victim, ...beats)).length;
+    (await readJournal(kube, SOURCE_NAMESPACE)).filter(isEntryOf(victim, ...kinds)).length;
   // Count the existing entries first: after a rollback, the journal already has entries of this step.
   const before = await acts();
   // An earlier run of the rollback may have finished this step. This run would then go to the end without a kill.

@@ -41,7 +41,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   Lease: "prevents two runs at the same time",
   NetworkPolicy: "allows the Raft traffic between the servers; keep it",
 };
-const BEAT_LABELS = {
+const ENTRY_KIND_LABELS = {
   act: "began",
   done: "done",
   found: "already done",
@@ -178,7 +178,7 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
         rows: history.map((entry) => [
           formatTime(entry.time),
           entry.step,
-          awaitedMerge([entry]) ? "waited for the merge" : (BEAT_LABELS[entry.beat] ?? ""),
+          awaitedMerge([entry]) ? "waited for the merge" : (ENTRY_KIND_LABELS[entry.beat] ?? ""),
           formatAuthor(entry),
           entry.programVersion ?? "before 1.0.0",
         ]),

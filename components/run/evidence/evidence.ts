@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import { STAGES, type Stage } from "../../config/configSchema";
-import { isEntryOf, type JournalEntry, type JournalRun, type Beat } from "../../cluster/journal";
+import { isEntryOf, type JournalEntry, type JournalRun, type EntryKind } from "../../cluster/journal";
 import { planDigest, planParts } from "./planDigest";
 
 /**
@@ -143,8 +143,8 @@ export function notPassed(
   steps: readonly string[],
   program: string,
 ): string | undefined {
-  const has = (step: string, ...beats: Beat[]) =>
-    entries.filter(isEntryOf(step, ...beats)).some((entry) => entry.program === program);
+  const has = (step: string, ...kinds: EntryKind[]) =>
+    entries.filter(isEntryOf(step, ...kinds)).some((entry) => entry.program === program);
   for (const [index, step] of steps.entries()) {
     const others = entries.some((entry) => entry.step === step && entry.program !== program);
     const by = others ? " by this version of the program" : " in this run";

@@ -4,13 +4,13 @@ import { pullRequestText } from "../../../components/checkout/pullRequest";
 
 const entry = (
   step: string,
-  beat: JournalEntry["beat"],
+  kind: JournalEntry["beat"],
   observed: Record<string, unknown>,
 ): JournalEntry => ({
   time: "2026-01-02T03:04:05.000Z",
   holder: "ann@host/1-2",
   step,
-  beat,
+  beat: kind,
   observed,
 });
 const JOURNAL = [

@@ -133,7 +133,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
 });
 
 describe("the gate sends nobody to delete a volume that holds data (I33)", () => {
-  const scaledDown = (...entries: readonly (readonly [step: string, beat: string])[]) => {
+  const scaledDown = (...entries: readonly (readonly [step: string, kind: string])[]) => {
     const fixture = raftFixture();
     fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
     for (const n of [0, 1, 2]) fixture.kube.drop(`${NS}/pods/openbao-${n}`);

@@ -106,9 +106,9 @@ describe("delivery external", () => {
   });
 
   it("is rehearsed by somebody who merges what a step asks for, once it has shown it", () => {
-    const entry = (beat: "act" | "done", observed = {}) => ({
+    const entry = (kind: "act" | "done", observed = {}) => ({
       ...{ time: "", holder: "", step: "ask-raft-values" },
-      ...{ beat, observed },
+      ...{ beat: kind, observed },
     });
     const asked = entry("act", { asked: "set" });
     assert.equal(stepWaitingForValues([entry("act")]), undefined);

@@ -77,11 +77,11 @@ describe("the stages of the way back and of cleanup", () => {
   });
 
   it("the stages of a new try have new names: a rollback that failed after its end has left the old ones as done (hazard F67)", () => {
-    const entry = (step: string, beat: "act" | "done") => ({
+    const entry = (step: string, kind: "act" | "done") => ({
       time: "",
       holder: "me",
       step,
-      beat,
+      beat: kind,
       observed: {},
     });
     const once = [entry("carry", "done"), entry("rollback-resume", "act"), entry("rollback-resume", "done")];

@@ -3,8 +3,8 @@ import type { JournalEntry } from "../../../components/cluster/journal";
 import { ranSincePause } from "../../../rehearsal/claims/fluxReview";
 
 describe("the claim that the parent ran while its child was paused", () => {
-  const entry = (step: string, beat: JournalEntry["beat"], time: string): JournalEntry =>
-    ({ step, beat, time, observed: {} }) as unknown as JournalEntry;
+  const entry = (step: string, kind: JournalEntry["beat"], time: string): JournalEntry =>
+    ({ step, beat: kind, time, observed: {} }) as unknown as JournalEntry;
   const journal = [
     entry("pause", "act", "2026-11-24T10:00:00Z"),
     entry("pause", "done", "2026-11-24T10:00:05Z"),

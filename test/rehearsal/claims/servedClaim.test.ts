@@ -22,8 +22,8 @@ function log(cutOff: readonly Span[], roads: Record<number, string> = { 0: "bao"
   return parseLoadLog(lines.map((line) => JSON.stringify(line)));
 }
 
-function entry(step: string, seconds: number, beat: JournalEntry["beat"] = "done"): JournalEntry {
-  return { time: new Date(seconds * 1000).toISOString(), holder: "tester", step, beat, observed: {} };
+function entry(step: string, seconds: number, kind: JournalEntry["beat"] = "done"): JournalEntry {
+  return { time: new Date(seconds * 1000).toISOString(), holder: "tester", step, beat: kind, observed: {} };
 }
 
 const STOP = [entry("stop", 8, "act"), entry("stop", 18)];

@@ -3,11 +3,11 @@ import type { JournalEntry } from "../../../components/cluster/journal";
 import { onRaftBetween, sinceSnapshot, splitLost } from "../../../rehearsal/load/lostByRollback";
 import type { LoadLog } from "../../../rehearsal/load/loadLog";
 
-const entry = (second: number, step: string, beat: JournalEntry["beat"]): JournalEntry => ({
+const entry = (second: number, step: string, kind: JournalEntry["beat"]): JournalEntry => ({
   time: new Date(second * 1000).toISOString(),
   holder: "me",
   step,
-  beat,
+  beat: kind,
   observed: {},
 });
 const JOURNAL = [

@@ -1,4 +1,4 @@
-import { isEntryOf, type Beat } from "../../../cluster/journal";
+import { isEntryOf, type EntryKind } from "../../../cluster/journal";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode";
 import { missingVotePaths } from "../../../openbao/raftVotes";
 import {
@@ -385,7 +385,8 @@ function servesOnRaft(state: ClusterState): boolean {
 
 function judgeRollbackVersion(state: ClusterState) {
   const expected = "an OpenBao version before 2.7, which still supports file storage";
-  const journalHas = (step: string, beat: Beat) => valueOr(state.journal, []).some(isEntryOf(step, beat));
+  const journalHas = (step: string, kind: EntryKind) =>
+    valueOr(state.journal, []).some(isEntryOf(step, kind));
   if (journalHas("rollback-values", "done") || !(isDataMigrated(state) || journalHas("flip", "act")))
     return notApplicable("the rollback applies no chart");
   return judgeExisting(state.release, "the release", expected, (release) => {

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { closingLines, runEnding } from "../../../../components/cli/report/lastComparison";
-import type { Beat } from "../../../../components/cluster/journal";
+import type { EntryKind } from "../../../../components/cluster/journal";
 
-type Entry = readonly [step: string, beat: Beat, observed?: object];
+type Entry = readonly [step: string, kind: EntryKind, observed?: object];
 
 function lineOf(...entries: readonly Entry[]): string {
   return closingLines(
-    entries.map(([step, beat, observed = {}]) => ({ time: "", holder: "me", step, beat, observed })),
+    entries.map(([step, kind, observed = {}]) => ({ time: "", holder: "me", step, beat: kind, observed })),
   ).join(" ");
 }
 
@@ -81,8 +81,8 @@ describe("the last lines after a verified copy", () => {
       /300 missing or different without an explanation.*but the comparison has not passed\.$/,
     );
     assert.doesNotMatch(text, /0 lost/);
-    for (const beat of ["failed", "act"] as const)
-      assert.doesNotMatch(lineOf(...CARRIED, ["compare-cutover", beat]), /0 lost/);
+    for (const kind of ["failed", "act"] as const)
+      assert.doesNotMatch(lineOf(...CARRIED, ["compare-cutover", kind]), /0 lost/);
   });
 });
 

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import { findOutages } from "../../../../components/cli/report/outages";
-import type { Beat } from "../../../../components/cluster/journal";
+import type { EntryKind } from "../../../../components/cluster/journal";
 
-type Row = readonly [second: number, run: string, step: string, beat: Beat, observed?: object];
+type Row = readonly [second: number, run: string, step: string, kind: EntryKind, observed?: object];
 
 const timeAt = (second: number) => new Date(Date.UTC(2026, 10, 24, 8, 0, second)).toISOString();
 
 /** The report is written at second 1000. */
 function outages(rows: readonly Row[], available: boolean | null = true): string[] {
-  const history = rows.map(([second, holder, step, beat, observed = {}]) => ({
+  const history = rows.map(([second, holder, step, kind, observed = {}]) => ({
     time: timeAt(second),
     holder,
     step,
-    beat,
+    beat: kind,
     observed,
   }));
   return findOutages(history, { time: timeAt(1000), available }).map(
@@ -127,8 +127,8 @@ describe("the outages in a report", () => {
       [30, "b", "rollback-stop", "found", { note: "it runs on file storage" }],
       [40, "b", "rollback-unseal", "found"],
     ];
-    for (const beat of ["refused", "failed"] as const)
-      assert.deepEqual(outages([[0, "a", "stop", "act"], [5, "a", "stop", beat], ...rollback]), []);
+    for (const kind of ["refused", "failed"] as const)
+      assert.deepEqual(outages([[0, "a", "stop", "act"], [5, "a", "stop", kind], ...rollback]), []);
   });
 
   it("include the restart of an only node", () => {

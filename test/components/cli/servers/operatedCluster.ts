@@ -63,7 +63,7 @@ export class OperatedCluster {
     return this.fixture.servers[`openbao-${n}`]!;
   }
 
-  journal(...entries: (readonly [step: string, beat: string, observed?: Record<string, unknown>])[]): this {
+  journal(...entries: (readonly [step: string, kind: string, observed?: Record<string, unknown>])[]): this {
     this.fixture.kube.put(JOURNAL, journalOf(...entries));
     return this;
   }

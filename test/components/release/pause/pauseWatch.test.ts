@@ -35,13 +35,13 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
     ["the HelmRelease", RELEASE],
     ["the Kustomization", OWNER],
   ] as const) {
-    for (const beat of ["act", "verify"] as const) {
+    for (const phase of ["act", "verify"] as const) {
       for (const [what, wait] of [
         ["for an object", forPod],
         ["for an answer of a server", forAnswer],
       ] as const) {
-        it(`ends the wait ${what} in ${beat} at once: ${name} is resumed`, async () => {
-          const step = stepOf(beat, async (ctx) => {
+        it(`ends the wait ${what} in ${phase} at once: ${name} is resumed`, async () => {
+          const step = stepOf(phase, async (ctx) => {
             setImmediate(() => void resumeAs(fixture, path));
             await wait(ctx);
           });
@@ -50,10 +50,14 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
             "F53",
             new RegExp(`resumed ${path.split("/").slice(-2).join("/")}`),
           );
-          const beats = (await readJournal(fixture.kube, "openbao")).map(
+          const entries = (await readJournal(fixture.kube, "openbao")).map(
             (entry) => `${entry.step} ${entry.beat}`,
           );
-          assert.equal(beats.includes("pause done") && !beats.includes("some done"), true, beats.join());
+          assert.equal(
+            entries.includes("pause done") && !entries.includes("some done"),
+            true,
+            entries.join(),
+          );
           assert.equal(fixture.kube.peek<{ spec: { suspend: boolean } }>(path)!.spec.suspend, false);
         });
       }
@@ -288,11 +292,11 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
 
   it("holds what comes between the last look and the end: the step is not done", async () => {
     const fixture = await pausedFixture();
-    for (const beat of ["act", "verify"] as const) {
-      const step = stepOf(beat, async (ctx) => {
+    for (const phase of ["act", "verify"] as const) {
+      const step = stepOf(phase, async (ctx) => {
         await resumeAs(fixture, CRON_JOB);
         // Seen by this look, whose refusal the step itself overhears.
-        if (beat === "verify") await ctx.lease.assertHeld().catch(() => undefined);
+        if (phase === "verify") await ctx.lease.assertHeld().catch(() => undefined);
       });
       await refuses(fixture.run(step), "F53", /resumed cronjobs\/vault-backup/);
       await fixture.kube.mergePatch(CRON_JOB, { spec: { suspend: true } });

@@ -145,11 +145,11 @@ describe("plan digest", () => {
 });
 
 describe("a stage is passed", () => {
-  const entry = (step: string, beat: JournalEntry["beat"], program = "p1"): JournalEntry => ({
+  const entry = (step: string, kind: JournalEntry["beat"], program = "p1"): JournalEntry => ({
     time: AT,
     holder: RUN,
     step,
-    beat,
+    beat: kind,
     program,
     observed: {},
   });

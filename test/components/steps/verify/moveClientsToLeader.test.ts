@@ -111,16 +111,16 @@ describe("a change of leader that the program plans", () => {
     ]);
   });
 
-  for (const [beat, unseal, outcome] of [
+  for (const [kind, unseal, outcome] of [
     ["act", "secret", "NONE"],
     ["act", "people", "FAIL"],
     ["done", "secret", "FAIL"],
   ] as const)
-    it(`leaves a sealed standby to the step only if that was interrupted and unseals it: ${beat}, ${unseal}`, async () => {
+    it(`leaves a sealed standby to the step only if that was interrupted and unseals it: ${kind}, ${unseal}`, async () => {
       const fixture = withJournal(sealed(raftFixtureAfter("replicas"), "openbao-1"), [
         ...UNTIL_UNSEAL,
         ...["unseal-0", "follower-2", "apply-replicas", "passed-replicas"].map((id) => [id, "done"] as const),
-        ["failover-drill", beat],
+        ["failover-drill", kind],
       ]);
       const { rows } = (await fixture.gate(configOf({ unseal }))).report;
       assert.equal(rows.find(({ check }) => check.id === "servers-unsealed")?.outcome, outcome);

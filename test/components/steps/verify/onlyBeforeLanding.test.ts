@@ -11,10 +11,10 @@ describe("a step of stage verify that release 0.1.0 did not have", () => {
       assert.equal((await step.observe(fixture.context)).state, "todo");
     });
 
-    for (const beat of ["act", "done"] as const)
-      it(`${step.id} is left out once step resume has the journal entry "${beat}"`, async () => {
+    for (const kind of ["act", "done"] as const)
+      it(`${step.id} is left out once step resume has the journal entry "${kind}"`, async () => {
         const fixture = pausedOnRaft(step.id);
-        await fixture.wrote("resume", beat);
+        await fixture.wrote("resume", kind);
         assert.equal((await step.observe(fixture.context)).state, "done");
       });
   }

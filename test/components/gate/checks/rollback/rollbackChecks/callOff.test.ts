@@ -22,7 +22,7 @@ describe("the gate of the way forward while a rollback is under way (hazards F67
     ["rollback-swap", "act"],
     ["rollback-swap", "refused", { moved: 0 }],
   ] as const;
-  type Entry = readonly [step: string, beat: string, observed?: Record<string, unknown>];
+  type Entry = readonly [step: string, kind: string, observed?: Record<string, unknown>];
   const found = async (
     entries: readonly Entry[],
     change: (fixture: GateFixture) => unknown = () => undefined,

@@ -346,7 +346,7 @@ describe("config of rollback and cleanup", () => {
 
 describe("the gate of a way back that keeps the writes (hazard F67)", () => {
   const by = (rollback: string) => configOf({ stage: "replicas", rollback });
-  const wrote = (fixture: GateFixture, ...more: [step: string, beat: string][]) => {
+  const wrote = (fixture: GateFixture, ...more: [step: string, kind: string][]) => {
     fixture.kube.put(JOURNAL, journalOf(["pause", "done"], ...MOVED, ...more));
     return fixture;
   };
