@@ -107,14 +107,12 @@ export interface Restart {
  * backup copy of that key.
  */
 export type ProvenKey = { store: string; fingerprint: string; keyCopy: string };
-/**
- * Identifies the store that was tested, by its root key, its mount tables and the OpenBao version. `opener`
- * is the unseal method. It is absent if the key in the key Secret unseals the store.
- */
+/** Identifies the store that was tested, by its root key, its mount tables and the OpenBao version. */
 export type TestedStore = {
   store: string;
   mounts: string;
   version: string;
+  /** The unseal method, under the name that journals store. It is absent if the key Secret unseals the store. */
   opener: "secret" | "people" | "itself";
 };
 

@@ -62,9 +62,9 @@ export async function runTrialMigration<T>(
     return { repaired, migrated, control: await options.read(running.bao, await ctx.token()) };
   });
   const { store, terms, version } = newestProof(await ctx.journal.entries())?.observed ?? {};
-  const opener = unsealMethod === "secret" ? undefined : unsealMethod;
+  const recordedMethod = unsealMethod === "secret" ? undefined : unsealMethod;
   const { repaired, ...read } = found;
-  return { facts: { ...facts, repaired, opener, store, terms, version }, ...read };
+  return { facts: { ...facts, repaired, opener: recordedMethod, store, terms, version }, ...read };
 }
 
 /** Waits for other work, and meanwhile polls the test server, because the Job stops a server that gets no requests. */
