@@ -192,7 +192,7 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
       text: `The old store was lost with the earlier volume of ${config.release}-0, so a rollback to it is no longer possible.`,
       commands: [],
     };
-  const advice = (text: string, way: RollbackMode): Advice => ({ text, commands: [rollback(way)] });
+  const advice = (text: string, mode: RollbackMode): Advice => ({ text, commands: [rollback(mode)] });
   if (pathRefusal(facts.path, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
     return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1
       ? advice("To roll back to one Raft node and keep every write:", "one-node")

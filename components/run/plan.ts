@@ -22,7 +22,7 @@ type Line<Id = string, File = string> = readonly [
 /** A line compiles only if a step's file has registered that id together with that file name. */
 type RegisteredLine = { [Id in keyof StepRegistry]: Line<Id, StepRegistry[Id]["file"]> }[keyof StepRegistry];
 
-interface Options extends Pick<StepRecord, "ways"> {
+interface Options extends Pick<StepRecord, "rollbackModes"> {
   /** Makes the step optional. `label` names the condition in the manual. */
   readonly needs?: { readonly label: string; readonly isMet: (config: MigrationConfig) => boolean };
   /** The values that this step gets in addition to those of its stage. */
@@ -59,7 +59,7 @@ const SAME: Where = (path) => path.fromFileStorage || path.finalSnapshot;
 
 const REPEATED = { inStop: "repeated" } as const;
 const OUTAGE = { inStop: "outage" } as const;
-const TO_FILES = { ways: TO_FILE_STORAGE };
+const TO_FILES = { rollbackModes: TO_FILE_STORAGE };
 
 /** Returns the option for a step that runs only if the config meets a condition. */
 function onlyIf(label: string, isMet: (config: MigrationConfig) => boolean): Options {
@@ -197,12 +197,12 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   ],
   rollback: [
     ["rollback-begin",       "rollbackBegin",     "",     EVERY,    "F67 I1 F53"],
-    ["rollback-inventory",   "rollbackInventory", "keys", EVERY,    "F67", { ways: ["discard-writes"] }],
-    ["rollback-trial",       "rollbackTrial",     "keys", FILES,    "F23 F33 F67", { ways: ["keep-writes"] }],
-    ["rollback-one-voter",   "rollbackOneVoter",  "keys", EVERY,    "F27 F67 F70", { ways: WRITE_KEEPING_MODES }],
+    ["rollback-inventory",   "rollbackInventory", "keys", EVERY,    "F67", { rollbackModes: ["discard-writes"] }],
+    ["rollback-trial",       "rollbackTrial",     "keys", FILES,    "F23 F33 F67", { rollbackModes: ["keep-writes"] }],
+    ["rollback-one-voter",   "rollbackOneVoter",  "keys", EVERY,    "F27 F67 F70", { rollbackModes: WRITE_KEEPING_MODES }],
     // In rollback mode one-node, this step records the end of the rollback in the journal.
     ["rollback-one-node",    "rollbackOneNode",   "keys", EVERY,    "I33 I35 F54",
-      { ways: ["one-node"], input: (config) => (usesDelivery("external", config) ? valuesFileInput(config) : {}) }],
+      { rollbackModes: ["one-node"], input: (config) => (usesDelivery("external", config) ? valuesFileInput(config) : {}) }],
     ["rollback-ask-values",  "rollbackAskValues", "",     FILES,    "F40 F53 F67", { ...TO_FILES, ...IF_EXTERNAL }],
     // Migration method migrate does not need this step, because step key-proof has already tested its key.
     ["rollback-key",         "rollbackKey",       "keys", EMPTY,    "F24 F26 I18", TO_FILES],
@@ -252,7 +252,7 @@ function forFollowers(line: Line, replicas: number): Line[] {
 }
 
 function buildRecord(stage: PlanStage, line: Line): StepRecord {
-  const [id, script, touches, , hazards, { needs, ways } = {}] = line;
+  const [id, script, touches, , hazards, { needs, rollbackModes } = {}] = line;
   return {
     id,
     stage,
@@ -260,7 +260,7 @@ function buildRecord(stage: PlanStage, line: Line): StepRecord {
     hazards: hazards.split(" "),
     touchesKey: touches === "keys",
     ...(needs !== undefined && { needs: needs.label }),
-    ...(ways !== undefined && { ways }),
+    ...(rollbackModes !== undefined && { rollbackModes }),
   };
 }
 
@@ -270,9 +270,9 @@ function buildRecord(stage: PlanStage, line: Line): StepRecord {
  */
 export function stepsForConfig(config: MigrationConfig): StepRecord[] {
   const expanded = expandPlan(config.replicas, migrationMethod(config));
-  const way = requestedRollbackMode(config) ?? "discard-writes";
-  const isOmitted = ({ needs, ways }: Options) =>
-    needs?.isMet(config) === false || ways?.includes(way) === false;
+  const rollbackMode = requestedRollbackMode(config) ?? "discard-writes";
+  const isOmitted = ({ needs, rollbackModes }: Options) =>
+    needs?.isMet(config) === false || rollbackModes?.includes(rollbackMode) === false;
   return expanded.filter(({ options }) => !isOmitted(options)).map(({ record }) => record);
 }
 

@@ -140,7 +140,7 @@ const schema = z.strictObject({
   movedAt: z.string().optional(),
   /**
    * The rollback mode. Set only for stage rollback, and absent if the rollback discards the writes made on
-   * Raft.
+   * Raft. Pulumi's state and the journal store it under this name.
    */
   way: z.enum(WRITE_KEEPING_MODES).optional(),
   /** Names the volume from which the old file storage is removed. Set only for stage cleanup. */

@@ -27,5 +27,5 @@ export interface StepRecord {
    */
   readonly needs?: string;
   /** For a step of stage rollback, the rollback modes in which it runs. Absent means all modes. */
-  readonly ways?: readonly RollbackMode[];
+  readonly rollbackModes?: readonly RollbackMode[];
 }

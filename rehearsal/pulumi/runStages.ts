@@ -53,7 +53,7 @@ export class StageFailed extends Error {
 }
 
 export interface RollbackHooks {
-  readonly way: WriteKeepingMode;
+  readonly rollbackMode: WriteKeepingMode;
   /** Called after the rollback is selected in the stack's config, and before it runs. */
   before(): Promise<void>;
   /** Called after the rollback has succeeded. */
@@ -155,12 +155,12 @@ export async function runStages(
     log(`${name}: begins`);
     await (name === "harden"
       ? stack.select(name, { harden: how.hardenBy })
-      : selectRunStage(stack, name, { ...how, way: how.rollbackHooks?.way }));
+      : selectRunStage(stack, name, { ...how, rollbackMode: how.rollbackHooks?.rollbackMode }));
     const rollbackHooks = name === "rollback" ? how.rollbackHooks : undefined;
     await rollbackHooks?.before();
     if (how.kill && rollbackHooks !== undefined)
       for (const step of rollbackStepIds(
-        rollbackHooks.way,
+        rollbackHooks.rollbackMode,
         how.rollback === "cutover" ? 1 : (how.replicas ?? 3),
       ))
         await killOnce(stack, kube, name, step, log);
@@ -213,11 +213,11 @@ export async function runStages(
 /**
  * Returns the ids of the steps of this rollback mode, without the optional steps that only some sources need.
  */
-function rollbackStepIds(way: WriteKeepingMode, replicas: number): string[] {
+function rollbackStepIds(rollbackMode: WriteKeepingMode, replicas: number): string[] {
   return planSteps(replicas)
     .filter(
-      ({ stage, ways, needs }) =>
-        stage === "rollback" && ways?.includes(way) !== false && needs === undefined,
+      ({ stage, rollbackModes, needs }) =>
+        stage === "rollback" && rollbackModes?.includes(rollbackMode) !== false && needs === undefined,
     )
     .map(({ id }) => id);
 }
@@ -286,15 +286,15 @@ export function selectRunStage(
   name: RunStage,
   {
     rollback,
-    way,
+    rollbackMode,
     names = PLATFORM_NAMES,
   }: {
     readonly rollback?: Stage | undefined;
-    readonly way?: WriteKeepingMode | undefined;
+    readonly rollbackMode?: WriteKeepingMode | undefined;
     readonly names?: SourceNames;
   },
 ): Promise<void> {
-  if (name === "rollback") return stack.select(rollback ?? "network", { rollback: way ?? true });
+  if (name === "rollback") return stack.select(rollback ?? "network", { rollback: rollbackMode ?? true });
   return name === "cleanup" ? stack.select("land", { cleanup: cleanupConfig(names) }) : stack.select(name);
 }
 

@@ -36,7 +36,7 @@ export class KeepingRollback implements RollbackHooks {
   /** @param loadFile the log file of the client load, which keeps writing during the rollback */
   constructor(
     private readonly run: Rehearsal,
-    readonly way: WriteKeepingMode,
+    readonly rollbackMode: WriteKeepingMode,
     private readonly loadFile: string,
   ) {}
 
@@ -44,7 +44,7 @@ export class KeepingRollback implements RollbackHooks {
   async prepare(): Promise<void> {
     await this.asRoot(1, async (root) => {
       await root.call("POST", `sys/mounts/${OLD}`, { type: "kv" });
-      if (this.way === "keep-writes") await root.call("PUT", DELETED, VALUE);
+      if (this.rollbackMode === "keep-writes") await root.call("PUT", DELETED, VALUE);
     });
   }
 
@@ -63,10 +63,10 @@ export class KeepingRollback implements RollbackHooks {
       // After a rollback to one node, stage verify still compares the content with the listing from the
       // cutover, and a strict comparison would report a deleted secret from that listing as lost. So for this
       // rollback mode, delete a secret that was created after the listing.
-      if (this.way === "one-node") await root.call("PUT", DELETED, VALUE);
+      if (this.rollbackMode === "one-node") await root.call("PUT", DELETED, VALUE);
       await root.call("DELETE", DELETED);
     });
-    if (this.way === "keep-writes") this.claims.push(await this.checkLongNameIsRefused(servers));
+    if (this.rollbackMode === "keep-writes") this.claims.push(await this.checkLongNameIsRefused(servers));
     this.beganMs = Date.now();
   }
 
@@ -79,13 +79,13 @@ export class KeepingRollback implements RollbackHooks {
       const members = storageType === "raft" ? (await raftPeers(bao, token)).length : 1;
       this.claims.push(
         {
-          claim: `the rollback (${this.way}) kept every acknowledged write`,
+          claim: `the rollback (${this.rollbackMode}) kept every acknowledged write`,
           ofContent: true,
           holds:
             checked > 0 &&
             lost.length + wrong.length === 0 &&
             members === 1 &&
-            storageType === (this.way === "one-node" ? "raft" : "file"),
+            storageType === (this.rollbackMode === "one-node" ? "raft" : "file"),
           seen: `${checked} checked on ${members} server with storage ${storageType}, ${lost.length} lost, ${wrong.length} wrong; ${pause}`,
         },
         ...(await ledgerClaims(root, load, "after the rollback")),

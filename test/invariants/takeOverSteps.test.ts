@@ -116,14 +116,19 @@ describe("a rollback in an outage reaches its stop without a token, with any for
   for (const mode of TO_FILE_STORAGE)
     for (const [state, reach] of Object.entries(DOWN))
       it(`in mode ${mode}, if ${state}`, async () => {
-        const way = mode === "keep-writes" ? { way: mode } : {};
-        const steps = planSteps(3).filter(({ ways, needs }) => ways?.includes(mode) && needs === undefined);
+        const modeInput = mode === "keep-writes" ? { way: mode } : {};
+        const steps = planSteps(3).filter(
+          ({ rollbackModes, needs }) => rollbackModes?.includes(mode) && needs === undefined,
+        );
         const keyFile = keyFileWith(keyShares(STEP_KEY, [9, 8]).join("\n"));
         for (const proof of Object.values(PROOFS))
           for (const key of [{ keyFile }, { unseal: "people" }] as const) {
-            const fixture = await (await interrupted(proof)).wrote("rollback-begin", "act", way);
+            const fixture = await (await interrupted(proof)).wrote("rollback-begin", "act", modeInput);
             reach(fixture);
-            const left = await unfinished(fixture, stepsBefore("rollback-swap", steps), { ...way, ...key });
+            const left = await unfinished(fixture, stepsBefore("rollback-swap", steps), {
+              ...modeInput,
+              ...key,
+            });
             assert.deepEqual(left, reach === noServer ? [] : ["rollback-stop: todo"]);
           }
       });

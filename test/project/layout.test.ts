@@ -65,11 +65,15 @@ function isIn(path: string, file: string): boolean {
 }
 
 /** The first circle that a walk from `file` meets. */
-function circleFrom(file: string, way: readonly string[], clean: Set<string>): readonly string[] | undefined {
-  if (way.includes(file)) return [...way.slice(way.indexOf(file)), file];
+function circleFrom(
+  file: string,
+  chain: readonly string[],
+  clean: Set<string>,
+): readonly string[] | undefined {
+  if (chain.includes(file)) return [...chain.slice(chain.indexOf(file)), file];
   if (clean.has(file)) return undefined;
   for (const next of imports.get(file) ?? []) {
-    const circle = circleFrom(next, [...way, file], clean);
+    const circle = circleFrom(next, [...chain, file], clean);
     if (circle !== undefined) return circle;
   }
   clean.add(file);

@@ -29,14 +29,14 @@ function stagesOf(steps: readonly StepRecord[]): [string, string[]][] {
   return stages;
 }
 
-function lineOf({ id, script, hazards, touchesKey, needs, ways }: StepRecord): string {
+function lineOf({ id, script, hazards, touchesKey, needs, rollbackModes }: StepRecord): string {
   const parts = [
     id,
     script,
     ...(touchesKey ? ["touches keys"] : []),
     hazards.join(" "),
     ...(needs === undefined ? [] : [`needs ${needs}`]),
-    ...(ways === undefined ? [] : [`for ${ways.join(" ")}`]),
+    ...(rollbackModes === undefined ? [] : [`for ${rollbackModes.join(" ")}`]),
   ];
   return parts.join("; ");
 }

@@ -98,11 +98,11 @@ export function bindPlan(
     writeFileSync(file, JSON.stringify(now), { mode: 0o600 });
     return [];
   }
-  const way = requestedRollbackMode(gate.config);
+  const rollbackMode = requestedRollbackMode(gate.config);
   const changes = changesSince(
     file,
     now,
-    way === undefined ? own("stage", gate.report.goal ?? gate.config.stage) : rollback(way),
+    rollbackMode === undefined ? own("stage", gate.report.goal ?? gate.config.stage) : rollback(rollbackMode),
   );
   // The preview is marked as used before the first change, so that it cannot be reused even if this run is
   // killed.

@@ -37,11 +37,11 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     const entries = await ctx.journal.entries();
     const state = rollbackState(entries);
     const { release, status0, flipped } = await readServerState(ctx);
-    const { path, way } = ctx.input;
+    const { path, way: rollbackMode } = ctx.input;
     const source = path.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
-    const otherPath = way === "one-node" ? undefined : pathRefusal(path, state, source);
+    const otherPath = rollbackMode === "one-node" ? undefined : pathRefusal(path, state, source);
     if (otherPath !== undefined) return { state: "refuse", hazard: "F80", why: otherPath };
-    const otherMode = otherModeRefusal(entries, way ?? "discard-writes");
+    const otherMode = otherModeRefusal(entries, rollbackMode ?? "discard-writes");
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
     // A release that selects Raft and lacks the annotation with which this program marks it as suspended was
     // handed back to the deployment tool for good (stage land), even if the journal was lost.
@@ -59,7 +59,7 @@ export const rollbackBegin: Step<"rollback-begin"> = {
       // rollback cannot bring it back.
       if (!status0.initialized && !state.underWay) return nothingDone("its file storage is empty, as it was");
     }
-    if (flipped && !hasValuesRecord(release) && way !== "one-node") {
+    if (flipped && !hasValuesRecord(release) && rollbackMode !== "one-node") {
       return {
         state: "refuse",
         hazard: "F96",
@@ -74,7 +74,7 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     const before = isPaused(release) ? undefined : await recordBefore(ctx, await writersOf(ctx), flipped);
     return {
       state: "todo",
-      observed: { fileDataAsOf: state.fileDataAsOf, flipped, before, way },
+      observed: { fileDataAsOf: state.fileDataAsOf, flipped, before, way: rollbackMode },
     };
   },
 

@@ -87,7 +87,7 @@ describe("the last lines after a verified copy", () => {
 });
 
 describe("the last line of a rollback", () => {
-  const begin = (way: string): Entry => ["rollback-begin", "act", { way }];
+  const begin = (rollbackMode: string): Entry => ["rollback-begin", "act", { way: rollbackMode }];
   const END: Entry = ["rollback-resume", "done"];
   const compared = (more: object = {}): Entry => [
     "rollback-compare",

@@ -112,12 +112,12 @@ describe("a port that is closed between the nodes", () => {
   ] as const) {
     const into = `node-1 -> node-0 port ${port}; node-2 -> node-0 port ${port}`;
     const out = `node-0 -> node-1 port ${port}; node-0 -> node-2 port ${port}`;
-    for (const [way, drops, found] of [
+    for (const [direction, drops, found] of [
       ["into one node only", (_from: string, to: string) => to === "0", into],
       ["out of it only", (from: string) => from === "0", out],
       ["both ways", (from: string, to: string) => from === "0" || to === "0", `${out}; ${into}`],
     ] as const)
-      it(`holds the step by port and direction: ${port} ${way} (${row})`, () =>
+      it(`holds the step by port and direction: ${port} ${direction} (${row})`, () =>
         holdsThenResumes(
           { drops: (from, to, at) => at === port && drops(from, to), resolves: true },
           new RegExp(`between the servers: ${found}\\. Ports`),

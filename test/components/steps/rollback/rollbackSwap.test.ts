@@ -42,8 +42,8 @@ describe("the Jobs of a rollback", () => {
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0", "openbao-1", "openbao-2"] });
     // A second try found the last one only.
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0"] });
-    const way = /Nothing was moved.*-n openbao scale statefulset openbao --replicas=3.*:rollback false/s;
-    await refuses(fixture.run(rollbackSwap), "I18", way);
+    const remedy = /Nothing was moved.*-n openbao scale statefulset openbao --replicas=3.*:rollback false/s;
+    await refuses(fixture.run(rollbackSwap), "I18", remedy);
     assert.equal(rollbackState(await fixture.context.journal.entries()).cancellable, "when-serving");
   });
 

@@ -47,8 +47,8 @@ describe("the gate of the way forward while a rollback is under way (hazards F67
     assert.match(await found([...stopped, ...refused]), /^PASS.*OpenBao is available on Raft again/);
   });
 
-  for (const way of ["keep-writes", "one-node"])
-    it(`never advises to discard writes after a ${way} rollback has died, at any of its steps`, async () => {
+  for (const rollbackMode of ["keep-writes", "one-node"])
+    it(`never advises to discard writes after a ${rollbackMode} rollback has died, at any of its steps`, async () => {
       const moved = [
         ["pause", "done"],
         ["stop", "done"],
@@ -56,7 +56,7 @@ describe("the gate of the way forward while a rollback is under way (hazards F67
         ["follower-1", "done"],
       ] as const;
       const steps: readonly Entry[] = [
-        ["rollback-begin", "act", { flipped: true, way }],
+        ["rollback-begin", "act", { flipped: true, way: rollbackMode }],
         ["rollback-stop", "act"],
         ["rollback-swap", "act", { keepsWrites: true }],
       ];
@@ -66,7 +66,10 @@ describe("the gate of the way forward while a rollback is under way (hazards F67
         down(fixture);
         const text = formatReport((await fixture.gate(forward)).report);
         assert.doesNotMatch(text, /rollback (?:to )?true|--discard-writes/);
-        assert.match(text, way === "one-node" ? /run rollback -- \w+ --one-node$/m : /run rollback -- \w+$/m);
+        assert.match(
+          text,
+          rollbackMode === "one-node" ? /run rollback -- \w+ --one-node$/m : /run rollback -- \w+$/m,
+        );
       }
     });
 

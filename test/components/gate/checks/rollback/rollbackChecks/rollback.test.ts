@@ -263,8 +263,8 @@ describe("the gate of a rollback (hazard F67)", () => {
     const planted = hazards.map(([check]) => check);
     // Those of the other ways have their own tests, below.
     const own = checks.filter(
-      ({ stage, severity, rollbackModes: ways }) =>
-        stage === "rollback" && severity === "block" && ways?.includes("discard-writes") !== false,
+      ({ stage, severity, rollbackModes }) =>
+        stage === "rollback" && severity === "block" && rollbackModes?.includes("discard-writes") !== false,
     );
     assert.deepEqual(
       own.map(({ id }) => id).filter((id) => !planted.includes(id)),
@@ -356,29 +356,29 @@ describe("the gate of a way back that keeps the writes (hazard F67)", () => {
     return fixture;
   };
 
-  for (const way of ["keep-writes", "one-node"]) {
-    it(`lets ${way} through while a server leads, and warns of no loss`, async () =>
-      assert.deepEqual(outcomes(await judge(moved(), by(way)), "FAIL", "UNKNOWN", "WARN"), []));
+  for (const rollbackMode of ["keep-writes", "one-node"]) {
+    it(`lets ${rollbackMode} through while a server leads, and warns of no loss`, async () =>
+      assert.deepEqual(outcomes(await judge(moved(), by(rollbackMode)), "FAIL", "UNKNOWN", "WARN"), []));
 
-    it(`stops ${way} where followers have voted and none leads`, async () => {
-      const report = await judge(leaderless(wrote(moved(), ["follower-1", "act"])), by(way));
+    it(`stops ${rollbackMode} where followers have voted and none leads`, async () => {
+      const report = await judge(leaderless(wrote(moved(), ["follower-1", "act"])), by(rollbackMode));
       assert.deepEqual(outcomes(report, "FAIL"), ["rollback-every-write"]);
       assert.match(formatReport(report), /exec -it openbao-2 -- bao operator unseal/);
       assert.doesNotMatch(formatReport(report), /--discard-writes/);
     });
 
-    it(`stops ${way} once a rollback that discards the writes has moved files`, async () => {
+    it(`stops ${rollbackMode} once a rollback that discards the writes has moved files`, async () => {
       const report = await judge(
         wrote(moved(), ["rollback-begin", "act"], ["rollback-swap", "act"]),
-        by(way),
+        by(rollbackMode),
       );
       assert.deepEqual(outcomes(report, "FAIL"), ["rollback-every-write"]);
     });
 
-    it(`names the rights that the token lacks for ${way} (hazard F27)`, async () => {
+    it(`names the rights that the token lacks for ${rollbackMode} (hazard F27)`, async () => {
       const fixture = moved();
       for (const server of Object.values(fixture.servers)) server.capabilities = ["read"];
-      const report = await judge(fixture, by(way));
+      const report = await judge(fixture, by(rollbackMode));
       assert.deepEqual(outcomes(report, "FAIL"), ["rollback-vote-rights"]);
       assert.match(formatReport(report), /sys\/storage\/raft\/demote needs update/);
     });
