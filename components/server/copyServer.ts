@@ -11,7 +11,7 @@ import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { untilServer } from "./crashLog";
 import { unsealInJob } from "./unseal/unseal";
-import { untilActive } from "./serverState";
+import { waitUntilActive } from "./serverState";
 
 /**
  * Waits until the pod of a Job that runs a test server on a copy of the data is running, and returns the
@@ -71,5 +71,5 @@ export async function unsealTestServer(
     // outcome.
     if (!(error instanceof OpenBaoUnreachable)) throw error;
   });
-  await untilActive(ctx, pod, `the test server in ${pod}`);
+  await waitUntilActive(ctx, pod, `the test server in ${pod}`);
 }

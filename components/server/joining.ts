@@ -6,7 +6,7 @@ import { untilServer, quoteLogOnTimeout } from "./crashLog";
 import { isUnsealedByHook } from "./unseal/doubleUnseal";
 import { readUnsealMethod, ensureUnsealed } from "./unseal/unseal";
 import { JOINING_SECONDS } from "./unseal/giveKey";
-import { SILENT_WITHOUT_KEY } from "./serverState";
+import { NO_ANSWER_WITH_AUTO_UNSEAL } from "./serverState";
 import { assertNotStuck, explainingStuck } from "./stuckFollower";
 import { kubectl } from "../config/commands";
 import { adviseOnTimeout } from "../run/until";
@@ -32,7 +32,11 @@ async function joinAndUnseal(ctx: StepContext, pod: string, hookSeconds?: number
   const unsealMethod = await readUnsealMethod(ctx);
   let isSilent = false;
   const poll = async () => {
-    const found = await joinedStatus(ctx, pod, unsealMethod === "itself" ? SILENT_WITHOUT_KEY : NO_ANSWER);
+    const found = await joinedStatus(
+      ctx,
+      pod,
+      unsealMethod === "itself" ? NO_ANSWER_WITH_AUTO_UNSEAL : NO_ANSWER,
+    );
     isSilent = "seen" in found && found.seen === NO_ANSWER;
     return found;
   };

@@ -1,5 +1,5 @@
 import { Refused, type StepContext } from "../run/step";
-import { activePod } from "./serverState";
+import { leaderAfterElection } from "./serverState";
 import { podUids } from "./serverPods";
 import { baoInPod } from "../openbao/tlsOptions";
 import { withRemedy } from "../config/remedy";
@@ -9,7 +9,7 @@ import { withRemedy } from "../config/remedy";
  * @throws Refused if there is no leader (F70)
  */
 export async function requireLeader(ctx: StepContext): Promise<string> {
-  const leader = await activePod(ctx, [...(await podUids(ctx)).keys()]);
+  const leader = await leaderAfterElection(ctx, [...(await podUids(ctx)).keys()]);
   if (leader !== undefined) return leader;
   throw new Refused(
     "there is no leader in the Raft cluster, so nothing was done. Check the logs of the OpenBao servers",

@@ -12,7 +12,7 @@ import { requireLeader } from "./leader";
 import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
 import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids, refuseStrayPods } from "./serverPods";
-import { leaderPod, untilActive, waitForPod, waitForRunning } from "./serverState";
+import { leaderPod, waitUntilActive, waitForPod, waitForRunning } from "./serverState";
 import { kubectl } from "../config/commands";
 import { endBackOff, replacePod } from "./podControl";
 
@@ -121,7 +121,7 @@ async function restartAlone(
     await waitForPod(ctx, pod);
     await joinPod(ctx, pod, hookSeconds(ctx));
   }
-  await untilActive(ctx, pod);
+  await waitUntilActive(ctx, pod);
   const notRouted = await waitForServices(ctx, "raft");
   const outageSeconds = Number(((performance.now() - started) / 1000).toFixed(1));
   ctx.log(

@@ -27,7 +27,7 @@ const ELECTION_SECONDS = 30;
  * The status text for a server with auto-unseal that does not respond. If its packets to the KMS are dropped,
  * such a server hangs for minutes before it exits.
  */
-export const SILENT_WITHOUT_KEY =
+export const NO_ANSWER_WITH_AUTO_UNSEAL =
   "no answer. A server with auto-unseal does not answer until it has reached its auto-unseal key";
 
 /**
@@ -43,9 +43,9 @@ export interface ServerState {
    * True if openbao-0 runs on Raft with the migrated data. Steps that belong before the cutover must then no
    * longer run.
    */
-  readonly moved: boolean;
+  readonly isMigrated: boolean;
   /** True if the values of the Helm release select Raft storage. */
-  readonly flipped: boolean;
+  readonly valuesSelectRaft: boolean;
 }
 
 /** @throws Error if the release or the StatefulSet is missing. */
@@ -56,7 +56,7 @@ export async function readServerState(ctx: StepContext): Promise<ServerState> {
     readRelease(ctx.kube, ctx.input),
     readStatefulSet(ctx),
     pod,
-    pod.then((seen) => (isScheduled(seen) ? busyStatus(ctx, `${name}-0`) : undefined)),
+    pod.then((seen) => (isScheduled(seen) ? sealStatusOfBusyServer(ctx, `${name}-0`) : undefined)),
     path.movedBy && ctx.journal.done(path.movedBy),
   ]);
   return {
@@ -64,8 +64,8 @@ export async function readServerState(ctx: StepContext): Promise<ServerState> {
     statefulSet,
     pod0,
     status0,
-    moved: isMigrated(path, status0, () => record !== undefined),
-    flipped: wantsRaft(release),
+    isMigrated: isMigrated(path, status0, () => record !== undefined),
+    valuesSelectRaft: wantsRaft(release),
   };
 }
 
@@ -91,7 +91,7 @@ export function stopServerRemedy({ input: { release } }: StepContext): readonly 
   return ["Stop the server:", kubectl(["scale", "statefulset", release, "--replicas=0"])];
 }
 
-function busyStatus(ctx: StepContext, pod: string): Promise<SealStatus | undefined> {
+function sealStatusOfBusyServer(ctx: StepContext, pod: string): Promise<SealStatus | undefined> {
   const seconds = Math.min(BUSY_SECONDS, ctx.input.podTimeoutSeconds);
   return settledStatus(ctx.bao(pod), seconds, () => ctx.log(`${pod} is busy and has not answered yet`));
 }
@@ -106,7 +106,7 @@ export function waitForSealStatus(ctx: StepContext, pod: string): Promise<SealSt
     const seen = await sealStatusIfUp(ctx.bao(pod));
     if (seen !== undefined) return { value: seen };
     method ??= recordedUnsealMethod(ctx.input.unseal, await ctx.journal.entries());
-    return { seen: method === "itself" ? SILENT_WITHOUT_KEY : "no answer" };
+    return { seen: method === "itself" ? NO_ANSWER_WITH_AUTO_UNSEAL : "no answer" };
   });
 }
 
@@ -168,7 +168,10 @@ export async function currentLeader(ctx: StepContext): Promise<string | undefine
  * Returns the leader's pod like `leaderPod`, but keeps polling for a while if there is no leader. An election
  * takes a few seconds and is not an error.
  */
-export async function activePod(ctx: StepContext, pods: readonly string[]): Promise<string | undefined> {
+export async function leaderAfterElection(
+  ctx: StepContext,
+  pods: readonly string[],
+): Promise<string | undefined> {
   const hasExpired = startTimeLimit(Math.min(ELECTION_SECONDS, ctx.input.podTimeoutSeconds));
   for (;;) {
     const leader = await leaderPod(ctx, pods);
@@ -181,7 +184,7 @@ export async function activePod(ctx: StepContext, pods: readonly string[]): Prom
  * Waits until the server in `pod` is the active node.
  * @param what how the timeout message refers to the server. @default the pod's name
  */
-export async function untilActive(ctx: StepContext, pod: string, what = pod): Promise<void> {
+export async function waitUntilActive(ctx: StepContext, pod: string, what = pod): Promise<void> {
   await untilServer(ctx, pod, `${what} to be active`, ctx.input.podTimeoutSeconds, async () => {
     const code = await health(ctx.bao(pod));
     return code === 200 ? { value: true } : { seen: `sys/health ${code}` };
@@ -214,7 +217,7 @@ export function waitForRunning(
   maxRestarts = Infinity,
 ): Promise<ServerPod | undefined> {
   const running = (seen: ServerPod | undefined) =>
-    serverRuns(seen) || serverRestartCount(seen) >= maxRestarts;
+    isServerRunning(seen) || serverRestartCount(seen) >= maxRestarts;
   return withServerLog(ctx, pod, () =>
     ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, running, {
       what: `pod ${pod} to run`,
@@ -227,7 +230,7 @@ export function waitForRunning(
  * Returns true if the server container is running. The pod's phase is not enough: it stays Running between
  * the restarts of a container whose postStart hook fails.
  */
-export function serverRuns(pod: ServerPod | undefined): boolean {
+export function isServerRunning(pod: ServerPod | undefined): boolean {
   const state = serverContainer(pod?.status?.containerStatuses)?.state;
   return (
     isScheduled(pod) &&

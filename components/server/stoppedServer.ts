@@ -13,8 +13,8 @@ export async function isPastStop(ctx: StepContext): Promise<boolean> {
   // release, was killed just before it finished, the next run records "found" instead of "done".
   const paused = (await ctx.journal.entries()).some(isEntryOf("pause", "done", "found"));
   if (!paused) return false;
-  const { moved, flipped, statefulSet } = await readServerState(ctx);
-  return moved || flipped || statefulSet.spec?.replicas === 0;
+  const { isMigrated, valuesSelectRaft, statefulSet } = await readServerState(ctx);
+  return isMigrated || valuesSelectRaft || statefulSet.spec?.replicas === 0;
 }
 
 /**
@@ -26,11 +26,11 @@ export async function isPastStop(ctx: StepContext): Promise<boolean> {
 export async function factsWhileDown<S extends string>(
   ctx: StepContext,
   step: KnownStepId<S>,
-  { release, status0, statefulSet, moved }: ServerState,
+  { release, status0, statefulSet, isMigrated }: ServerState,
 ): Promise<Facts<S> | undefined> {
   if (!isMarked(release)) return undefined;
   const entries = await ctx.journal.entries();
   const isServing = status0?.sealed === false && statefulSet.spec?.replicas !== 0;
-  if (isServing && !(moved && phaseOf(entries).name === "switching")) return undefined;
+  if (isServing && !(isMigrated && phaseOf(entries).name === "switching")) return undefined;
   return entries.findLast(isEntryOf<S>(step, "done", "found"))?.observed;
 }

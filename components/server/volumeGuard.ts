@@ -26,6 +26,9 @@ export async function setGuard(ctx: StepContext, guard: Guard, node: string | un
  * Returns true if openbao-0 was restarted with the Helm values for Raft before its data was migrated. The
  * placeholder in place of vault.db (the guard) then keeps the server from starting.
  */
-export function isBlockedByGuard({ input }: StepContext, { moved, flipped, status0 }: ServerState): boolean {
-  return input.path.fromFileStorage && flipped && !moved && status0 === undefined;
+export function isBlockedByGuard(
+  { input }: StepContext,
+  { isMigrated, valuesSelectRaft, status0 }: ServerState,
+): boolean {
+  return input.path.fromFileStorage && valuesSelectRaft && !isMigrated && status0 === undefined;
 }

@@ -22,7 +22,7 @@ import {
   type StepContext,
   type Observation,
 } from "../run/step";
-import { activePod, waitForSealStatus, readServerState, podNames } from "../server/serverState";
+import { leaderAfterElection, waitForSealStatus, readServerState, podNames } from "../server/serverState";
 import { noActiveNode } from "../server/leader";
 import { notComparedSentence } from "../run/comparisonLine";
 import { windowFor } from "../openbao/inventory/readWindow";
@@ -57,16 +57,16 @@ export function inventoryStep(
     async observe(ctx): Promise<Observation<InventoryStep>> {
       const done = await ctx.journal.done(id);
       if (done !== undefined) return { state: "done", observed: done.observed };
-      const { moved, status0 } = await readServerState(ctx);
+      const { isMigrated, status0 } = await readServerState(ctx);
       // The data is migrated already. A content inventory taken now would make later steps compare the new
       // store with itself.
-      if (moved && of === "source")
+      if (isMigrated && of === "source")
         return {
           state: "done",
           observed: { note: "the data is on Raft already; the inventory stays as it was" },
         };
       const wrongStorage = ctx.input.path.fromFileStorage && status0?.storageType !== "file";
-      if (status0 === undefined || wrongStorage || status0.sealed || (of === "moved" && !moved)) {
+      if (status0 === undefined || wrongStorage || status0.sealed || (of === "moved" && !isMigrated)) {
         const found =
           status0 === undefined ? "no answer" : `storage "${status0.storageType}", sealed ${status0.sealed}`;
         return {
@@ -182,7 +182,7 @@ export async function takeInventoryFromLeader(
   before?: Inventory,
 ): Promise<Inventory> {
   for (let left = MAX_LEADERS; ; left--) {
-    const leader = await activePod(ctx, pods);
+    const leader = await leaderAfterElection(ctx, pods);
     if (leader === undefined) throw noActiveNode(ctx, pods);
     try {
       const read = await takeInventoryFromPod(ctx, leader, before && { before, addedByName: true });

@@ -5,7 +5,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath, statefulSetsPath } from "../../components/cluster/paths";
 import { isPodReady } from "../../components/server/endpoints";
-import { serverRuns } from "../../components/server/serverState";
+import { isServerRunning } from "../../components/server/serverState";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { failureCauses } from "./failureCause";
 import { killWhen, type PulumiStack } from "./pulumiStack";
@@ -38,7 +38,7 @@ export async function killAtTheStop(
   await kube.waitFor<Pod>(
     pods,
     name,
-    (pod) => copyStateOf(pod) === "done" && (autoUnseals ? isPodReady(pod) : serverRuns(pod)),
+    (pod) => copyStateOf(pod) === "done" && (autoUnseals ? isPodReady(pod) : isServerRunning(pod)),
     {
       what: `${name} to copy the data and start without the program`,
       timeoutSeconds,

@@ -43,7 +43,7 @@ export const backupFile: Step<"backup-file", Facts<"backup-file">> = {
     const observation = await observeBackupFile(ctx, "backup-file");
     if (observation.state !== "todo") return observation;
     const current = await readServerState(ctx);
-    if (!current.moved) {
+    if (!current.isMigrated) {
       if ((await factsWhileDown(ctx, "file-copy", current)) === undefined) return observation;
       ctx.log("no backup file is written, because that would prolong the outage");
       return { state: "done", observed: { note: "the cutover has the server down" } };

@@ -32,7 +32,7 @@ export const fileCopy: Step<"file-copy", Facts<"file-copy">> = {
     const current = await readServerState(ctx);
     const done = await ctx.journal.done("file-copy");
     if (done !== undefined) return { state: "done", observed: done.observed };
-    if (current.moved) return { state: "done", observed: { note: "the data is on Raft already" } };
+    if (current.isMigrated) return { state: "done", observed: { note: "the data is on Raft already" } };
     if (current.status0?.storageType !== "file") {
       return {
         state: "refuse",

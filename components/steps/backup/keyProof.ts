@@ -42,7 +42,7 @@ export const keyProof: Step<"key-proof", Facts<"key-proof">> = {
 
   async observe(ctx): Promise<Observation<"key-proof">> {
     const current = await readServerState(ctx);
-    if (current.moved) return { state: "done", observed: { note: "the data is on Raft already" } };
+    if (current.isMigrated) return { state: "done", observed: { note: "the data is on Raft already" } };
     const canTest = current.status0?.storageType === "file" && current.statefulSet.spec?.replicas !== 0;
     const before = canTest ? undefined : await factsWhileDown(ctx, ctx.input.step, current);
     if (before !== undefined) return { state: "done", observed: before };

@@ -26,10 +26,10 @@ export const reseedCheck: Step<"reseed-check", Facts<"reseed-check">> = {
     const done = await ctx.journal.done(ctx.input.step);
     // Until the server is stopped, the check is repeated on every run, because the paths in the config may
     // have changed.
-    const { moved, pod0 } = await readServerState(ctx);
+    const { isMigrated, pod0 } = await readServerState(ctx);
     const isStopped = pod0 === undefined || (await ctx.journal.done("set-aside")) !== undefined;
-    if (done !== undefined && (moved || isStopped)) return { state: "done", observed: done.observed };
-    if (moved) return { state: "done", observed: { note: "the new store is in use already" } };
+    if (done !== undefined && (isMigrated || isStopped)) return { state: "done", observed: done.observed };
+    if (isMigrated) return { state: "done", observed: { note: "the new store is in use already" } };
     return { state: "todo", observed: {} };
   },
 

@@ -65,10 +65,11 @@ export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
     // that ran the step. Step final-snapshot or step restore takes a newer snapshot from the stopped store.
     const isSetAside = (await ctx.journal.done("set-aside")) !== undefined;
     const stopped = finalSnapshot && (isSetAside || !isStarted(current));
-    if (done !== undefined && (current.moved || stopped || (await hasUsableFile()))) {
+    if (done !== undefined && (current.isMigrated || stopped || (await hasUsableFile()))) {
       return { state: "done", observed: done.observed };
     }
-    if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
+    if (current.isMigrated)
+      return { state: "done", observed: { note: "the data is in its new place already" } };
     const { status0 } = current;
     if (!isUserFile && (status0?.storageType !== "raft" || status0.sealed)) {
       const { release } = ctx.input;

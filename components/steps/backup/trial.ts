@@ -73,8 +73,8 @@ export const trial: Step<"trial", Facts<"trial">> = {
       await nameRecordedChanges(ctx, done.observed);
       return { state: "done", observed: done.observed };
     }
-    const { moved, pod0 } = await readServerState(ctx);
-    if (moved || (await ctx.journal.done("carry")) !== undefined)
+    const { isMigrated, pod0 } = await readServerState(ctx);
+    if (isMigrated || (await ctx.journal.done("carry")) !== undefined)
       return { state: "done", observed: { note: "the data is on Raft already" } };
     return { state: "todo", observed: { node: pod0?.spec?.nodeName } };
   },

@@ -37,8 +37,8 @@ export const askRaftValues: Step<"ask-raft-values"> = {
     const current = await readServerState(ctx);
     const done = await ctx.journal.done("ask-raft-values");
     const isPastCarry =
-      current.moved || (await ctx.journal.done("carry")) !== undefined || (await hasResumed(ctx));
-    if (current.flipped && (isPastCarry || done !== undefined))
+      current.isMigrated || (await ctx.journal.done("carry")) !== undefined || (await hasResumed(ctx));
+    if (current.valuesSelectRaft && (isPastCarry || done !== undefined))
       return { state: "done", observed: done?.observed ?? { rendered: "raft" } };
     if (!isPaused(current.release)) {
       return {
@@ -58,23 +58,23 @@ export const askRaftValues: Step<"ask-raft-values"> = {
       };
     }
     const strategy = current.statefulSet.spec?.updateStrategy?.type;
-    if (strategy !== "OnDelete" && !current.flipped) {
+    if (strategy !== "OnDelete" && !current.valuesSelectRaft) {
       return {
         state: "refuse",
         hazard: "F91",
         why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so the server would stop as soon as the Helm values for Raft are applied. Set server.updateStrategyType to OnDelete, the chart's default, and apply that change first`,
       };
     }
-    return { state: "todo", observed: { node: current.pod0?.spec?.nodeName, moved: current.moved } };
+    return { state: "todo", observed: { node: current.pod0?.spec?.nodeName, moved: current.isMigrated } };
   },
 
   async act(ctx) {
     const current = await readServerState(ctx);
-    const { moved, pod0 } = current;
+    const { isMigrated, pod0 } = current;
     await labelActive(ctx, current, true);
-    if (!moved) await setGuard(ctx, "raft", pod0?.spec?.nodeName);
+    if (!isMigrated) await setGuard(ctx, "raft", pod0?.spec?.nodeName);
     await untilApplied(ctx);
-    if (!moved) await deliveryOf(ctx.input).pauseAutoSync?.(ctx);
+    if (!isMigrated) await deliveryOf(ctx.input).pauseAutoSync?.(ctx);
   },
 
   async verify(ctx): Promise<Facts<"ask-raft-values">> {
@@ -112,8 +112,8 @@ async function untilApplied(ctx: StepContext): Promise<void> {
  * undefined if the values are applied.
  */
 async function describeMissingValues(ctx: StepContext): Promise<string | undefined> {
-  const { statefulSet, flipped } = await readServerState(ctx);
-  if (!flipped) return "the server's ConfigMap still selects file storage";
+  const { statefulSet, valuesSelectRaft } = await readServerState(ctx);
+  if (!valuesSelectRaft) return "the server's ConfigMap still selects file storage";
   const wanted = haRaftConfig(await raftValuesToApply(ctx.kube, ctx.input.namespace)) ?? "";
   if (!isSameConfig(await renderedText(ctx), wanted))
     return "the config in the server's ConfigMap differs from server.ha.raft.config in the values that are shown above";

@@ -67,11 +67,11 @@ export const carry: Step<"carry", Facts<"carry">> = {
     const current = await readServerState(ctx);
     const carried = (await ctx.journal.done("carry"))?.observed;
     if (carried === undefined && hasCopyToWatch(current)) return { state: "todo", observed: {} };
-    if (current.moved)
+    if (current.isMigrated)
       return { state: "done", observed: { ...carried, note: "the data is on Raft already" } };
     if (isStarted(current)) {
       const runsOnFileStorage = current.status0?.storageType === "file";
-      if (!runsOnFileStorage && current.flipped && carried !== undefined) {
+      if (!runsOnFileStorage && current.valuesSelectRaft && carried !== undefined) {
         return { state: "done", observed: { note: "carried; the pod on Raft is starting" } };
       }
       if (isBlockedByGuard(ctx, current)) return { state: "todo", observed: { keptDown: true } };
@@ -115,7 +115,7 @@ export const carry: Step<"carry", Facts<"carry">> = {
 function hasCopyToWatch(current: ServerState): boolean {
   if (current.status0?.storageType === "file") return false;
   const state = copyStateOf(current.pod0);
-  return current.moved ? state === "done" : isRestartingWithCopy(current);
+  return current.isMigrated ? state === "done" : isRestartingWithCopy(current);
 }
 
 /**

@@ -25,8 +25,8 @@ export const fenceFileStorage: Step<"fence-file-storage"> = {
     const { setAsideFrom } = rollbackState(await ctx.journal.entries());
     if (!ctx.input.path.fromFileStorage && setAsideFrom === "raft")
       return { state: "done", observed: { note: "the source had no file storage" } };
-    const { moved, pod0 } = await readServerState(ctx);
-    if (moved) return { state: "todo", observed: { node: pod0?.spec?.nodeName } };
+    const { isMigrated, pod0 } = await readServerState(ctx);
+    if (isMigrated) return { state: "todo", observed: { node: pod0?.spec?.nodeName } };
     return {
       state: "refuse",
       hazard: "F68",

@@ -45,7 +45,8 @@ export const finalSnapshot: Step<"final-snapshot", Facts<"final-snapshot">> = {
 
   async observe(ctx): Promise<Observation<"final-snapshot">> {
     const current = await readServerState(ctx);
-    if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
+    if (current.isMigrated)
+      return { state: "done", observed: { note: "the data is in its new place already" } };
     const done = await ctx.journal.done("final-snapshot");
     const isSetAside = (await ctx.journal.done("set-aside")) !== undefined;
     // Once the old Raft store has been moved to another folder of the volume, this step is not repeated. If

@@ -41,7 +41,7 @@ export const flip: Step<"flip"> = {
       (deliveryOf(ctx.input).isApplied(current.release) || canWait)
     )
       return { state: "done", observed: { rendered: "raft" } };
-    if (!current.flipped) {
+    if (!current.valuesSelectRaft) {
       return {
         state: "refuse",
         hazard: "F53",
@@ -53,7 +53,7 @@ export const flip: Step<"flip"> = {
     // A migration from file storage does not rely on the journal here: `act` reruns the Job that copies the
     // data to Raft, and that Job inspects the volume.
     const { fromFileStorage, readyBy } = ctx.input.path;
-    if (!fromFileStorage && !current.moved && (await ctx.journal.done(readyBy)) === undefined) {
+    if (!fromFileStorage && !current.isMigrated && (await ctx.journal.done(readyBy)) === undefined) {
       return {
         state: "refuse",
         hazard: "F72",
@@ -71,10 +71,10 @@ export const flip: Step<"flip"> = {
     const replicas = wantedReplicas(current.release);
     // Set the replicas explicitly. The chart's default is 3, which would start three empty nodes at once
     // (H5).
-    if (!current.moved && replicas !== 1) {
+    if (!current.isMigrated && replicas !== 1) {
       await deliveryOf(ctx.input).patchValues(ctx, { server: { ha: { replicas: 1 } } });
     }
-    const applied = !current.moved && (await onlyNeedsScaling(ctx, current));
+    const applied = !current.isMigrated && (await onlyNeedsScaling(ctx, current));
     if (applied && (await mayHaveServed(ctx, current))) await repeatMigrateJob(ctx);
     if (applied) {
       await pauseIfLeftResumed(ctx);
@@ -92,7 +92,7 @@ export const flip: Step<"flip"> = {
   async verify(ctx): Promise<Facts<"flip">> {
     const current = await readServerState(ctx);
     const replicas = current.statefulSet.spec?.replicas ?? 0;
-    if (!current.moved && replicas !== 1) {
+    if (!current.isMigrated && replicas !== 1) {
       throw new Refused(
         `the StatefulSet has ${replicas} replicas after the Helm values for Raft were applied, expected 1`,
         "I35",
@@ -112,7 +112,7 @@ function hasCopiedInPod({ statefulSet: { spec } }: ServerState): boolean {
  * or the journal has no record of the step that makes the copy (carry), so the copy may not exist (F5, F40).
  */
 async function needsNewVerification(ctx: StepContext, current: ServerState): Promise<boolean> {
-  if (!ctx.input.path.fromFileStorage || current.moved) return false;
+  if (!ctx.input.path.fromFileStorage || current.isMigrated) return false;
   if ((await ctx.journal.done("carry")) === undefined) return true;
   return !(await rendersRaft(ctx)) && (await mayHaveServed(ctx, current));
 }

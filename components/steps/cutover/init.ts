@@ -27,7 +27,7 @@ import { reseedBackupName } from "../../server/unseal/keyBackup";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { keyFacts } from "../../server/snapshotFile";
 import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
-import { waitForSealStatus, readServerState, untilActive } from "../../server/serverState";
+import { waitForSealStatus, readServerState, waitUntilActive } from "../../server/serverState";
 import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource";
 
 declare module "../../cluster/stepFacts" {
@@ -42,7 +42,7 @@ export const init: Step<"init"> = {
 
   async observe(ctx): Promise<Observation<"init">> {
     const done = await ctx.journal.done("init");
-    if (done !== undefined && (await readServerState(ctx)).moved)
+    if (done !== undefined && (await readServerState(ctx)).isMigrated)
       return { state: "done", observed: done.observed };
     const store = await observeEmptyStore(ctx);
     if (isObservation(store)) return store;
@@ -71,7 +71,7 @@ export const init: Step<"init"> = {
 
   async verify(ctx): Promise<Facts<"init">> {
     const bao = ctx.bao(`${ctx.input.release}-0`);
-    await untilActive(ctx, `${ctx.input.release}-0`);
+    await waitUntilActive(ctx, `${ctx.input.release}-0`);
     const [rootToken, { unsealKey }] = await Promise.all([ctx.token(), ctx.keys()]);
     const reply = await lookUpToken(bao, { token: rootToken });
     if (reply.status !== 200)
@@ -146,7 +146,7 @@ async function storedKeysWork(ctx: StepContext, sealed: boolean): Promise<boolea
   try {
     const rootToken = await ctx.token();
     if (sealed) await unsealPod(ctx, pod);
-    await untilActive(ctx, pod);
+    await waitUntilActive(ctx, pod);
     const reply = await lookUpToken(bao, { token: rootToken });
     if (reply.status === 200 || reply.status === 403) return reply.status === 200;
     throw unexpected(bao, "the stored token", reply);

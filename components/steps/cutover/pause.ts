@@ -31,11 +31,11 @@ export const pause: Step<"pause"> = {
     const midway = await isPastStop(ctx);
     const broken = midway ? await pauseBroken(ctx) : undefined;
     if (broken !== undefined) return { state: "refuse", hazard: "F53", ...broken };
-    const { release, moved } = await readServerState(ctx);
+    const { release, isMigrated } = await readServerState(ctx);
     // Do not suspend the release of a migration that has completed. Its records of OpenBao's content (the
     // inventories) were removed when it was made permanent, so the run could never reach the step that
     // resumes the release.
-    if (ctx.input.path.fromFileStorage && !midway && moved && wantsRaft(release) && !isMarked(release)) {
+    if (ctx.input.path.fromFileStorage && !midway && isMigrated && wantsRaft(release) && !isMarked(release)) {
       return {
         state: "refuse",
         hazard: "F5",

@@ -52,8 +52,8 @@ export const reseedJobs: Step<"reseed-jobs"> = {
     const done = await ctx.journal.done("reseed-jobs");
     const pending = await pendingJobs(ctx);
     if (done !== undefined && pending.length === 0) return { state: "done", observed: done.observed };
-    const { moved, status0 } = await readServerState(ctx);
-    if (!moved || status0?.sealed !== false)
+    const { isMigrated, status0 } = await readServerState(ctx);
+    if (!isMigrated || status0?.sealed !== false)
       return { state: "refuse", hazard: "F94", why: "the new store is sealed, so no Job can fill it" };
     return { state: "todo", observed: { jobs: pending.length } };
   },

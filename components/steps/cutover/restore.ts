@@ -27,7 +27,7 @@ import { provenKey } from "../../server/unseal/provenKey";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { verifySnapshotAndKey } from "../../server/snapshotFile";
 import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
-import { waitForSealStatus, readServerState, untilActive } from "../../server/serverState";
+import { waitForSealStatus, readServerState, waitUntilActive } from "../../server/serverState";
 import { untilServer } from "../../server/crashLog";
 import { snapshotAgain } from "./finalSnapshot";
 import { kubectl, setConfig } from "../../config/commands";
@@ -59,7 +59,7 @@ export const restore: Step<"restore"> = {
 
   async observe(ctx): Promise<Observation<"restore">> {
     const done = await ctx.journal.done("restore");
-    if (done !== undefined && (await readServerState(ctx)).moved)
+    if (done !== undefined && (await readServerState(ctx)).isMigrated)
       return { state: "done", observed: done.observed };
     const store = await observeEmptyStore(ctx);
     if (isObservation(store)) return store;
@@ -95,7 +95,7 @@ export const restore: Step<"restore"> = {
     const before = await keySecretVersion(ctx);
     const temporary = await withInitRefusals(ctx, () => initOnce(initPlace(ctx)));
     await giveKey(bao, temporary.keys.unsealKey);
-    await untilActive(ctx, pod0(ctx));
+    await waitUntilActive(ctx, pod0(ctx));
     const { clusterId } = await waitForSealStatus(ctx, pod0(ctx));
     await updateClaim(ctx.kube, ctx.input.namespace, temporary.claim, {
       state: "initialised",
@@ -115,7 +115,7 @@ export const restore: Step<"restore"> = {
   },
 
   async verify(ctx): Promise<Facts<"restore">> {
-    await untilActive(ctx, pod0(ctx));
+    await waitUntilActive(ctx, pod0(ctx));
     const status = await waitForSealStatus(ctx, pod0(ctx));
     const claim = await readClaim(ctx.kube, ctx.input.namespace);
     // From here on clients write to this store, so mark it as "kept". No later run may treat it as empty and

@@ -28,7 +28,7 @@ export const roll: Step<"roll"> = {
     // Once the pod has been replaced, a later change of the pod template, for example to fix a failed follower, must
     // not restart the only server.
     const hasRolled = hasCopyContainer(current.pod0) || (await ctx.journal.done("roll")) !== undefined;
-    if (current.moved && (hasRolled || !isPodOutdated(current)))
+    if (current.isMigrated && (hasRolled || !isPodOutdated(current)))
       return { state: "done", observed: { revision: revisionOf(current.pod0) } };
     // Followers exist only after this step is done. Stopping them in order to start openbao-0 would lose the
     // quorum.

@@ -32,7 +32,8 @@ export const setAside: Step<"set-aside", Facts<"set-aside">> = {
     const current = await readServerState(ctx);
     const done = await ctx.journal.done("set-aside");
     if (done !== undefined) return { state: "done", observed: done.observed };
-    if (current.moved) return { state: "done", observed: { note: "the data is in its new place already" } };
+    if (current.isMigrated)
+      return { state: "done", observed: { note: "the data is in its new place already" } };
     const fromSource = ctx.input.path.finalSnapshot;
     if (isStarted(current)) {
       const why = `${ctx.input.release}-0 is running, so its store is in use${fromSource ? ". What clients have written will be migrated, too" : ""}`;

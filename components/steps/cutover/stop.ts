@@ -64,9 +64,9 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     // always selected Raft. So the journal decides, by whether the data was copied (step carry) or the old
     // store was moved away (step set-aside).
     const isPastStop = fromFileStorage
-      ? current.flipped && (await ctx.journal.done("carry")) !== undefined
+      ? current.valuesSelectRaft && (await ctx.journal.done("carry")) !== undefined
       : (await ctx.journal.done("set-aside")) !== undefined;
-    if (current.moved || isPastStop)
+    if (current.isMigrated || isPastStop)
       return { state: "done", observed: { note: "the data is on Raft already" } };
     if (isRestartingWithCopy(current)) return { state: "done", observed: { copiesInPod: true } };
     if (current.statefulSet.spec?.replicas === 0 && current.pod0 === undefined) {

@@ -5,7 +5,7 @@
 // own address. Without a valid token, that address is checked later, together with the content.
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { Refused, type Step, type Facts, type Observation, type StepContext } from "../../run/step";
-import { waitForSealStatus, readServerState, untilActive } from "../../server/serverState";
+import { waitForSealStatus, readServerState, waitUntilActive } from "../../server/serverState";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
 import { checkFirstPeer } from "../../server/firstPeer";
 import { waitForServices } from "../../server/endpoints";
@@ -33,7 +33,7 @@ export const unseal: Step<"unseal-0"> = {
     const current = await readServerState(ctx);
     if (current.status0 === undefined)
       return { state: "refuse", hazard: "F73", why: `${ctx.input.release}-0 does not answer` };
-    if (!current.moved) {
+    if (!current.isMigrated) {
       return {
         state: "refuse",
         hazard: "I2",
@@ -55,7 +55,7 @@ export const unseal: Step<"unseal-0"> = {
 
   async verify(ctx): Promise<Facts<"unseal-0">> {
     const pod = `${ctx.input.release}-0`;
-    await untilActive(ctx, pod);
+    await waitUntilActive(ctx, pod);
     const [status, peerFacts, inventoried, notRouted] = await Promise.all([
       waitForSealStatus(ctx, pod),
       checkPeerIfPossible(ctx),

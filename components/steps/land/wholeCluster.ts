@@ -8,7 +8,7 @@ import { memberHealth, restoreVoters, voterProblems } from "../../openbao/raftVo
 import type { Obstacle, StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { untilCaughtUp } from "../../server/catchUp";
-import { activePod, podNames, readServerState } from "../../server/serverState";
+import { leaderAfterElection, podNames, readServerState } from "../../server/serverState";
 
 const SHOW_STATUS = ["This shows the state of each server, and how to unseal one:", own("status")];
 
@@ -37,7 +37,7 @@ async function findProblem(ctx: StepContext): Promise<Obstacle | undefined> {
     if (status?.storageType !== "raft" || status.sealed)
       return { why: `${pod} is not unsealed on Raft`, remedy: SHOW_STATUS };
   }
-  const leader = await activePod(ctx, pods);
+  const leader = await leaderAfterElection(ctx, pods);
   if (leader === undefined) return { why: "no node reports that it is the active node", remedy: SHOW_STATUS };
   const [bao, token] = [ctx.bao(leader), await ctx.token()];
   const peers = await raftPeers(bao, token);

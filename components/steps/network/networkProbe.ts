@@ -53,7 +53,7 @@ export const networkProbe: Step<"network-probe", ProbeAccess> = {
   async observe(ctx): Promise<Observation<"network-probe">> {
     const current = await readServerState(ctx);
     const ready = current.statefulSet.status?.readyReplicas ?? 0;
-    if (current.moved && ready >= ctx.input.replicas) {
+    if (current.isMigrated && ready >= ctx.input.replicas) {
       return {
         state: "done",
         observed: { proof: "the Raft nodes of this cluster talk to each other", ready },

@@ -11,7 +11,7 @@ import { selectorMatchesLabels } from "../../cluster/selector";
 import { applyRelease } from "../../release/applyRelease";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { activePod, readServerState, podNames } from "../../server/serverState";
+import { leaderAfterElection, readServerState, podNames } from "../../server/serverState";
 import { wantedReplicas } from "../../release/release";
 import { hasRun } from "../../run/setAside";
 import { readMembership, clearNonVoterMarks } from "./votes";
@@ -100,7 +100,7 @@ export const applyReplicas: Step<"apply-replicas"> = {
 
   async verify(ctx): Promise<Facts<"apply-replicas">> {
     const { statefulSet } = await readServerState(ctx);
-    const leader = await activePod(ctx, podNames(statefulSet));
+    const leader = await leaderAfterElection(ctx, podNames(statefulSet));
     if (leader === undefined) throw noActiveNode(ctx, podNames(statefulSet));
     const peers = await raftPeers(ctx.bao(leader), await ctx.token());
     const voters = peers.filter((peer) => peer.voter).length;

@@ -37,7 +37,7 @@ export const applyServiceValues: Step<"service-values"> = {
     const isFirstRun = (done ?? (await ctx.journal.done("apply-replicas"))) === undefined;
     if (plannedValues(ctx).every((value) => added.includes(value)))
       return { state: isFirstRun ? "todo" : "done", observed: { added } };
-    if ((await readServerState(ctx)).moved) return { state: "todo", observed: {} };
+    if ((await readServerState(ctx)).isMigrated) return { state: "todo", observed: {} };
     const why = `${ctx.input.release}-0 does not run on Raft, so its Services are left as they are`;
     return { state: "refuse", hazard: "H2", why };
   },

@@ -25,8 +25,8 @@ export const askReplicas: Step<"ask-replicas"> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"ask-replicas">> {
-    const { moved } = await readServerState(ctx);
-    if (!moved) {
+    const { isMigrated } = await readServerState(ctx);
+    if (!isMigrated) {
       return {
         state: "refuse",
         hazard: "H2",

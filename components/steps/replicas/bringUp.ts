@@ -7,7 +7,12 @@ import { joinPod } from "../../server/joining";
 import { describePodTrouble } from "../../server/crashLog";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
-import { readServerState, serverRestartCount, serverRuns, waitForRunning } from "../../server/serverState";
+import {
+  readServerState,
+  serverRestartCount,
+  isServerRunning,
+  waitForRunning,
+} from "../../server/serverState";
 import { makeLogFolders } from "../auditVolumes";
 import { assertSameCluster, catchUp } from "./probation";
 import { clearVolume } from "./removeFollowers";
@@ -96,7 +101,7 @@ async function startAgain(ctx: StepContext, pod: string, { status }: V1StatefulS
  */
 export async function untilRunning(ctx: StepContext, pod: string): Promise<void> {
   const observedPod = await explainingStuck(ctx, pod, () => waitForRunning(ctx, pod, MAX_RESTARTS));
-  if (serverRuns(observedPod)) return;
+  if (isServerRunning(observedPod)) return;
   await assertNotStuck(ctx, pod);
   const trouble = (await describePodTrouble(ctx, pod)) ?? "Kubernetes reports no reason";
   throw new Refused(`${pod} was restarted ${serverRestartCount(observedPod)} times. ${trouble}`, "F42");

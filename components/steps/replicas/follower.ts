@@ -18,7 +18,7 @@ import { describePodTrouble, untilServer } from "../../server/crashLog";
 import { StuckFollower } from "../../server/stuckFollower";
 import { readUnsealMethod } from "../../server/unseal/unseal";
 import { WRONG_KEY } from "../../server/unseal/giveKey";
-import { activePod, readServerState, podNames } from "../../server/serverState";
+import { leaderAfterElection, readServerState, podNames } from "../../server/serverState";
 import { podUids, findDataClaim } from "../../server/serverPods";
 import { bringUpInPairs, endsPair, type BroughtUp } from "./pair";
 import type { SealedFollower } from "./sealedFollower";
@@ -70,7 +70,7 @@ export const follower: Step<`follower-${number}`, Facts<`follower-${number}`>> =
   async observe(ctx): Promise<Observation<`follower-${number}`>> {
     const { pod, ordinal } = target(ctx);
     const current = await readServerState(ctx);
-    if (!current.moved) {
+    if (!current.isMigrated) {
       return {
         state: "refuse",
         hazard: "H2",
@@ -248,7 +248,7 @@ async function removeFollowersAndExplain(
  * alone cannot elect a leader.
  */
 async function unsealVoters(ctx: StepContext, pods: readonly string[], ordinal: number): Promise<void> {
-  if ((await activePod(ctx, pods)) !== undefined) return;
+  if ((await leaderAfterElection(ctx, pods)) !== undefined) return;
   for (const voter of pods.slice(0, ordinal)) {
     if ((await sealStatusIfUp(ctx.bao(voter)))?.sealed === true) await joinPod(ctx, voter);
   }
@@ -292,7 +292,7 @@ export async function refuseLeftovers(ctx: StepContext, pod: string, ordinal: nu
   // answer that.
   const { release: name, replicas } = ctx.input;
   const { statefulSet } = await readServerState(ctx);
-  if ((await activePod(ctx, podNames(statefulSet))) === undefined) {
+  if ((await leaderAfterElection(ctx, podNames(statefulSet))) === undefined) {
     throw new Refused(
       `there is no leader, and the election may need the node on volume "data-${pod}"`,
       "I33",

@@ -10,7 +10,7 @@ import {
   readServerState,
   waitForUnsealedStatus,
   serverRestartCount,
-  serverRuns,
+  isServerRunning,
 } from "../../server/serverState";
 import { readMembership } from "./votes";
 import { findPod } from "../../server/serverPods";
@@ -145,7 +145,7 @@ async function assertStillUp(
  */
 async function readProcessIdentity(ctx: StepContext, name: string): Promise<string | undefined> {
   const pod = await findPod(ctx, name);
-  return serverRuns(pod) ? `${pod?.metadata?.uid} ${serverRestartCount(pod)}` : undefined;
+  return isServerRunning(pod) ? `${pod?.metadata?.uid} ${serverRestartCount(pod)}` : undefined;
 }
 
 /** Returns the reason why one of the pods cannot become a voter yet, or undefined if all can. */

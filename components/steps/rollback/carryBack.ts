@@ -18,7 +18,7 @@ import { carryBackJob, fitsMemory } from "../../jobs/stepJobs";
 import { Refused, type Facts, type StepContext } from "../../run/step";
 import { AGAIN_ON_DISK } from "../../server/outOfMemory";
 import { rendersRaft } from "../../server/renderedConfig";
-import { waitForSealStatus, untilActive, waitForPod } from "../../server/serverState";
+import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverState";
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { tryStoppedStore } from "./rollbackTrial";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem";
@@ -140,7 +140,7 @@ export async function restartOnRaft(ctx: StepContext, { why, hazard, remedy }: R
     await waitForPod(ctx, pod);
     const status = await waitForSealStatus(ctx, pod);
     if (status.sealed) await ensureUnsealed(ctx, pod, status, { key: () => ctx.keys() });
-    await untilActive(ctx, pod);
+    await waitUntilActive(ctx, pod);
   } catch (error) {
     if (!(error instanceof Refused || error instanceof KubeError)) throw error;
     return refusal(

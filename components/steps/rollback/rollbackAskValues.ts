@@ -25,21 +25,21 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-ask-values">> {
-    const { release, flipped, pod0 } = await readServerState(ctx);
+    const { release, valuesSelectRaft, pod0 } = await readServerState(ctx);
     if (!isPaused(release)) return { state: "done", observed: { note: "nothing is paused" } };
     const entries = await ctx.journal.entries();
-    if (!flipped && !entries.some(({ step }) => step === "ask-raft-values"))
+    if (!valuesSelectRaft && !entries.some(({ step }) => step === "ask-raft-values"))
       return { state: "done", observed: { note: "the values for Raft were never asked for" } };
     const done = await ctx.journal.done("rollback-ask-values");
-    if (!flipped && done !== undefined) return { state: "done", observed: done.observed };
-    return { state: "todo", observed: { flipped, node: pod0?.spec?.nodeName } };
+    if (!valuesSelectRaft && done !== undefined) return { state: "done", observed: done.observed };
+    return { state: "todo", observed: { flipped: valuesSelectRaft, node: pod0?.spec?.nodeName } };
   },
 
   async act(ctx) {
-    const { moved, pod0, statefulSet } = await readServerState(ctx);
+    const { isMigrated, pod0, statefulSet } = await readServerState(ctx);
     const delivery = deliveryOf(ctx.input);
     const node = pod0?.spec?.nodeName;
-    if (moved) await setGuard(ctx, "file", node);
+    if (isMigrated) await setGuard(ctx, "file", node);
     // Self-heal would start a stopped server with the values for Raft, so the user then syncs by hand.
     if (statefulSet.spec?.replicas !== 0) await delivery.resumeAutoSync?.(ctx);
     await untilValuesReverted(ctx);
@@ -52,15 +52,15 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
   },
 
   async verify(ctx): Promise<Facts<"rollback-ask-values">> {
-    const { flipped } = await readServerState(ctx);
-    if (flipped) throw new Error("the server's ConfigMap selects Raft again");
+    const { valuesSelectRaft } = await readServerState(ctx);
+    if (valuesSelectRaft) throw new Error("the server's ConfigMap selects Raft again");
     return { rendered: "file" };
   },
 };
 
 async function untilValuesReverted(ctx: StepContext): Promise<void> {
-  const { flipped, statefulSet, status0 } = await readServerState(ctx);
-  if (!flipped) return;
+  const { valuesSelectRaft, statefulSet, status0 } = await readServerState(ctx);
+  if (!valuesSelectRaft) return;
   const added = serviceLayer(addedServiceValues(await ctx.journal.entries()));
   const values = merged(await raftValuesToApply(ctx.kube, ctx.input.namespace), added);
   const replicas = statefulSet.spec?.replicas ?? 0;
@@ -75,7 +75,7 @@ async function untilValuesReverted(ctx: StepContext): Promise<void> {
   await showValues(ctx, `${state}${quorum}`, "undo", values);
   const what = "your deployment tool to apply the Helm values from before the migration";
   await until(what, ctx.input.podTimeoutSeconds, async () =>
-    (await readServerState(ctx)).flipped
+    (await readServerState(ctx)).valuesSelectRaft
       ? { seen: "the server's ConfigMap still selects Raft" }
       : { value: true },
   ).catch(keepWaiting(`${state} Apply the change only while the rollback is running.`));

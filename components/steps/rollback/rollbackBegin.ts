@@ -36,7 +36,7 @@ export const rollbackBegin: Step<"rollback-begin"> = {
   async observe(ctx): Promise<Observation<"rollback-begin">> {
     const entries = await ctx.journal.entries();
     const state = rollbackState(entries);
-    const { release, status0, flipped } = await readServerState(ctx);
+    const { release, status0, valuesSelectRaft } = await readServerState(ctx);
     const { path, way: rollbackMode } = ctx.input;
     const source = path.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
     const otherPath = rollbackMode === "one-node" ? undefined : pathRefusal(path, state, source);
@@ -45,7 +45,7 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
     // A release that selects Raft and lacks the annotation with which this program marks it as suspended was
     // handed back to the deployment tool for good (stage land), even if the journal was lost.
-    if (state.landedAt !== undefined || (flipped && !isMarked(release) && !state.underWay)) {
+    if (state.landedAt !== undefined || (valuesSelectRaft && !isMarked(release) && !state.underWay)) {
       return {
         state: "refuse",
         hazard: "F79",
@@ -53,13 +53,13 @@ export const rollbackBegin: Step<"rollback-begin"> = {
       };
     }
     if (isPaused(release) && (await hasBegun(ctx))) return { state: "done", observed: { begun: true } };
-    if (status0?.storageType === "file" && !flipped && !isPaused(release)) {
+    if (status0?.storageType === "file" && !valuesSelectRaft && !isPaused(release)) {
       if (!status0.sealed) return nothingDone("it serves from file storage, and nothing is paused");
       // The store was already lost before the migration (migration method restore, from a snapshot file), so a
       // rollback cannot bring it back.
       if (!status0.initialized && !state.underWay) return nothingDone("its file storage is empty, as it was");
     }
-    if (flipped && !hasValuesRecord(release) && rollbackMode !== "one-node") {
+    if (valuesSelectRaft && !hasValuesRecord(release) && rollbackMode !== "one-node") {
       return {
         state: "refuse",
         hazard: "F96",
@@ -71,10 +71,12 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     }
     // If this step has to pause the release itself, first record in the journal the state of the objects that
     // it will pause. Step rollback-resume restores that state.
-    const before = isPaused(release) ? undefined : await recordBefore(ctx, await writersOf(ctx), flipped);
+    const before = isPaused(release)
+      ? undefined
+      : await recordBefore(ctx, await writersOf(ctx), valuesSelectRaft);
     return {
       state: "todo",
-      observed: { fileDataAsOf: state.fileDataAsOf, flipped, before, way: rollbackMode },
+      observed: { fileDataAsOf: state.fileDataAsOf, flipped: valuesSelectRaft, before, way: rollbackMode },
     };
   },
 

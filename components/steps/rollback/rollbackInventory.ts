@@ -6,7 +6,7 @@
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import { takeInventoryFromPod } from "../inventorySteps";
 import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step";
-import { activePod, readServerState, podNames } from "../../server/serverState";
+import { leaderAfterElection, readServerState, podNames } from "../../server/serverState";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -24,13 +24,13 @@ export const rollbackInventory: Step<"rollback-inventory", Facts<"rollback-inven
   id: "rollback-inventory",
 
   async observe(ctx): Promise<Observation<"rollback-inventory">> {
-    const { moved, status0, statefulSet } = await readServerState(ctx);
+    const { isMigrated, status0, statefulSet } = await readServerState(ctx);
     // Waiting for a leader that cannot exist would only prolong an outage.
     const replicas = statefulSet.spec?.replicas ?? 0;
     const isDown = replicas === 0 || (replicas === 1 && status0?.sealed === true);
     // Take a new inventory even if one exists. The existing one may be from a cancelled rollback, and Raft
     // may have accepted writes since.
-    if (moved && !isDown) return { state: "todo", observed: {} };
+    if (isMigrated && !isDown) return { state: "todo", observed: {} };
     const done = await ctx.journal.done("rollback-inventory");
     return { state: "done", observed: done?.observed ?? { note: "no server answers from Raft" } };
   },
@@ -38,7 +38,7 @@ export const rollbackInventory: Step<"rollback-inventory", Facts<"rollback-inven
   async act(ctx): Promise<Facts<"rollback-inventory">> {
     const { statefulSet } = await readServerState(ctx);
     try {
-      const leader = await activePod(ctx, podNames(statefulSet));
+      const leader = await leaderAfterElection(ctx, podNames(statefulSet));
       if (leader === undefined) throw new Error("no active node answers");
       // The inventory must have the same format as those that it is compared with.
       const before = await loadInventory(ctx.kube, ctx.input.namespace, "cutover");

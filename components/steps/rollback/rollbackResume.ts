@@ -66,8 +66,8 @@ export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> =
 export async function refusalUnlessOnFileStorage(
   ctx: StepContext,
 ): Promise<Observation<"rollback-resume"> | undefined> {
-  const { status0, flipped } = await readServerState(ctx);
-  if (!flipped && status0?.storageType === "file" && !status0.sealed) return undefined;
+  const { status0, valuesSelectRaft } = await readServerState(ctx);
+  if (!valuesSelectRaft && status0?.storageType === "file" && !status0.sealed) return undefined;
   return {
     state: "refuse",
     hazard: "F72",
@@ -85,8 +85,8 @@ export async function refusalUnlessOnFileStorage(
  * @throws Refused if the release selects Raft again (I1)
  */
 export async function refuseRaft(ctx: StepContext): Promise<boolean> {
-  const { release, flipped } = await readServerState(ctx);
-  if (flipped || (await rendersRaft(ctx))) {
+  const { release, valuesSelectRaft } = await readServerState(ctx);
+  if (valuesSelectRaft || (await rendersRaft(ctx))) {
     throw new Refused(
       "the Helm values for Raft were applied again, because Git still has them. Suspend whatever applies them, and revert the change in Git",
       "I1",

@@ -5,7 +5,7 @@
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
 import { ensureUnsealed } from "../../server/unseal/unseal";
-import { waitForSealStatus, readServerState, untilActive, waitForPod } from "../../server/serverState";
+import { waitForSealStatus, readServerState, waitUntilActive, waitForPod } from "../../server/serverState";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { phaseOf } from "../../run/phase";
 import { waitForServices } from "../../server/endpoints";
@@ -24,7 +24,7 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-unseal">> {
-    const { status0, pod0, moved, release } = await readServerState(ctx);
+    const { status0, pod0, isMigrated, release } = await readServerState(ctx);
     if (status0?.storageType === "file" && status0.initialized && !status0.sealed) {
       // A server that was unsealed without this step still has to be verified.
       const isUnverified = isPaused(release) && phaseOf(await ctx.journal.entries()).outage !== undefined;
@@ -36,7 +36,7 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
       !rollbackState(await ctx.journal.entries()).underWay
     )
       return { state: "done", observed: { note: "the file storage is empty, and no rollback has begun" } };
-    if (moved) {
+    if (isMigrated) {
       return {
         state: "refuse",
         hazard: "I4",
@@ -66,7 +66,7 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
 
   async verify(ctx): Promise<Facts<"rollback-unseal">> {
     const pod = `${ctx.input.release}-0`;
-    await untilActive(ctx, pod);
+    await waitUntilActive(ctx, pod);
     const status = await waitForSealStatus(ctx, pod);
     const before = (await ctx.journal.done("inventory-cutover"))?.observed.clusterId;
     if (typeof before === "string" && status.clusterId !== before) {

@@ -29,7 +29,7 @@ export const rollbackValues: Step<"rollback-values"> = {
     const replicas = current.statefulSet.spec?.replicas ?? 0;
     const leftOpen = isLeftResumed(current.release);
     const applied = deliveryOf(ctx.input).isApplied(current.release);
-    if (!current.flipped && replicas > 0 && !leftOpen && applied && !(await rendersRaft(ctx))) {
+    if (!current.valuesSelectRaft && replicas > 0 && !leftOpen && applied && !(await rendersRaft(ctx))) {
       return { state: "done", observed: { rendered: "file", replicas } };
     }
     if (!isPaused(current.release) && !leftOpen) {
@@ -40,7 +40,7 @@ export const rollbackValues: Step<"rollback-values"> = {
         remedy: runByHand("rollback-begin"),
       };
     }
-    if (current.flipped && originalValues(current.release) === undefined) {
+    if (current.valuesSelectRaft && originalValues(current.release) === undefined) {
       return {
         state: "refuse",
         hazard: "F96",
@@ -56,7 +56,7 @@ export const rollbackValues: Step<"rollback-values"> = {
         remedy: runByHand("rollback-swap"),
       };
     }
-    return { state: "todo", observed: { replicas, flipped: current.flipped } };
+    return { state: "todo", observed: { replicas, flipped: current.valuesSelectRaft } };
   },
 
   async act(ctx) {
@@ -83,9 +83,9 @@ export const rollbackValues: Step<"rollback-values"> = {
   },
 
   async verify(ctx): Promise<Facts<"rollback-values">> {
-    const { flipped, statefulSet } = await readServerState(ctx);
+    const { valuesSelectRaft, statefulSet } = await readServerState(ctx);
     const replicas = statefulSet.spec?.replicas ?? 0;
-    if (flipped || (await rendersRaft(ctx))) throw new Error("the release still selects Raft");
+    if (valuesSelectRaft || (await rendersRaft(ctx))) throw new Error("the release still selects Raft");
     if (replicas !== 1) {
       throw new Refused(`the StatefulSet has ${replicas} replicas after the rollback, expected 1`, "I35", [
         "Scale the StatefulSet to one replica:",

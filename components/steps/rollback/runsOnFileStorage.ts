@@ -8,6 +8,7 @@ import type { ServerState } from "../../server/serverState";
  */
 export async function runsOnFileStorage(ctx: StepContext, current: ServerState): Promise<boolean> {
   if (current.status0?.storageType === "file") return true;
-  if (current.flipped || current.moved || (current.statefulSet.spec?.replicas ?? 0) === 0) return false;
+  if (current.valuesSelectRaft || current.isMigrated || (current.statefulSet.spec?.replicas ?? 0) === 0)
+    return false;
   return (await ctx.journal.done("rollback-swap")) !== undefined && !(await rendersRaft(ctx));
 }

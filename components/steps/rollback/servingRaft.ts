@@ -1,6 +1,6 @@
 import { firstHasEveryWrite } from "../../run/rollbackState";
 import type { Refusal, StepContext } from "../../run/step";
-import { activePod, podNames, readServerState } from "../../server/serverState";
+import { leaderAfterElection, podNames, readServerState } from "../../server/serverState";
 import { readMembership, type Membership } from "../replicas/votes";
 import { docsPath } from "../../config/commands";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem";
@@ -17,7 +17,7 @@ export async function servingRaft(ctx: StepContext): Promise<Membership | Refusa
   const mayGoOn = ctx.input.way !== "one-node" && firstHasEveryWrite(await ctx.journal.entries());
   if (status0?.storageType === "file" && ctx.input.way !== "one-node") return undefined;
   const isDown = mayGoOn && (status0?.sealed !== false || pods.length === 0);
-  const hasLeader = !isDown && (await activePod(ctx, pods)) !== undefined;
+  const hasLeader = !isDown && (await leaderAfterElection(ctx, pods)) !== undefined;
   const raft = hasLeader ? await membershipOrRefusal(ctx) : undefined;
   if (raft !== undefined || mayGoOn) return raft;
   return {

@@ -10,7 +10,7 @@ import { stepDown } from "../../server/stepDown";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import {
-  activePod,
+  leaderAfterElection,
   leaderPod,
   readServerState,
   waitForUnsealedStatus,
@@ -55,7 +55,7 @@ export const failoverDrill: Step<"failover-drill", Facts<"failover-drill">> = {
     const hasGrown = done?.observed.voters === 1 && ctx.input.replicas > 1;
     if (done !== undefined && !hasGrown) return { state: "done", observed: done.observed };
     const { statefulSet } = await readServerState(ctx);
-    const leader = await activePod(ctx, podNames(statefulSet));
+    const leader = await leaderAfterElection(ctx, podNames(statefulSet));
     if (leader === undefined)
       return { state: "refuse", hazard: "F70", why: "no pod reports that it is the active node" };
     return { state: "todo", observed: { leader } };
@@ -99,7 +99,7 @@ async function handOver(ctx: StepContext, pods: readonly string[]): Promise<Fact
   let reelected = "";
   for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
     await untilCaughtUp(ctx, pods);
-    const before = await activePod(ctx, pods);
+    const before = await leaderAfterElection(ctx, pods);
     if (before === undefined) throw new Error("no pod reports that it is the active node");
     const { leader: after, seconds } = await stepDown(ctx, pods, before);
     if (after !== before) return { from: before, to: after, seconds, attempts: attempt };

@@ -22,7 +22,7 @@ import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { verifiedByAct, Refused, type Facts, type Step, type StepContext } from "../../run/step";
 import { concludeComparison } from "../../run/comparisonLine";
 import { runDrill } from "../../server/drillRun";
-import { activePod, waitForSealStatus, podNames } from "../../server/serverState";
+import { leaderAfterElection, waitForSealStatus, podNames } from "../../server/serverState";
 import { HOW_TO_ACCEPT, toleratesClients } from "../comparisonVerdict";
 import { takeInventoryFromLeader } from "../inventorySteps";
 import { writeBackupFile, observeBackupFile } from "../localBackupFile";
@@ -159,7 +159,7 @@ async function raftLeader(ctx: StepContext, pods: readonly string[]): Promise<st
       setConfig({ "backup.file": "openbao-backup.tar.gz" }),
     ]);
   }
-  const leader = await activePod(ctx, pods);
+  const leader = await leaderAfterElection(ctx, pods);
   if (leader !== undefined) return leader;
   throw new Refused(
     "no server is active, and only the active server can take a snapshot. Unseal the servers",

@@ -6,7 +6,7 @@ import { unsealPod } from "../../../components/server/unseal/giveKey";
 import {
   waitForSealStatus,
   waitForUnsealedStatus,
-  untilActive,
+  waitUntilActive,
   waitForPod,
   waitForRunning,
 } from "../../../components/server/serverState";
@@ -49,7 +49,7 @@ describe("a server that does not come up says why itself", () => {
   const waits: Record<string, (ctx: StepContext) => Promise<unknown>> = {
     "for an answer": answer,
     "for its hook": (ctx) => waitForUnsealedStatus(ctx, "openbao-0"),
-    "until it is active": (ctx) => untilActive(ctx, "openbao-0"),
+    "until it is active": (ctx) => waitUntilActive(ctx, "openbao-0"),
     "until it runs": (ctx) => waitForRunning(ctx, "openbao-0"),
     "until it has joined": (ctx) => joinPod(ctx, "openbao-0"),
     "until it takes its key": (ctx) => unsealPod(ctx, "openbao-0", { key: { unsealKey: conceal(STEP_KEY) } }),

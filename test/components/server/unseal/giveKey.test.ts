@@ -84,7 +84,7 @@ describe("a pod whose postStart hook still waits (phase Pending)", () => {
       spec: { nodeName: "node-1" },
       status: { phase: "Pending" },
     });
-    assert.equal((await readServerState(fixture.context)).moved, true);
+    assert.equal((await readServerState(fixture.context)).isMigrated, true);
   });
 
   it("is not asked while it has no node, or while it goes away", async () => {
@@ -119,8 +119,8 @@ describe("a look at openbao-0", () => {
 
   it("asks a silent server again: it may be opening its store (hazard I3)", async () => {
     const { ctx, calls } = lateServer(2, new NoAnswer("no answer within 5000 ms"));
-    const { status0, moved } = await readServerState(ctx);
-    assert.deepEqual([status0?.storageType, moved, calls()], ["raft", true, 3]);
+    const { status0, isMigrated } = await readServerState(ctx);
+    assert.deepEqual([status0?.storageType, isMigrated, calls()], ["raft", true, 3]);
   });
 
   it("takes a refused connection for nobody there, at once", async () => {

@@ -4,7 +4,7 @@ import { kubectl } from "../../../../components/config/commands";
 import { commandsOf, remedyOf } from "../../../../components/config/remedy";
 import { rejection } from "../../../support/refuses";
 import { failoverDrill } from "../../../../components/steps/verify/failoverDrill";
-import { activePod } from "../../../../components/server/serverState";
+import { leaderAfterElection } from "../../../../components/server/serverState";
 import { fakeServer, type FakePeer, intercepted } from "../../../support/fakes/fakeOpenBao";
 import { SERVER_LABELS, StepFixture, oneNode } from "../../../support/fixtures/stepContext";
 import { prints } from "../../../support/printed";
@@ -130,7 +130,7 @@ describe("an election that is under way", () => {
   it("is not waited for beyond the bound", async () => {
     const { context } = new StepFixture("failover-drill");
     const input = { ...context.input, podTimeoutSeconds: 0 };
-    assert.equal(await activePod({ ...context, input }, ["openbao-0"]), undefined);
+    assert.equal(await leaderAfterElection({ ...context, input }, ["openbao-0"]), undefined);
   });
 });
 
