@@ -7,7 +7,7 @@ import { appliedIndex, unexpected } from "../openbao/openBaoStatus";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { untilServer } from "./crashLog";
-import { currentLeader } from "./serverState";
+import { currentLeader } from "./leader";
 
 /**
  * Waits until each of `pods` has applied the Raft index that the leader had applied when the wait began. Clients keep

@@ -11,7 +11,7 @@ import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { untilServer } from "./crashLog";
 import { unsealInJob } from "./unseal/unseal";
-import { waitUntilActive } from "./serverState";
+import { waitUntilActive } from "./serverWaits";
 
 /**
  * Waits until the pod of a Job that runs a test server on a copy of the data is running, and returns the

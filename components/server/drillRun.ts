@@ -10,7 +10,7 @@ import { forceSnapshot } from "../openbao/snapshot/snapshotTransfer";
 import { Refused, type StepContext } from "../run/step";
 import { unsealTestServer } from "./copyServer";
 import { isPodReady } from "./endpoints";
-import { waitForSealStatus } from "./serverState";
+import { waitForSealStatus } from "./serverWaits";
 import {
   sealTestServer,
   initEmptyServer,

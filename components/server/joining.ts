@@ -6,7 +6,7 @@ import { untilServer, quoteLogOnTimeout } from "./crashLog";
 import { isUnsealedByHook } from "./unseal/doubleUnseal";
 import { readUnsealMethod, ensureUnsealed } from "./unseal/unseal";
 import { JOINING_SECONDS } from "./unseal/giveKey";
-import { NO_ANSWER_WITH_AUTO_UNSEAL } from "./serverState";
+import { NO_ANSWER_WITH_AUTO_UNSEAL } from "./serverWaits";
 import { assertNotStuck, explainingStuck } from "./stuckFollower";
 import { kubectl } from "../config/commands";
 import { adviseOnTimeout } from "../run/until";

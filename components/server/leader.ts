@@ -1,8 +1,51 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { OpenBaoUnreachable } from "../openbao/openBaoClient";
+import { isLeader } from "../openbao/openBaoStatus";
+import { startTimeLimit } from "../openbao/quota/rateLimited";
 import { Refused, type StepContext } from "../run/step";
-import { leaderAfterElection } from "./serverState";
-import { podUids } from "./serverPods";
+import { podNames } from "./serverState";
+import { podUids, readStatefulSet } from "./serverPods";
 import { baoInPod } from "../openbao/tlsOptions";
 import { withRemedy } from "../config/remedy";
+
+/** How long to wait for a Raft election before reporting that there is no active node. */
+const ELECTION_SECONDS = 30;
+
+/** Returns the pod that reports itself as the leader, or undefined if none does. Unreachable pods are skipped. */
+export async function leaderPod(ctx: StepContext, pods: readonly string[]): Promise<string | undefined> {
+  const answers = await Promise.all(
+    pods.map(async (pod) => {
+      try {
+        return (await isLeader(ctx.bao(pod))) ? pod : undefined;
+      } catch (error) {
+        if (error instanceof OpenBaoUnreachable) return undefined;
+        throw error;
+      }
+    }),
+  );
+  return answers.find((pod) => pod !== undefined);
+}
+
+/** Returns the leader among all pods up to the StatefulSet's replica count, or undefined if there is none. */
+export async function currentLeader(ctx: StepContext): Promise<string | undefined> {
+  return leaderPod(ctx, podNames(await readStatefulSet(ctx)));
+}
+
+/**
+ * Returns the leader's pod like `leaderPod`, but keeps polling for a while if there is no leader. An election
+ * takes a few seconds and is not an error.
+ */
+export async function leaderAfterElection(
+  ctx: StepContext,
+  pods: readonly string[],
+): Promise<string | undefined> {
+  const hasExpired = startTimeLimit(Math.min(ELECTION_SECONDS, ctx.input.podTimeoutSeconds));
+  for (;;) {
+    const leader = await leaderPod(ctx, pods);
+    if (leader !== undefined || hasExpired()) return leader;
+    await delay(200);
+  }
+}
 
 /**
  * Returns the name of the Raft leader's pod, and waits for an election in progress to finish.

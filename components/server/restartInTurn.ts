@@ -8,11 +8,11 @@ import { refuseUnwatchedOutage } from "../run/unwatched";
 import { untilCaughtUp } from "./catchUp";
 import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
-import { requireLeader } from "./leader";
 import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
 import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids, refuseStrayPods } from "./serverPods";
-import { leaderPod, waitUntilActive, waitForPod, waitForRunning } from "./serverState";
+import { leaderPod, requireLeader } from "./leader";
+import { waitUntilActive, waitForPod, waitForRunning } from "./serverWaits";
 import { kubectl } from "../config/commands";
 import { endBackOff, replacePod } from "./podControl";
 

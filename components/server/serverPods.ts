@@ -168,3 +168,26 @@ export function restartedPods(
 ): string[] {
   return [...before].filter(([name, identity]) => after.get(name) !== identity).map(([name]) => name);
 }
+
+export function isScheduled(pod: ServerPod | undefined): boolean {
+  const ended = pod?.status?.phase === "Succeeded" || pod?.status?.phase === "Failed";
+  return pod?.spec?.nodeName !== undefined && pod.metadata?.deletionTimestamp === undefined && !ended;
+}
+
+/**
+ * Returns true if the server container is running. The pod's phase is not enough: it stays Running between
+ * the restarts of a container whose postStart hook fails.
+ */
+export function isServerRunning(pod: ServerPod | undefined): boolean {
+  const state = serverContainer(pod?.status?.containerStatuses)?.state;
+  return (
+    isScheduled(pod) &&
+    pod?.status?.phase === "Running" &&
+    (state === undefined || state.running !== undefined)
+  );
+}
+
+/** Returns the restart count of the pod's server container. */
+export function serverRestartCount(pod: V1Pod | undefined): number {
+  return serverContainer(pod?.status?.containerStatuses)?.restartCount ?? 0;
+}

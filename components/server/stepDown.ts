@@ -15,7 +15,7 @@ import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { isUnconfirmed, routesToReadyStandbys, untilReady } from "./endpoints";
 import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly";
-import { leaderPod } from "./serverState";
+import { leaderPod } from "./leader";
 
 const ELECTION_SECONDS = 60;
 const READY_SECONDS = 30;

@@ -5,7 +5,7 @@ import { bao, kubectl } from "../config/commands";
 import type { Remedy } from "../config/remedy";
 import { peerOf, raftPeers, sealStatusIfUp } from "../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../run/step";
-import { currentLeader } from "./serverState";
+import { currentLeader } from "./leader";
 import { logShowsStuckFollower } from "./stuckFollowerLog";
 import { readServerLog } from "./serverPods";
 

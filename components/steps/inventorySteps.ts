@@ -22,8 +22,9 @@ import {
   type StepContext,
   type Observation,
 } from "../run/step";
-import { leaderAfterElection, waitForSealStatus, readServerState, podNames } from "../server/serverState";
-import { noActiveNode } from "../server/leader";
+import { leaderAfterElection, noActiveNode } from "../server/leader";
+import { waitForSealStatus } from "../server/serverWaits";
+import { readServerState, podNames } from "../server/serverState";
 import { notComparedSentence } from "../run/comparisonLine";
 import { windowFor } from "../openbao/inventory/readWindow";
 import { checkPostponedPeer } from "../server/firstPeer";

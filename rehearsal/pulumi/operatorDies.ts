@@ -5,7 +5,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath, statefulSetsPath } from "../../components/cluster/paths";
 import { isPodReady } from "../../components/server/endpoints";
-import { isServerRunning } from "../../components/server/serverState";
+import { isServerRunning } from "../../components/server/serverPods";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { failureCauses } from "./failureCause";
 import { killWhen, type PulumiStack } from "./pulumiStack";

@@ -17,7 +17,7 @@ import { endLeaderOnly } from "../../server/leaderOnly";
 import { outdatedPods } from "../../server/outdatedPods";
 import { rollingRestart, untilSettled } from "../../server/restartInTurn";
 import { podUids } from "../../server/serverPods";
-import { waitForSealStatus } from "../../server/serverState";
+import { waitForSealStatus } from "../../server/serverWaits";
 import { requireEnoughShares } from "../../server/unseal/unseal";
 import { EXIT } from "../../steps/runStep";
 import { runOnCluster, type CommandContext } from "../commandContext";

@@ -23,7 +23,8 @@ import {
   addRightKey,
   SAVE_PRESENT_KEY,
 } from "../../openbao/keys/keySource";
-import { currentLeader, readServerState } from "../serverState";
+import { currentLeader } from "../leader";
+import { readServerState } from "../serverState";
 
 /**
  * The maximum size of the encoded keyring and stored keys, in characters. A keyring grows by about 200

@@ -27,7 +27,8 @@ import { reseedBackupName } from "../../server/unseal/keyBackup";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { keyFacts } from "../../server/snapshotFile";
 import { unsealPod, WRONG_KEY } from "../../server/unseal/giveKey";
-import { waitForSealStatus, readServerState, waitUntilActive } from "../../server/serverState";
+import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits";
+import { readServerState } from "../../server/serverState";
 import { SAVE_PRESENT_KEY } from "../../openbao/keys/keySource";
 
 declare module "../../cluster/stepFacts" {

@@ -19,7 +19,8 @@ import {
   type Facts,
   type Observation,
 } from "../../run/step";
-import { waitForSealStatus, readServerState } from "../../server/serverState";
+import { waitForSealStatus } from "../../server/serverWaits";
+import { readServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
 

@@ -6,7 +6,8 @@
 import { hasCopyContainer, revisionOf, withoutCopyContainer } from "../../cluster/copyContainer";
 import { repeatMigrateJob } from "./repeatMigrateJob";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { waitForSealStatus, readServerState, waitForPod, type ServerState } from "../../server/serverState";
+import { waitForSealStatus, waitForPod } from "../../server/serverWaits";
+import { readServerState, type ServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
 import { endBackOff, replacePod, scale } from "../../server/podControl";
 

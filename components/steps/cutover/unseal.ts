@@ -5,7 +5,8 @@
 // own address. Without a valid token, that address is checked later, together with the content.
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { Refused, type Step, type Facts, type Observation, type StepContext } from "../../run/step";
-import { waitForSealStatus, readServerState, waitUntilActive } from "../../server/serverState";
+import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits";
+import { readServerState } from "../../server/serverState";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
 import { checkFirstPeer } from "../../server/firstPeer";
 import { waitForServices } from "../../server/endpoints";

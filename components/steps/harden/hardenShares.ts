@@ -11,9 +11,8 @@ import { pendingRotation, rotateKey, verificationOf, type Verification } from ".
 import { allowChecks, endChecks, newCheckToken } from "../../openbao/keys/shareCheck";
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { untilServer } from "../../server/crashLog";
-import { requireLeader } from "../../server/leader";
 import { keyHolderRequest } from "../../server/unseal/keyHolders";
-import { leaderPod } from "../../server/serverState";
+import { leaderPod, requireLeader } from "../../server/leader";
 import { renewInventory } from "./hardenInventory";
 import { readShareFile, writeShares } from "./shareFile";
 import { readStoredRootToken } from "./storedToken";

@@ -6,7 +6,7 @@
 import { sealStatusIfUp, type SealStatus } from "../../openbao/openBaoStatus";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { rollingRestart } from "../../server/restartInTurn";
-import { leaderPod } from "../../server/serverState";
+import { leaderPod } from "../../server/leader";
 import { renewInventory } from "./hardenInventory";
 import { assertHardenedValues } from "./sealValues";
 import { podUids } from "../../server/serverPods";

@@ -8,7 +8,8 @@ import { memberHealth, restoreVoters, voterProblems } from "../../openbao/raftVo
 import type { Obstacle, StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { untilCaughtUp } from "../../server/catchUp";
-import { leaderAfterElection, podNames, readServerState } from "../../server/serverState";
+import { leaderAfterElection } from "../../server/leader";
+import { podNames, readServerState } from "../../server/serverState";
 
 const SHOW_STATUS = ["This shows the state of each server, and how to unseal one:", own("status")];
 

@@ -11,14 +11,14 @@ import { selectorMatchesLabels } from "../../cluster/selector";
 import { applyRelease } from "../../release/applyRelease";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
-import { leaderAfterElection, readServerState, podNames } from "../../server/serverState";
+import { leaderAfterElection, noActiveNode } from "../../server/leader";
+import { readServerState, podNames } from "../../server/serverState";
 import { wantedReplicas } from "../../release/release";
 import { hasRun } from "../../run/setAside";
 import { readMembership, clearNonVoterMarks } from "./votes";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { podUids, restartedPods } from "../../server/serverPods";
 import { amount } from "../../cluster/text";
-import { noActiveNode } from "../../server/leader";
 import { docsPath } from "../../config/commands";
 import { NOTE } from "../../run/stepEvents";
 

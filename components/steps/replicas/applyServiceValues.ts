@@ -17,7 +17,8 @@ import {
 import type { Facts, Observation, Step, StepContext } from "../../run/step";
 import { adviseOnTimeout } from "../../run/until";
 import { listServices, untilReady } from "../../server/endpoints";
-import { currentLeader, readServerState } from "../../server/serverState";
+import { currentLeader } from "../../server/leader";
+import { readServerState } from "../../server/serverState";
 import { SKIPPED } from "../../run/stepEvents";
 
 declare module "../../cluster/stepFacts" {

@@ -7,18 +7,14 @@ import { joinPod } from "../../server/joining";
 import { describePodTrouble } from "../../server/crashLog";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
-import {
-  readServerState,
-  serverRestartCount,
-  isServerRunning,
-  waitForRunning,
-} from "../../server/serverState";
+import { readServerState } from "../../server/serverState";
+import { serverRestartCount, isServerRunning, findPod } from "../../server/serverPods";
+import { waitForRunning } from "../../server/serverWaits";
 import { makeLogFolders } from "../auditVolumes";
 import { assertSameCluster, catchUp } from "./probation";
 import { clearVolume } from "./removeFollowers";
 import { hasVote, withholdVote, readMembership } from "./votes";
 import { kubectl } from "../../config/commands";
-import { findPod } from "../../server/serverPods";
 import { endBackOff, replacePod, scale } from "../../server/podControl";
 
 /**

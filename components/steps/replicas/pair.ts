@@ -2,7 +2,7 @@
 // overlap: the first one restarts and serves its probation while the second one starts
 // (docs/adr/0011-followers-vote-last.md).
 import type { StepContext } from "../../run/step";
-import { waitForPod } from "../../server/serverState";
+import { waitForPod } from "../../server/serverWaits";
 import { beginTestRestart, finishTestRestart, joinFollower, startFollower, untilRunning } from "./bringUp";
 import { readUptime, type Uptime } from "./probation";
 import { checkSealedFollower, type SealedFollower } from "./sealedFollower";

@@ -6,14 +6,10 @@ import { memberHealth } from "../../openbao/raftVotes";
 import { logProgress, Refused, type StepContext } from "../../run/step";
 import { untilCaughtUp } from "../../server/catchUp";
 import { describePodTrouble, untilServer } from "../../server/crashLog";
-import {
-  readServerState,
-  waitForUnsealedStatus,
-  serverRestartCount,
-  isServerRunning,
-} from "../../server/serverState";
+import { readServerState } from "../../server/serverState";
+import { waitForUnsealedStatus } from "../../server/serverWaits";
+import { serverRestartCount, isServerRunning, findPod } from "../../server/serverPods";
 import { readMembership } from "./votes";
-import { findPod } from "../../server/serverPods";
 
 /** How long a follower must stay up. This is longer than the chart's liveness probe needs to kill a server. */
 const STAY_SECONDS = 20;

@@ -13,7 +13,8 @@ import {
 } from "../../openbao/raftVotes";
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
-import { currentLeader, leaderPod, readServerState, podNames } from "../../server/serverState";
+import { currentLeader, leaderPod } from "../../server/leader";
+import { readServerState, podNames } from "../../server/serverState";
 import type { Credential } from "../../openbao/keys/concealed";
 
 /** The timeout for writing the non-voter marks. It allows for a leader that is busy, or for an election. */

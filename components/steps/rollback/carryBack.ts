@@ -18,7 +18,7 @@ import { carryBackJob, fitsMemory } from "../../jobs/stepJobs";
 import { Refused, type Facts, type StepContext } from "../../run/step";
 import { AGAIN_ON_DISK } from "../../server/outOfMemory";
 import { rendersRaft } from "../../server/renderedConfig";
-import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverState";
+import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits";
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { tryStoppedStore } from "./rollbackTrial";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem";

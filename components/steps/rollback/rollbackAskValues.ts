@@ -10,7 +10,8 @@ import { raftValuesToApply, showValues } from "../../release/values/valuesToAppl
 import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import { until, keepWaiting } from "../../run/until";
 import { setGuard } from "../../server/volumeGuard";
-import { currentLeader, readServerState } from "../../server/serverState";
+import { currentLeader } from "../../server/leader";
+import { readServerState } from "../../server/serverState";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
 import { merged } from "../../release/values/mergeValues";
 

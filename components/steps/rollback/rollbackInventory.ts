@@ -6,7 +6,8 @@
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import { takeInventoryFromPod } from "../inventorySteps";
 import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step";
-import { leaderAfterElection, readServerState, podNames } from "../../server/serverState";
+import { leaderAfterElection } from "../../server/leader";
+import { readServerState, podNames } from "../../server/serverState";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

@@ -5,7 +5,8 @@
 import { rollbackState } from "../../run/rollbackState";
 import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
 import { ensureUnsealed } from "../../server/unseal/unseal";
-import { waitForSealStatus, readServerState, waitUntilActive, waitForPod } from "../../server/serverState";
+import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits";
+import { readServerState } from "../../server/serverState";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { phaseOf } from "../../run/phase";
 import { waitForServices } from "../../server/endpoints";

@@ -1,6 +1,7 @@
 import { firstHasEveryWrite } from "../../run/rollbackState";
 import type { Refusal, StepContext } from "../../run/step";
-import { leaderAfterElection, podNames, readServerState } from "../../server/serverState";
+import { leaderAfterElection } from "../../server/leader";
+import { podNames, readServerState } from "../../server/serverState";
 import { readMembership, type Membership } from "../replicas/votes";
 import { docsPath } from "../../config/commands";
 import { supplyToken, tokenProblem } from "../../openbao/keys/tokenProblem";

@@ -9,13 +9,9 @@ import { withLeaderOnly } from "../../server/leaderOnly";
 import { stepDown } from "../../server/stepDown";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import {
-  leaderAfterElection,
-  leaderPod,
-  readServerState,
-  waitForUnsealedStatus,
-  podNames,
-} from "../../server/serverState";
+import { leaderAfterElection, leaderPod } from "../../server/leader";
+import { readServerState, podNames } from "../../server/serverState";
+import { waitForUnsealedStatus } from "../../server/serverWaits";
 import { until } from "../../run/until";
 import { SKIPPED } from "../../run/stepEvents";
 import { moveClientsToLeader } from "./moveClientsToLeader";

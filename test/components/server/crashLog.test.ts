@@ -9,7 +9,7 @@ import {
   waitUntilActive,
   waitForPod,
   waitForRunning,
-} from "../../../components/server/serverState";
+} from "../../../components/server/serverWaits";
 import { STEP_KEY, StepFixture, POD } from "../../support/fixtures/stepContext";
 import { conceal } from "../../../components/openbao/keys/concealed";
 import { simulateTime } from "../../support/simulatedTime";

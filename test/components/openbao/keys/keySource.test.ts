@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readJournal } from "../../../../components/cluster/journal";
 import { readKeys, readToken } from "../../../../components/openbao/keys/keySource";
 import type { StepContext } from "../../../../components/run/step";
-import { waitForSealStatus } from "../../../../components/server/serverState";
+import { waitForSealStatus } from "../../../../components/server/serverWaits";
 import { provenKey } from "../../../../components/server/unseal/provenKey";
 import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
 import { keyProof } from "../../../../components/steps/backup/keyProof";

@@ -12,7 +12,7 @@ import { runPhases } from "../../../../components/steps/runStep";
 import type { StepContext } from "../../../../components/run/step";
 import { hasProvenKey } from "../../../../components/server/unseal/provenKey";
 import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
-import { waitForSealStatus } from "../../../../components/server/serverState";
+import { waitForSealStatus } from "../../../../components/server/serverWaits";
 import { keyProof } from "../../../../components/steps/backup/keyProof";
 import { trial } from "../../../../components/steps/backup/trial";
 import { served } from "../../../support/comparing";

@@ -4,7 +4,7 @@ import { kubectl } from "../../../../components/config/commands";
 import { commandsOf, remedyOf } from "../../../../components/config/remedy";
 import { rejection } from "../../../support/refuses";
 import { failoverDrill } from "../../../../components/steps/verify/failoverDrill";
-import { leaderAfterElection } from "../../../../components/server/serverState";
+import { leaderAfterElection } from "../../../../components/server/leader";
 import { fakeServer, type FakePeer, intercepted } from "../../../support/fakes/fakeOpenBao";
 import { SERVER_LABELS, StepFixture, oneNode } from "../../../support/fixtures/stepContext";
 import { prints } from "../../../support/printed";
