@@ -1,3 +1,6 @@
+// Decides which drift stops stage land, and describes it to the user. A drift is an unexpected difference in
+// the server's pods, the Helm values, the release or its Kubernetes objects. Step resume looks for drift
+// before it makes the migration permanent, and step zero-drift looks again afterwards.
 import { deliveryOf } from "../../release/deliveryOf";
 import type { ReleaseName } from "../../release/release";
 import { partsOf, type Remedy } from "../../config/remedy";
@@ -7,13 +10,51 @@ import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { hasReported } from "../../cluster/olderEntries";
 import type { EveryStep } from "../../cluster/stepFacts";
 
-const SHOWN = 12;
-const PARTS = ["pods", "values", "release", "objects"] as const;
+const MAX_LISTED = 12;
+const LISTING_ORDER = ["pods", "values", "release", "objects"] as const;
 
-/** What to do about the drifts, in the order in which they are listed. */
+/**
+ * Returns the differences that stop the step. A difference in a Kubernetes object is accepted once an
+ * earlier refusal has reported it: an admission webhook may change the object each time that Helm applies it,
+ * and then no run would ever succeed.
+ */
+export function blockingDrifts(drifts: readonly Drift[], journal: readonly JournalEntry[]): Drift[] {
+  const refusals = journal.filter(isEntryOf(["resume", "zero-drift"], "refused"));
+  return drifts.filter(
+    (drift) => drift.part !== "objects" || !refusals.some((entry) => hasReported(entry, drift)),
+  );
+}
+
+/** Returns the journal fields that tell the next run which differences the user has already been shown. */
+export function driftFacts(drifts: readonly Drift[]): EveryStep {
+  const listed = driftsToList(drifts);
+  return {
+    reported: listed.flatMap(({ part, object, field, how }) =>
+      part === "objects" ? { object, field, how } : [],
+    ),
+    podsChanged: listed.some(({ part }) => part === "pods"),
+    chartChanged: listed.some(({ isNewChart }) => isNewChart),
+  };
+}
+
+/** Returns the message for objects that differ from Helm's manifest while a rollback is still possible. */
+export function earlyDriftMessage(drifts: readonly Drift[]): string {
+  return (
+    `the cluster differs from the manifest that Helm applied: ${listDrifts(drifts)}. ` +
+    `Nothing was resumed, and a rollback is still possible. Undo these changes, because the next Helm upgrade may undo them. ` +
+    `If they are intended, as those of an admission webhook are, repeat stage land: it accepts a difference that it has reported once`
+  );
+}
+
+/** Returns the message for the differences that step zero-drift finds once the migration is permanent. */
+export function driftMessage(drifts: readonly Drift[]): string {
+  return `the cluster differs from what stage land made permanent: ${listDrifts(drifts)}. Expected no difference`;
+}
+
+/** Returns the instructions for resolving the differences, in the order in which the message lists them. */
 export function driftRemedy(drifts: readonly Drift[], name: ReleaseName): Remedy {
   const { reapply, landing } = deliveryOf(name);
-  const parts = PARTS.filter((part) => drifts.some((one) => one.part === part));
+  const parts = LISTING_ORDER.filter((part) => drifts.some((drift) => drift.part === part));
   const remedies: Readonly<Record<Drift["part"], Remedy>> = {
     pods: [
       "The next run accepts the new pods. Find out what restarted them:",
@@ -34,51 +75,15 @@ export function driftRemedy(drifts: readonly Drift[], name: ReleaseName): Remedy
   ];
 }
 
-/** Returns one message for all differences. It lists the pods first, and at most 12 differences. */
-export function driftMessage(drifts: readonly Drift[]): string {
-  return `the cluster differs from what stage land made permanent: ${listDrifts(drifts)}. Expected no difference`;
-}
-
-/** Returns the message for objects that differ from Helm's manifest while a rollback is still possible. */
-export function earlyDriftMessage(drifts: readonly Drift[]): string {
-  return (
-    `the cluster differs from the manifest that Helm applied: ${listDrifts(drifts)}. ` +
-    `Nothing was resumed, and a rollback is still possible. Undo these changes, because the next Helm upgrade may undo them. ` +
-    `If they are intended, as those of an admission webhook are, repeat stage land: it accepts a difference that it has reported once`
-  );
-}
-
 function listDrifts(drifts: readonly Drift[]): string {
-  const more = drifts.length > SHOWN ? ` and ${drifts.length - SHOWN} more` : "";
-  return `${shownOf(drifts).map(formatDrift).join("; ")}${more}`;
+  const more = drifts.length > MAX_LISTED ? ` and ${drifts.length - MAX_LISTED} more` : "";
+  return `${driftsToList(drifts).map(formatDrift).join("; ")}${more}`;
 }
 
-function shownOf(drifts: readonly Drift[]): Drift[] {
-  return PARTS.flatMap((part) => drifts.filter((one) => one.part === part)).slice(0, SHOWN);
+function driftsToList(drifts: readonly Drift[]): Drift[] {
+  return LISTING_ORDER.flatMap((part) => drifts.filter((drift) => drift.part === part)).slice(0, MAX_LISTED);
 }
 
 function formatDrift({ object, field, how, by }: Drift): string {
   return `${object} ${field} (${how}${by === undefined ? "" : `, by ${by}`})`;
-}
-
-/** Returns the journal fields that tell the next run which differences the user has already been shown. */
-export function driftFacts(drifts: readonly Drift[]): EveryStep {
-  const shown = shownOf(drifts);
-  return {
-    reported: shown.flatMap(({ part, object, field, how }) =>
-      part === "objects" ? { object, field, how } : [],
-    ),
-    podsChanged: shown.some(({ part }) => part === "pods"),
-    chartChanged: shown.some(({ isNewChart }) => isNewChart),
-  };
-}
-
-/**
- * Returns the differences that still count. A difference in a Kubernetes object no longer counts once an
- * earlier refusal has reported it: an admission webhook may change the object each time that Helm applies it,
- * and then no run would ever succeed.
- */
-export function newDrifts(drifts: readonly Drift[], journal: readonly JournalEntry[]): Drift[] {
-  const refusals = journal.filter(isEntryOf(["resume", "zero-drift"], "refused"));
-  return drifts.filter((one) => one.part !== "objects" || !refusals.some((entry) => hasReported(entry, one)));
 }

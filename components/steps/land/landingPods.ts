@@ -1,7 +1,7 @@
 import type { PodIdentities } from "../../cluster/stepFacts";
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { record } from "../../openbao/openBaoStatus";
-import { earlyDriftMessage, newDrifts, driftFacts } from "./drift";
+import { earlyDriftMessage, blockingDrifts, driftFacts } from "./drift";
 import { compareRelease } from "./landedRelease";
 import { appliedByHelm } from "../../release/record/appliedByHelm";
 import { isMarked } from "../../release/pause/pauseRecord";
@@ -31,7 +31,7 @@ export async function recordBeforeResume(ctx: StepContext, release: Release): Pr
 export async function driftBeforeResume(ctx: StepContext, release: Release): Promise<Refusal | undefined> {
   if (!isMarked(release)) return undefined;
   const objects = (await compareRelease(ctx, release, {})).drift.filter(({ part }) => part === "objects");
-  const drifts = newDrifts(objects, await ctx.journal.entries());
+  const drifts = blockingDrifts(objects, await ctx.journal.entries());
   return drifts.length === 0
     ? undefined
     : { state: "refuse", hazard: "I39", why: earlyDriftMessage(drifts), facts: driftFacts(drifts) };

@@ -6,7 +6,7 @@
 // or timestamp that a controller such as Reloader writes into the pod template is ignored.
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
-import { driftRemedy, driftMessage, newDrifts, driftFacts } from "./drift";
+import { driftRemedy, driftMessage, blockingDrifts, driftFacts } from "./drift";
 import { readBaseline, podDrift } from "./landingPods";
 import { compareRelease } from "./landedRelease";
 import { compareLandedValues } from "./landedValues";
@@ -83,7 +83,7 @@ async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
   refuseDrift(ctx, [
     ...(before.pods === undefined ? [] : podDrift(before.pods, pods)),
     ...values.drift,
-    ...newDrifts(applied.drift, entries),
+    ...blockingDrifts(applied.drift, entries),
   ]);
   if (values.besides.length > 0) {
     ctx.log(
