@@ -1,3 +1,7 @@
+// A restore drill proves that a Raft snapshot can be restored, without changing the real servers. A Job
+// (jobs/drill.sh) starts an isolated test server several times. Start N uses the config start-N.hcl, and logs
+// "@start N". At start 1 the server is empty and receives the snapshot. At start 2 it is unsealed with the
+// user's seal. Start 3 happens only if another image is tested.
 import { isEntryOf } from "../cluster/journal";
 import { clean } from "../cluster/text";
 import { drillJob } from "../jobs/stepJobs";
@@ -22,20 +26,15 @@ import {
 import { keyPlace, addRightKey } from "../openbao/keys/keySource";
 import { findPod } from "./serverPods";
 
-/**
- * How long to wait for a restore to take effect after the server has responded to it with an error, in
- * seconds.
- */
+/** How long to wait for a restore to take effect after the server has responded to it with an error. */
 const RESTORE_GRACE_SECONDS = 30;
 
 export interface DrillOptions<T> {
-  readonly file: string;
-  /**
-   * The name of a running server pod. The test server runs beside it if the first server is not ready.
-   */
-  readonly beside: string;
+  readonly snapshotFile: string;
+  /** The leader's pod. The test server mounts its volume, for the plugins, if openbao-0 is not ready. */
+  readonly leader: string;
   /** The storage paths of the mounts whose data may be included in the test copy. */
-  readonly quiet: readonly string[];
+  readonly includedMounts: readonly string[];
   /**
    * An image to test in place of the server's image. If it is set, the test server is started and unsealed
    * twice on the restored data, and is read after the second start.
@@ -45,68 +44,57 @@ export interface DrillOptions<T> {
 }
 
 /**
- * Runs a restore drill: restores a snapshot on an isolated test server, unseals that server with the user's
- * seal, and reads it. The real servers are not changed.
+ * Runs the drill, and returns what `read` has read from the restored server.
  * @throws Refused if the snapshot cannot be restored or unsealed
  */
 export async function runDrill<T>(
   step: StepContext,
-  { file, beside, quiet, image, read }: DrillOptions<T>,
+  { snapshotFile, leader, includedMounts, image, read }: DrillOptions<T>,
 ): Promise<T> {
   // Once step harden-shares has replaced the stored key, key holders have the key shares, even if the config
   // still names the earlier unseal method.
-  const hasShares = (await step.journal.entries()).some(isEntryOf("harden-shares", "done"));
-  const ctx: StepContext = hasShares ? { ...step, input: { ...step.input, unseal: "people" } } : step;
-  const method = unsealMethodOf(ctx.input.unseal, await waitForSealStatus(ctx, beside));
-  const { source, trial, ...pod } = await planCopyPod(ctx, method);
-  const [restoring, opening] = drillConfigs(source, pod.port);
-  // Stage backup has proved that a second pod can mount the first server's volume. Those of the followers may
+  const hasKeyHolders = (await step.journal.entries()).some(isEntryOf("harden-shares", "done"));
+  const ctx: StepContext = hasKeyHolders ? { ...step, input: { ...step.input, unseal: "people" } } : step;
+  const method = unsealMethodOf(ctx.input.unseal, await waitForSealStatus(ctx, leader));
+  const { source: serverConfig, trial, ...testPod } = await planCopyPod(ctx, method);
+  const [emptyConfig, restoredConfig] = drillConfigs(serverConfig, testPod.port);
+  // Stage backup has proved that a second pod can mount the volume of openbao-0. Those of the followers may
   // refuse one, as OpenEBS does by default.
-  const first = await findPod(ctx, `${ctx.input.release}-0`);
+  const pod0 = await findPod(ctx, `${ctx.input.release}-0`);
   const job = drillJob(ctx.input, {
     unsealMethod: method,
     trial,
-    ordinal: isPodReady(first) ? 0 : Number(beside.split("-").at(-1)),
+    ordinal: isPodReady(pod0) ? 0 : Number(leader.split("-").at(-1)),
     serverImage: image,
     secretFiles: {
-      "start-1.hcl": restoring,
-      "start-2.hcl": opening,
-      ...(image !== undefined && { "start-3.hcl": opening }),
+      "start-1.hcl": emptyConfig,
+      "start-2.hcl": restoredConfig,
+      ...(image !== undefined && { "start-3.hcl": restoredConfig }),
     },
-    env: { TRIAL_ADDRESS: `127.0.0.1:${pod.port}` },
+    env: { TRIAL_ADDRESS: `127.0.0.1:${testPod.port}` },
   });
-  const copy: Copy = { name: "drill", job, ...pod, isDeletedEarly: true };
+  const copy: Copy = { name: "drill", job, ...testPod, isDeletedEarly: true };
   const { found } = await runTestServer(ctx, copy, async (running) => {
-    await restore(ctx, running, file, quiet);
-    await unsealCopy(ctx, running, pod.port);
+    await restoreSnapshot(ctx, running, snapshotFile, includedMounts);
+    await unsealRestoredServer(ctx, running, testPod.port);
     if (image !== undefined) {
       ctx.log(
         `the test server with image ${clean(image)} was unsealed on the restored snapshot. Restarting it to test a second start`,
       );
       await sealTestServer(ctx, running, 2);
       await running.waitForLogLine("@start 3", ctx.input.podTimeoutSeconds);
-      await unsealCopy(ctx, running, pod.port);
+      await unsealRestoredServer(ctx, running, testPod.port);
     }
     return read(running.bao);
   });
   return found;
 }
 
-function unsealCopy(ctx: StepContext, { pod }: RunningCopy, port: number): Promise<void> {
-  return unsealTestServer(ctx, pod, () => ctx.keys(), port).catch((error: unknown) => {
-    if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
-    throw new Refused(
-      `the key in ${keyPlace(ctx.input)} does not unseal the restored snapshot, so it will not unseal a real server after a restart either. ${addRightKey(ctx.input)}`,
-      "F29",
-    );
-  });
-}
-
-async function restore(
+async function restoreSnapshot(
   ctx: StepContext,
   running: RunningCopy,
-  file: string,
-  quiet: readonly string[],
+  snapshotFile: string,
+  includedMounts: readonly string[],
 ): Promise<void> {
   const { bao, waitForLogLine } = running;
   const { copyTimeoutSeconds } = ctx.input;
@@ -114,7 +102,7 @@ async function restore(
   const status = await forceSnapshot(
     bao,
     token,
-    await isolatedSnapshot(file, quiet),
+    await isolatedSnapshot(snapshotFile, includedMounts),
     copyTimeoutSeconds * 1000,
   );
   // OpenBao 2.6.1 responds with an error even though it has restored the snapshot, so wait briefly after an
@@ -128,4 +116,14 @@ async function restore(
       );
     },
   );
+}
+
+function unsealRestoredServer(ctx: StepContext, { pod }: RunningCopy, port: number): Promise<void> {
+  return unsealTestServer(ctx, pod, () => ctx.keys(), port).catch((error: unknown) => {
+    if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
+    throw new Refused(
+      `the key in ${keyPlace(ctx.input)} does not unseal the restored snapshot, so it will not unseal a real server after a restart either. ${addRightKey(ctx.input)}`,
+      "F29",
+    );
+  });
 }

@@ -71,14 +71,14 @@ export async function saveVerifiedSnapshot(
         ...allowRemedy(SNAPSHOT),
       ]);
     const before = await takeInventoryFromLeader(ctx, pods);
-    const beside = await raftLeader(ctx, pods);
-    const { quiet, asleep } = await mountsOfCopy(ctx.bao(beside), token);
+    const leader = await raftLeader(ctx, pods);
+    const { quiet, asleep } = await mountsOfCopy(ctx.bao(leader), token);
     // The draft file of an earlier run may be the only snapshot, so it is replaced only when the new one is
     // complete.
     const fresh = `${draft}.new`;
     await rm(fresh, { force: true });
     const { sha256, bytes, index } = await saveSnapshot(
-      ctx.bao(beside),
+      ctx.bao(leader),
       token,
       fresh,
       input.copyTimeoutSeconds * 1000,
@@ -86,11 +86,11 @@ export async function saveVerifiedSnapshot(
     await rename(fresh, draft);
     ctx.log(`the snapshot is in "${draft}" until an isolated test server has restored it`, [], NOTE);
     const hmacKey = await inventoryKey(kube, input.namespace);
-    const mounts = image === undefined ? [] : await workingMounts(ctx.bao(beside), token);
+    const mounts = image === undefined ? [] : await workingMounts(ctx.bao(leader), token);
     const copy = await runDrill(ctx, {
-      file: draft,
-      beside,
-      quiet,
+      snapshotFile: draft,
+      leader,
+      includedMounts: quiet,
       image,
       async read(bao) {
         refuseDeadMounts(await deadMounts(bao, token, mounts));
