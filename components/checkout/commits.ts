@@ -1,5 +1,5 @@
 import type { HardenedValues } from "../openbao/config/hardenedValues";
-import { hardenedFile } from "./hardenedFile";
+import { sealEdit } from "./sealEdit";
 import { helmReleaseEdit } from "./helmReleaseEdit";
 import { noFile } from "../run/landRefusal";
 import type { LandPlan, Texts } from "./landPlan";
@@ -131,7 +131,7 @@ function sealCommit(plan: LandPlan, wanted: HardenedValues): PlannedCommit {
     files: variables === undefined ? [file] : [file, variables],
     change: (texts) => {
       const known = { ...plan, variables: variablesIn(texts, plan) };
-      return new Map([[file, hardenedFile(requireText(texts, file), file, known, wanted)]]);
+      return new Map([[file, sealEdit(requireText(texts, file), file, known, wanted)]]);
     },
   };
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { hardenedFile } from "../../../../components/checkout/hardenedFile";
+import { sealEdit } from "../../../../components/checkout/sealEdit";
 import { editedValues, hardenedValues } from "../../../../components/openbao/config/hardenedValues";
 import { sealStanza } from "../../../../components/openbao/config/sealStanza";
 import { HELM_RELEASE_FILE, PLATFORM_TREE, releaseText } from "../../../../rehearsal/source/platformFiles";
@@ -23,7 +23,7 @@ const valuesOf = (text: string) => (parse(text) as { spec: { values: Values } })
 describe("the values with another seal in the old key's place", () => {
   it("get no literal token into a commit, but keep one that an earlier release has committed", () => {
     const edit = (text: string, BAO_TOKEN: string): string =>
-      hardenedFile(text, "hr.yaml", DESCRIBED, {
+      sealEdit(text, "hr.yaml", DESCRIBED, {
         ...wanted(TRANSIT, "transit"),
         extra: { server: { extraEnvironmentVars: { BAO_TOKEN } } },
       });
@@ -33,7 +33,7 @@ describe("the values with another seal in the old key's place", () => {
   });
 
   it("get the stanza and what it needs, and lose the unseal hook and the mounted key", () => {
-    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
+    const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
     const { server } = valuesOf(edited);
     assert.match(server.ha.raft.config, /disable_standby_reads = true\n\nseal "static" \{/);
     assert.deepEqual(
@@ -48,23 +48,23 @@ describe("the values with another seal in the old key's place", () => {
 
   it("are the same in Git and in the live release, and a second look finds nothing to do", () => {
     const how = wanted(TRANSIT, "transit");
-    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, how);
+    const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, how);
     const live = valuesOf(LANDED);
     assert.deepEqual(editedValues(live, hardenedValues(live, how)), valuesOf(edited));
-    assert.equal(hardenedFile(edited, "hr.yaml", DESCRIBED, how), edited);
+    assert.equal(sealEdit(edited, "hr.yaml", DESCRIBED, how), edited);
   });
 
   it("lose only the hook and the key where people open the servers from then on", () => {
-    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, { extra: {}, keySecret: "openbao-unseal" });
+    const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, { extra: {}, keySecret: "openbao-unseal" });
     assert.equal(valuesOf(edited).server.ha.raft.config, valuesOf(LANDED).server.ha.raft.config);
     assert.equal(valuesOf(edited).server["postStart"], undefined);
     assert.doesNotMatch(edited, /openbao-unseal|unseal-keys/);
   });
 
   it("refuse another seal in the config, and a config that is elsewhere", () => {
-    const edited = hardenedFile(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
+    const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
     assert.throws(
-      () => hardenedFile(edited, "hr.yaml", DESCRIBED, wanted(TRANSIT, "transit")),
+      () => sealEdit(edited, "hr.yaml", DESCRIBED, wanted(TRANSIT, "transit")),
       /seal stanza \(type static\) that differs/,
     );
     assert.throws(() => hardenedValues({ server: {} }, wanted(STATIC, "static")), /not in these Helm values/);

@@ -1,0 +1,58 @@
+// Edits the Helm values in the user's Git checkout for stage harden, which replaces the stored unseal key
+// with auto-unseal or key holders. `hardenedValues` decides what changes, and this file applies that to the
+// YAML text.
+import { ServerConfigError } from "../openbao/config/hclTokens";
+import { hardenedValues, type HardenedValues, type ValuesEdit } from "../openbao/config/hardenedValues";
+import { refusal } from "../run/landRefusal";
+import {
+  releaseIndex,
+  valuesOf,
+  valuesPath,
+  type DescribedRelease,
+  type KnownVariables,
+} from "./releaseDocument";
+import { yamlEdit } from "./yamlEdit";
+import { plain, start, yamlFile } from "./yamlFile";
+import { yamlRemove } from "./yamlRemove";
+import { sealCredentialProblem, USE_A_SECRET } from "../openbao/config/literalCredentials";
+
+/** When a value is removed, the comment above it is removed too if the comment contains this word. */
+const COMMENT_KEYWORD = "unseal";
+
+/**
+ * Returns the content of the release's file with the new seal configured and the old unseal key removed. The
+ * rest of the file is preserved byte for byte.
+ * @throws LandRefusal with file and line if the file's structure is not supported, or if the file would
+ * get a credential
+ */
+export function sealEdit(
+  source: string,
+  fileName: string,
+  release: DescribedRelease & KnownVariables,
+  newSeal: HardenedValues,
+): string {
+  const file = yamlFile(source, fileName);
+  const documentIndex = releaseIndex(file, release, release);
+  const document = file.documents[documentIndex];
+  const values = valuesOf(file, documentIndex, document && plain(document), release);
+  const valuesPrefix = valuesPath(release);
+  const location = file.at(start(document?.contents));
+  return planSealEdits(values, newSeal, location).reduce((text, edit) => {
+    const path = [...valuesPrefix, ...edit.path];
+    return "value" in edit
+      ? yamlEdit(text, fileName, documentIndex, [{ path, value: edit.value }])
+      : yamlRemove(text, fileName, documentIndex, path, COMMENT_KEYWORD);
+  }, source);
+}
+
+/** @param location the file and line that a refusal names */
+function planSealEdits(values: object, newSeal: HardenedValues, location: string): ValuesEdit[] {
+  const problem = sealCredentialProblem(newSeal, values);
+  if (problem !== undefined) throw refusal(location, `${problem}, which must not get into Git`, USE_A_SECRET);
+  try {
+    return hardenedValues(values, newSeal);
+  } catch (error) {
+    if (!(error instanceof ServerConfigError)) throw error;
+    throw refusal(location, error.message, "Commit that change");
+  }
+}
