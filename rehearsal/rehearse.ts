@@ -8,7 +8,7 @@ import { cacheDir } from "./tools/cache";
 import { sourceParts } from "./source/sourceParts";
 import { down, kubeconfigPath, up } from "./cluster/cluster";
 import { rehearseReseed } from "./scenarios/reseed";
-import { endOnSignal, whatIsLeft } from "./scenarios/interrupt";
+import { endOnSignal, whatIsLeft, haltIfInterrupted } from "./scenarios/interrupt";
 import { parseOptions, type RehearsalOptions } from "./options/options";
 import { removeKeyHolderHomes } from "./keyHolders/keyHolders";
 import { useOwnCluster } from "./scenarios/ownCluster";
@@ -156,6 +156,7 @@ async function migrateSource(prepared: Prepared, controllers: readonly Controlle
     const run = await setUp(prepared, { checkout, variant, flux, applier });
     const scenario = REHEARSED_PATHS[options.carry].makesNewKeys ? rehearseReseed : rehearseMigrate;
     const report = await scenario(run);
+    await haltIfInterrupted();
     if (verdict(report) === "passed") {
       const notRehearsed = like?.notRehearsed(await readJournal(kube, SOURCE_NAMESPACE)) ?? [];
       await finishRun({ ...report, ...(like && { like: { stack: like.stack, notRehearsed } }) }, runDir, log);
@@ -172,6 +173,7 @@ async function migrateSource(prepared: Prepared, controllers: readonly Controlle
     );
     return 1;
   } catch (error) {
+    await haltIfInterrupted();
     // This error occurred outside the stages, for example while the source server was installed, so there is
     // no report.
     const causes = [error instanceof Error ? error.message : String(error)];
@@ -208,7 +210,7 @@ runCommand(async (typed) => {
   const left = onKind ? "" : whatIsLeft(options.context);
   endOnSignal({ log, left, stopStandIns: () => stopStandIns(options).finally(() => kind?.remove()) });
   try {
-    const code = await rehearse(options, runDir, kind, like);
+    const code = await rehearse(options, runDir, kind, like).finally(haltIfInterrupted);
     if (code !== 0 && !options.down)
       await (kind === undefined ? console.log(`\n${left}`) : kind.offerToKeep());
     return code;

@@ -8,6 +8,16 @@ import { stopHelmController } from "../cluster/standIns";
 /** How long Pulumi may take to exit after a signal. A running step stops when it reaches its next phase. */
 const GRACE_MS = 60_000;
 
+let isInterrupted = false;
+
+/**
+ * Never returns after a signal, whose handler ends the process. Call it before reporting a failure, because
+ * that handler takes the processes and the cluster away from the work that is still under way.
+ */
+export async function haltIfInterrupted(): Promise<void> {
+  if (isInterrupted) await new Promise(() => undefined);
+}
+
 export interface Interrupted {
   /** Stops the rehearsal's helper processes that run outside the cluster. */
   readonly stopStandIns: () => Promise<void>;
@@ -26,6 +36,7 @@ export interface Interrupted {
  */
 export function endOnSignal({ stopStandIns, left, log, graceMs = GRACE_MS }: Interrupted): void {
   onFirstSignal((signal, hurry) => {
+    isInterrupted = true;
     log(`${signal}: ending pulumi and the stand-ins; a second signal kills them ...`);
     void end(hurry);
   });

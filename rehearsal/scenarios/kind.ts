@@ -1,5 +1,5 @@
 // Manages the kind cluster that a rehearsal creates, and removes at the end unless the user keeps it.
-import { spawnSync } from "node:child_process";
+import { spawnSync, type ChildProcess } from "node:child_process";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -11,6 +11,8 @@ import { executablesOnPath } from "../tools/locate";
 import { takeLock } from "../tools/lock";
 import type { MissingItem } from "../tools/tools";
 import { dockerLack, kindFailure } from "./kindErrors";
+import { waitFor } from "../cluster/waitFor";
+import { signalGroup } from "../pulumi/pulumiRuns";
 
 /**
  * This name differs from the one in kind.yaml, so that a cluster that the user created from that file is
@@ -21,6 +23,8 @@ export const KIND_CONTEXT = `kind-${CLUSTER}`;
 
 const PROGRAMS = ["docker", "kind"] as const;
 const ANSWER_MS = 600_000;
+const PREPARE_SECONDS = 180;
+const PREPARING_NODES = /• Preparing nodes.*\n?$/;
 const QUERY = { encoding: "utf8", timeout: 30_000 } as const;
 
 export function hasKind(): boolean {
@@ -65,6 +69,9 @@ async function askWithTimeout(question: string): Promise<string | undefined> {
  */
 export class KindCluster {
   readonly kubeconfig: string;
+  private readonly logFile: string;
+  /** The process of kind, while one runs. */
+  private running: ChildProcess | undefined;
   private unlock: (() => void) | undefined;
   private isCreated = false;
   private removal: Promise<void> | undefined;
@@ -76,6 +83,7 @@ export class KindCluster {
     private keep = false,
   ) {
     this.kubeconfig = join(runDir, "kubeconfig");
+    this.logFile = join(runDir, "kind.log");
   }
 
   /** Describes the cluster for the report, for example "kind v0.33.0". */
@@ -97,6 +105,7 @@ export class KindCluster {
     });
     // Delete any cluster that a killed run has left.
     await this.kind("delete");
+    if (this.removal !== undefined) throw new Error("the rehearsal was interrupted");
     this.log(`kind is creating the cluster ${CLUSTER}; the first time it pulls an image of about 1 GB ...`);
     await this.kind("create", "--config", join(__dirname, "..", "kind.yaml"), "--wait", "5m");
     this.isCreated = true;
@@ -132,20 +141,42 @@ export class KindCluster {
         `the kind cluster is kept until the next rehearsal. To look at it:\n` +
           `  kubectl --kubeconfig ${quoteForShell(this.kubeconfig)} get pods -A\nTo remove it:\n  ${remove}`,
       );
-    await this.kind("delete").then(
-      () => this.log("the kind cluster is removed"),
-      () => this.log(`kind could not remove its cluster. Remove it with: ${remove}`),
+    this.log("kind is removing the cluster ...");
+    await this.stopKind();
+    // kind's exit code is no proof: it reports a node as deleted that Docker is still creating.
+    await this.kind("delete").catch(() => undefined);
+    const { status, stdout } = spawnSync("kind", ["get", "nodes", "--name", CLUSTER], QUERY);
+    this.log(
+      status === 0 && stdout.trim() === ""
+        ? "the kind cluster is removed"
+        : `kind could not remove its cluster. Remove it with: ${remove}`,
     );
   }
 
+  /**
+   * Stops kind if it is running. Docker finishes a node's container even if kind has ended, and cannot remove it
+   * before that. So kind first gets the time to prepare its nodes.
+   */
+  private async stopKind(): Promise<void> {
+    const isPreparing = (): boolean =>
+      this.running !== undefined && PREPARING_NODES.test(readFileSync(this.logFile, "utf8"));
+    await waitFor("kind's nodes", PREPARE_SECONDS, () => Promise.resolve(!isPreparing())).catch(
+      () => undefined,
+    );
+    if (this.running !== undefined) signalGroup(this.running, "SIGKILL");
+  }
+
   private async kind(verb: "create" | "delete", ...more: string[]): Promise<void> {
-    const logFile = join(this.runDir, "kind.log");
+    const { logFile } = this;
     const start = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
     await runLogged({
       command: "kind",
       args: [verb, "cluster", "--name", CLUSTER, "--kubeconfig", this.kubeconfig, ...more],
       env: process.env,
       logFile,
+      // Ctrl-C must not reach kind, which would leave its work half done.
+      gentle: true,
+      onStart: (child) => (this.running = child.once("close", () => (this.running = undefined))),
       onHeartbeat: (seconds) => this.log(`  ... kind is still running, ${seconds} s`),
     }).catch((cause: unknown) => {
       const lines = kindFailure(readFileSync(logFile).subarray(start).toString("utf8"));

@@ -25,6 +25,8 @@ export interface LoggedCommand {
    * configured. @default false
    */
   readonly gentle?: boolean;
+  /** Called with the command's process as soon as it has started. */
+  readonly onStart?: (child: ChildProcess) => void;
 }
 
 const running = new Map<ChildProcess, { readonly gentle: boolean }>();
@@ -48,6 +50,7 @@ export async function runLogged(step: LoggedCommand): Promise<void> {
   });
   closeSync(log);
   running.set(child, { gentle });
+  step.onStart?.(child);
   if (step.note !== undefined && child.pid !== undefined) noteBuild(step.note, child.pid);
   const started = Date.now();
   const heartbeat = setInterval(() => step.onHeartbeat?.(Math.round((Date.now() - started) / 1000)), 30_000);

@@ -3,6 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KindCluster, kindLacks } from "../../../rehearsal/scenarios/kind";
 import { tempFolder } from "../../support/tempFolder";
+import { waitFor } from "../../../rehearsal/cluster/waitFor";
 
 describe("the kind cluster of a rehearsal, with scripts in the place of kind and Docker", () => {
   const before = { ...process.env };
@@ -15,7 +16,7 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
     dir = tempFolder("kind");
     Object.assign(process.env, { PATH: dir, XDG_CACHE_HOME: dir });
     program("docker", "exit 0");
-    program("kind", 'echo "$*"');
+    program("kind", '[ "$1" = get ] || echo "$*"');
   });
   afterEach(() => {
     for (const name of Object.keys(process.env)) if (!(name in before)) delete process.env[name];
@@ -51,6 +52,53 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
     program("kind", "exit 1");
     await cluster.remove();
     assert.match(lines.at(-1)!, /kind delete cluster --name openbao-raft-migration$/);
+  });
+
+  // The files in kindOutput are the output of kind 0.33.0 with Docker 20.10. Only host names and addresses are replaced.
+  const recorded = (name: string) => join(__dirname, "kindOutput", `${name}.txt`);
+
+  async function interrupt(create: string, seen: RegExp) {
+    const lines: string[] = [];
+    program(
+      "kind",
+      `PATH=/usr/bin:/bin; cd ${dir}
+      case $1 in create) ${create}; sleep 60 ;; delete) echo deleted; : > nodes ;; get) cat nodes ;; esac`,
+    );
+    const cluster = new KindCluster(dir, (line) => lines.push(line));
+    const stopped = assert.rejects(cluster.create());
+    await waitFor("kind to start", 10, () => Promise.resolve(seen.test(calls().at(-1)!)), 10);
+    const removed = cluster.remove();
+    writeFileSync(join(dir, "interrupted"), "");
+    await Promise.all([removed, stopped]);
+    assert.equal(lines.at(-1), "the kind cluster is removed");
+  }
+
+  it("is removed only when Docker has made its nodes, if the run is interrupted before that", async () => {
+    const docker = "until [ -f interrupted ]; do sleep 0.05; done; echo worker > nodes";
+    await interrupt(`cat ${recorded("preparing-nodes")}; ${docker}; echo " ✓ Preparing nodes"`, /Preparing/);
+    assert.deepEqual(calls().slice(-2), [" ✓ Preparing nodes", "deleted"]);
+  });
+
+  it("does not wait for the pull of its image after an interruption", () =>
+    interrupt(`head -3 ${recorded("no-network")}`, /Ensuring node image/));
+
+  it("is not called removed while kind still lists a node", async () => {
+    const lines: string[] = [];
+    const cluster = new KindCluster(dir, (line) => lines.push(line));
+    await cluster.create();
+    program("kind", "echo openbao-raft-migration-worker");
+    await cluster.remove();
+    assert.match(lines.at(-1)!, /could not remove its cluster/);
+  });
+
+  it("gives Docker's reason if the image cannot be pulled", async () => {
+    program("kind", `[ "$1" != create ] || { /bin/cat ${recorded("no-network")}; exit 1; }`);
+    const cluster = new KindCluster(dir, () => undefined);
+    await assert.rejects(
+      cluster.create(),
+      /:\n {2}ERROR: .*\n.*network is unreachable\nDocker could not pull/,
+    );
+    await cluster.remove();
   });
 
   for (const [keep, answer, isKept] of [
