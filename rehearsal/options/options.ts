@@ -20,7 +20,7 @@ import {
   hookOf,
   HOOKS,
 } from "./seal";
-import { USAGE } from "./usage";
+import { HELP_HINT } from "./usage";
 import { roundTripProblem } from "./roundTrip";
 import { LAST_STAGES, untilProblems } from "./lastStage";
 
@@ -275,7 +275,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
       ...sealProblems(read),
       ...hardenRollbackProblems(read),
     );
-  if (problems.length > 0) throw new Error([...problems, USAGE].join("\n"));
+  if (problems.length > 0) throw new Error([...problems, HELP_HINT].join("\n"));
   return read;
 }
 
@@ -296,7 +296,7 @@ function parseFlags(args: readonly string[]) {
   try {
     return parseArgs({ args: [...args], options: FLAGS }).values;
   } catch (cause) {
-    throw new Error(`${cause instanceof Error ? cause.message : String(cause)}\n${USAGE}`, { cause });
+    throw new Error(`${cause instanceof Error ? cause.message : String(cause)}\n${HELP_HINT}`, { cause });
   }
 }
 

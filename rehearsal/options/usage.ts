@@ -1,4 +1,4 @@
-/** The help text of `npm run rehearse`. It is also shown after an invalid option. */
+/** The help text of `npm run rehearse`. */
 export const USAGE = `npm run rehearse -- [options]
   (with the installed package: npx openbao-raft-migration rehearse [options])
   A rehearsal installs a test OpenBao with generated content, called the source, and migrates it on a throw-away cluster.
@@ -61,3 +61,6 @@ export const USAGE = `npm run rehearse -- [options]
   --sops          with --carry reseed: keep the new keys in Git, encrypted by SOPS (builds sops once: 10 minutes)
   --keep          keep the kind cluster at the end (default: remove it; after a failure, ask first)
   --down          at the end, remove the cluster that the rehearsal built itself (default: leave it running)`;
+
+/** Follows an invalid option. The whole help would push the error off the screen. */
+export const HELP_HINT = "Nothing was started. To list all options, add --help.";

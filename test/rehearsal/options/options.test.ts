@@ -5,7 +5,7 @@ import { parse } from "yaml";
 import { parseOptions } from "../../../rehearsal/options/options";
 import { stageOrder } from "../../../rehearsal/pulumi/runStages";
 import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
-import { USAGE } from "../../../rehearsal/options/usage";
+import { HELP_HINT } from "../../../rehearsal/options/usage";
 import {
   HELM_RELEASE_FILE,
   helmValuesText,
@@ -22,14 +22,14 @@ describe("the rehearsal's options", () => {
     );
   });
 
-  it("are refused all at once, each by its name and what is expected, with the list of all", () => {
+  it("are refused all at once, each by its name and what is expected, with a hint at the help", () => {
     const wrong = ["--keys", "9", "--seed", "a b", "--carry", "x", "--rollback", "land"];
     assert.throws(
       () => parseOptions(wrong),
       ({ message }: Error) =>
         ["--keys", "--seed", "--carry", "--rollback"].every((flag) =>
           message.split("\n").some((line) => line.startsWith(`${flag} `) && line.includes(": ")),
-        ) && message.endsWith(USAGE),
+        ) && message.endsWith(HELP_HINT),
     );
   });
 
@@ -56,7 +56,7 @@ describe("the rehearsal's options", () => {
     ])
       assert.throws(
         () => parseOptions(wrong),
-        ({ message }: Error) => message.replace(`\n${USAGE}`, "").split("\n").length === 1,
+        ({ message }: Error) => message.replace(`\n${HELP_HINT}`, "").split("\n").length === 1,
       );
   });
 
@@ -147,7 +147,7 @@ describe("the rehearsal's options", () => {
     for (const args of [["--help"], ["--key", "10"], ["--keys"]])
       assert.throws(
         () => parseOptions(args),
-        ({ message }: Error) => message.endsWith(USAGE),
+        ({ message }: Error) => message.endsWith(HELP_HINT),
       );
   });
 });
