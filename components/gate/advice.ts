@@ -15,7 +15,7 @@ import { unsealMethodIn } from "./seal";
 import { describeKeyFile } from "../openbao/keys/keyFile";
 import { mergeInstructions } from "../run/awaitedMerge";
 import { isFirstClaimReplaced } from "./replacedVolume";
-import { hasLanded } from "./progress";
+import { hasLanded, isBackOnFileStorage } from "./progress";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
 export interface Advice {
@@ -144,6 +144,7 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
     return { text: "To restore the Helm values of the migration:", commands: [own("repair")] };
   if (diagnosis.remedy.length > 0 && diagnosis.state !== "stopped" && !needsNoSource)
     return { text: "To check the server again:", commands: [own("status")] };
+  if (isBackOnFileStorage(facts)) return afterRollbackByHand(facts, diagnosis);
   if (rolledBack) return afterRollback(config);
   const due = stages.find(({ state }) => state !== "passed");
   if (due === undefined)
@@ -158,6 +159,22 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
   return {
     text: goal === due.stage ? `${next}:` : `${next}${onward} ${goal}:`,
     commands: [own("stage", goal)],
+  };
+}
+
+/** Old Helm values cannot start a fenced file storage. So if that storage serves, somebody has chosen to give up Raft. */
+function afterRollbackByHand(facts: StatusFacts, { state }: Diagnosis): Advice {
+  const wasFenced = valueOr(facts.journal, []).some(isEntryOf("fence-file-storage", "done"));
+  const servesAlone = state === "available" && valueOr(facts.pods, []).length === 1;
+  const page = docsPath("rollback.md#by-hand");
+  if (!wasFenced || !servesAlone || isFirstClaimReplaced(facts))
+    return {
+      text: `The server is on file storage again, without what was written on Raft. Run no stage. If you have rolled back by hand, finish as ${page} describes.`,
+      commands: [],
+    };
+  return {
+    text: `Somebody has rolled back by hand, without what was written on Raft: see ${page}. To finish that rollback, and keep the running file storage as it is:`,
+    commands: [rollback("discard-writes")],
   };
 }
 
@@ -187,6 +204,7 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
     };
   const isBegun = config.rollback !== false && !isRolledBack(journal, config);
   if (isBegun || state.underWay || !journal.some(isEntryOf("pause"))) return undefined;
+  if (isBackOnFileStorage(facts)) return undefined;
   if (isFirstClaimReplaced(facts))
     return {
       text: `The old store was lost with the earlier volume of ${config.release}-0, so a rollback to it is no longer possible.`,

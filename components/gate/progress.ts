@@ -39,6 +39,12 @@ export function isDataMigrated(state: ClusterState): boolean {
   return phaseIn(state).isOnRaft;
 }
 
+/** Returns true if a server has opened a file storage after the cutover, without a rollback by this program. */
+export function isBackOnFileStorage(state: PhaseSources): boolean {
+  const { name, isOnRaft, isRollingBack } = phaseIn(state);
+  return name === "on-raft" && !isOnRaft && !isRollingBack;
+}
+
 /** Returns true once stage land has begun to make the migration permanent. The stage may not be complete yet. */
 export function hasLanded(state: PhaseSources): boolean {
   return phaseIn(state).name === "landed";

@@ -4,7 +4,7 @@ import { diagnose } from "../../gate/diagnosis/diagnosis";
 import { nextStartOf } from "../../gate/diagnosis/nextStart";
 import { keepsOtherVersion, needsRaftValues } from "../../gate/diagnosis/oldValues";
 import { mayReplace } from "../../gate/diagnosis/replacePod";
-import { phaseIn, pod0 } from "../../gate/progress";
+import { isBackOnFileStorage, phaseIn, pod0 } from "../../gate/progress";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -57,17 +57,17 @@ export async function repair(command: CommandContext): Promise<number> {
 function requireRepairable(facts: StatusFacts, { config }: CommandContext): void {
   const unread = whyUnread(facts);
   if (unread !== undefined) throw new Error(unread);
-  const { name, isOnRaft, isRollingBack } = phaseIn(facts);
+  const { name } = phaseIn(facts);
   if (name === "preparing" || name === "landed")
     throw new Refused("this program applies Helm values only from the cutover until stage land", "F72", [
       "The status shows what to do instead:",
       own("status"),
     ]);
-  if (name === "on-raft" && !isOnRaft && !isRollingBack)
+  if (isBackOnFileStorage(facts))
     throw new Refused(
       "the server has opened its file storage again, so Raft may lack the newest writes",
       "I1",
-      `Finish the rollback by hand, as ${docsPath("rollback.md")} describes.`,
+      `Finish the rollback by hand, as ${docsPath("rollback.md#by-hand")} describes.`,
     );
   const diagnosis = diagnose(facts, config);
   if (diagnosis.state === "old-values" && keepsOtherVersion(facts, config))

@@ -45,7 +45,7 @@ export const rollbackValues: Step<"rollback-values"> = {
         state: "refuse",
         hazard: "F96",
         why: "the release has no record of its old Helm values",
-        remedy: `Restore the old Helm values by hand, as ${docsPath("rollback.md")} describes.`,
+        remedy: `Restore the old Helm values by hand, as ${docsPath("rollback.md#by-hand")} describes.`,
       };
     }
     if (current.status0?.storageType !== "file" && (await ctx.journal.done("rollback-swap")) === undefined) {

@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { askedSource } from "../../support/fixtures/externalFixture";
-import { LEASE, NOW, type GateFixture } from "../../support/fixtures/gateFixture";
-import { landed, landedWith, sealed, UNTIL_BACKUP, withJournal } from "../../support/fixtures/movedStates";
+import { LEASE, NOW, standaloneFixture, type GateFixture } from "../../support/fixtures/gateFixture";
+import {
+  landed,
+  landedWith,
+  sealed,
+  UNTIL_BACKUP,
+  UNTIL_UNSEAL,
+  withJournal,
+} from "../../support/fixtures/movedStates";
 import { shown } from "../../support/fixtures/updatedServers";
 
 const statusOf = async (fixture: GateFixture, values = {}) =>
@@ -42,6 +49,26 @@ describe("the status while the user's Helm values are awaited", () => {
     ]);
     assert.match(await statusOf(fixture, { rollback: "keep-writes" }), /only while the rollback is running/);
   });
+});
+
+describe("the status after a rollback by hand", () => {
+  const onRaft = [...UNTIL_UNSEAL, ["unseal-0", "done"]] as const;
+  const fenced = () => withJournal(standaloneFixture(), [...onRaft, ["fence-file-storage", "done"]]);
+
+  it("advises finishing it, and neither a stage nor a rollback that keeps the writes", async () => {
+    const text = await statusOf(fenced());
+    assert.match(text, /rollback .*--discard-writes/);
+    assert.doesNotMatch(text, /run stage|keep every write/);
+  });
+
+  it("refers to the manual if old Helm values alone could have started the file storage", async () => {
+    const text = await statusOf(withJournal(standaloneFixture(), onRaft));
+    assert.match(text, /rollback\.md#by-hand/);
+    assert.doesNotMatch(text, /run stage|--discard-writes/);
+  });
+
+  it("does not advise discarding while the file storage is sealed", async () =>
+    assert.doesNotMatch(await statusOf(sealed(fenced())), /--discard-writes/));
 });
 
 describe("the status while stage land waits for the merge", () => {
