@@ -1,10 +1,13 @@
 // Before: stage land is done, all nodes are voters, and the config names the volume that contains the old
 // file storage.
 // After: the file storage and its backup copy are removed from that volume. Raft's files are unchanged.
+import { textAt } from "../../cluster/fields";
 import { isEntryOf } from "../../cluster/journal";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
+import { isNewerThanOldStore } from "../../run/rollbackState";
 import { verifiedByAct, type Facts, type Observation, type Step } from "../../run/step";
+import { findDataClaim } from "../../server/serverPods";
 import { readServerState } from "../../server/serverState";
 import { whyClusterIsDegraded } from "./wholeCluster";
 
@@ -58,6 +61,15 @@ export const cleanupFileData: Step<"cleanup-file-data", Facts<"cleanup-file-data
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(node !== undefined && { node }),
     });
+    // The claim's age alone does not decide this, because a new claim may be a clone of the old volume.
+    if (result.exitCode === 29) {
+      const claim = await findDataClaim(ctx, `${ctx.input.release}-0`);
+      if (isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), await ctx.journal.entries())) {
+        ctx.log("the volume was replaced after the cutover, so there is no old file storage to remove");
+        await removeOwnJob(ctx, JOB);
+        return { removed: 0, kept: 0 };
+      }
+    }
     throwUnlessSucceeded(result, {
       24: [
         "files could not be removed: the volume is read-only, or its folders belong to a different user than the one that runs the server. Check its disk and the owner of its folders. Raft's files are unchanged",

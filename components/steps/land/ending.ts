@@ -6,7 +6,7 @@ import { textAt } from "../../cluster/fields";
 import { lastDone, type JournalEntry } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
 import { removeFinishedJobs } from "../../jobs/nodeJob";
-import { isNewerThanOldStore } from "../../run/rollbackState";
+import { isNewerThanOldStore, rollbackState } from "../../run/rollbackState";
 import { findDataClaim } from "../../server/serverPods";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import {
@@ -74,9 +74,11 @@ export const ending: Step<"ending", Facts<"ending">> = {
 async function remainingCopies(ctx: StepContext, entries: readonly JournalEntry[]): Promise<string[]> {
   const { release, path } = ctx.input;
   const keyCopies = new Set(entries.flatMap(({ observed }) => textAt(observed, "keyCopy") ?? []));
+  const place =
+    rollbackState(entries).setAsideFrom === "file" ? "beside Raft's files" : "in .openbao-raft-migration";
   const onVolume = path.fromFileStorage
     ? `The old file storage stays on claim data-${release}-0 until you set the config key cleanup.fileData.`
-    : `The old store stays on claim data-${release}-0, in .openbao-raft-migration, until you remove it.`;
+    : `The old store stays on claim data-${release}-0, ${place}, until you remove it.`;
   const claim = await findDataClaim(ctx, `${release}-0`).catch(() => undefined);
   const isGone =
     path.keepsStore ||

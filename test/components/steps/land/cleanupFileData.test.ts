@@ -71,6 +71,18 @@ describe("the removal of the old file storage (hazard F38)", () => {
     await findsDone(cleanupFileData, fixture);
   });
 
+  for (const [what, exitCode, facts, removed] of [
+    ["is empty", 29, { problem: "no-manifest" }, 0],
+    ["is a clone of the old one", 0, { removed: 5 }, 5],
+  ] as const)
+    it(`is done if the first volume was replaced by one that ${what}`, async () => {
+      const fixture = jobsEnd(await (await healthy()).done("stop"), exitCode, facts);
+      const metadata = { creationTimestamp: new Date(Date.now() + 60_000).toISOString() };
+      fixture.kube.put("/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0", { metadata });
+      assert.equal((await fixture.run(cleanupFileData)).observed["removed"], removed);
+      assert.equal(fixture.kube.peek(`${JOBS}/openbao-raft-cleanup`), undefined);
+    });
+
   for (const [exitCode, says] of [
     [24, /files could not be removed.*\[F88\]/],
     [28, /no Raft store beside the file storage.*\[F88\]/],

@@ -4,6 +4,7 @@ import { nameOf } from "../../../../components/cluster/fields";
 import { ending } from "../../../../components/steps/land/ending";
 import { JOBS, oneNode } from "../../../support/fixtures/stepContext";
 import { findsDone, refusesToAct } from "../../../support/refuses";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
 
 async function landed() {
   const fixture = oneNode("ending").rendered("raft");
@@ -34,6 +35,18 @@ describe("step ending", () => {
     await fixture.run(ending);
     assert.doesNotMatch(fixture.said.join("\n"), /old file storage/);
   });
+
+  for (const [storage, place] of [
+    ["file", /beside Raft's files/],
+    ["raft", /in \.openbao-raft-migration/],
+  ] as const)
+    it(`says where a reseed has left the old ${storage} storage`, async () => {
+      const fixture = await landed();
+      Object.assign(fixture.context.input, { path: MIGRATION_METHODS.reseed });
+      await fixture.context.journal.append({ step: "set-aside", beat: "act", observed: { storage } });
+      await fixture.run(ending);
+      assert.match(fixture.said.join("\n"), place);
+    });
 
   it("says what stays, which volume goes with its claim, that no snapshot is proved, and where to read about 2.7 (hazard F38)", async () => {
     const fixture = await landed();
