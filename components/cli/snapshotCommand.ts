@@ -6,6 +6,7 @@ import type { Facts, StepContext } from "../run/step";
 import { EXIT } from "../steps/runStep";
 import { saveVerifiedSnapshot } from "../steps/verify/snapshotDrill";
 import { runOnCluster, SNAPSHOT_STEP } from "./commandContext";
+import { UNSEAL_KEYS } from "./servers/unsealServers";
 import { stackConfig, stackName } from "./stackFile";
 import { parseArguments, printError, type Command } from "./terminal";
 
@@ -32,7 +33,7 @@ export const snapshotCommand: Command = {
       throw new Error(
         `--image is "${clean(image)}"; expected an image with its tag or digest, such as openbao/openbao:2.7.3. Nothing was done.`,
       );
-    const config = stackConfig(process.cwd(), stack);
+    const config = stackConfig(process.cwd(), stack, [...UNSEAL_KEYS, "tokenFile"]);
     const failure =
       image === undefined
         ? "No verified snapshot was saved"

@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { snapshotCommand } from "../../../components/cli/snapshotCommand";
+import { stackFile } from "../../../components/cli/stackFile";
+import { tempFolder } from "../../support/tempFolder";
+
+describe("the command snapshot", () => {
+  const start = process.cwd();
+  afterEach(() => process.chdir(start));
+
+  for (const key of ["keyFile", "keySecret", "tokenFile", "tls", "unseal"])
+    it(`does not fall back to the default of ${key}`, async () => {
+      process.chdir(tempFolder("snapshot"));
+      const config = {
+        "openbao-migration:context": "no-such-context",
+        [`openbao-migration:${key}`]: { secure: "v1" },
+      };
+      writeFileSync(stackFile(".", "prod"), JSON.stringify({ config }));
+      await assert.rejects(
+        async () => snapshotCommand.run(["prod", "a.snap"]),
+        new RegExp(`${key} as an encrypted secret`),
+      );
+    });
+});
