@@ -365,8 +365,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Set `server.updateStrategyType` to OnDelete, which is the chart's default, apply that change, and run the stage again.",
   ],
   F92: [
-    "The seal in `harden.seal` cannot be added. It contains a credential, it does not fit the server's config or version, or the servers already use auto-unseal.",
-    "Correct or remove `harden.seal` as the message describes: docs/seals.md.",
+    "The seal in `harden.seal` cannot be added. It contains a credential, it does not fit the server's config or version, or the servers already use auto-unseal. Or the pods require the old key in a way that stage harden cannot remove.",
+    "Correct or remove `harden.seal`, or change your Helm values, as the message describes: docs/seals.md.",
   ],
   F93: [
     "The data volume has a marker file from another migration, or from before the journal was lost.",

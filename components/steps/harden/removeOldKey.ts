@@ -9,6 +9,8 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { asHex, isKeyOrShare, secretText, shareNames, type UnsealKey } from "../../openbao/keys/keySecret";
 import { bareValue, storedKeys, withoutKeys } from "../../openbao/keys/storedKeys";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
+import { readStatefulSet, serverPods } from "../../server/serverPods";
+import { refuseKeyReferences } from "./keyReferences";
 import { assertHardenedValues } from "./sealValues";
 import { secretsPath } from "../../cluster/paths";
 import { reveal } from "../../openbao/keys/concealed";
@@ -46,6 +48,7 @@ export const removeOldKey: Step<"remove-old-key"> = {
     // interrupted.
     const isCopy = (secret: SecretWithKey) => nameOf(secret) !== ctx.input.keySecret.name;
     const holders = await listSecretsWithKey(ctx);
+    for (const secret of holders) await refuseIfPodsNeed(ctx, secret, key);
     saveKeyToFile(ctx, key, holders);
     for (const copy of holders.filter(isCopy)) saveOtherKey(ctx, key, copy);
     for (const secret of [...holders.filter(isCopy), ...holders.filter((one) => !isCopy(one))]) {
@@ -162,14 +165,7 @@ async function removeKeyFromSecret(
   key: UnsealKey,
 ): Promise<void> {
   const path = `${secretsPath(input.namespace)}/${nameOf(secret)}`;
-  const data = Object.entries(secret.data ?? {}).flatMap(([name, value]) => {
-    const isOld =
-      shareNames(input.keySecret).includes(name) ||
-      keysAt(secret, name).some((one) => isKeyOrShare(one, key));
-    if (!isOld) return [[name, value] as const];
-    const rest = withoutKeys(secretText(secret, name)!);
-    return rest === undefined ? [] : [[name, Buffer.from(rest).toString("base64")] as const];
-  });
+  const data = remainingData(input, secret, key);
   if (nameOf(secret) !== input.keySecret.name || data.length === 0) {
     await kube.remove(path, { preconditions: { uid: secret.metadata?.uid } });
     return;
@@ -182,4 +178,27 @@ async function removeKeyFromSecret(
     metadata: { ...secret.metadata, annotations },
     data: Object.fromEntries(data),
   });
+}
+
+function remainingData(
+  input: StepContext["input"],
+  secret: SecretWithKey,
+  key: UnsealKey,
+): (readonly [string, string])[] {
+  return Object.entries(secret.data ?? {}).flatMap(([name, value]) => {
+    const isOld =
+      shareNames(input.keySecret).includes(name) ||
+      keysAt(secret, name).some((one) => isKeyOrShare(one, key));
+    if (!isOld) return [[name, value] as const];
+    const rest = withoutKeys(secretText(secret, name)!);
+    return rest === undefined ? [] : [[name, Buffer.from(rest).toString("base64")] as const];
+  });
+}
+
+/** The running pods count too, because a container reads its variables from the Secret at each restart. */
+async function refuseIfPodsNeed(ctx: StepContext, secret: SecretWithKey, key: UnsealKey): Promise<void> {
+  const remaining = new Map(remainingData(ctx.input, secret, key));
+  const removed = Object.keys(secret.data ?? {}).filter((name) => !remaining.has(name));
+  for (const pod of [(await readStatefulSet(ctx)).spec?.template, ...(await serverPods(ctx))])
+    refuseKeyReferences(pod?.spec, nameOf(secret), removed);
 }

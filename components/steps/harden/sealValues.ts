@@ -6,6 +6,7 @@ import type { V1StatefulSet } from "@kubernetes/client-node";
 import { serverContainer } from "../../cluster/serverContainer";
 import { editedValues, hardenedValues, type HardenedValues } from "../../openbao/config/hardenedValues";
 import { hasSeal, pluginSealProblem } from "../../openbao/config/sealStanza";
+import { shareNames } from "../../openbao/keys/keySecret";
 import { deliveryOf } from "../../release/deliveryOf";
 import { exactPatch } from "../../release/values/originalValues";
 import { isMarked } from "../../release/pause/pauseRecord";
@@ -14,6 +15,7 @@ import { Refused, type Step, type StepContext, type Facts, type Observation } fr
 import { adviseOnTimeout, keepWaiting } from "../../run/until";
 import { renderedText } from "../../server/renderedConfig";
 import { readServerState } from "../../server/serverState";
+import { refuseKeyReferences } from "./keyReferences";
 import { sealInGit } from "./sealInGit";
 import { asRefusal, wantedSeal } from "./wantedSeal";
 import { untilApplied } from "../../release/untilApplied";
@@ -55,7 +57,11 @@ export const sealValues: Step<"seal-values"> = {
   async act(ctx): Promise<void> {
     const wanted = wantedSeal(ctx);
     const delivery = deliveryOf(ctx.input);
-    const { release } = await readServerState(ctx);
+    const { release, statefulSet } = await readServerState(ctx);
+    const { keySecret } = ctx.input;
+    const removed = shareNames(keySecret).filter((name) => name !== keySecret.rootToken);
+    // An interrupted upgrade has to finish first. Step remove-old-key checks this again.
+    if (!isMarked(release)) refuseKeyReferences(statefulSet.spec?.template.spec, keySecret.name, removed);
     const commits = ctx.input.git !== undefined && delivery.landing !== undefined;
     if (commits) await sealInGit(ctx, release, wanted);
     const values = release.values;

@@ -1,0 +1,71 @@
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { removeOldKey } from "../../../../components/steps/harden/removeOldKey";
+import { sealValues } from "../../../../components/steps/harden/sealValues";
+import { runPhases } from "../../../../components/steps/runStep";
+import { SealFixture } from "../../../support/fixtures/sealFixture";
+import { SECRETS, STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { refuses } from "../../../support/refuses";
+import { tempFolder } from "../../../support/tempFolder";
+
+const name = "openbao-unseal";
+const SERVER = { name: "openbao" };
+const helper = (key: string) => ({
+  name: "helper",
+  env: [{ name: "A", valueFrom: { secretKeyRef: { name, key } } }],
+});
+const projected = (more: object) => ({
+  volumes: [{ name: "all", projected: { sources: [{ secret: { name, ...more } }] } }],
+});
+
+async function withPodTemplate(spec: object) {
+  const fixture = new SealFixture("remove-old-key");
+  fixture.kube.put(`${SECRETS}/${name}`, {
+    metadata: { name },
+    data: { "unseal-key": "a2V5", "root-token": "dG9rZW4=" },
+  });
+  fixture.kube.patch(STATEFUL_SET, { spec: { template: { spec }, updateStrategy: { type: "OnDelete" } } });
+  for (const step of ["restart-sealed", "compare-hardened"]) await fixture.done(step);
+  const harden = { ...fixture.context.input.harden, keepKeyIn: join(tempFolder("references"), "key") };
+  return { fixture, context: fixture.with({ harden }) };
+}
+
+describe("a reference to the old key that stage harden cannot remove", () => {
+  for (const [what, spec] of Object.entries({
+    "a projected Secret": projected({}),
+    "a projected data key": projected({ items: [{ key: "unseal-key" }] }),
+    envFrom: { containers: [{ ...SERVER, envFrom: [{ secretRef: { name } }] }] },
+    "a sidecar": { containers: [SERVER, helper("unseal-key")] },
+    "an init container": { initContainers: [helper("unseal-key")] },
+  }))
+    it(`keeps the key in its Secret: ${what}`, async () => {
+      const { fixture, context } = await withPodTemplate(spec);
+      await refuses(runPhases(removeOldKey, context), "F92", /(volume|container) "\w+"/, /run restart/);
+      assert.deepEqual(fixture.kube.writesTo(`${SECRETS}/${name}`), []);
+      assert.equal((await sealValues.observe(context)).state, "done");
+    });
+
+  it("counts in a running pod, whose containers read the Secret at each restart", async () => {
+    const { fixture, context } = await withPodTemplate({});
+    fixture.kube.patch("/api/v1/namespaces/openbao/pods/openbao-1", {
+      spec: { containers: [SERVER, helper("unseal-key")] },
+    });
+    await refuses(runPhases(removeOldKey, context), "F92", /container "helper"/);
+  });
+
+  it("is refused before the Helm values change", async () => {
+    const { fixture, context } = await withPodTemplate(projected({}));
+    fixture.rendered("raft");
+    await refuses(runPhases(sealValues, context), "F92", /volume "all"/);
+  });
+
+  it("may be optional, or name only the token", async () => {
+    for (const more of [{ optional: true }, { items: [{ key: "root-token" }] }]) {
+      const { context } = await withPodTemplate({
+        ...projected(more),
+        initContainers: [helper("root-token")],
+      });
+      assert.equal((await runPhases(removeOldKey, context)).result, "done");
+    }
+  });
+});
