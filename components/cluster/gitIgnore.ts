@@ -10,7 +10,14 @@ import { clean } from "./text";
 /** Stands for any text in a file name. No real name contains this character, whereas one may contain "*". */
 const ANY = "\0";
 /** What the steps append to the name of a file for its drafts, its earlier versions and related files. */
-const SUFFIXES = [".partial", `.unproved${ANY}`, `.before-${ANY}`, `.final-${ANY}`, `.${ANY}-kept-${ANY}`];
+const SUFFIXES = [
+  ".partial",
+  `.unproved${ANY}`,
+  `.before-${ANY}`,
+  `.final-${ANY}`,
+  `.${ANY}-kept-${ANY}`,
+  `.${ANY}-init-${ANY}`,
+];
 const HEADING = "# Added by openbao-raft-migration, to keep keys, tokens and backups out of Git.";
 const TIMEOUT_MS = 10_000;
 

@@ -3,6 +3,7 @@
 // With auto-unseal, the old key is now the recovery key.
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { OUR_LABELS } from "../../cluster/fieldOwners";
 import { labelsAt, listAt, nameOf } from "../../cluster/fields";
 import { replacePrivateFile } from "../../cluster/privateFile";
 import type { KubeObject } from "../../cluster/kubeObject";
@@ -72,10 +73,14 @@ export const removeOldKey: Step<"remove-old-key"> = {
 async function listSecretsWithKey({ kube, input }: StepContext): Promise<SecretWithKey[]> {
   const { name } = input.keySecret;
   const all = await kube.list<SecretWithKey>(secretsPath(input.namespace));
-  return all.filter((one) => {
-    const isKeySecretOrCopy = nameOf(one) === name || nameOf(one).startsWith(`${name}-kept-`);
-    return isKeySecretOrCopy && shareNames(input.keySecret).some((key) => keysAt(one, key).length > 0);
-  });
+  const withKey = all.filter((one) => shareNames(input.keySecret).some((key) => keysAt(one, key).length > 0));
+  const holders = withKey.filter((one) => nameOf(one) === name || nameOf(one).startsWith(`${name}-kept-`));
+  // Earlier releases left the fallback Secret of a reseed behind. It must not make their finished step act again.
+  if (holders.length === 0) return [];
+  const isFallback = (one: SecretWithKey) =>
+    nameOf(one).startsWith(`${name}-init-`) &&
+    Object.entries(OUR_LABELS).every(([label, value]) => one.metadata?.labels?.[label] === value);
+  return [...withKey.filter(isFallback), ...holders];
 }
 
 /**

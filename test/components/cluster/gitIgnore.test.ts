@@ -14,6 +14,7 @@ const SUFFIXES = [
   ".before-1",
   ".final-2.partial",
   ".s-kept-3",
+  ".s-init-4",
 ];
 
 describe("the rules that keep a file out of Git", () => {

@@ -11,6 +11,7 @@ import { tempFolder } from "../../../support/tempFolder";
 import { reveal } from "../../../../components/openbao/keys/concealed";
 import { refuses } from "../../../support/refuses";
 import { underLease } from "../../../../components/access/underLease";
+import { OUR_LABELS } from "../../../../components/cluster/fieldOwners";
 
 const TOKEN = "s.canaryCanaryCanary000001";
 const KEPT = `${SECRETS}/openbao-unseal-kept-1`;
@@ -42,6 +43,19 @@ describe("the old key after a change of the seal (F26)", () => {
     const held = fixture.kube.peek<{ data: object }>(`${SECRETS}/openbao-unseal`);
     assert.deepEqual(held?.data, { "root-token": "dG9rZW4=" });
     assert.equal(fixture.kube.peek(KEPT), undefined);
+    assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
+  });
+
+  it("is removed with the fallback Secret of a reseed, but not from a user's Secret, and not once the step is done", async () => {
+    const { fixture, context, proved } = await hardened();
+    const [ours, theirs] = [`${SECRETS}/openbao-unseal-init-a`, `${SECRETS}/openbao-unseal-init-b`];
+    const data = { "unseal-key": "a2V5" };
+    fixture.kube.put(ours, { metadata: { labels: OUR_LABELS }, data }).put(theirs, { data });
+    await proved();
+    await runPhases(removeOldKey, context);
+    assert.equal(fixture.kube.peek(ours), undefined);
+    assert.ok(fixture.kube.peek(theirs));
+    fixture.kube.put(ours, { metadata: { labels: OUR_LABELS }, data });
     assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
   });
 
