@@ -1,8 +1,10 @@
 import { ignoreOutput } from "../cluster/gitIgnore";
+import { KubeError } from "../cluster/kubeClient";
 import { clean } from "../cluster/text";
 import { localPath } from "../config/carryConfig";
 import { docsPath } from "../config/commands";
 import type { Facts, StepContext } from "../run/step";
+import { removeUnusedInventories } from "../steps/inventorySteps";
 import { EXIT } from "../steps/runStep";
 import { saveVerifiedSnapshot } from "../steps/verify/snapshotDrill";
 import { runOnCluster, SNAPSHOT_STEP } from "./commandContext";
@@ -65,4 +67,8 @@ export async function saveAndRecordSnapshot(ctx: StepContext, request: SnapshotR
   );
   const observed: Facts<"snapshot-command"> = { ...request, ...saved };
   await ctx.journal.append({ step: SNAPSHOT_STEP, beat: "done", observed });
+  await removeUnusedInventories(ctx).catch((error: unknown) => {
+    if (!(error instanceof KubeError)) throw error;
+    ctx.log(`Warning: the Secrets of the inventory could not be deleted (${error.message}).`);
+  });
 }

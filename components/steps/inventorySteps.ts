@@ -1,6 +1,6 @@
 // The shared code of the steps that take an inventory of OpenBao's content, and of the steps that compare the live
 // content with such an inventory.
-import type { JournalEntry } from "../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../cluster/journal";
 import type { StepId } from "../cluster/stepFacts";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { withUnlistedNames } from "../openbao/inventory/baseline";
@@ -9,7 +9,12 @@ import { takeInventory, type InventoryOptions } from "../openbao/inventory/inven
 import { isLeader } from "../openbao/openBaoStatus";
 import type { Inventory } from "../openbao/inventory/entries";
 import { NotActive } from "../openbao/inventory/inventoryReader";
-import { inventoryKey, loadInventory, saveInventory } from "../openbao/inventory/inventoryStore";
+import {
+  inventoryKey,
+  loadInventory,
+  removeInventories,
+  saveInventory,
+} from "../openbao/inventory/inventoryStore";
 import type { Pacing } from "../openbao/inventory/pacedTasks";
 import { judgeLiveServer, mountsNotCompared, toleratesClients } from "./comparisonVerdict";
 import { explainingOutOfMemory } from "../server/outOfMemory";
@@ -165,6 +170,14 @@ export function compareStep(
 
     verify: verifiedByAct,
   };
+}
+
+/** Deletes the stored inventories and their HMAC key, unless the migration or stage harden still has to compare with one. */
+export async function removeUnusedInventories({ journal, kube, input }: StepContext): Promise<void> {
+  const entries = await journal.entries();
+  const lastIndex = (step: StepId) => entries.findLastIndex(isEntryOf(step, "done"));
+  if (lastIndex("resume") >= 0 && lastIndex("inventory-harden") <= lastIndex("compare-hardened"))
+    await removeInventories(kube, input.namespace);
 }
 
 /** Takes the first inventory after the outage of the cutover, which may have ended without a token. */

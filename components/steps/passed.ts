@@ -3,13 +3,14 @@
 // After: the journal records that the stage was passed, with its plan and the id of the migration. Other
 // stacks read this record as proof of a rehearsal. The record is not written unless this version of the
 // program did every step in this migration. With the record of stage replicas, the program's finished Jobs are
-// removed.
+// removed, and with that of stage harden its inventory.
 import type { JournalRun } from "../cluster/journal";
 import { removeFinishedJobs } from "../jobs/nodeJob";
 import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from "../run/evidence/evidence";
 import { planDigest } from "../run/evidence/planDigest";
 import { STAGES, type Stage } from "../config/configSchema";
 import type { Facts, Step, StepContext, Observation } from "../run/step";
+import { removeUnusedInventories } from "./inventorySteps";
 
 declare module "../cluster/stepFacts" {
   interface StepRegistry {
@@ -49,6 +50,7 @@ export const passed: Step<`passed-${Stage}`> = {
   // The journal has the results of those Jobs, and the steps that ran them have succeeded.
   async act(ctx) {
     if (stageOf(ctx) === "replicas") await removeFinishedJobs(ctx);
+    if (stageOf(ctx) === "harden") await removeUnusedInventories(ctx);
   },
 
   async verify(ctx): Promise<Facts<`passed-${Stage}`>> {

@@ -13,7 +13,7 @@ import { type MethodName, MIGRATION_METHODS } from "../../../components/config/m
 import { PLAN } from "../../support/fixtures/evidenceBuilder";
 import { recordResources } from "../../support/recordResources";
 import { configOf } from "../../support/fixtures/gateFixture";
-import { JOBS, StepFixture } from "../../support/fixtures/stepContext";
+import { JOBS, SECRETS, StepFixture } from "../../support/fixtures/stepContext";
 
 const NS = "openbao";
 
@@ -83,6 +83,22 @@ describe("step passed-STAGE", () => {
     const left = (await fixture.kube.list(JOBS)).map(({ metadata }) => metadata?.name);
     assert.deepEqual(left.sort(), ["of-the-user", "running"]);
   });
+
+  for (const [steps, isKept] of [
+    [["resume"], false],
+    [["resume", "inventory-harden", "compare-hardened"], false],
+    [["resume", "inventory-harden", "compare-hardened", "inventory-harden"], true],
+    [["resume", "inventory-harden"], true],
+    [["pause"], true],
+  ] as const)
+    it(`${isKept ? "keeps" : "removes"} the inventories in stage harden after ${steps.join(", ")}`, async () => {
+      const fixture = new StepFixture("passed-harden");
+      const path = `${SECRETS}/openbao-raft-migration-inventory-harden`;
+      fixture.kube.put(path, {});
+      for (const step of steps) await fixture.done(step);
+      await passed.act(stepOf(fixture, "harden"));
+      assert.equal(fixture.kube.peek(path) !== undefined, isKept);
+    });
 
   it("tells nothing of a stage that lacks a step, and stops nothing", async () => {
     const fixture = new StepFixture("passed-backup");
