@@ -57,14 +57,24 @@ export function ownersRecord(release: HelmRelease): Record<string, string> {
   return hasRecord && (isPausedByUs(release) || wantsRaft(fluxRelease(release))) ? {} : ownersNow(release);
 }
 
-/** Returns the annotation that records the HelmRelease's current field managers. */
-export function ownersNow(release: HelmRelease): Record<string, string> {
-  const owners = WRITTEN_FIELDS.map(
-    (path) => [path.join("."), foreignOwners(release, path).map(describeOwner)] as const,
-  );
+/** Returns the annotation that records the HelmRelease's current field managers, after any `earlier` ones. */
+export function ownersNow(
+  release: HelmRelease,
+  earlier?: ReturnType<typeof recordedOwners>,
+): Record<string, string> {
+  const owners = WRITTEN_FIELDS.map((path) => {
+    const field = path.join(".");
+    const all = new Set([...(earlier?.[field] ?? []), ...foreignOwners(release, path).map(describeOwner)]);
+    return [field, [...all]] as const;
+  });
   return {
     [OWNERS_ANNOTATION]: JSON.stringify(Object.fromEntries(owners.filter(([, all]) => all.length > 0))),
   };
+}
+
+/** Like `ownersNow`, but keeps the recorded field managers, who get their fields back at the end. */
+export function ownersSoFar(release: HelmRelease): Record<string, string> {
+  return ownersNow(release, recordedOwners(release));
 }
 
 /**

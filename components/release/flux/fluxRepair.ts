@@ -9,7 +9,7 @@ import { readRelease, releasePath } from "../releaseReader";
 import { mergedChanges } from "../values/mergeValues";
 import { raftLayer } from "../values/raftLayer";
 import { addedServiceValues, replicasLayer } from "../values/serviceValues";
-import { ownersNow } from "./fieldConflicts";
+import { ownersSoFar } from "./fieldConflicts";
 import { applyOnce } from "./fluxApply";
 import type { HelmRelease } from "./helmRelease";
 import { ownChart } from "./ownChart";
@@ -27,7 +27,7 @@ export async function repairValues(ctx: StepContext, hasOtherValues: boolean): P
   );
   const path = releasePath(input);
   const patched = await kube.mergePatch<HelmRelease>(path, { spec: { values: ownValues(input, values) } });
-  await kube.mergePatch(path, { metadata: { annotations: ownersNow(ownChart(input, patched)) } });
+  await kube.mergePatch(path, { metadata: { annotations: ownersSoFar(ownChart(input, patched)) } });
   await applyOnce(ctx, () => Promise.resolve(undefined));
 }
 

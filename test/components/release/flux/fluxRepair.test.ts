@@ -7,6 +7,7 @@ import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelea
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { underLease } from "../../../../components/access/underLease";
+import { OWNERS_ANNOTATION, wasOwner } from "../../../../components/release/flux/fieldConflicts";
 
 const OLD = { server: { standalone: { enabled: true } }, ui: { enabled: true } };
 const RAFT = raftLayer('storage "raft" {}');
@@ -29,6 +30,16 @@ describe("the repair of a HelmRelease that has got its old values", () => {
     const server = { ...RAFT.server, ha: { ...RAFT.server.ha, replicas: 3 } };
     assert.deepEqual(at(fixture.kube.peek(RELEASE), "spec", "values"), { ...OLD, server });
     assert.equal(await pauseBroken(fixture.context), undefined);
+  });
+
+  it("keeps the owners from before the pause, to whom the fields are returned", async () => {
+    const fixture = overwritten(RAFT, OLD);
+    const field = "spec.values.server.standalone.enabled";
+    const owners = JSON.stringify({ [field]: ["kubectl (Apply, 2026-11-24T07:00:00Z)"] });
+    fixture.kube.patch(RELEASE, { metadata: { annotations: { [OWNERS_ANNOTATION]: owners } } });
+    await repairValues(fixture.context, true);
+    const owner = { manager: "kubectl", operation: "Apply", time: "" };
+    assert.ok(wasOwner(fixture.kube.peek(RELEASE)!, field.split("."), owner));
   });
 
   it("changes nothing without the Lease", async () => {
