@@ -77,7 +77,7 @@ export class KindCluster {
   private removal: Promise<void> | undefined;
 
   constructor(
-    private readonly runDir: string,
+    runDir: string,
     private readonly log: (line: string) => void,
     /** True if the cluster is to stay at the end. */
     private keep = false,
