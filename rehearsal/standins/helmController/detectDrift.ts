@@ -3,7 +3,12 @@ import type { IgnoreRule } from "./helmRelease";
 
 type Json = Record<string, unknown>;
 
-const fieldManager = "helm-controller";
+const CONTROLLER = "helm-controller";
+/**
+ * The dry run has a field manager of its own. From version 1.5 on, the real controller applies Helm's annotations
+ * along with the manifest, so a dry run of the manifest in its name would remove them, which looks like drift.
+ */
+const OBSERVER = "drift-detection";
 
 /**
  * Splits the manifest of a Helm release into the YAML text of each object. The manifest does not include
@@ -63,16 +68,16 @@ export async function detectDrift(
       ...wanted,
       metadata: { ...wanted.metadata, namespace: wanted.metadata?.namespace ?? namespace },
     };
-    const apply = (dryRun?: string) =>
+    const apply = (fieldManager: string, dryRun?: string) =>
       objects.patch(body, undefined, dryRun, fieldManager, true, PatchStrategy.ServerSideApply);
     const live = await objects
       .read(body as Parameters<KubernetesObjectApi["read"]>[0])
       .catch((error: { code?: number }) => (error.code === 404 ? undefined : Promise.reject(error)));
-    if (live && !differs(live, await apply("All"), paths)) continue;
+    if (live && !differs(live, await apply(OBSERVER, "All"), paths)) continue;
     drifted.push(
       `${wanted.kind}/${body.metadata.namespace}/${wanted.metadata?.name} ${live ? "changed" : "removed"}`,
     );
-    if (correct) await apply();
+    if (correct) await apply(CONTROLLER);
   }
   return drifted;
 }
