@@ -153,6 +153,18 @@ describe("Helm contract", function () {
     // The rehearsal's own way says the same.
     const objects = KubernetesObjectApi.makeApiClient(kube.config);
     assert.deepEqual(await detectDrift(objects, manifest, namespace, [], false), []);
+    // helm-controller 1.5 applies annotations that the manifest does not have.
+    const metadata = { name: "openbao", namespace, annotations: { "example.com/added": "by-helm" } };
+    const annotated = { apiVersion: "v1", kind: "Service", metadata };
+    await objects.patch(
+      annotated,
+      undefined,
+      undefined,
+      "helm-controller",
+      true,
+      "application/apply-patch+yaml",
+    );
+    assert.deepEqual(await detectDrift(objects, manifest, namespace, [], false), []);
     const kinds = new Set(seen.compared.map((object) => object.split(" ")[0]));
     assert.deepEqual([...kinds].sort(), ["ConfigMap", "PodDisruptionBudget", "Service", "StatefulSet"]);
     const by = { fieldManager: "kubectl-edit" };
