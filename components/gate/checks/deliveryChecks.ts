@@ -21,7 +21,14 @@ export const deliveryChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     blocksOtherChecks: true,
-    explains: ["helm-release-exists", "rights", "helm-renders-same", "chart-around-openbao"],
+    explains: [
+      "helm-release-exists",
+      "rights",
+      "helm-renders-same",
+      "chart-around-openbao",
+      // A rehearsal with the wrong delivery would not count once the config is corrected.
+      "rehearsal-evidence",
+    ],
     observe:
       "the HelmRelease, the labels and annotations of other tools on the StatefulSet, and which tool wrote Helm's record of the release",
     judge: (state, config) => {

@@ -79,6 +79,11 @@ describe("the decisions of a preview", () => {
     ]);
   });
 
+  it("offer no rehearsal of a delivery that cannot work", async () => {
+    assert.deepEqual(await asked(standaloneFixture(), { delivery: "flux" }), ["no-rehearsal"]);
+    assert.deepEqual(await asked(standaloneFixture(), { delivery: "helm" }), []);
+  });
+
   it("are not asked while the server is unhealthy", async () => {
     const fixture = withPolicy(standaloneFixture(), "Delete");
     fixture.kube.drop("/api/v1/namespaces/openbao/pods/openbao-0");
