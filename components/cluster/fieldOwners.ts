@@ -89,9 +89,17 @@ export function disowningPatch({
     : { metadata: { managedFields: others } };
 }
 
-/** Returns the entry with one more field. */
+/**
+ * Returns the entry with one more field. An empty map in managedFields means that the manager owns the map itself. A map
+ * with keys needs the key "." to say that. Without it, a server-side apply that removes the map would leave null in its
+ * place, which Helm takes as the instruction to delete the chart's defaults.
+ */
 export function withField(entry: ManagedFields, path: FieldPath): ManagedFields {
   const fieldsV1 = structuredClone(asMap(entry.fieldsV1));
+  for (let depth = 1; depth < path.length; depth++) {
+    const map = nodeAt(fieldsV1, path.slice(0, depth));
+    if (map !== undefined && Object.keys(map).length === 0) map["."] = {};
+  }
   path.reduce((node, key) => asMap((node[`f:${key}`] ??= {})), fieldsV1);
   return { ...entry, fieldsV1 };
 }
