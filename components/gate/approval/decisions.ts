@@ -33,11 +33,12 @@ const ROOM_CHECKS: readonly string[] = ["nodes-for-replicas", "free-volumes", "f
 
 /**
  * Returns the decisions that would remove findings which block this run. There are none while a more basic problem
- * hides those findings, or during an outage.
+ * hides those findings, while the cluster cannot be read, or during an outage.
  */
 export function decisionsOf(gate: Gate): Decision[] {
   const { report, state } = gate;
-  if (report.unhealthy !== undefined || report.isGuessed === true || isDown(state)) return [];
+  if (report.unhealthy !== undefined || report.isGuessed === true || report.blind !== undefined) return [];
+  if (isDown(state)) return [];
   const failed = shownRows(report).filter(({ outcome }) => outcome === "FAIL");
   return [oneNode, retainVolume, noRehearsal].flatMap((decide) => decide(failed, gate) ?? []);
 }

@@ -84,6 +84,12 @@ describe("the decisions of a preview", () => {
     assert.deepEqual(await asked(standaloneFixture(), { delivery: "helm" }), []);
   });
 
+  it("are not asked while the cluster cannot be read", async () => {
+    const fixture = standaloneFixture();
+    fixture.kube.fail("*", /./, 0, "NoAnswer");
+    assert.deepEqual(await asked(fixture), []);
+  });
+
   it("are not asked while the server is unhealthy", async () => {
     const fixture = withPolicy(standaloneFixture(), "Delete");
     fixture.kube.drop("/api/v1/namespaces/openbao/pods/openbao-0");
