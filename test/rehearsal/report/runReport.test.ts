@@ -89,6 +89,10 @@ describe("the rehearsal's report", () => {
     assert.match(markdownReport(report), /PASSED\*\*\n\n## Summary[^#]*cutover \| 2 \(aim: 0\)/);
     assert.match(htmlReport(report), /<dd>1 of 1<.*<dd>2<\/dd><dt>failed requests outside the cutover/);
     assert.match(markdownReport({ ...report, hasPlannedOutages: true }), /stops servers on purpose/);
+    const early = [{ ...stages[0]!, name: "network", failedRequests: 2 }];
+    const earlyReport = markdownReport({ ...report, stages: early, hasPlannedOutages: true });
+    assert.match(earlyReport, /2 in stage network/);
+    assert.doesNotMatch(earlyReport, /on purpose/);
     assert.equal(verdict({ ...report, outage: { ...REPORT.outage, lost: 1 } }), "failed");
     assert.equal(verdict({ ...report, claims: [{ ...missed, holds: true }] }), "failed");
   });
