@@ -94,7 +94,7 @@ export const rehearsalChecks: readonly Check[] = [
       `Rehearse the migration of this server on a throw-away cluster (${docsPath("rehearsal.md")}):`,
       own("rehearse"),
       "To continue without a rehearsal, waive this check:",
-      waive("rehearsal-evidence", "No cluster for a rehearsal", config, now),
+      waive("rehearsal-evidence", "Going on without a rehearsal", config, now),
     ],
   },
 ];
