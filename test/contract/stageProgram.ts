@@ -20,7 +20,9 @@ async function program() {
   const named = new pulumi.Config(PROJECT).getObject<Partial<Named>>("rehearsal");
   try {
     const rehearsal = () => readRehearsal({ throwAway: false, ...named });
-    await passGate(readConfig(), { ...fixture.access, now: new Date(), rehearsal });
+    // The evidence comes from the real Pulumi, so the config's time limit applies, and not the one for fakes.
+    const { groupTimeoutMs: _forFakes, ...access } = fixture.access;
+    await passGate(readConfig(), { ...access, now: new Date(), rehearsal });
     new local.Command("act", { create: "sh act.sh" });
   } catch (error) {
     await pulumi.log.error((error as Error).message);
