@@ -58,9 +58,9 @@ Finally it runs the default rehearsal, and reports how long its migration takes 
 const started = Date.now();
 /**
  * The client uses OpenBao's main Service in both measurements, because the manual migration changes no Helm
- * values and therefore does not update the Ingress.
+ * values and therefore does not update the Ingress. It overwrites one secret, so that later runs do not get a larger store.
  */
-const LOAD_OPTIONS = { byIngress: false, intervalMs: 50 };
+const LOAD_OPTIONS = { byIngress: false, intervalMs: 50, overwrites: true };
 /**
  * Helm values that make the server start quickly, as docs/performance.md advises: the unseal hook sleeps only
  * briefly, and Kubernetes does not change the owner of every file at each start.

@@ -46,6 +46,11 @@ export interface LoadOptions {
   readonly byIngress?: boolean;
   /** Whether the client also deletes and recreates items, which needs `prepareServerInUse`. @default false */
   readonly deletes?: boolean;
+  /**
+   * Whether all writes go to one secret, so that the store does not grow. Such a load measures an outage, but cannot
+   * find a lost write. @default false
+   */
+  readonly overwrites?: boolean;
   /** Go clients that make the writes and reads in turn. @default none */
   readonly go?: GoClients;
   /** A node on which the client must not run. @default none */
@@ -74,7 +79,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   const kube = options.kube ?? kubeClient(loadKubeConfig());
   // Each load gets its own KV path and log file, because its sequence numbers start at 1 again.
   const id = Date.now().toString(36);
-  const { names = PLATFORM_NAMES, byIngress = true, go, awayFrom } = options;
+  const { names = PLATFORM_NAMES, byIngress = true, go, awayFrom, overwrites } = options;
   // The user's own Helm values may disable the Ingress.
   const follows = byIngress && (await kube.find(`${INGRESSES}/${names.statefulSet}`)) !== undefined;
   const settings: LoadSettings = {
@@ -82,6 +87,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
     ...(follows && { ingress: names.statefulSet }),
     go,
     awayFrom,
+    overwrites,
     prefix: `secret/load/${id}`,
     ...(options.deletes === true && { changes: id }),
     intervalMs: options.intervalMs ?? (process.env[LIGHT_LOAD] === "1" ? 250 : 100),

@@ -56,6 +56,8 @@ export interface LoadSettings {
   readonly prefix: string;
   /** The id in the names of the items that the client deletes and recreates. @default none: it only adds secrets */
   readonly changes?: string;
+  /** Whether all writes go to one secret. @default false */
+  readonly overwrites?: boolean | undefined;
   /** Milliseconds between two writes. */
   readonly intervalMs: number;
   /** Timeout of one attempt, in milliseconds. */
@@ -115,6 +117,7 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
     ...(settings.ingress === undefined ? [] : [`--ingress=${SOURCE_NAMESPACE}/${settings.ingress}`]),
     ...(go === undefined ? [] : goClientFlags(go)),
     `--prefix=${[mount, "data", ...rest].join("/")}`,
+    ...(settings.overwrites === true ? ["--overwrite"] : []),
     ...(settings.changes === undefined ? [] : [`--changes=${settings.changes}`]),
     `--interval-ms=${settings.intervalMs}`,
     `--timeout-ms=${settings.timeoutMs}`,

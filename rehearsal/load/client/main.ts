@@ -43,6 +43,7 @@ const { values: flags } = parseArgs({
     "go-client": { type: "string", multiple: true, default: [] },
     prefix: { type: "string", default: "" },
     changes: { type: "string" },
+    overwrite: { type: "boolean", default: false },
     "interval-ms": { type: "string" },
     "timeout-ms": { type: "string" },
     "token-file": { type: "string", default: "/token/token" },
@@ -145,10 +146,14 @@ async function makeChanges(id: string): Promise<void> {
   }
 }
 
+function pathOf(seq: number): string {
+  return `/v1/${flags.prefix}/${flags.overwrite ? "only" : seq}`;
+}
+
 /** Returns true if the write was acknowledged. */
 async function write(to: Caller, seq: number): Promise<boolean> {
   const body = JSON.stringify({ data: { seq, value: `${MARK}-${seq.toString(16).padStart(16, "0")}` } });
-  const call = (redirect?: string) => to.call("POST", `/v1/${flags.prefix}/${seq}`, body, redirect);
+  const call = (redirect?: string) => to.call("POST", pathOf(seq), body, redirect);
   if (!(await request(to, { o: "W", n: seq }, call))) return false;
   acknowledged++;
   newest = Math.max(newest, seq);
@@ -157,12 +162,13 @@ async function write(to: Caller, seq: number): Promise<boolean> {
 
 /** Reads the secret of the acknowledged write `seq`. */
 async function read(to: Caller, n: number, seq: number): Promise<void> {
+  const expected = flags.overwrite ? MARK : `"seq":${seq},`;
   const judge = ({ code, body, why }: Answer) =>
-    code === 404 ? "lost" : code === 200 && !body.includes(`"seq":${seq},`) ? "other-data" : why;
+    code === 404 ? "lost" : code === 200 && !body.includes(expected) ? "other-data" : why;
   const count = (change: number) => openReads.set(to, (openReads.get(to) ?? 0) + change);
   const call = (redirect?: string) => {
     count(1);
-    return to.call("GET", `/v1/${flags.prefix}/${seq}`, "", redirect).finally(() => count(-1));
+    return to.call("GET", pathOf(seq), "", redirect).finally(() => count(-1));
   };
   await request(to, { o: "R", n, w: seq }, call, judge);
 }

@@ -113,6 +113,17 @@ describe("the writing client", () => {
     assert.equal(quits, 2);
   });
 
+  it("uses a single secret if it is told to overwrite, and accepts a newer value of it", async () => {
+    const paths = new Set<string>();
+    const server: RequestListener = ({ url = "" }, response) => {
+      if (url.includes("secret")) paths.add(url);
+      response.end(`{"seq":99999,"value":"${CANARY}load-1"}`);
+    };
+    const { attempts } = await runClient(server, '"o":"R"', "--overwrite");
+    assert.deepEqual([...paths], ["/v1/secret/data/a/only"]);
+    assert.equal(attempts.find(({ op }) => op === "read")?.ok, true);
+  });
+
   it("tells an answer from a refusal, a cut and a silence", async () => {
     const call = (address: string, timeoutMs = 20_000) =>
       new Caller(address, { token: "t", timeoutMs }).call("GET", "/");
