@@ -17,10 +17,16 @@ const QUESTIONS = /\/(?:sys\/capabilities-self|(?:decrypt|datakey\/wrapped)\/[^/
 /** Returns a context whose clients call `lease.assertHeld` before each write, in place of any earlier such check. */
 export function underLease(ctx: StepContext, lease: OwnedLease = ctx.lease): StepContext {
   const check = sharedWhileRunning(() => lease.assertHeld());
+  // Clients wait while a server is unsealed, so the pause is not read again before each key share. The step still watches
+  // it, and a hook or auto-unseal would unseal the server regardless of it.
+  const checkFor = (path: string): Promise<void> =>
+    path === "/v1/sys/unseal" ? (lease.withoutPause ?? lease).assertHeld() : check();
   const bao: StepContext["bao"] = (pod, port) => {
     const client = ctx.bao(pod, port);
     // A test server belongs to this run alone.
-    return hasServerName(pod, ctx.input.release) ? checkedServer(withoutLeaseCheck(client), check) : client;
+    return hasServerName(pod, ctx.input.release)
+      ? checkedServer(withoutLeaseCheck(client), checkFor)
+      : client;
   };
   return { ...ctx, lease, bao, kube: checkedKube(ctx.kube, check) };
 }
@@ -62,11 +68,11 @@ function checkedKube(kube: KubeClient, check: Check): KubeClient {
   return markChecked(checked, plain);
 }
 
-function checkedServer(plain: OpenBao, check: Check): OpenBao {
+function checkedServer(plain: OpenBao, check: (path: string) => Promise<void>): OpenBao {
   const before = (method: string, path: string, wrapSeconds?: number): Promise<void> => {
     const isRead = method === "GET" || method === "LIST" || QUESTIONS.test(path);
     // OpenBao stores a response that it wraps.
-    return isRead && wrapSeconds === undefined ? Promise.resolve() : check();
+    return isRead && wrapSeconds === undefined ? Promise.resolve() : check(path);
   };
   const checked: StreamingOpenBao = {
     where: plain.where,

@@ -21,6 +21,7 @@ const WRITES: Record<string, (ctx: StepContext) => Promise<unknown>> = {
   delete: ({ kube }) => kube.remove(POD),
   "clean-up": (ctx) => evenIfResumed(ctx).remove(POD),
   "request to OpenBao": (ctx) => ctx.bao("openbao-0").request("PUT", "/v1/sys/step-down"),
+  "key share": (ctx) => ctx.bao("openbao-0").request("PUT", "/v1/sys/unseal"),
   "request for a wrapped response": (ctx) => ctx.bao("openbao-0").request("GET", "/", { wrapSeconds: 10 }),
   "upload to OpenBao": (ctx) =>
     streaming(ctx.bao("openbao-0")).stream("POST", "/", { token: "", timeoutMs: 1 }),
@@ -46,6 +47,17 @@ describe("the clients of a step or command", () => {
       await evenIfResumed(ctx).remove(POD);
     });
     assert.equal(fixture.kube.writesTo(POD).length, 1);
+  });
+
+  it("read only the Lease before a key share, and also the pause before any other write", async () => {
+    const { context } = pausedOnRaft("any").onRaft({ sealed: true });
+    const checks: string[] = [];
+    const noting = (what: string) => ({ ...context.lease, assertHeld: async () => void checks.push(what) });
+    const bao = intercepted(context, () => ({ status: 204, body: {} }));
+    const ctx = underLease({ ...context, bao }, { ...noting("both"), withoutPause: noting("Lease") });
+    await WRITES["key share"]!(ctx);
+    await WRITES["request to OpenBao"]!(ctx);
+    assert.deepEqual(checks, ["Lease", "both"]);
   });
 
   it("clean up even if the Lease cannot be read", async () => {
