@@ -9,6 +9,7 @@ import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from ".
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "./diagnosis/remedies";
 import { repeatsForMoreNodes } from "../run/growth";
+import { isOutdated } from "./diagnosis/replacePod";
 import { valueOr } from "./read/observed";
 import type { StatusFacts } from "./read/readStatusFacts";
 import { unsealMethodIn } from "./seal";
@@ -147,8 +148,7 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
   if (isBackOnFileStorage(facts)) return afterRollbackByHand(facts, diagnosis);
   if (rolledBack) return afterRollback(config);
   const due = stages.find(({ state }) => state !== "passed");
-  if (due === undefined)
-    return { text: "The migration is complete. To write its report:", commands: [own("report")] };
+  if (due === undefined) return afterMigration(facts);
   const merge = mergeAdvice(journal, config, seen);
   if (merge !== undefined) return merge.repeat;
   // One multi-stage run runs all stages that can still be rolled back.
@@ -159,6 +159,18 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
   return {
     text: goal === due.stage ? `${next}:` : `${next}${onward} ${goal}:`,
     commands: [own("stage", goal)],
+  };
+}
+
+function afterMigration(facts: StatusFacts): Advice {
+  const set = valueOr(facts.statefulSet, undefined);
+  // An admission webhook may rewrite the image of every pod, so another image alone does not show an upgrade.
+  const waiting = valueOr(facts.pods, []).filter((pod) => pod.image !== set?.image && isOutdated(facts, pod));
+  if (waiting.length === 0 || set?.updateStrategy !== "OnDelete")
+    return { text: "The migration is complete. To write its report:", commands: [own("report")] };
+  return {
+    text: `The image ${clean(set.image)} has not reached ${waiting.map(({ name }) => name).join(", ")} yet. To roll it out, one pod at a time:`,
+    commands: [own("restart")],
   };
 }
 

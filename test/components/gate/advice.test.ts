@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { MIGRATION_STAGES } from "../../../components/config/configSchema";
 import { askedSource } from "../../support/fixtures/externalFixture";
 import { LEASE, NOW, standaloneFixture, type GateFixture } from "../../support/fixtures/gateFixture";
 import {
@@ -10,6 +11,7 @@ import {
   withJournal,
 } from "../../support/fixtures/movedStates";
 import { shown } from "../../support/fixtures/updatedServers";
+import { OperatedCluster } from "../cli/servers/operatedCluster";
 
 const statusOf = async (fixture: GateFixture, values = {}) =>
   (await shown(fixture, { delivery: "external", stage: "cutover", ...values })).text;
@@ -48,6 +50,22 @@ describe("the status while the user's Helm values are awaited", () => {
       ["rollback-ask-values", "act", { asked: "undo" }],
     ]);
     assert.match(await statusOf(fixture, { rollback: "keep-writes" }), /only while the rollback is running/);
+  });
+});
+
+describe("the status after the migration", () => {
+  const afterApplying = (tag: string) => {
+    const passed = MIGRATION_STAGES.map((stage) => [`passed-${stage}`, "done"] as const);
+    const { fixture } = new OperatedCluster().apply(tag);
+    return statusOf(withJournal(fixture, passed), { delivery: "flux", stage: "land" });
+  };
+
+  it("advises restart while pods lack the image that was applied", async () => {
+    assert.match(await afterApplying("2.7.3"), /2\.7\.3 has not reached openbao-0, openbao-1.*run restart/);
+  });
+
+  it("advises the report if the image has not changed", async () => {
+    assert.match(await afterApplying("2.4.0"), /run report/);
   });
 });
 
