@@ -135,8 +135,7 @@ export function createStageIo(
     showErrors() {
       if (locks !== undefined) return show(["", ...lockAdvice(locks, stack)].join("\n"));
       if (progress === undefined) return;
-      if (isInterrupted)
-        return show("The run was interrupted. Run the same command again to continue where it stopped.");
+      if (isInterrupted) return show("The run was interrupted. The same command continues where it stopped.");
       const errors = progress.errors.size > 0 ? [...progress.errors] : [lastError];
       const errorLines = errors.flatMap((text) => screenLines(text));
       const help = progress.isWaiting

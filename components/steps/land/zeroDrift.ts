@@ -90,7 +90,7 @@ async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
       `these Helm values differ from the committed values file, and are assumed to come from overlays, variables or other values files: ${values.besides.slice(0, 10).join(", ")}`,
     );
   }
-  if (applied.left.length > 0) ctx.log(`not compared: ${applied.left.join(", ")}`);
+  if (applied.left.length > 0) ctx.log(`this step does not check these objects: ${applied.left.join(", ")}`);
   return {
     values: values.compared,
     besides: values.besides.slice(0, 20),

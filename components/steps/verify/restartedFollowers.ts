@@ -3,8 +3,7 @@ import type { StepContext } from "../../run/step";
 import { podUids } from "../../server/serverPods";
 import type { FewerRestarts } from "../restartStep";
 
-const WHY =
-  "Each of the other nodes has already been restarted on its own Raft store, with the same pod template and config, and they have run since then";
+const WHY = "An earlier step has already tested a restart of each node that was left out";
 
 /**
  * Leaves out the nodes that still run since their restart in stage replicas or in the failover test. Returns

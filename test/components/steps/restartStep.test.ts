@@ -104,7 +104,7 @@ describe("the restart of followers that stage replicas has restarted", () => {
     const { observed } = await runPhases(step, context);
     assert.deepEqual([removed, fixture.servers["openbao-2"]!.isLeader], [["openbao-0"], true]);
     assert.deepEqual([observed["restarted"], observed["nodes"]], [1, 3]);
-    assert.match(String(observed["whyNotRestarted"]), /^Each of the other nodes has already been restarted/);
+    assert.match(String(observed["whyNotRestarted"]), /^An earlier step has already tested a restart/);
     assert.equal((await runPhases(step, context)).result, "already-done");
   });
 
