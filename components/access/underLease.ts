@@ -5,6 +5,7 @@ import { changesNothing, type Query } from "../cluster/kubeTransport";
 import { type OwnedLease, LeaseHeld } from "../cluster/lease";
 import { hasServerName } from "../cluster/podOwner";
 import { streaming, type OpenBao, type StreamingOpenBao } from "../openbao/openBaoClient";
+import { isUnsealPath } from "../openbao/openBaoStatus";
 import { sharedWhileRunning } from "../run/sharedWhileRunning";
 import { type StepContext, Refused } from "../run/step";
 import { markChecked, withoutLeaseCheck } from "./uncheckedWriter";
@@ -20,7 +21,7 @@ export function underLease(ctx: StepContext, lease: OwnedLease = ctx.lease): Ste
   // Clients wait while a server is unsealed, so the pause is not read again before each key share. The step still watches
   // it, and a hook or auto-unseal would unseal the server regardless of it.
   const checkFor = (path: string): Promise<void> =>
-    path === "/v1/sys/unseal" ? (lease.withoutPause ?? lease).assertHeld() : check();
+    isUnsealPath(path) ? (lease.withoutPause ?? lease).assertHeld() : check();
   const bao: StepContext["bao"] = (pod, port) => {
     const client = ctx.bao(pod, port);
     // A test server belongs to this run alone.

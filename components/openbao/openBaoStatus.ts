@@ -274,6 +274,10 @@ export async function unseal(bao: OpenBao, key: Credential, migrate = false): Pr
   return parseSealStatus(record(reply.body));
 }
 
+export function isUnsealPath(path: string): boolean {
+  return path === "/v1/sys/unseal";
+}
+
 /**
  * Thrown when OpenBao sends an unexpected response. The message includes OpenBao's own error texts, which
  * contain no secret.
