@@ -61,6 +61,7 @@ function reasonsAgainstKind({
   around,
   openbao,
   madeBy,
+  roundTripMs,
 }: RehearsalOptions): string[] {
   const isBinary = (given: string | undefined) => given !== undefined && !/^v?\d+\.\d+/.test(given);
   const binary = "names a binary, and kind runs the official image; give a version such as 2.6.2";
@@ -70,6 +71,7 @@ function reasonsAgainstKind({
     [flux, "--flux", "runs Flux's controllers and a Git server on this machine"],
     [elsewhere, "--elsewhere", "is set up only for Flux on the built cluster"],
     [around, "--around", "is set up only for Flux on the built cluster"],
+    [roundTripMs !== undefined, "--round-trip", "delays only the built cluster's API server"],
     [isBinary(openbao), "--openbao", binary],
     [isBinary(madeBy), "--made-by", binary],
   ];

@@ -31,6 +31,7 @@ describe("which cluster a rehearsal gets", () => {
     "--lost --carry restore-file",
     "--elsewhere",
     "--around",
+    "--round-trip 100",
     "--openbao ./bao",
     "--made-by ./bao --history upgraded",
   ])
