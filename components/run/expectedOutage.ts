@@ -19,8 +19,8 @@ export interface OutageDelays {
 
 /**
  * Estimates for how many seconds clients cannot write during the cutover of a file storage with this number
- * of entries. The estimate is slightly above the medians that `npm run bench` measured with 2 cores, a local
- * disk and OpenBao 2.4.0 (docs/performance.md). A network volume takes longer.
+ * of entries. docs/performance.md compares the estimate with what `npm run bench` measured on 2 cores and a
+ * local disk. A very large store or a network volume can take longer.
  */
 export function expectedOutageSeconds(
   entries: number,
