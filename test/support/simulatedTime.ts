@@ -27,7 +27,8 @@ export function withSimulatedTime<T>(work: () => Promise<T>): Promise<T> {
 
 function install(): () => void {
   const pending = new Set<Timer>();
-  const [startedAt, startDate] = [performance.now(), Date.now()];
+  // The clock starts at a whole number, because the difference of two fractions can be rounded below a duration.
+  const [startedAt, startDate] = [Math.ceil(performance.now()), Date.now()];
   let elapsed = 0;
   let jump: NodeJS.Immediate | undefined;
 
