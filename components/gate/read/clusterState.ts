@@ -4,7 +4,7 @@ import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/stor
 import type { JournalEntry } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { migrationMethod, type MigrationMethod } from "../../config/migrationMethod";
-import type { QuotaView } from "./cluster/quota";
+import type { QuotaView } from "../../cluster/quota";
 import type { AccessView } from "./cluster/readAccess";
 import type { LeaseView } from "./cluster/readLease";
 import { readAdmission, type AdmissionView } from "./cluster/readAdmission";

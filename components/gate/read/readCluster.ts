@@ -11,7 +11,7 @@ import { at, booleanAt, labelsAt, nameOf, textAt, textsAt } from "../../cluster/
 import { known, notKnown, valueOr, mapObserved, type Observed } from "./observed";
 import { likelyKeySecrets, listSecretNames, findServersNearby } from "./server/findServers";
 import { readOpenEbsVolume } from "./storage/readOpenEbs";
-import { quotaView } from "./cluster/quota";
+import { quotaView } from "../../cluster/quota";
 import { leaseView } from "./cluster/readLease";
 import { findKeySecret } from "../../openbao/keys/keySecret";
 import { keyProofView, keySecretView } from "../../openbao/keys/keySecretView";

@@ -13,7 +13,7 @@ import {
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { isDataMigrated } from "../../progress";
-import { claimNeeds, podNeeds, shortages, type Needs } from "../../read/cluster/quota";
+import { claimNeeds, podNeeds, shortages, type Needs } from "../../../cluster/quota";
 import type { AdmissionView } from "../../read/cluster/readAdmission";
 import type { ClusterState } from "../../read/clusterState";
 import { amount } from "../../../cluster/text";

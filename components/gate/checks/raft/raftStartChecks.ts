@@ -15,7 +15,7 @@ import {
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../progress";
-import { shortages } from "../../read/cluster/quota";
+import { shortages } from "../../../cluster/quota";
 import type { ClusterState } from "../../read/clusterState";
 import { amount } from "../../../cluster/text";
 import { setConfig } from "../../../config/commands";

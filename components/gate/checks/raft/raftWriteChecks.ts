@@ -3,7 +3,7 @@ import { ACTIVE_LABEL } from "../../../release/values/raftObjects";
 import { NEXT_POD_CHECK } from "../../../run/stepInput";
 import { NEXT_POD_REMEDY } from "../../../server/nextPod";
 import { valueOr } from "../../read/observed";
-import { shortages } from "../../read/cluster/quota";
+import { shortages } from "../../../cluster/quota";
 import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites";
 import type { ClusterState } from "../../read/clusterState";
 import { isDataMigrated, isDown, isPastStage } from "../../progress";

@@ -18,7 +18,7 @@ import {
   type PlannedObject,
 } from "../../../steps/plannedPods";
 import { notKnown, valueOr, type Observed } from "../observed";
-import { podNeeds, type Needs } from "./quota";
+import { podNeeds, type Needs } from "../../../cluster/quota";
 import type { PodView } from "../../../cluster/readWorkload";
 import type { Reader } from "../reader";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { V1Job, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { checks } from "../../../../../components/gate/checks/checks";
-import { podNeeds, quotaView, shortages } from "../../../../../components/gate/read/cluster/quota";
+import { podNeeds, quotaView, shortages } from "../../../../../components/cluster/quota";
 import { readClusterState } from "../../../../../components/gate/read/clusterState";
 import { startProbes } from "../../../../../components/steps/network/probeRun";
 import { testVolumes } from "../../../../../components/steps/auditVolumes";

@@ -1,4 +1,4 @@
-import { bytesOf, at, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
+import { bytesOf, at, labelsAt, listAt, nameOf, textAt, textsAt } from "./fields";
 
 interface ScopeView {
   readonly name: string;
