@@ -9,7 +9,6 @@ import { raftTarget } from "../../release/values/raftTarget";
 import { largestFile } from "../../run/entrySize";
 import { Refused, type StepContext } from "../../run/step";
 import { labelActive } from "../../server/activeLabel";
-import { refuseUnlessRestartable } from "../../server/nextPod";
 import { rendersRaft } from "../../server/renderedConfig";
 import { isBlockedByGuard, setGuard } from "../../server/volumeGuard";
 import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
@@ -40,8 +39,6 @@ export async function applyRaftValues(ctx: StepContext, current: ServerState): P
     if (!(error instanceof Refused) || error.hazard !== "F54") throw error;
     return continueIfDown(ctx, error);
   }
-  const now = await readServerState(ctx);
-  if (!isGoingDown(ctx, now)) await refuseUnlessRestartable(ctx, now.statefulSet);
 }
 
 /**

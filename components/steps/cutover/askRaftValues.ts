@@ -7,6 +7,7 @@
 import { isSameConfig } from "../../openbao/config/sameConfig";
 import { haRaftConfig } from "../../openbao/config/targetValues";
 import { deliveryOf } from "../../release/deliveryOf";
+import { keepFileConfig } from "../../release/pause/fileConfig";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
 import { raftValuesToApply, showValues } from "../../release/values/valuesToApply";
 import {
@@ -71,6 +72,7 @@ export const askRaftValues: Step<"ask-raft-values"> = {
   async act(ctx) {
     const current = await readServerState(ctx);
     const { isMigrated, pod0 } = current;
+    await keepFileConfig(ctx);
     await labelActive(ctx, current, true);
     if (!isMigrated) await setGuard(ctx, "raft", pod0?.spec?.nodeName);
     await untilApplied(ctx);

@@ -20,6 +20,9 @@ import { outageSteps, preStopSteps } from "../../run/plan";
 import { actAndRecord } from "../runStep";
 import { lostNodeRemedy, serverPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods";
 import { applyRaftValues, isGoingDown } from "./applyRaftValues";
+import { askRaftValues } from "./askRaftValues";
+import { withdrawOnRefusal } from "./withdrawRaftValues";
+import { wasFileConfigRestored } from "../../release/pause/fileConfig";
 import { failureTexts, migrateJob } from "./runMigrateJob";
 import { refuseUnready } from "./readyToStop";
 import {
@@ -169,7 +172,14 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
  * @returns false if the pod cannot have that container
  */
 async function prepareCopy(ctx: StepContext, current: ServerState): Promise<boolean> {
+  // Pulumi does not repeat the step that asks for the values if they were taken back after it had finished.
+  if (!current.valuesSelectRaft && wasFileConfigRestored(current.release))
+    await actAndRecord(askRaftValues, { ...ctx, input: { ...ctx.input, step: askRaftValues.id } });
   await applyRaftValues(ctx, current);
+  if (await staysAvailable(ctx))
+    await withdrawOnRefusal(ctx, async () => {
+      await refuseUnlessRestartable(ctx, (await readServerState(ctx)).statefulSet);
+    });
   const job = await migrateJob(ctx);
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   const obstacle = await addCopyContainer(ctx, {

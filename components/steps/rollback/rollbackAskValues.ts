@@ -11,7 +11,8 @@ import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import { until, keepWaiting } from "../../run/until";
 import { setGuard } from "../../server/volumeGuard";
 import { currentLeader } from "../../server/leader";
-import { readServerState } from "../../server/serverState";
+import { wasFileConfigRestored } from "../../release/pause/fileConfig";
+import { hasNodeId, readServerState } from "../../server/serverState";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
 import { merged } from "../../release/values/mergeValues";
 
@@ -59,9 +60,15 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
   },
 };
 
+/** If this program has set the ConfigMap back to file storage, only the pod template shows what the tool has applied. */
+async function toolHasRaftValues(ctx: StepContext): Promise<boolean> {
+  const { valuesSelectRaft, release, statefulSet } = await readServerState(ctx);
+  return valuesSelectRaft || (wasFileConfigRestored(release) && hasNodeId(statefulSet.spec?.template));
+}
+
 async function untilValuesReverted(ctx: StepContext): Promise<void> {
-  const { valuesSelectRaft, statefulSet, status0 } = await readServerState(ctx);
-  if (!valuesSelectRaft) return;
+  if (!(await toolHasRaftValues(ctx))) return;
+  const { statefulSet, status0 } = await readServerState(ctx);
   const added = serviceLayer(addedServiceValues(await ctx.journal.entries()));
   const values = merged(await raftValuesToApply(ctx.kube, ctx.input.namespace), added);
   const replicas = statefulSet.spec?.replicas ?? 0;
@@ -76,8 +83,6 @@ async function untilValuesReverted(ctx: StepContext): Promise<void> {
   await showValues(ctx, `${state}${quorum}`, "undo", values);
   const what = "your deployment tool to apply the Helm values from before the migration";
   await until(what, ctx.input.podTimeoutSeconds, async () =>
-    (await readServerState(ctx)).valuesSelectRaft
-      ? { seen: "the server's ConfigMap still selects Raft" }
-      : { value: true },
+    (await toolHasRaftValues(ctx)) ? { seen: "the server's objects still select Raft" } : { value: true },
   ).catch(keepWaiting(`${state} Apply the change only while the rollback is running.`));
 }
