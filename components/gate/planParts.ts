@@ -13,7 +13,7 @@ import type { StatefulSetView } from "../cluster/readWorkload";
 import type { ReleaseView } from "./read/readRelease";
 import type { ClusterState } from "./read/clusterState";
 import { isExact, plainVersion } from "./checks/server/versionChecks";
-import { tagOf } from "./imageTag";
+import { tagOf } from "../openbao/imageTag";
 
 /**
  * Returns the properties that a rehearsal must share with this stack in order to count. Names, sizes and

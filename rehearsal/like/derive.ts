@@ -5,7 +5,7 @@ import { isMap } from "../../components/cluster/fields";
 import { statefulSetView } from "../../components/cluster/readWorkload";
 import type { MigrationConfig } from "../../components/config/configSchema";
 import { migrationMethod } from "../../components/config/migrationMethod";
-import { tagOf } from "../../components/gate/imageTag";
+import { tagOf } from "../../components/openbao/imageTag";
 import { field } from "../../components/openbao/config/configBlocks";
 import { configMap } from "../../components/openbao/config/mergedConfig";
 import { listenerTls, sourceStorage } from "../../components/openbao/config/serverConfig";

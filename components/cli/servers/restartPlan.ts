@@ -7,7 +7,7 @@ import type { MigrationConfig } from "../../config/configSchema";
 import { nextStartOf } from "../../gate/diagnosis/nextStart";
 import { diagnosePod } from "../../gate/diagnosis/podDiagnosis";
 import { isOutdated, mayReplace } from "../../gate/diagnosis/replacePod";
-import { tagOf, versionIn } from "../../gate/imageTag";
+import { tagOf, versionIn } from "../../openbao/imageTag";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { sealOf, unsealMethodIn } from "../../gate/seal";

@@ -10,7 +10,7 @@ import {
 } from "../../openbao/config/standbyReads";
 import { deliveryOf } from "../../release/deliveryOf";
 import { isForward } from "../../cluster/journal";
-import { tagOf } from "../imageTag";
+import { tagOf } from "../../openbao/imageTag";
 import { hasLanded } from "../progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";

@@ -6,7 +6,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { server0 } from "../progress";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
-import { tagOf } from "../imageTag";
+import { tagOf } from "../../openbao/imageTag";
 import { hasFileStorage } from "../../openbao/lacksFileStorage";
 import { unsealCommand } from "../diagnosis/remedies";
 

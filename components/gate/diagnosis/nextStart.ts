@@ -2,7 +2,7 @@
 // running pod may have an older image and config than the next pod will get.
 import { isEntryOf } from "../../cluster/journal";
 import { clean } from "../../cluster/text";
-import { tagOf } from "../imageTag";
+import { tagOf } from "../../openbao/imageTag";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { wasOnFilesAtBackup } from "../read/server/readSymptoms";

@@ -6,7 +6,7 @@ import type { RemedyPart } from "../../config/remedy";
 import { deliveryOf } from "../../release/deliveryOf";
 import { joinedNodes } from "../../run/joinedNodes";
 import { isOfStage } from "../../run/phase";
-import { tagOf } from "../imageTag";
+import { tagOf } from "../../openbao/imageTag";
 import { phaseIn, pod0, hasLanded } from "../progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";

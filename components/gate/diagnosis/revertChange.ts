@@ -5,7 +5,7 @@ import { helm, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { hasFileStorage } from "../../openbao/lacksFileStorage";
-import { tagOf } from "../imageTag";
+import { tagOf } from "../../openbao/imageTag";
 import { valueOr } from "../read/observed";
 import type { ServerRevision } from "../read/server/readRevisions";
 import type { StatusFacts } from "../read/readStatusFacts";

@@ -9,7 +9,7 @@ import {
   LOST_IN_MERGE,
   useOneConfigFile,
 } from "../../availability/staleReads";
-import { tagOf } from "../../imageTag";
+import { tagOf } from "../../../openbao/imageTag";
 import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";

@@ -25,7 +25,7 @@ import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from 
 import type { ReleaseView } from "../../read/readRelease";
 import type { ClusterState } from "../../read/clusterState";
 import { isExact, plainVersion, valuesTag } from "../server/versionChecks";
-import { tagOf } from "../../imageTag";
+import { tagOf } from "../../../openbao/imageTag";
 import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
 import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands";
 import { CLAIM_IN_DELETION, writePolicy } from "../remedyParts";

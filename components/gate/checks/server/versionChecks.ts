@@ -9,7 +9,7 @@ import {
   type Check,
 } from "../check";
 import { fittingNodes } from "../../../cluster/nodeFit";
-import { tagOf, versionIn } from "../../imageTag";
+import { tagOf, versionIn } from "../../../openbao/imageTag";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";

@@ -13,7 +13,7 @@ import { renderedConfig, renderedStorage } from "../../../release/liveRelease";
 import { repeatedElections } from "../../../server/elections";
 import { readElectionFacts } from "../../../server/explainElections";
 import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble";
-import { tagOf } from "../../imageTag";
+import { tagOf } from "../../../openbao/imageTag";
 import { known, valueOr, mapObserved, type Observed } from "../observed";
 import { storePlace } from "../storage/readDataVolume";
 import type { Reader } from "../reader";
