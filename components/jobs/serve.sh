@@ -46,14 +46,18 @@ has_recent_connection() {
   awk -v port=":$(printf %04X "${ADDRESS##*:}")$" '($2 ~ port || $3 ~ port) && $4 != "0A" { n++ } END { exit !n }' /proc/net/tcp
 }
 
-# Starts a server with /job/start-$1.hcl in the background, and sets $server to its process id.
-start_server() {
-  # Replace the placeholders in the config, as the Helm chart's start script does.
-  cp "/job/start-$1.hcl" "$WORK/server.hcl"
+# Copies the config $1 to $WORK/server.hcl, and replaces its placeholders as the Helm chart's start script does.
+fill_placeholders() {
+  cp "$1" "$WORK/server.hcl"
   for placeholder in HOST_IP POD_IP HOSTNAME API_ADDR TRANSIT_ADDR RAFT_ADDR; do
     eval "value=\${$placeholder:-}"
     [ -z "$value" ] || sed -Ei "s|$placeholder|$value|g" "$WORK/server.hcl"
   done
+}
+
+# Starts a server with /job/start-$1.hcl in the background, and sets $server to its process id.
+start_server() {
+  fill_placeholders "/job/start-$1.hcl"
   : > "$log"
   bao server -config="$WORK/server.hcl" >> "$log" 2>&1 &
   server=$!

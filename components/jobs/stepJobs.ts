@@ -94,7 +94,7 @@ export function trialJob(
   return {
     name: TRIAL,
     script: "trial.sh",
-    sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh", "serve.sh"],
+    sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh", "serve.sh", "tryConfig.sh"],
     graceSeconds: REMOVE_COPY_SECONDS,
     sourceAt: "/openbao/source",
     timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 3 * unsealTimeoutSeconds : 0),
@@ -139,6 +139,24 @@ export function drillJob(
     serverImage,
     readOnly: true,
     memory: false,
+  };
+}
+
+/**
+ * Describes the Job in which OpenBao judges a server config. It has the name of the trial migration's Job, and a part of
+ * its pod, so any policy that admits that Job admits this one.
+ */
+export function configTrialJob(
+  { podTimeoutSeconds }: Timeouts,
+  options: Pick<NodeJob, "secretFiles" | "trial">,
+): NodeJob {
+  return {
+    name: TRIAL,
+    script: "configTrial.sh",
+    sourcedScripts: ["serve.sh", "tryConfig.sh"],
+    readOnly: true,
+    timeoutSeconds: podTimeoutSeconds,
+    ...options,
   };
 }
 

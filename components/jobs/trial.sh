@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs the trial migration on a copy of the file storage, while the real server may be running. It does not
-# change the source.
+# change the source. If the Job has the config that the server will get on Raft, OpenBao judges that first (tryConfig.sh).
 #
 # 1. Copy the file storage to $KEEP/trial, with hard links if possible. Refuse if the volume has no room for it.
 # 2. Migrate that copy to Raft in the work folder.
@@ -45,6 +45,10 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep
 . /job/liveCopy.sh
 # shellcheck source=serve.sh
 . /job/serve.sh
+# shellcheck source=tryConfig.sh
+. /job/tryConfig.sh
+
+[ ! -f /job/config-0.hcl ] || try_config
 
 # --- 1. Copy the file storage ---
 not_copied='{"problem":"no-space","what":"the copy could not be written"}'

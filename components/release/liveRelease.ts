@@ -9,6 +9,7 @@ import { helmOwnerOf } from "./record/helmName";
 import type { ReleaseName, Release } from "./release";
 import { pauseSecretPath, storedState } from "./pause/pauseSecret";
 import { layerOf, layerPath } from "./values/layers";
+import { configValue } from "../openbao/config/configValue";
 
 /** The Helm values that correspond to a live server on file storage. */
 export const STANDALONE_VALUES = { server: { standalone: { enabled: true } } };
@@ -35,7 +36,7 @@ export async function liveRelease(
     name,
     values:
       renderedStorage(config) === "raft"
-        ? raftValues(set, haRaftConfig(layerOf(layer)) ?? rendered)
+        ? raftValues(set, haRaftConfig(layerOf(layer)) ?? configValue(rendered))
         : STANDALONE_VALUES,
     chart: chartOf(set),
     ...storedState(pauseSecret, layer),

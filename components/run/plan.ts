@@ -84,6 +84,10 @@ function standbyReadsInput({ standbyReads }: MigrationConfig): Partial<WrittenIn
   return standbyReads ? { standbyReads } : {};
 }
 
+function raftConfigInput(config: MigrationConfig): Partial<WrittenInput> {
+  return { ...raftTiming(config.performanceMultiplier), ...standbyReadsInput(config) };
+}
+
 function stopInput(config: MigrationConfig): Partial<WrittenInput> {
   const { performanceMultiplier, waivers } = config;
   const isWaived = waivers.some(({ check }) => check === NEXT_POD_CHECK);
@@ -116,7 +120,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["inventory-backup",     "backupInventory",   "keys", SOURCE,   "H2 I48"],
     ["file-copy",            "fileCopy",          "",     FILES,    "I17 I18 F17 F19 F20 F33"],
     ["key-proof",            "keyProof",          "keys", FILES,    "F24 F26 F33 I18"],
-    ["trial",                "trial",             "keys", FILES,    "F23 I11 I18"],
+    ["trial",                "trial",             "keys", FILES,    "F23 I11 I18", { input: raftConfigInput }],
     ["backup-file",          "backupFile",        "",     FILES,    "F38 F65 I18",
       { ...onlyIf("backup.file", ({ backup }) => backup?.file !== undefined), input: ({ backup }) => ({ file: backup?.file }) }],
     ["snapshot",             "snapshot",          "keys", SNAPSHOT, "I23 I24 F28 F29 F30 F65"],
@@ -127,7 +131,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["inventory-cutover",    "cutoverInventory",  "keys", SOURCE,   "F23", REPEATED],
     // Repeated, because the store may have been rekeyed between the two stages.
     ["key-proof-cutover",    "keyProof",          "keys", FILES,    "F24 F26 F33", REPEATED],
-    ["trial-cutover",        "trial",             "keys", FILES,    "F23 I11 I18", REPEATED],
+    ["trial-cutover",        "trial",             "keys", FILES,    "F23 I11 I18", { ...REPEATED, input: raftConfigInput }],
     ["reseed-check",         "reseedCheck",       "",     RESEED,   "I48", REPEATED],
     ["ask-raft-values",      "askRaftValues",     "",     FILES,    "F40 F53 F56 H5", ASKS],
     // Step stop has two lines, because only on file storage does it check that the key was tested, and apply

@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { textAt, textsAt } from "../cluster/fields";
 import { MISSING_TOOL, ranOutOfMemory, throwUnlessSucceeded, type JobResult } from "../jobs/jobResult";
 import { removeOwnJob, runJob, type NodeJob } from "../jobs/nodeJob";
-import { TRIAL } from "../jobs/stepJobs";
+import { configTrialJob, TRIAL } from "../jobs/stepJobs";
 import { helperContainers, neededContainers } from "../jobs/trialContainers";
 import { trialServerPort, prefixedName, type TrialPod } from "../jobs/trialPod";
 import type { ServerConfig } from "../openbao/config/configBlocks";
@@ -24,6 +24,7 @@ import { setConfig } from "../config/commands";
 import { conceal, type Concealed } from "../openbao/keys/concealed";
 import { readStatefulSet } from "./serverPods";
 import { listServices } from "./endpoints";
+import { refuseRejectedConfig, type ConfigTrial } from "./configTrial";
 
 /** The Job's exit code if the test server exited unexpectedly. */
 const SERVER_ENDED = 28;
@@ -184,6 +185,7 @@ export async function runTestServer<T>(
       ctx.log(AGAIN_ON_DISK);
       next = { ...copy, job: { ...job, memory: false } };
     } else {
+      refuseRejectedConfig(ctx, end);
       refuseFailed(ctx, end, copy);
       return { facts: { ...end.facts, onDisk: job.memory === true ? undefined : true }, found: await opened };
     }
@@ -193,6 +195,21 @@ export async function runTestServer<T>(
     await removeOwnJob(ctx, job.name);
   }
   return runTestServer(ctx, next, starts);
+}
+
+/**
+ * Lets OpenBao judge a server config, in a pod without the server's sidecars and init containers.
+ * @throws Refused if OpenBao does not accept it
+ */
+export async function runConfigTrial(ctx: StepContext, { secretFiles }: ConfigTrial): Promise<void> {
+  const services = (await listServices(ctx)).map(({ spec }) => spec?.selector ?? {});
+  const job = configTrialJob(ctx.input, {
+    secretFiles,
+    trial: { autoUnseal: false, containers: [], services },
+  });
+  const result = await runJob(ctx, job).finally(() => removeOwnJob(ctx, job.name));
+  refuseRejectedConfig(ctx, result);
+  throwUnlessSucceeded(result, {});
 }
 
 function loggedFacts(lines: ReadonlySet<string>): JobResult["facts"] {

@@ -13,6 +13,7 @@ import { sealTestServer, planCopyPod, runTestServer, type Copy, type RunningCopy
 import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
 import type { Credential } from "../openbao/keys/concealed";
+import type { ConfigTrial } from "./configTrial";
 
 const KEEP_ALIVE_MS = 20_000;
 
@@ -23,6 +24,8 @@ export interface TrialOptions<T> {
   readonly node: string | undefined;
   /** The storage paths of the mounts whose data may be included in the test copy. */
   readonly quiet: readonly string[];
+  /** The config that the server is expected to get on Raft, which OpenBao judges first. @default none */
+  readonly raftConfig?: ConfigTrial | undefined;
   /** Reads the test server, on Raft at its second start, and on file storage for the control. */
   readonly read: Read<T>;
   /** Decides from what was read on Raft whether the control is unsealed and read, too. */
@@ -96,6 +99,7 @@ async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>): Promise<
       quiet: options.quiet.map((path) => `${path}\n`).join(""),
     },
     secretFiles: {
+      ...options.raftConfig?.secretFiles,
       // The first start on Raft enables the raw storage endpoint, so that the mount tables can be repaired.
       "start-1.hcl": trialConfig(source, { ...server, rawStorage: true }),
       "start-2.hcl": trialConfig(source, { ...server, rawStorage: false }),

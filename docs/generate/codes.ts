@@ -452,6 +452,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "While the leader changes, a standby redirects clients to an address that the server's certificate does not cover, so their requests fail.",
     "Let the servers advertise a name that the certificate covers: docs/concepts.md#a-change-of-leader.",
   ],
+  F130: [
+    "OpenBao does not accept the server config that the chart renders for Raft, so the server would not start after the cutover.",
+    "Correct the setting that OpenBao's message names: docs/troubleshooting.md#openbao-does-not-accept-the-config.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

@@ -65,6 +65,7 @@ export class JobScript {
       | "auditVolume.sh"
       | "carry.sh"
       | "cleanup.sh"
+      | "configTrial.sh"
       | "copyAtStart.sh"
       | "fileCopy.sh"
       | "finalSnapshot.sh"

@@ -85,7 +85,14 @@ export async function runTrial(
     }),
     ...readJobScripts({
       script,
-      sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh", "serve.sh", "fromRaft.sh"],
+      sourcedScripts: [
+        "migrate.sh",
+        "liveStorage.sh",
+        "liveCopy.sh",
+        "serve.sh",
+        "fromRaft.sh",
+        "tryConfig.sh",
+      ],
     }),
     quiet: quiet.join("\n"),
   };

@@ -89,7 +89,7 @@ interface VolumeLocation {
   readonly inside: string;
 }
 
-function locateInVolume(pod: unknown, server: unknown, path: string): VolumeLocation | undefined {
+export function locateInVolume(pod: unknown, server: unknown, path: string): VolumeLocation | undefined {
   const mounts = listAt(server, "volumeMounts").map((mount) => ({
     name: textAt(mount, "name"),
     from: textAt(mount, "subPath") ?? "",

@@ -1,4 +1,4 @@
-import { parsedConfig, type ServerConfig } from "./configBlocks";
+import { configBlocks, parsedConfig, topLevel, type ServerConfig } from "./configBlocks";
 import { hclItems } from "./hclBlocks";
 import { keyName } from "./hclLiteral";
 
@@ -91,6 +91,37 @@ export function drillConfigs(source: ServerConfig, port: number): [restoring: st
 /** Returns the settings that the trial migration's test server inherits from the real server's config. */
 export function trialSettings(source: ServerConfig): string {
   return withSourceSettings(source, {}, isInheritedByTrial);
+}
+
+/** The settings of a storage block that say where a server is. */
+const PLACE_OF_SERVER = /^(?:path|node_id|retry_join.*|.*_addr)$/i;
+
+/**
+ * Returns a config with those settings of a Raft server that OpenBao checks only when it starts, and that contact no
+ * other machine: the listeners' TLS, Raft's tuning and the log level.
+ * @param hasFile tells whether the pod has a file of the real server. A listener that needs any other is left out.
+ * @throws ServerConfigError if the source config cannot be parsed
+ */
+export function dryStartConfig(source: ServerConfig, hasFile: (path: string) => boolean): string {
+  const scalars = (fields: object = {}): [string, unknown][] =>
+    Object.entries(fields).filter(([, value]) => typeof value !== "object");
+  const secured = configBlocks(source, "listener")
+    .map(({ fields }) => scalars(fields).filter(([name]) => /^tls_(?!acme)/.test(name)))
+    .filter((tls) => tls.every(([name, path]) => !name.endsWith("_file") || hasFile(String(path))))
+    .map((tls) => Object.fromEntries(tls))
+    // Without a certificate, OpenBao would request one with ACME.
+    .filter((tls) => "tls_cert_file" in tls && "tls_key_file" in tls);
+  const tuning = scalars(configBlocks(source, "storage")[0]?.fields).filter(
+    ([name]) => !PLACE_OF_SERVER.test(name),
+  );
+  return JSON.stringify({
+    ...ownConfig(
+      { path: "/scratch/dry-start", nodeId: "dry-start", address: "127.0.0.1:1" },
+      Object.fromEntries(tuning),
+    ),
+    listener: [{ tls_disable: true }, ...secured].map((tls) => ({ tcp: { ...tls, address: "127.0.0.1:0" } })),
+    log_level: topLevel(source, "log_level"),
+  });
 }
 
 function isInheritedByTrial(key: string): boolean {

@@ -9,12 +9,13 @@ import { chartConfig } from "../../openbao/config/chartConfig";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { readAdditionalConfig } from "../../openbao/config/configFiles";
 import { readJoinRoute, routeBypassingProxy } from "../../openbao/config/joinRoute";
-import { joinTrust, type JoinRoute } from "../../openbao/config/retryJoin";
+import { joinTrust, type JoinRoute, type RaftConfigOptions } from "../../openbao/config/retryJoin";
 import { standbyReadsSetting } from "../../openbao/config/standbyReads";
 import { haRaftConfig, standaloneConfig } from "../../openbao/config/targetValues";
 import { entryLimit } from "../../run/entrySize";
 import { effectiveValues, wantsRaft, type DesiredValues } from "../release";
 import { renderedConfig } from "../liveRelease";
+import { configValue } from "../../openbao/config/configValue";
 
 /**
  * The settings that determine the Raft config, in addition to the live server config. They come from the
@@ -41,25 +42,49 @@ export async function raftTarget(
   live: DesiredValues,
   largest: number,
 ): Promise<ServerConfig> {
+  const options = await raftOptions(kube, target, live, largest);
+  const raftOf = (source: ServerConfig) => chartConfig(source, effectiveValues(live), options);
+  const standalone = standaloneConfig(effectiveValues(live));
+  if (standalone !== undefined) return raftOf(standalone);
+  return existingRaftConfig(live) ?? raftOf(await defaultConfig(kube, target.namespace, target.release));
+}
+
+/**
+ * Returns the text that the chart is expected to render from the result of `raftTarget`.
+ * @param rendered what the chart has rendered for file storage, with its own additions and the results of templates
+ */
+export async function expectedRendering(
+  kube: KubeReader,
+  target: RaftTarget,
+  live: DesiredValues,
+  largest: number,
+  rendered: string,
+): Promise<string> {
+  // Without Helm values, the result for a text is a text.
+  return chartConfig(rendered, {}, await raftOptions(kube, target, live, largest)) as string;
+}
+
+async function raftOptions(
+  kube: KubeReader,
+  target: RaftTarget,
+  live: DesiredValues,
+  largest: number,
+): Promise<RaftConfigOptions> {
   const { namespace, release, replicas, performanceMultiplier, tls } = target;
   const [route, keepsStandbyReads] = await Promise.all([
     joinRoute(kube, { namespace, release, tls }, live),
     leavesStandbyReads(kube, target, live),
   ]);
-  const raftOf = (source: ServerConfig) =>
-    chartConfig(source, effectiveValues(live), {
-      namespace,
-      release,
-      replicas,
-      ...entryLimit(largest),
-      ...raftTiming(performanceMultiplier),
-      ...joinTrust(tls),
-      ...route,
-      keepsStandbyReads,
-    });
-  const standalone = standaloneConfig(effectiveValues(live));
-  if (standalone !== undefined) return raftOf(standalone);
-  return existingRaftConfig(live) ?? raftOf(await defaultConfig(kube, namespace, release));
+  return {
+    namespace,
+    release,
+    replicas,
+    ...entryLimit(largest),
+    ...raftTiming(performanceMultiplier),
+    ...joinTrust(tls),
+    ...route,
+    keepsStandbyReads,
+  };
 }
 
 /**
@@ -120,7 +145,9 @@ export function existingRaftConfig(release: DesiredValues): ServerConfig | undef
  * line and no final line break. Both are normalised, so that the text is what a user would copy into Git.
  */
 async function defaultConfig(kube: KubeReader, namespace: string, release: string): Promise<ServerConfig> {
-  return renderedConfig(
-    await kube.get<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`),
+  return configValue(
+    renderedConfig(
+      await kube.get<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`),
+    ),
   );
 }

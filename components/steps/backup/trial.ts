@@ -37,6 +37,11 @@ import { windowFor } from "../../openbao/inventory/readWindow";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
 import { NOTE } from "../../run/stepEvents";
 import { differsFromLiveServer, warnOfRestart, writeRestartNames } from "./liveDifferences";
+import { readRelease } from "../../release/releaseReader";
+import { expectedRendering } from "../../release/values/raftTarget";
+import { largestFile } from "../../run/entrySize";
+import { planConfigTrial, type ConfigTrial } from "../../server/configTrial";
+import { renderedText, rendersRaft } from "../../server/renderedConfig";
 
 interface TrialFacts extends OnNode, TestedStore, TrialComparison {
   entries: number;
@@ -53,6 +58,8 @@ interface TrialFacts extends OnNode, TestedStore, TrialComparison {
   terms: number;
   /** A keyed digest of the server's config and pod template. */
   setup: string;
+  /** A keyed digest of the config for Raft that OpenBao has accepted. */
+  raftConfig: string;
   /** True if the step ran no trial, because the last one still counts. The other fields are that trial's. */
   reused: boolean;
 }
@@ -134,10 +141,11 @@ async function readSecrets(ctx: StepContext): Promise<void> {
 async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
-  const [token, hmacKey, { pod0 }] = await Promise.all([
+  const [token, hmacKey, { pod0 }, raftConfig] = await Promise.all([
     ctx.token(),
     inventoryKey(kube, input.namespace),
     readServerState(ctx),
+    expectedRaftConfig(ctx),
   ]);
   const mounts = await mountsOfCopy(ctx.bao(`${input.release}-0`), token);
   const allowed = {
@@ -146,6 +154,7 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   };
   const { facts, migrated, control } = await runTrialMigration<Inventory>(ctx, {
     quiet: mounts.quiet,
+    raftConfig,
     node: pod0?.spec?.nodeName,
     read: async (bao) =>
       takeInventory(bao, token, {
@@ -178,7 +187,21 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     entries: migrated.entries.length,
     control: control !== undefined,
     changedByRestart,
+    raftConfig: raftConfig?.digest,
   };
+}
+
+/** Returns undefined if the Helm values for Raft are applied already. Step stop judges what the chart has rendered. */
+async function expectedRaftConfig(ctx: StepContext): Promise<ConfigTrial | undefined> {
+  const { kube, input, journal } = ctx;
+  const [isApplied, rendered, release, entries] = await Promise.all([
+    rendersRaft(ctx),
+    renderedText(ctx),
+    readRelease(kube, input),
+    journal.entries(),
+  ]);
+  if (isApplied) return undefined;
+  return planConfigTrial(ctx, await expectedRendering(kube, input, release, largestFile(entries), rendered));
 }
 
 /**

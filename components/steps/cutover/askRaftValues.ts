@@ -4,7 +4,7 @@
 // After: that tool has applied the Helm values for Raft, as the preview showed them. The server is still
 // running, and reads the new config at its next start. Until the data is copied, a placeholder in place of
 // vault.db (the guard) makes every start on Raft fail. Argo CD's automatic sync is paused.
-import { isSameConfig } from "../../openbao/config/sameConfig";
+import { isRenderedFrom } from "../../openbao/config/configValue";
 import { haRaftConfig } from "../../openbao/config/targetValues";
 import { deliveryOf } from "../../release/deliveryOf";
 import { keepFileConfig } from "../../release/pause/fileConfig";
@@ -117,7 +117,7 @@ async function describeMissingValues(ctx: StepContext): Promise<string | undefin
   const { statefulSet, valuesSelectRaft } = await readServerState(ctx);
   if (!valuesSelectRaft) return "the server's ConfigMap still selects file storage";
   const wanted = haRaftConfig(await raftValuesToApply(ctx.kube, ctx.input.namespace)) ?? "";
-  if (!isSameConfig(await renderedText(ctx), wanted))
+  if (!isRenderedFrom(await renderedText(ctx), wanted))
     return "the config in the server's ConfigMap differs from server.ha.raft.config in the values that are shown above";
   const replicas = statefulSet.spec?.replicas ?? 0;
   if (replicas > 1)

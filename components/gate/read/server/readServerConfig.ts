@@ -23,6 +23,7 @@ import { missingPaths, type VolumePath } from "../../../openbao/config/volumePat
 import { effectiveValues, type DesiredValues } from "../../../release/release";
 import { at, textAt } from "../../../cluster/fields";
 import { clean } from "../../../cluster/text";
+import { refuseJsonAfterAddedLine } from "../../../openbao/config/configValue";
 
 /** A config file that the server reads in addition to the one in the chart's ConfigMap. */
 export interface ConfigFileView {
@@ -112,7 +113,8 @@ export function serverConfigView(
   const rendered = renderedText(configMap) ?? "";
   const running = attempt(() => mergedConfig([rendered, ...texts])).value ?? rendered;
   const fault = attempt(() => {
-    chartConfig(source, values, { ...options, ...joinTrust(options.tls) });
+    const raft = chartConfig(source, values, { ...options, ...joinTrust(options.tls) });
+    refuseJsonAfterAddedLine(raft, rendered, textAt(configMap, "metadata", "labels", "helm.sh/chart"));
     assertRaftCompatible(mergedConfig([source, ...texts]));
   }).fault;
   const renderedFault = attempt(() => assertRaftCompatible(running)).fault;

@@ -1,0 +1,55 @@
+// How the real OpenBao judges a server config in jobs/tryConfig.sh.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { dryStartConfig } from "../../components/openbao/config/loopbackConfig";
+import { toolPath } from "../../rehearsal/tools/tools";
+import { JobScript, type ScriptRun } from "../support/jobScript";
+
+const raft = (more = ""): string => `storage "raft" {\n  path = "/none"\n  ${more}\n}\n`;
+const TLS = 'listener "tcp" {\n  tls_cert_file = "/none/tls.crt"\n  tls_key_file = "/none/tls.key"\n}\n';
+
+function judge(config: string, started = config, hasFiles = true): ScriptRun {
+  const job = new JobScript("configTrial.sh");
+  const dryStart = dryStartConfig(started, () => hasFiles).replace("/scratch", join(job.dir, "work"));
+  return job.run(`exec "${toolPath("bao")}" "$@"`, { "config-0.hcl": config, "dry-start.json": dryStart });
+}
+
+describe("OpenBao's verdict on a server config", function () {
+  this.timeout(60_000);
+
+  for (const [title, config] of Object.entries({
+    "an unknown setting": `${raft('performance_multiplier = 1\n  max_entry_size = "2097152"')}unknown = true\n`,
+    JSON: '\n{"storage": {"raft": {"path": "/none"}}}',
+    "a seal, without contacting it": `${raft()}seal "transit" {\n  address = "http://127.0.0.1:1"\n  token = "env://NONE"\n}\n`,
+    "a certificate that only the real pod has": raft() + TLS,
+    "an interface that only the real pod has": `${raft()}api_addr = "{{ GetInterfaceIP \`none0\` }}"\n`,
+  }))
+    it(`accepts ${title}`, () => assert.deepEqual(judge(config, config, false).result, { accepted: true }));
+
+  for (const [config, reason] of [
+    [
+      `disable_mlock = true\ndisable_mlock = true\n${raft()}`,
+      /^The argument disable_mlock at 2:1 was already set/,
+    ],
+    [raft() + TLS, /tls\.crt: no such file/],
+    [raft('max_entry_size = "large"'), /storage of type raft/],
+    [`${raft()}log_level = "loud"\n`, /log level/],
+  ] as const)
+    it(`refuses with ${reason.source} (F130)`, () => {
+      const { code, result } = judge(config);
+      assert.match(String(result["said"]), reason);
+      assert.equal(code, 25);
+    });
+
+  for (const config of [
+    "token = hunter2\n",
+    'token "hunter2"\n',
+    'max_lease_ttl = "hunter2"\n',
+    'ui = "hunter2"\n',
+  ])
+    it(`quotes no value of ${config.trim()}`, () => {
+      const { code, output } = judge(config, "");
+      assert.equal(code, 25);
+      assert.doesNotMatch(output, /hunter2/);
+    });
+});
