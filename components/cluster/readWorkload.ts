@@ -13,7 +13,7 @@ import { hookDelay, hookView, type HookDelay, type HookView } from "./postStartH
 import { readinessRejectsSealed } from "./readinessProbe";
 import { restartControllers } from "./restartMarkers";
 import { selectorMatchesLabels } from "./selector";
-import { serverContainer, serverToken } from "./serverContainer";
+import { isFromVaultChart, serverContainer, serverToken } from "./serverContainer";
 
 export interface TolerationView {
   readonly key?: string;
@@ -45,6 +45,7 @@ export interface StatefulSetView {
   readonly updateStrategy: string;
   /** Controllers such as Reloader, which change the pod template when a ConfigMap or Secret changes. */
   readonly restartControllers: readonly string[];
+  readonly isFromVaultChart: boolean;
   readonly podManagementPolicy: string;
   readonly serviceName: string;
   readonly podLabels: Readonly<Record<string, string>>;
@@ -161,6 +162,7 @@ export function statefulSetView(live: unknown): StatefulSetView {
     updateRevision: textAt(object, "status", "updateRevision") ?? "",
     updateStrategy: textAt(spec, "updateStrategy", "type") ?? "RollingUpdate",
     restartControllers: restartControllers(object),
+    isFromVaultChart: isFromVaultChart(pod),
     podManagementPolicy: textAt(spec, "podManagementPolicy") ?? "OrderedReady",
     serviceName: textAt(spec, "serviceName") ?? "",
     podLabels: labels,

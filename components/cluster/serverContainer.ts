@@ -54,3 +54,9 @@ export function runsOwnCode(spec: V1PodSpec | undefined): boolean {
     serverContainer(containers)?.lifecycle?.postStart !== undefined
   );
 }
+
+/** Returns true if HashiCorp's Vault chart has rendered this pod spec. That chart names the server's container "vault". */
+export function isFromVaultChart(pod: unknown): boolean {
+  const names = listAt(pod, "containers").map((one) => textAt(one, "name"));
+  return names.includes("vault") && !names.includes("openbao");
+}

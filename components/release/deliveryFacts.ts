@@ -114,6 +114,8 @@ export interface DetectedDelivery {
    * does not exist.
    */
   readonly helm?: string;
+  /** The namespace in which Helm keeps the release, if that is not the server's. */
+  readonly helmNamespace?: string;
   /** The subcharts of that release, if it has any. This program cannot upgrade it then. */
   readonly subcharts?: readonly string[];
   /** A description of any other tool that deploys the chart, such as Argo CD. */

@@ -33,7 +33,10 @@ export async function readDelivery(kube: KubeReader, name: ReleaseName): Promise
   const revisions = await helmRevisions(kube, { namespace, name: inHelm });
   const newest = revisions.at(-1);
   const tool = await detectDeploymentTool(kube, name, object, newest?.secret);
+  const helmNamespace =
+    labelsAt(object, "metadata", "annotations")["meta.helm.sh/release-namespace"] ?? namespace;
   return {
+    ...(newest === undefined && helmNamespace !== namespace && { helmNamespace }),
     ...(newest !== undefined && { helm: `revision ${newest.revision}, ${newest.status}` }),
     ...(tool === undefined ? detectSubcharts(deployedOf(revisions)) : { tool }),
     ...((tool !== undefined || usesDelivery("argocd", name)) && (await detectApplication(kube, name))),
@@ -45,7 +48,7 @@ export function likelyDelivery(detected: DetectedDelivery): Delivery | undefined
   const { flux, application, tool, helm } = detected;
   if (flux !== undefined) return "flux";
   if (application !== undefined) return "argocd";
-  if (tool !== undefined || detected.subcharts !== undefined) return "external";
+  if ((tool ?? detected.subcharts ?? detected.helmNamespace) !== undefined) return "external";
   return helm === undefined ? undefined : "helm";
 }
 

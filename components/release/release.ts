@@ -1,5 +1,6 @@
 import { record } from "../openbao/openBaoStatus";
 import type { Delivery } from "../config/deliveryConfig";
+import type { Remedy } from "../config/remedy";
 
 /**
  * The release that installs the server, as steps and checks see it. Each delivery builds it from its own
@@ -41,6 +42,8 @@ export interface LastApply {
   /** "True", "False" or "Unknown", as in a Kubernetes condition. Undefined if nothing is reported yet. */
   readonly ready?: string | undefined;
   readonly reason?: string | undefined;
+  /** Present if the last apply has not succeeded, and no controller will try it again. */
+  readonly stuck?: { readonly found: string; readonly remedy: Remedy };
   /** True if the chart's objects were applied, even if the release is not reported as ready yet. */
   readonly hasAppliedObjects: boolean;
   /** A number that rises with each change of the release. */

@@ -133,13 +133,16 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F33: [
     "The data volume has too few free bytes or inodes for a copy of the file storage or for the new store, or is not writable.",
-    "Enlarge the PersistentVolumeClaim, or remove files that do not belong to OpenBao. Check that the server's user can write to the volume.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F131), or remove files that do not belong to OpenBao. Check that the server's user can write to the volume.",
   ],
   F34: [
     "The data volume of a Raft node is nearly full.",
-    "Enlarge the PersistentVolumeClaim. Do not delete the old file storage before stage land, because a rollback needs it.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F131). Do not delete the old file storage before stage land, because a rollback needs it.",
   ],
-  F35: ["An audit volume is full.", "Enlarge the PersistentVolumeClaim, or move old logs off the volume."],
+  F35: [
+    "An audit volume is full.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F131), or move old logs off the volume.",
+  ],
   F36: [
     "A server cannot create or write its audit log.",
     "Make sure that the log's folder exists, and that the folder and the file belong to the server's user.",
@@ -456,6 +459,14 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "OpenBao does not accept the server config that the chart renders for Raft, so the server would not start after the cutover.",
     "Correct the setting that OpenBao's message names: docs/troubleshooting.md#openbao-does-not-accept-the-config.",
   ],
+  F131: [
+    "A claim of the first server is larger than the StatefulSet's claim template, from which the followers get their volumes.",
+    "Enlarge the template, too: docs/troubleshooting.md#the-first-claim-is-larger-than-the-template.",
+  ],
+  F132: [
+    "OpenBao was installed with HashiCorp's Vault chart, whose pods have other paths and variables.",
+    "Switch to the official chart first: docs/troubleshooting.md#openbao-runs-on-hashicorps-chart.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",
@@ -618,7 +629,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I34: [
     "A full audit volume blocks every request.",
-    "Enlarge the PersistentVolumeClaim, or move old logs off the volume.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F131), or move old logs off the volume.",
   ],
   I35: [
     "The release has a different number of replicas than the step expects. For example, the chart renders three replicas if `replicas` is a string.",

@@ -50,6 +50,8 @@ export interface Discovered extends FoundServer {
   readonly application?: string;
   /** True if plain Helm has installed a chart with subcharts. */
   readonly hasSubcharts?: boolean;
+  /** The namespace in which plain Helm keeps the release, if that is not the server's. */
+  readonly helmNamespace?: string;
   /** Where the tool takes the Helm values from, if the delivery can tell. So far only Argo CD's can. */
   readonly argoCd?: ValuesSource;
   readonly storage?: string;
@@ -123,6 +125,8 @@ export async function discover(
     ...(delivery && { delivery }),
     ...(deliveryFacts?.application && { application: deliveryFacts.application }),
     ...(deliveryFacts?.subcharts && { hasSubcharts: true }),
+    ...(deliveryFacts?.helmNamespace &&
+      !deliveryFacts.tool && { helmNamespace: deliveryFacts.helmNamespace }),
     ...(argoCd && { argoCd }),
     ...(storage && { storage }),
     ...((hasTls === true || tls) && { tls: tls ?? {} }),

@@ -42,6 +42,8 @@ import {
 import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack";
 import { addIgnoreRules } from "../../cluster/gitIgnore";
 import { acceptsOneNode } from "./roomQuestion";
+import { isFromVaultChart } from "../../cluster/serverContainer";
+import { SWITCH_CHART, VAULT_CHART } from "../../gate/vaultChart";
 
 const USAGE = `npm run init -- [options]
   (with the installed package: npx openbao-raft-migration init)
@@ -329,6 +331,11 @@ function findServer(config: MigrationConfig, { namespace, release }: Flags): Pro
     );
     const where = `context ${clean(context)}${namespace === undefined ? "" : `, namespace ${namespace},`}`;
     if (named.length === 0) {
+      const onVaultChart = (await findServers(kube, namespace, isFromVaultChart)).filter(
+        (one) => release === undefined || one.release.startsWith(release),
+      );
+      if (onVaultChart.length > 0)
+        return `${where} has ${onVaultChart.map(serverName).join(", ")}, installed by ${VAULT_CHART}. ${SWITCH_CHART}`;
       const others =
         search.value.length === 0 ? "" : ` named ${release}, only ${search.value.map(serverName).join(", ")}`;
       return `${where} has no server installed by OpenBao's Helm chart${others}. Search elsewhere with --context or --namespace.`;
@@ -357,7 +364,10 @@ async function chooseServer(servers: readonly FoundServer[]): Promise<FoundServe
 function describeServer(found: Discovered, given: Answers): string[] {
   const { context, helmRelease, delivery, storage, tls, seal, autoUnseal, keySecret } = found;
   const server = [seal && `OpenBao ${seal.version}`, storage && `storage ${storage}`, tls ? "TLS" : "no TLS"];
-  const tool = found.hasSubcharts ? "Helm with subcharts (delivery external)" : found.application;
+  const obstacle = found.hasSubcharts
+    ? "with subcharts"
+    : found.helmNamespace && `in namespace ${clean(found.helmNamespace)}`;
+  const tool = obstacle ? `Helm ${obstacle} (delivery external)` : found.application;
   const rows = {
     Installed:
       delivery === undefined

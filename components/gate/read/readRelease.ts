@@ -1,5 +1,5 @@
 import { hasValuesRecord } from "../../release/values/originalValues";
-import { effectiveValues, type Release } from "../../release/release";
+import { effectiveValues, type LastApply, type Release } from "../../release/release";
 import { clean } from "../../cluster/text";
 import { at, booleanAt, textAt } from "../../cluster/fields";
 import { isMarked } from "../../release/pause/pauseRecord";
@@ -33,6 +33,7 @@ export interface ReleaseView extends HelmReleaseView {
   /** Status of the condition Ready; absent before the first reconciliation. */
   readonly ready?: string;
   readonly readyReason: string;
+  readonly stuck?: LastApply["stuck"];
   readonly mode: "standalone" | "raft" | "ha-without-raft" | "dev" | "off";
   readonly haReplicas: ScalarView;
   readonly imageTag: ScalarView;
@@ -71,7 +72,7 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
   const values = effectiveValues(release);
   const server = at(values, "server");
 
-  const { generation, observedGeneration, ready, reason } = release.lastApply;
+  const { generation, observedGeneration, ready, reason, stuck } = release.lastApply;
   return {
     suspended: release.suspended,
     pausedByUs: isMarked(release),
@@ -80,6 +81,7 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
     observedGeneration,
     ready: ready && clean(ready),
     readyReason: clean(reason ?? ""),
+    ...(stuck && { stuck }),
     mode: modeOf(server),
     haReplicas: scalar(at(server, "ha", "replicas")),
     imageTag: scalar(at(server, "image", "tag")),

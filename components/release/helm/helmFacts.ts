@@ -1,5 +1,11 @@
 import { KubeError } from "../../cluster/kubeClient";
-import { appliedBy, appliedByFlux, type DeliveryFacts, blockedBySubcharts } from "../deliveryFacts";
+import {
+  appliedBy,
+  appliedByFlux,
+  type DeliveryFacts,
+  blockedBySubcharts,
+  UPGRADE_YOURSELF,
+} from "../deliveryFacts";
 import { readPlainHelmRelease, foreignRevisions, reviewRevision } from "./plainHelmRelease";
 import { plainRelease } from "../record/helmName";
 import { HELM_PERMISSIONS, TOOL_READS, HELM_INGRESS_PERMISSIONS } from "./helmPermissions";
@@ -69,12 +75,16 @@ export const helmFacts: DeliveryFacts = {
   // A killed run of this program leaves the release half upgraded.
   isApplied: (release) => release.lastApply.ready === "True",
 
-  fits({ flux, helm, tool, application, subcharts }, _name, hasBegun) {
+  fits({ flux, helm, tool, application, subcharts, helmNamespace }, _name, hasBegun) {
     if (flux !== undefined) return appliedByFlux(flux);
     // Most deployment tools also leave a Helm release record, so the record does not prove that plain Helm is
     // used. Such a tool would restore the old values after the migration.
     if (tool !== undefined && (helm === undefined || !hasBegun)) return appliedBy({ tool, application });
     if (subcharts !== undefined && !hasBegun) return blockedBySubcharts(subcharts);
+    if (helmNamespace !== undefined) {
+      const found = `Helm keeps the release in namespace "${helmNamespace}", and this program upgrades only a release in the server's namespace`;
+      return { fits: false, found, remedy: UPGRADE_YOURSELF };
+    }
     return helm === undefined
       ? { fits: undefined, found: "Helm has no release of this name" }
       : { fits: true, found: helm };

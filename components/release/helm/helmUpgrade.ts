@@ -20,6 +20,7 @@ import { HelmError, helmVersion, runHelm, upgradeArgs, type HelmTarget } from ".
 import { secretsPath } from "../../cluster/paths";
 import { helm } from "../../config/commands";
 import { repeatAfterLoss } from "../../cluster/link/linkWatch";
+import { settleRelease } from "./plainHelmRelease";
 
 /**
  * How long a revision that this program started may stay pending before its Helm process is considered dead.
@@ -138,32 +139,36 @@ async function conflictArgs(newest: HelmRevision, timeoutMs: number): Promise<st
 export async function endPending(ctx: StepContext, waitSeconds = PENDING_SECONDS): Promise<HelmRevision[]> {
   const readRevisions = () => helmRevisions(ctx.kube, plainRelease(ctx.input));
   const first = await readRevisions();
-  if (!first.some(isPending)) return first;
+  if (pendingOf(first) === undefined) return first;
   const limit = Math.min(waitSeconds, ctx.input.podTimeoutSeconds);
   try {
     return await until<HelmRevision[]>("Helm to finish its work on the release", limit, async () => {
       const seen = await readRevisions();
-      const pending = seen.find(isPending);
+      const pending = pendingOf(seen);
       return pending === undefined
         ? { value: seen }
         : { seen: `revision ${pending.revision} ${pending.status}` };
     });
   } catch {
-    // Ignore the failed wait. The code below handles the revisions that are still pending.
+    // Ignore the failed wait. The code below handles a revision that is still pending.
   }
-  for (const pending of (await readRevisions()).filter(isPending)) {
+  const revisions = await readRevisions();
+  const pending = pendingOf(revisions);
+  if (pending !== undefined) {
     if (!pending.ours) {
       throw new Refused(
         `somebody else is changing the Helm release: revision ${pending.revision} is ${pending.status}, and Helm refuses other upgrades until it ends`,
         "F54",
-        [
-          "Wait for that operation to end. If it was killed, return to the revision before it:",
-          helm(["rollback", plainRelease(ctx.input).name]),
-        ],
+        settleRelease(ctx.input, pending, deployedOf(revisions)),
       );
     }
     const ended = withStatus(pending, "failed", "openbao-raft-migration: the run that began it was killed");
     await ctx.kube.replace(`${secretsPath(ctx.input.namespace)}/${ended.metadata?.name}`, ended);
   }
   return readRevisions();
+}
+
+/** As in Helm, only the newest revision counts. One that a rollback has replaced keeps its pending status for ever. */
+function pendingOf(revisions: readonly HelmRevision[]): HelmRevision | undefined {
+  return revisions.slice(-1).find(isPending);
 }

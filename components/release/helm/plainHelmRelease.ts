@@ -1,7 +1,7 @@
 import type { KubeReader } from "../../cluster/kubeClient";
 import { plainRelease } from "../record/helmName";
 import type { ReleaseName, Release } from "../release";
-import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord";
+import { deployedOf, helmRecord, helmRevisions, isPending, type HelmRevision } from "../record/helmRecord";
 import { kubectl, helm } from "../../config/commands";
 import type { Remedy } from "../../config/remedy";
 import { PAUSE_SECRET, storedState } from "../pause/pauseSecret";
@@ -25,6 +25,37 @@ export function reviewRevision(name: ReleaseName, others: string): Remedy {
     helm(["get", "values", plainRelease(name).name]),
     "If they may stay, accept the revision:",
     kubectl(["annotate", "secret", PAUSE_SECRET, "--overwrite", `${REVISION_ANNOTATION}=${newest}`]),
+  ];
+}
+
+/**
+ * Returns instructions for a release whose newest revision is not deployed. A rollback is the only operation that Helm
+ * accepts in each such state. It names its revision, because the previous one may have failed too, or may not exist.
+ */
+export function settleRelease(
+  name: ReleaseName,
+  newest: HelmRevision,
+  deployed: HelmRevision = newest,
+): Remedy {
+  const release = plainRelease(name).name;
+  const applyAgain = helm(["rollback", release, String(newest.revision)]);
+  return [
+    isPending(newest)
+      ? "If that Helm command is still running, wait for it. If it was killed, the status never changes by itself. This shows when it began:"
+      : "This shows what went wrong:",
+    helm(["history", release]),
+    ...(deployed.revision === newest.revision
+      ? [
+          "Helm has no deployed revision to return to, so apply this one again. Do not uninstall the release:",
+          applyAgain,
+        ]
+      : [
+          `To keep the changes of revision ${newest.revision}, which you must do if the server already runs a newer OpenBao from it, apply it again:`,
+          applyAgain,
+          "Or undo them, by returning to the last deployed revision:",
+          helm(["rollback", release, String(deployed.revision)]),
+        ]),
+    "The server keeps running, unless its update strategy is RollingUpdate and its pod template changes.",
   ];
 }
 
@@ -58,6 +89,12 @@ export async function readPlainHelmRelease(
     lastApply: {
       ready: isDeployed ? "True" : "False",
       reason: newest.status,
+      ...(!isDeployed && {
+        stuck: {
+          found: `revision ${newest.revision} has the status ${newest.status}`,
+          remedy: settleRelease(name, newest, deployed),
+        },
+      }),
       hasAppliedObjects: isDeployed,
       generation: newest.revision,
       observedGeneration: newest.revision,

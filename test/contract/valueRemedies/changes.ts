@@ -89,6 +89,10 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   "server.dataStorage.enabled": set(true, /^\+.*(?:volumeClaimTemplates|volumeMounts\[data\])/, {
     "server.dataStorage.enabled": false,
   }),
+  "server.dataStorage.size": set("20Gi", /volumeClaimTemplates.*requests\.storage=/),
+  "server.auditStorage.size": set("20Gi", /volumeClaimTemplates.*requests\.storage=/, {
+    "server.auditStorage.enabled": true,
+  }),
   "server.extraArgs": set(null, /containers\[openbao\]\.args/, { "server.extraArgs": "-config=/more.hcl" }),
   "server.extraContainers": add([{ name: "added" }]),
   "server.extraEnvironmentVars": set({ NO_PROXY: ".openbao-internal" }, /^\+.*env\[NO_PROXY\]/),

@@ -17,9 +17,10 @@ import { amount } from "../../../cluster/text";
 import { docsPath, helm, kubectl, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
-import { isPausedBeforeStop } from "../../progress";
+import { hasLeftOldStore, isPausedBeforeStop } from "../../progress";
 import { valueOr, type Observed } from "../../read/observed";
 import type { ClusterState } from "../../read/clusterState";
+import { SWITCH_CHART, VAULT_CHART } from "../../vaultChart";
 
 const FIND_SERVER: readonly RemedyPart[] = [
   "Find OpenBao's StatefulSet, and put its namespace and name into the config keys namespace and release. If it is not listed, check the config key context.",
@@ -126,6 +127,26 @@ export const baseChecks: readonly Check[] = [
     },
     remedy: [...FIND_SERVER, "Do not rename the release to fit the config: that would uninstall OpenBao."],
   },
+  {
+    id: "official-chart",
+    stage: "every",
+    hazard: {
+      ids: ["F132"],
+      loss: "the program expects the paths and variables of OpenBao's chart, so the server may stay down after the cutover",
+    },
+    severity: "block",
+    waivable: true,
+    explains: "all",
+    observe: "the name of the server's container",
+    judge: (state, { release }) => {
+      if (valueOr(state.release, undefined)?.pausedByUs === true || hasLeftOldStore(state))
+        return notApplicable("the cutover has begun");
+      return valueOr(state.statefulSet, undefined)?.isFromVaultChart === true
+        ? fail(`StatefulSet ${release} comes from ${VAULT_CHART}`, "the official OpenBao chart")
+        : notApplicable("HashiCorp's chart was not found");
+    },
+    remedy: SWITCH_CHART,
+  },
   // See helm-controller#1559.
   {
     id: "release-settled",
@@ -136,7 +157,9 @@ export const baseChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the HelmRelease's Ready condition, generation and observed generation",
+    explains: ["helm-renders-same"],
+    observe:
+      "the HelmRelease's Ready condition, generation and observed generation, or the status of Helm's newest revision",
     judge: (state, config) => {
       const { release } = state;
       const expected = "a release whose Ready condition is True for its newest generation";
@@ -157,6 +180,12 @@ export const baseChecks: readonly Check[] = [
               )
             : pass("suspended by someone", expected);
         }
+        if (value.stuck !== undefined)
+          return fail(
+            value.stuck.found,
+            "a Helm release whose newest revision is deployed",
+            value.stuck.remedy,
+          );
         const generations = `generation ${value.generation ?? "?"}, observed ${value.observedGeneration ?? "none"}`;
         return value.ready === "True" && value.generation === value.observedGeneration
           ? pass(`Ready, ${generations}`, expected)

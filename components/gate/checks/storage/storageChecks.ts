@@ -28,6 +28,7 @@ import type { Remedy } from "../../../config/remedy";
 import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
 import { bytesOf } from "../../../cluster/fields";
 import { serverValues } from "../../valuesRemedy";
+import { claimSizeCheck } from "./claimSizeCheck";
 
 const GIB = 1024 ** 3;
 /**
@@ -295,6 +296,7 @@ export const storageChecks: readonly Check[] = [
     }),
     remedy: `Create a PersistentVolume for each claim of each follower. To count them, this check needs permission to list persistentvolumes (${docsPath("security.md#kubernetes-permissions")}).`,
   },
+  claimSizeCheck,
   // See openbao-helm 81a328b, 33bdef7; vault-helm#658.
   {
     id: "immutable-fields",
@@ -384,7 +386,7 @@ export const storageChecks: readonly Check[] = [
       });
     },
     remedy: ({ release }) =>
-      `Expand the claim data-${release}-0 before the cutover. Its StorageClass must have allowVolumeExpansion.`,
+      `Expand the claim data-${release}-0 before the cutover. Its StorageClass must have allowVolumeExpansion. The next preview then shows how the followers get the same size.`,
   },
   // See vault#18943; kubriX#519.
   {

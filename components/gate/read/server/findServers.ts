@@ -14,20 +14,28 @@ export interface FoundServer {
 
 /**
  * Lists the StatefulSets of the OpenBao chart in one namespace, or in all namespaces if none is given.
+ * @param isServer tests the spec of their pods, to find those of another chart
  * @throws KubeError if the request fails
  */
-export async function findServers(kube: KubeReader, namespace?: string): Promise<FoundServer[]> {
+export async function findServers(
+  kube: KubeReader,
+  namespace?: string,
+  isServer: (pod: unknown) => boolean = hasOpenBaoContainer,
+): Promise<FoundServer[]> {
   const path = namespace === undefined ? "/apis/apps/v1/statefulsets" : statefulSetsPath(namespace);
   return (await kube.list<KubeObject>(path))
     .filter((set) => {
       const pod = at(set, "spec", "template");
-      const hasServer = listAt(pod, "spec", "containers").some((one) => textAt(one, "name") === "openbao");
-      return hasServer && labelsAt(pod, "metadata", "labels")["component"] === "server";
+      return isServer(at(pod, "spec")) && labelsAt(pod, "metadata", "labels")["component"] === "server";
     })
     .map((set) => ({
       namespace: namespace ?? textAt(set, "metadata", "namespace") ?? "",
       release: nameOf(set),
     }));
+}
+
+function hasOpenBaoContainer(pod: unknown): boolean {
+  return listAt(pod, "containers").some((one) => textAt(one, "name") === "openbao");
 }
 
 /**

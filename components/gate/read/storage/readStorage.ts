@@ -12,6 +12,8 @@ export interface ClaimView {
   readonly volume: string;
   readonly storageClass: string;
   readonly size: string;
+  /** The size of the bound volume, which may exceed the requested `size`. */
+  readonly capacity?: string;
   readonly accessModes: readonly string[];
   readonly terminating: boolean;
   /** RFC 3339. */
@@ -28,6 +30,7 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
     const ordinal = ordinalOf(name, `${template}-${release}`);
     if (ordinal === undefined) continue;
     const createdAt = textAt(object, "metadata", "creationTimestamp");
+    const capacity = textAt(object, "status", "capacity", "storage");
     return {
       name,
       uid: textAt(object, "metadata", "uid") ?? "",
@@ -39,6 +42,7 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
       size: textAt(object, "spec", "resources", "requests", "storage") ?? "",
       accessModes: textsAt(object, "spec", "accessModes"),
       terminating: at(object, "metadata", "deletionTimestamp") !== undefined,
+      ...(capacity !== undefined && { capacity }),
       ...(createdAt !== undefined && { createdAt }),
     };
   }

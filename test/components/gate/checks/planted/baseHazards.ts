@@ -3,11 +3,24 @@ import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRe
 import { helmFixture, NS, RELEASE, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
 import { OF_THE_RELEASE } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 
 const unseen = (release: object) =>
   mergePatch(release, { status: { observedGeneration: 0 } }) as Record<string, unknown>;
 
 export const baseHazards: readonly PlantedHazard[] = [
+  {
+    check: "official-chart",
+    title: "OpenBao on HashiCorp's chart (F132)",
+    plant: (fixture) => {
+      const [server] = fixture.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template.spec!.containers;
+      fixture.patch(STATEFUL_SET, {
+        spec: { template: { spec: { containers: [{ ...server, name: "vault" }] } } },
+      });
+    },
+    found: /HashiCorp's Vault chart/,
+    remedy: /official OpenBao chart/,
+  },
   {
     check: "release-settled",
     title: "another chart in a HelmRelease that somebody suspended (F54)",

@@ -24,6 +24,16 @@ export const freeVolume = (fixture: GateFixture, name: string, spec: object) =>
 
 export const storageHazards: readonly PlantedHazard[] = [
   {
+    check: "follower-claim-size",
+    title: "a data claim that was enlarged (F131)",
+    plant: (fixture) =>
+      fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
+        spec: { resources: { requests: { storage: "11Gi" } } },
+      }),
+    found: /data-openbao-0 has 11Gi, but each follower would request 10Gi/,
+    remedy: /--cascade=orphan.*dataStorage: \{ size: "11Gi" \}/s,
+  },
+  {
     check: "data-claim-bound",
     title: "a data claim that lost its volume (F37)",
     plant: (fixture) =>

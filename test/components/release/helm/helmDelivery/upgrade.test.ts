@@ -146,6 +146,12 @@ describe("delivery by Helm itself", () => {
     assert.ok(helm.calls[0]!.args.includes("openbao-raft-migration=v6"));
   });
 
+  it("ignores a pending revision that a Helm rollback has replaced", async () => {
+    const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
+    fixture.has({ revision: 3, status: "pending-upgrade" });
+    assert.equal((await fixture.runAs(flip)).result, "done");
+  });
+
   it("lets a pending revision of somebody else be, and refuses (F54)", async () => {
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
     // It was there when the release was paused, as far as the revision tells: only its state is wrong.

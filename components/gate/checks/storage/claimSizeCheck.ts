@@ -1,0 +1,96 @@
+import { bytesOf } from "../../../cluster/fields";
+import type { ClaimTemplateView } from "../../../cluster/readWorkload";
+import { docsPath, kubectl } from "../../../config/commands";
+import type { MigrationConfig } from "../../../config/configSchema";
+import type { Remedy } from "../../../config/remedy";
+import { hasLanded, hasLeftOldStore } from "../../progress";
+import { valueOr } from "../../read/observed";
+import type { ClaimView } from "../../read/storage/readStorage";
+import { serverValues } from "../../valuesRemedy";
+import { withFollowersDue } from "../../withFollowersDue";
+import { fail, notApplicable, type Check } from "../check";
+import { applyValues } from "../remedyParts";
+
+/** Several provisioners round a small request up to this capacity, and do the same for the followers. */
+const ROUNDED_UP_BYTES = 10 * 1024 ** 3;
+const MANUAL = docsPath("troubleshooting.md#the-first-claim-is-larger-than-the-template");
+
+interface GrownClaim {
+  readonly template: ClaimTemplateView;
+  readonly size: string;
+}
+
+export const claimSizeCheck: Check = {
+  id: "follower-claim-size",
+  stage: "every",
+  hazard: {
+    ids: ["F131"],
+    loss: "the followers' volumes fill up before the first server's does, although each server needs the same room",
+  },
+  severity: "warn",
+  waivable: true,
+  followersOnly: true,
+  observe:
+    "the request and the capacity of the first server's claims, compared with the StatefulSet's claim templates",
+  judge: withFollowersDue((state, config) => {
+    const grown = (valueOr(state.statefulSet, undefined)?.claimTemplates ?? []).flatMap((template) => {
+      const first = valueOr(state.claims, []).find(
+        (one) => one.template === template.name && one.ordinal === 0,
+      );
+      const size = first && sizeOf(first);
+      return size !== undefined && bytes(size) > bytes(template.size) ? [{ template, size }] : [];
+    });
+    if (grown.length === 0) return notApplicable("no claim is known to be larger than its template");
+    const found = grown.map(
+      ({ template, size }) =>
+        `claim ${template.name}-${config.release}-0 has ${size}, but each follower would request ${template.size}`,
+    );
+    const isPaused =
+      valueOr(state.release, undefined)?.pausedByUs === true || (hasLeftOldStore(state) && !hasLanded(state));
+    return fail(
+      found.join("; "),
+      "claim templates that are as large as the first server's claims",
+      isPaused ? enlargeFollowers(grown, config) : enlargeTemplates(grown, config),
+    );
+  }),
+  remedy: `Give the claim templates the size of the first server's claims (${MANUAL}). The finding has the commands.`,
+};
+
+function bytes(quantity: string): number {
+  return bytesOf(quantity) ?? 0;
+}
+
+/** Returns the claim's request, or its capacity if rounding does not explain the difference. */
+function sizeOf({ size, capacity = size }: ClaimView): string {
+  return bytes(capacity) > Math.max(ROUNDED_UP_BYTES, 1.25 * bytes(size)) ? capacity : size;
+}
+
+function enlargeTemplates(grown: readonly GrownClaim[], config: MigrationConfig): Remedy {
+  return [
+    "Kubernetes cannot change a claim template, so delete the StatefulSet without its pod. The server keeps running:",
+    kubectl(["delete", "statefulset", config.release, "--cascade=orphan"]),
+    "Then set these Helm values at once, because nothing replaces the pod until they are applied:",
+    ...serverValues(
+      config,
+      grown.map(({ template, size }) => `${template.name}Storage: { size: ${JSON.stringify(size)} }`),
+    ),
+    applyValues(config),
+    `If your tool restores deleted objects by itself, read ${MANUAL} first.`,
+  ];
+}
+
+function enlargeFollowers(grown: readonly GrownClaim[], { release, replicas }: MigrationConfig): Remedy {
+  return [
+    `Leave the StatefulSet as it is until stage land has passed (${MANUAL}). Enlarge the followers' claims once stage replicas has created them. Their StorageClass must have allowVolumeExpansion:`,
+    ...grown.map(({ template, size }) => {
+      const claims = Array.from({ length: replicas - 1 }, (_, at) => `${template.name}-${release}-${at + 1}`);
+      return kubectl([
+        "patch",
+        "pvc",
+        ...claims,
+        "-p",
+        JSON.stringify({ spec: { resources: { requests: { storage: size } } } }),
+      ]);
+    }),
+  ];
+}

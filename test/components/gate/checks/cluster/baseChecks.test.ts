@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { likelyDelivery, readDelivery } from "../../../../../components/release/detectDelivery";
+import { helmFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { NAME } from "../../../../support/fixtures/helmFixture";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
+import { gateFindings } from "../../../../support/gateRow";
+
+const HELM = { delivery: "helm" };
+const rollbacks = (findings: string): string[] | null => findings.match(/(?<=rollback openbao )\d+/g);
+
+describe("the findings about a plain Helm release", () => {
+  for (const status of ["pending-upgrade", "pending-rollback", "failed"])
+    it(`name the newest and the last deployed revision if it is ${status}`, async () => {
+      const fixture = helmFixture();
+      fixture.kube.put(revisionPath(4), releaseSecret({ revision: 4, status: "failed" }));
+      fixture.kube.put(revisionPath(5), releaseSecret({ revision: 5, status }));
+      assert.deepEqual(rollbacks(await gateFindings(fixture, HELM)), ["5", "3"]);
+    });
+
+  for (const status of ["pending-install", "failed", "uninstalling"])
+    it(`name the only revision if it is ${status}`, async () => {
+      assert.deepEqual(rollbacks(await gateFindings(helmFixture({ status }), HELM)), ["3"]);
+    });
+
+  it("lead to delivery external if Helm keeps it in another namespace", async () => {
+    const fixture = helmFixture();
+    fixture.patch(STATEFUL_SET, {
+      metadata: { annotations: { "meta.helm.sh/release-namespace": "releases" } },
+    });
+    assert.equal(likelyDelivery(await readDelivery(fixture.kube, NAME)), "helm");
+    fixture.kube.drop(revisionPath(3));
+    assert.equal(likelyDelivery(await readDelivery(fixture.kube, NAME)), "external");
+    assert.match(await gateFindings(fixture, HELM), /"releases".*delivery external/s);
+  });
+});

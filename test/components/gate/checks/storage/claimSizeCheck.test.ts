@@ -1,0 +1,35 @@
+import assert from "node:assert/strict";
+import { PAUSED_ANNOTATION } from "../../../../../components/release/release";
+import { NS, RELEASE, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { gateFindings, gateRow } from "../../../../support/gateRow";
+
+const ID = "follower-claim-size";
+
+function withCapacity(template: string, storage: string): GateFixture {
+  const fixture = standaloneFixture();
+  fixture.patch(`${NS}/persistentvolumeclaims/${template}-openbao-0`, { status: { capacity: { storage } } });
+  return fixture;
+}
+
+describe("check follower-claim-size", () => {
+  it("says nothing about a capacity that was rounded up, or with one node", async () => {
+    assert.equal((await gateRow(withCapacity("audit", "10Gi"), ID)).outcome, "NONE");
+    assert.equal((await gateRow(withCapacity("data", "11G"), ID)).outcome, "NONE");
+    assert.equal((await gateRow(withCapacity("data", "40Gi"), ID, { replicas: 1 })).outcome, "NONE");
+  });
+
+  it("names a volume that is much larger than its request", async () => {
+    assert.match(await gateFindings(withCapacity("audit", "20Gi")), /auditStorage: \{ size: "20Gi" \}/);
+  });
+
+  it("leaves the StatefulSet alone while the release is paused", async () => {
+    const fixture = withCapacity("data", "20Gi");
+    fixture.patch(RELEASE, {
+      metadata: { annotations: { [PAUSED_ANNOTATION]: "a run" } },
+      spec: { suspend: true },
+    });
+    const findings = await gateFindings(fixture);
+    assert.match(findings, /patch pvc data-openbao-1 data-openbao-2 .*20Gi/);
+    assert.doesNotMatch(findings, /orphan/);
+  });
+});
