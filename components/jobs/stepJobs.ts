@@ -154,7 +154,7 @@ export function configTrialJob(
     name: TRIAL,
     script: "configTrial.sh",
     sourcedScripts: ["serve.sh", "tryConfig.sh"],
-    readOnly: true,
+    volumes: [],
     timeoutSeconds: podTimeoutSeconds,
     ...options,
   };

@@ -7,6 +7,7 @@ import { withPodNameInAudit } from "../openbao/config/chartPlaceholders";
 import { sourceStorage } from "../openbao/config/serverConfig";
 import type { ServerAccess, StepContext } from "../run/step";
 import { readStatefulSet } from "./serverPods";
+import { ServerConfigError } from "../openbao/config/hclTokens";
 
 export const CONFIG_KEY = "extraconfig-from-values.hcl";
 
@@ -17,7 +18,14 @@ export const CONFIG_KEY = "extraconfig-from-values.hcl";
  */
 export async function rendersRaft(ctx: StepContext): Promise<boolean> {
   const text = await renderedText(ctx);
-  return sourceStorage(hasStorage(text) ? text : await serverConfig(ctx)).type === "raft";
+  try {
+    return sourceStorage(hasStorage(text) ? text : await serverConfig(ctx)).type === "raft";
+  } catch (error) {
+    // A Raft config that the chart has made unreadable must still get OpenBao's verdict, and be taken back.
+    if (error instanceof ServerConfigError && text.includes('"raft"') && text.includes("retry_join"))
+      return true;
+    throw error;
+  }
 }
 
 /**

@@ -24,6 +24,7 @@ import { askRaftValues } from "./askRaftValues";
 import { withdrawOnRefusal } from "./withdrawRaftValues";
 import { wasFileConfigRestored } from "../../release/pause/fileConfig";
 import { failureTexts, migrateJob } from "./runMigrateJob";
+import { refuseUntriedConfig } from "./triedConfig";
 import { refuseUnready } from "./readyToStop";
 import {
   Refused,
@@ -179,6 +180,7 @@ async function prepareCopy(ctx: StepContext, current: ServerState): Promise<bool
   if (await staysAvailable(ctx))
     await withdrawOnRefusal(ctx, async () => {
       await refuseUnlessRestartable(ctx, (await readServerState(ctx)).statefulSet);
+      await refuseUntriedConfig(ctx);
     });
   const job = await migrateJob(ctx);
   await refuseUnwatchedOutage(() => staysAvailable(ctx));

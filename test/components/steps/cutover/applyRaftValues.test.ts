@@ -17,7 +17,7 @@ import {
 import { obeyed } from "../../../support/fixtures/obeyedFixture";
 import { annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { fixtures } from "../../../support/fixtures/stepFixtures";
-import { guardOf } from "../../../support/jobsEnd";
+import { guardOf, jobsEndInTurn } from "../../../support/jobsEnd";
 import { prints } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
 
@@ -71,6 +71,16 @@ describe("the values for Raft, which step stop has applied while the server stil
       .rendered("raft");
     await runPhases(stop, obeyed(fixture));
     assert.deepEqual(told(fixture), ["label", "scale to 0"]);
+  });
+
+  it("do not lead to the stop if OpenBao refuses what the chart has rendered (hazard F130)", async () => {
+    const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
+      .release(RAFT_VALUES, true)
+      .serverConfig('ui = yes\nstorage "raft" { retry_join {} }');
+    const context = obeyed(fixture);
+    jobsEndInTurn(fixture, "openbao-raft-trial", [25, { said: "Unknown token" }]);
+    await assert.rejects(runPhases(stop, context), /Unknown token.*\[F130\]/);
+    assert.ok(!told(fixture).includes("scale to 0"));
   });
 
   it("leave the release paused where a run died while Flux applied them (hazard F54)", async () => {

@@ -1,12 +1,17 @@
 import assert from "node:assert/strict";
 import { PAUSED_ANNOTATION } from "../../../../../components/release/release";
-import { NS, RELEASE, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import {
+  NS,
+  raftFixture,
+  RELEASE,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
 import { gateFindings, gateRow } from "../../../../support/gateRow";
 
 const ID = "follower-claim-size";
 
-function withCapacity(template: string, storage: string): GateFixture {
-  const fixture = standaloneFixture();
+function withCapacity(template: string, storage: string, fixture = standaloneFixture()): GateFixture {
   fixture.patch(`${NS}/persistentvolumeclaims/${template}-openbao-0`, { status: { capacity: { storage } } });
   return fixture;
 }
@@ -23,12 +28,12 @@ describe("check follower-claim-size", () => {
   });
 
   it("leaves the StatefulSet alone while the release is paused", async () => {
-    const fixture = withCapacity("data", "20Gi");
+    const fixture = withCapacity("data", "20Gi", raftFixture(1));
     fixture.patch(RELEASE, {
       metadata: { annotations: { [PAUSED_ANNOTATION]: "a run" } },
       spec: { suspend: true },
     });
-    const findings = await gateFindings(fixture);
+    const findings = await gateFindings(fixture, { stage: "replicas" });
     assert.match(findings, /patch pvc data-openbao-1 data-openbao-2 .*20Gi/);
     assert.doesNotMatch(findings, /orphan/);
   });

@@ -16,7 +16,7 @@ const PROOF = { store: "store", fingerprint: keyFingerprint(STEP_KEY, "store"), 
 async function stopBy(holder: string): Promise<{ error: unknown; stopped: boolean }> {
   const fixture = await new StepFixture("stop").release({}, true).rendered("raft").done("file-copy");
   await fixture.done("key-proof-cutover", PROOF);
-  await fixture.done("trial-cutover");
+  await fixture.tried();
   await new Journal(fixture.kube, "openbao", holder).append({
     step: "inventory-cutover",
     beat: "done",
