@@ -49,7 +49,7 @@ export function refuseRejectedConfig({ input }: StepContext, { exitCode, facts }
   if (exitCode !== CONFIG_REFUSED) return;
   throw new Refused(
     `OpenBao does not accept the config that the server would get on Raft, so the server was not stopped. Its message: ${clean(String(facts["said"]), 300)}`,
-    "F130",
+    "F114",
     [
       "Do not restart the server, because its config for file storage may have the same fault.",
       ...(input.step === "trial"

@@ -133,15 +133,15 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F33: [
     "The data volume has too few free bytes or inodes for a copy of the file storage or for the new store, or is not writable.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F131), or remove files that do not belong to OpenBao. Check that the server's user can write to the volume.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F115), or remove files that do not belong to OpenBao. Check that the server's user can write to the volume.",
   ],
   F34: [
     "The data volume of a Raft node is nearly full.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F131). Do not delete the old file storage before stage land, because a rollback needs it.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F115). Do not delete the old file storage before stage land, because a rollback needs it.",
   ],
   F35: [
     "An audit volume is full.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F131), or move old logs off the volume.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F115), or move old logs off the volume.",
   ],
   F36: [
     "A server cannot create or write its audit log.",
@@ -455,15 +455,15 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "While the leader changes, a standby redirects clients to an address that the server's certificate does not cover, so their requests fail.",
     "Let the servers advertise a name that the certificate covers: docs/concepts.md#a-change-of-leader.",
   ],
-  F130: [
+  F114: [
     "OpenBao does not accept the server config that the chart renders for Raft, so the server would not start after the cutover.",
     "Correct the setting that OpenBao's message names: docs/troubleshooting.md#openbao-does-not-accept-the-config.",
   ],
-  F131: [
+  F115: [
     "A claim of the first server is larger than the StatefulSet's claim template, from which the followers get their volumes.",
     "Enlarge the template, too: docs/troubleshooting.md#the-first-claim-is-larger-than-the-template.",
   ],
-  F132: [
+  F116: [
     "OpenBao was installed with HashiCorp's Vault chart, whose pods have other paths and variables.",
     "Switch to the official chart first: docs/troubleshooting.md#openbao-runs-on-hashicorps-chart.",
   ],
@@ -629,7 +629,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I34: [
     "A full audit volume blocks every request.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F131), or move old logs off the volume.",
+    "Enlarge each server's PersistentVolumeClaim and their template (F115), or move old logs off the volume.",
   ],
   I35: [
     "The release has a different number of replicas than the step expects. For example, the chart renders three replicas if `replicas` is a string.",

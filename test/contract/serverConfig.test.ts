@@ -35,7 +35,7 @@ describe("OpenBao's verdict on a server config", function () {
     [raft('max_entry_size = "large"'), /storage of type raft/],
     [`${raft()}log_level = "loud"\n`, /log level/],
   ] as const)
-    it(`refuses with ${reason.source} (F130)`, () => {
+    it(`refuses with ${reason.source} (F114)`, () => {
       const { code, result } = judge(config);
       assert.match(String(result["said"]), reason);
       assert.equal(code, 25);

@@ -32,6 +32,6 @@ export function refuseJsonAfterAddedLine(value: ServerConfig, rendered: string, 
   if (!addsLine || typeof value !== "string" || typeof parsedConfig(value) === "string") return;
   throw serverConfigError(
     "the config is a map, and charts up to 0.7.0 would render a mix of HCL and JSON from it for Raft, which the server cannot read",
-    "Upgrade the chart to 0.8.0 with the same image, or write server.standalone.config as HCL text",
+    "Upgrade the chart to 0.8.0 with the same image, or write the same config as HCL text",
   );
 }

@@ -7,7 +7,7 @@ import type { StepContext } from "../../run/step";
 import { renderedText } from "../../server/renderedConfig";
 import { runConfigTrial } from "../../server/testServer";
 
-/** @throws Refused with OpenBao's reason if it does not accept the config in the server's ConfigMap (F130) */
+/** @throws Refused with OpenBao's reason if it does not accept the config in the server's ConfigMap (F114) */
 export async function refuseUntriedConfig(ctx: StepContext): Promise<void> {
   const [rendered, entries] = await Promise.all([renderedText(ctx), ctx.journal.entries()]);
   const planned = await planConfigTrial(ctx, rendered);

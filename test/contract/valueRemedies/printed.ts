@@ -9,6 +9,7 @@ import { haSteps, storeSteps } from "../../../components/gate/checks/storage/sto
 import type { ClusterState } from "../../../components/gate/read/clusterState";
 import { storePlace } from "../../../components/gate/read/storage/readDataVolume";
 import { HA_MODE, type Values } from "./changes";
+import { enlargeTemplates } from "../../../components/gate/checks/storage/claimSizeCheck";
 
 export interface PrintedRemedy {
   /** The file below components/gate that prints the values. */
@@ -49,6 +50,13 @@ export const PRINTED: readonly PrintedRemedy[] = [
   {
     ...ofCheck("storage/storageChecks", "claims-outlive-scaling"),
     affects: /^\+.*\.when(?:Deleted|Scaled)=Retain$/,
+  },
+  {
+    file: "checks/storage/claimSizeCheck",
+    title: "follower-claim-size",
+    remedy: (config) =>
+      enlargeTemplates([{ template: { name: "data", size: "10Gi", accessModes: [] }, size: "20Gi" }], config),
+    affects: /volumeClaimTemplates.*requests\.storage=/,
   },
   {
     file: "checks/storage/storeRemedies",

@@ -52,10 +52,10 @@ describe("a rendered config that no trial has seen", function () {
 
   after(() => ctx.kube.remove(`/api/v1/namespaces/${namespace}`));
 
-  it("is refused with OpenBao's reason if a setting appears twice (F130)", async () => {
+  it("is refused with OpenBao's reason if a setting appears twice (F114)", async () => {
     apply(ADDED + configValue(RENDERED));
     await assert.rejects(refuseUntriedConfig(ctx), {
-      hazard: "F130",
+      hazard: "F114",
       message: /disable_mlock .*already set/,
     });
   });

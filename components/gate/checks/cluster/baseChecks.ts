@@ -131,7 +131,7 @@ export const baseChecks: readonly Check[] = [
     id: "official-chart",
     stage: "every",
     hazard: {
-      ids: ["F132"],
+      ids: ["F116"],
       loss: "the program expects the paths and variables of OpenBao's chart, so the server may stay down after the cutover",
     },
     severity: "block",

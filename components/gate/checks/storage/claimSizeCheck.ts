@@ -24,7 +24,7 @@ export const claimSizeCheck: Check = {
   id: "follower-claim-size",
   stage: "every",
   hazard: {
-    ids: ["F131"],
+    ids: ["F115"],
     loss: "the followers' volumes fill up before the first server's does, although each server needs the same room",
   },
   severity: "warn",
@@ -65,7 +65,7 @@ function sizeOf({ size, capacity = size }: ClaimView): string {
   return bytes(capacity) > Math.max(ROUNDED_UP_BYTES, 1.25 * bytes(size)) ? capacity : size;
 }
 
-function enlargeTemplates(grown: readonly GrownClaim[], config: MigrationConfig): Remedy {
+export function enlargeTemplates(grown: readonly GrownClaim[], config: MigrationConfig): Remedy {
   return [
     "Kubernetes cannot change a claim template, so delete the StatefulSet without its pod. The server keeps running:",
     kubectl(["delete", "statefulset", config.release, "--cascade=orphan"]),

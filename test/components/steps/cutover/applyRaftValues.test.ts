@@ -73,13 +73,13 @@ describe("the values for Raft, which step stop has applied while the server stil
     assert.deepEqual(told(fixture), ["label", "scale to 0"]);
   });
 
-  it("do not lead to the stop if OpenBao refuses what the chart has rendered (hazard F130)", async () => {
+  it("do not lead to the stop if OpenBao refuses what the chart has rendered (hazard F114)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
       .release(RAFT_VALUES, true)
       .serverConfig('ui = yes\nstorage "raft" { retry_join {} }');
     const context = obeyed(fixture);
     jobsEndInTurn(fixture, "openbao-raft-trial", [25, { said: "Unknown token" }]);
-    await assert.rejects(runPhases(stop, context), /Unknown token.*\[F130\]/);
+    await assert.rejects(runPhases(stop, context), /Unknown token.*\[F114\]/);
     assert.ok(!told(fixture).includes("scale to 0"));
   });
 

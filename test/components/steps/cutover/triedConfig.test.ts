@@ -66,8 +66,8 @@ describe("refuseUntriedConfig", () => {
     ["a repeated JSON key", MAP, (value) => newChart(value).replace("{", '{"ui": true,')],
     ["text that cannot be parsed", MAP, oldChart],
   ] as [string, string | object, Chart][])
-    it(`refuses ${title} with OpenBao's reason (F130)`, async () => {
+    it(`refuses ${title} with OpenBao's reason (F114)`, async () => {
       const fixture = jobsEnd(await applied(config, newChart, chart), 25, { said: "its reason" });
-      await assert.rejects(refuseUntriedConfig(fixture.context), { hazard: "F130", message: /its reason/ });
+      await assert.rejects(refuseUntriedConfig(fixture.context), { hazard: "F114", message: /its reason/ });
     });
 });

@@ -11,7 +11,7 @@ const unseen = (release: object) =>
 export const baseHazards: readonly PlantedHazard[] = [
   {
     check: "official-chart",
-    title: "OpenBao on HashiCorp's chart (F132)",
+    title: "OpenBao on HashiCorp's chart (F116)",
     plant: (fixture) => {
       const [server] = fixture.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template.spec!.containers;
       fixture.patch(STATEFUL_SET, {
@@ -110,7 +110,7 @@ export const baseHazards: readonly PlantedHazard[] = [
     fixture: helmFixture,
     plant: (fixture) =>
       fixture.kube.put(revisionPath(4), releaseSecret({ revision: 4, status: "pending-upgrade" })),
-    found: /Ready is False \(pending-upgrade\)/,
+    found: /revision 4 has the status pending-upgrade/,
     beside: ["helm-renders-same"],
   },
   {

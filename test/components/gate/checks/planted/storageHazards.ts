@@ -25,7 +25,7 @@ export const freeVolume = (fixture: GateFixture, name: string, spec: object) =>
 export const storageHazards: readonly PlantedHazard[] = [
   {
     check: "follower-claim-size",
-    title: "a data claim that was enlarged (F131)",
+    title: "a data claim that was enlarged (F115)",
     plant: (fixture) =>
       fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
         spec: { resources: { requests: { storage: "11Gi" } } },

@@ -1,12 +1,6 @@
 import assert from "node:assert/strict";
-import { PAUSED_ANNOTATION } from "../../../../../components/release/release";
-import {
-  NS,
-  raftFixture,
-  RELEASE,
-  standaloneFixture,
-  type GateFixture,
-} from "../../../../support/fixtures/gateFixture";
+import { unwatchedCutover } from "../../../../support/fixtures/cutover/unwatchedCutover";
+import { NS, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import { gateFindings, gateRow } from "../../../../support/gateRow";
 
 const ID = "follower-claim-size";
@@ -28,11 +22,7 @@ describe("check follower-claim-size", () => {
   });
 
   it("leaves the StatefulSet alone while the release is paused", async () => {
-    const fixture = withCapacity("data", "20Gi", raftFixture(1));
-    fixture.patch(RELEASE, {
-      metadata: { annotations: { [PAUSED_ANNOTATION]: "a run" } },
-      spec: { suspend: true },
-    });
+    const fixture = withCapacity("data", "20Gi", unwatchedCutover("serving"));
     const findings = await gateFindings(fixture, { stage: "replicas" });
     assert.match(findings, /patch pvc data-openbao-1 data-openbao-2 .*20Gi/);
     assert.doesNotMatch(findings, /orphan/);
