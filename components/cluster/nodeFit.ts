@@ -6,15 +6,26 @@ import { matches } from "./fields";
  * the pod's selectors match them, and the pod tolerates their taints. Free CPU and memory are not checked.
  */
 export function fittingNodes(set: StatefulSetView, nodes: readonly NodeView[]): readonly NodeView[] {
-  return nodes.filter(
-    (node) =>
-      node.ready &&
-      !node.unschedulable &&
-      matches(set.nodeSelector, node.labels) &&
-      (set.nodeName ?? node.name) === node.name &&
-      isSelected(set.nodeTerms, node) &&
-      node.taints.every((taint) => isSoft(taint) || set.tolerations.some((one) => tolerates(one, taint))),
-  );
+  return nodes.filter((node) => whyUnfit(set, node) === undefined && !node.unschedulable);
+}
+
+export const CORDONED = "is cordoned";
+const CORDON: TaintView = { key: "node.kubernetes.io/unschedulable", value: "", effect: "NoSchedule" };
+
+/** Returns why a node does not take a pod of the StatefulSet, as words that follow the node's name. */
+export function whyUnfit(set: StatefulSetView, node: NodeView): string | undefined {
+  const repels = (taint: TaintView): boolean =>
+    !isSoft(taint) && !set.tolerations.some((one) => tolerates(one, taint));
+  if (!node.ready) return "is not ready";
+  if (node.unschedulable && repels(CORDON)) return CORDONED;
+  const taint = node.taints.find(repels);
+  if (taint !== undefined)
+    return `has the taint ${taint.key}:${taint.effect}, which the pod does not tolerate`;
+  const isChosen =
+    matches(set.nodeSelector, node.labels) &&
+    (set.nodeName ?? node.name) === node.name &&
+    isSelected(set.nodeTerms, node);
+  return isChosen ? undefined : "does not match the pod's nodeSelector or node affinity";
 }
 
 /**
