@@ -69,7 +69,11 @@ export async function startProbes(
     ),
   )
     .catch(explainPendingProbe(ctx))
-    .catch(adviseOnTimeout("If a node has no room for its probe pod, cordon that node."));
+    .catch(
+      adviseOnTimeout(
+        "If a node has no room for its probe pod, make room on it. You can also cordon that node, but only if no OpenBao server runs there.",
+      ),
+    );
   const addresses = running.map((pod) => bracketed(pod?.status?.podIP ?? ""));
   const statefulSet = await withImageUser(ctx.kube, await readStatefulSet(ctx));
   const needsDns = ctx.input.replicas > 1;
