@@ -6,10 +6,11 @@ import type { MigrationConfig } from "../config/configSchema";
 import { remedyOf } from "../config/remedy";
 import { contextOf, located, withLiveAccess } from "../gate/read/liveAccess";
 import { readStatusFacts, type StatusFacts } from "../gate/read/readStatusFacts";
+import { hasExpired } from "../gate/waivers";
 import { stepInput } from "../run/inputFromConfig";
 import type { StepContext } from "../run/step";
 import { formatShareCount, isFurtherShare } from "../run/stepEvents";
-import { readStepInput, STEP_INPUT } from "../run/stepInput";
+import { readStepInput, STEP_INPUT, successorInput } from "../run/stepInput";
 import { messageText } from "../run/stepOutput";
 import { exitCodeOf, withContexts } from "../steps/runStep";
 import { screenLines } from "./stage/progress";
@@ -51,8 +52,10 @@ export function runOnCluster(
     const config = await located(configured, access);
     const place = { stack, context: contextOf(config, access), namespace: config.namespace };
     const log = screenLog(place, print);
-    // The input of the snapshot has all that the other commands need.
-    const input = readStepInput({ [STEP_INPUT]: JSON.stringify(stepInput(SNAPSHOT_STEP, config, "verify")) });
+    // Apart from the waivers, the input of the snapshot has all that the other commands need.
+    const waivers = config.waivers.filter((waiver) => !hasExpired(waiver, new Date().toISOString()));
+    const written = { ...stepInput(SNAPSHOT_STEP, config, "verify"), ...successorInput({ waivers }) };
+    const input = readStepInput({ [STEP_INPUT]: JSON.stringify(written) });
     print(`${title} ${clean(place.context)} / ${config.namespace} / ${config.release}`);
     try {
       const target = await proveStackTarget(kube, stack, config);

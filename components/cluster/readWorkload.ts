@@ -399,10 +399,6 @@ export interface NodeView {
   readonly unschedulable: boolean;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly TaintView[];
-  /**
-   * The images that the kubelet reports as present on the node. By default, it reports only the 50 largest.
-   */
-  readonly images: readonly string[];
   /** The node's operating system, such as "Rocky Linux 9.5 (Blue Onyx)". */
   readonly osImage: string;
 }
@@ -417,7 +413,6 @@ export function nodeView(object: unknown): NodeView {
     ),
     unschedulable: booleanAt(object, "spec", "unschedulable") === true,
     labels,
-    images: listAt(object, "status", "images").flatMap((one) => textsAt(one, "names")),
     osImage: textAt(object, "status", "nodeInfo", "osImage") ?? "",
     taints: listAt(object, "spec", "taints").map((one) => ({
       key: textAt(one, "key") ?? "",

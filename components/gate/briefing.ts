@@ -29,6 +29,7 @@ import { prose } from "./statusText";
 import { addedServiceValues } from "../release/values/serviceValues";
 import { plannedServiceValues } from "./servicePlan";
 import { activePod } from "./read/server/readServers";
+import { describeUnproven } from "./checks/server/successorChecks";
 import { startDelays } from "./startDelays";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
@@ -64,9 +65,10 @@ export function stopsServer(state: ClusterState, config: MigrationConfig): boole
  */
 export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = ofRun.stage): Briefing {
   const config = { ...ofRun, stage: goal };
+  const unproven = briefingRow("Not proven", describeUnproven(state, config));
   if (config.rollback) {
     const { lines, question } = rollbackBriefing(state, config);
-    return { lines: [...lines, ...rollbackValuesRow(state, config)], question };
+    return { lines: [...lines, ...unproven, ...rollbackValuesRow(state, config)], question };
   }
   const due = dueStages(state, config);
   const journal = valueOr(state.journal, []);
@@ -98,6 +100,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
         ? describeConnection(state, config)
         : undefined,
     ),
+    ...(reaches(ofRun.stage, "cutover") ? unproven : []),
     ...briefingRow("Failover", describeFailover(due, state, config)),
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),

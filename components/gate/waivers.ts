@@ -25,7 +25,7 @@ export function waiverOf(
 const MAX_WAIVER_DAYS = 90;
 
 /** The checks of earlier releases that no longer exist. A waiver that names one is accepted, and has no effect. */
-const RETIRED_CHECKS: readonly string[] = ["plain-service-clients"];
+const RETIRED_CHECKS: readonly string[] = ["plain-service-clients", "image-present"];
 
 /** The lifetime, in days, of a waiver that a remedy suggests. */
 const OFFERED_DAYS = 30;
@@ -164,6 +164,6 @@ function dayAfter(now: string, days: number): string {
   return new Date(Date.parse(now) + days * 86_400_000).toISOString().slice(0, 10);
 }
 
-function hasExpired(waiver: Waiver, now: string): boolean {
+export function hasExpired(waiver: Waiver, now: string): boolean {
   return waiver.expires < now.slice(0, 10);
 }

@@ -4,7 +4,7 @@ import { migrationMethod } from "../config/migrationMethod";
 import { DEFAULT_UNSEAL_TIMEOUT_SECONDS } from "../config/keyConfig";
 import { raftTiming } from "../config/raftClusterConfig";
 import { inputFromPlan } from "./plan";
-import { comparingInput, type WrittenInput } from "./stepInput";
+import { comparingInput, successorInput, type WrittenInput } from "./stepInput";
 import type { PlanStage } from "./stepRecord";
 import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
 
@@ -13,6 +13,9 @@ import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
  * trial migration if an earlier run did it.
  */
 const COMPARING = /compare|^trial|^stop$|^rollback-trial$|^snapshot-/;
+
+/** Matches the ids of the steps besides step stop that prove a server's next pod. */
+const PROVING = /^(?:pause|roll|failover-drill|seal-migration|restart-.*|rollback-(?:begin|stop))$/;
 
 /** The stages whose steps use the Git checkout. */
 const WITH_GIT: readonly PlanStage[] = ["land", "rollback", "harden"];
@@ -62,5 +65,6 @@ export function stepInput(step: string, config: MigrationConfig, stage: PlanStag
     ...(stage === "harden" && config.harden !== undefined && { harden: config.harden }),
     ...(stage === "land" && config.talos !== undefined && { talos: config.talos }),
     ...inputFromPlan(step, config),
+    ...(PROVING.test(step) && successorInput(config)),
   };
 }

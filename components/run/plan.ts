@@ -3,7 +3,7 @@ import type { MigrationConfig, Stage } from "../config/configSchema";
 import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../config/migrationMethod";
 import { raftTiming } from "../config/raftClusterConfig";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode";
-import { comparingInput, NEXT_POD_CHECK, type WrittenInput } from "./stepInput";
+import { comparingInput, successorInput, type WrittenInput } from "./stepInput";
 import type { StepRecord, PlanStage } from "./stepRecord";
 import { usesDelivery } from "../config/deliveryConfig";
 
@@ -89,11 +89,9 @@ function raftConfigInput(config: MigrationConfig): Partial<WrittenInput> {
 }
 
 function stopInput(config: MigrationConfig): Partial<WrittenInput> {
-  const { performanceMultiplier, waivers } = config;
-  const isWaived = waivers.some(({ check }) => check === NEXT_POD_CHECK);
   return {
-    ...raftTiming(performanceMultiplier),
-    ...(isWaived && { nextPodWaived: true }),
+    ...raftTiming(config.performanceMultiplier),
+    ...successorInput(config),
     ...standbyReadsInput(config),
   };
 }

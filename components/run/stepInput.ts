@@ -23,10 +23,13 @@ export const STEP_NAMESPACE_UID = "OPENBAO_MIGRATION_NAMESPACE_UID";
 export const SNAPSHOT_DRILL = "OPENBAO_MIGRATION_SNAPSHOT_DRILL";
 
 /**
- * The id of the preflight gate's check that the API server would admit the server's next pod. Step stop
- * repeats that check.
+ * The id of the preflight gate's check that the API server would admit the server's next pod. The steps
+ * repeat that check before they stop a server.
  */
 export const NEXT_POD_CHECK = "server-pod-admitted";
+
+/** The id of the gate's check that the server's next pod can start, which the steps repeat with a test pod. */
+export const NEXT_START_CHECK = "next-pod-starts";
 
 const schema = z.strictObject({
   step: z.string(),
@@ -91,9 +94,11 @@ const schema = z.strictObject({
   withNext: z.boolean().optional(),
   /**
    * True if the config waives the check that the server's next pod is admitted, because the user knows that
-   * its dry run is wrong. Set only for step stop.
+   * its dry run is wrong. Set only for the steps that prove that pod.
    */
   nextPodWaived: z.boolean().optional(),
+  /** The same for the check that the next pod can start. */
+  nextStartWaived: z.boolean().optional(),
   /** The names of the Helm values to set to false. Set only for step service-values. */
   serviceValues: z.array(z.string()).readonly().optional(),
   /** The plan that the preflight gate approved. Set only for the steps passed-STAGE. */
@@ -156,6 +161,17 @@ const schema = z.strictObject({
 export type StepInput = z.output<typeof schema> & { hasSnapshotDrill?: boolean };
 /** The input as the stack stores it. If a value changes, the step runs again. */
 export type WrittenInput = z.input<typeof schema>;
+
+/** Returns the input values of a step that proves a server's next pod. */
+export function successorInput({
+  waivers,
+}: Pick<MigrationConfig, "waivers">): Pick<StepInput, "nextPodWaived" | "nextStartWaived"> {
+  const isWaived = (id: string): boolean => waivers.some(({ check }) => check === id);
+  return {
+    ...(isWaived(NEXT_POD_CHECK) && { nextPodWaived: true }),
+    ...(isWaived(NEXT_START_CHECK) && { nextStartWaived: true }),
+  };
+}
 
 /** Returns the input values of a step that compares the content. */
 export function comparingInput({

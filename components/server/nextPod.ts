@@ -8,7 +8,7 @@ import { Refused, type StepContext } from "../run/step";
 import { refuseStrayPods } from "./serverPods";
 
 export const NEXT_POD_REMEDY =
-  "Change the Helm values so that the pod meets the admission rule that the API server names, and apply the values. Or exempt the server from that rule. Do not delete the running pod before the preview passes.";
+  "If the API server misses an object, such as a ServiceAccount or a PriorityClass, create it again. Otherwise change the Helm values so that the pod meets the admission rule that the API server names, and apply the values. Or exempt the server from that rule. Do not delete the running pod before the preview passes.";
 
 /** Builds the pod that the StatefulSet controller would create for `ordinal`. */
 export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObject {
@@ -66,10 +66,12 @@ export async function nextPodDryRun(
  * check, but minutes or days earlier, and on a pod template that it could only predict.
  * @throws Refused if the API server rejects the pod, unless the user has waived this check (F59)
  */
-export async function refuseUnlessRestartable(ctx: StepContext, set: V1StatefulSet): Promise<void> {
+export async function refuseUnlessAdmitted(ctx: StepContext, set: V1StatefulSet): Promise<void> {
   if (ctx.input.nextPodWaived === true) return;
-  await refuseStrayPods(ctx);
-  const { answer, what, words } = await nextPodDryRun(ctx.kube, ctx.input.namespace, set);
+  const [{ answer, what, words }] = await Promise.all([
+    nextPodDryRun(ctx.kube, ctx.input.namespace, set),
+    refuseStrayPods(ctx),
+  ]);
   if (answer !== "refused") return;
   throw new Refused(
     `the server was not stopped, because it could not be started again. The API server refuses ${what}: ${words}`,

@@ -1,11 +1,16 @@
 // Deletes the servers' pods and scales their StatefulSet. SECURITY.md lists the files that may import this one.
+// A working server is stopped only after its next pod has been proven. Each function without that proof says why.
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
-import { findPod, waitUntilGone, type ServerPod } from "./serverPods";
+import { findPod, serverPods, waitUntilGone, type ServerPod } from "./serverPods";
+import { proveSoleSuccessor, proveSuccessors } from "./successor/prove";
 
-/** Sets a StatefulSet's replica count through its scale subresource. */
+/** Runs after the proof, directly before the server is stopped. */
+type BeforeStop = () => void | Promise<void>;
+
+/** Starts servers, or removes followers for good, through the StatefulSet's scale subresource. */
 export async function scale(
   kube: KubeClient,
   namespace: string,
@@ -15,7 +20,26 @@ export async function scale(
   await kube.mergePatch(`${statefulSetsPath(namespace)}/${name}/scale`, { spec: { replicas } });
 }
 
-/** Stops the single running server by scaling the StatefulSet to 0, and waits until its pod is gone. */
+/**
+ * Begins an outage by scaling the StatefulSet to 0. It also deletes the pods, because an ordered StatefulSet would wait
+ * for one whose node is lost (F41).
+ * @throws Refused if OpenBao is available, and the first server could not start again
+ */
+export async function stopAllServers(
+  ctx: StepContext,
+  purpose: "cutover" | "rollback",
+  beforeStop: BeforeStop,
+): Promise<void> {
+  await proveSoleSuccessor(ctx, purpose);
+  await beforeStop();
+  await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
+  await stopPods(ctx, await serverPods(ctx));
+}
+
+/**
+ * Stops a server that has started on the wrong store during the outage, and waits until its pod is gone. Only that stop
+ * can end the outage, so it needs no proof.
+ */
 export async function stopServer(ctx: StepContext): Promise<void> {
   const { namespace, release } = ctx.input;
   await scale(ctx.kube, namespace, release, 0);
@@ -25,8 +49,21 @@ export async function stopServer(ctx: StepContext): Promise<void> {
 /**
  * Deletes the pod with this uid, and waits until it is gone. The uid ensures that a repeated call does not
  * delete the replacement that the StatefulSet creates.
+ * @throws Refused if the pod's server works, and its next pod could not start
  */
-export async function replacePod(ctx: StepContext, pod: string, uid: string): Promise<void> {
+export async function replacePod(
+  ctx: StepContext,
+  pod: string,
+  uid: string,
+  beforeStop?: BeforeStop,
+): Promise<void> {
+  await proveSuccessors(ctx, [pod]);
+  await beforeStop?.();
+  await replaceIdlePod(ctx, pod, uid);
+}
+
+/** Replaces a pod on which nothing depends, without a proof: that of a server that is down, or of a follower without a vote. */
+export async function replaceIdlePod(ctx: StepContext, pod: string, uid: string): Promise<void> {
   await deletePod(ctx, pod, uid);
   const gone = (seen: ServerPod | undefined) => seen?.metadata?.uid !== uid;
   await ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, gone, {
@@ -46,7 +83,7 @@ export async function endBackOff(ctx: StepContext, pod: string): Promise<void> {
   ctx.log(
     `the server in ${pod} has exited several times (CrashLoopBackOff). Replacing its pod, so that it starts without further delay`,
   );
-  await replacePod(ctx, pod, object?.metadata?.uid ?? "");
+  await replaceIdlePod(ctx, pod, object?.metadata?.uid ?? "");
 }
 
 /**

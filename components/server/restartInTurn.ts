@@ -10,9 +10,10 @@ import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
 import { withLeaderOnly } from "./leaderOnly";
-import { serverPods, podUids, refuseStrayPods } from "./serverPods";
+import { serverPods, podUids } from "./serverPods";
 import { leaderPod, requireLeader } from "./leader";
 import { waitUntilActive, waitForPod, waitForRunning } from "./serverWaits";
+import { proveSuccessors } from "./successor/prove";
 import { kubectl } from "../config/commands";
 import { endBackOff, replacePod } from "./podControl";
 
@@ -71,7 +72,8 @@ async function restartAll(
     if (waiting.length === 0) return {};
     const again = waiting.find((pod) => restarted.has(pod));
     if (again !== undefined) throw unchangedPodRefusal(again);
-    await refuseStrayPods(ctx);
+    // A restart that cannot be finished is not begun, because it would leave the servers with different settings.
+    if (restarted.size + stepDowns === 0) await proveSuccessors(ctx, waiting);
     await untilSettled(ctx, [...now.keys()]);
     const leader = await requireLeader(ctx);
     const next = waiting.find((pod) => pod !== leader) ?? leader;
@@ -95,8 +97,7 @@ function unchangedPodRefusal(pod: string): Refused {
 }
 
 async function restart(ctx: StepContext, pod: string, bringUp?: BringUp): Promise<void> {
-  logProgress(ctx, `restarting ${pod}`);
-  await replacePod(ctx, pod, await readPodUid(ctx, pod));
+  await replacePod(ctx, pod, await readPodUid(ctx, pod), () => logProgress(ctx, `restarting ${pod}`));
   if (bringUp !== undefined) return bringUp();
   await waitForRunning(ctx, pod);
   await joinPod(ctx, pod);
@@ -111,11 +112,12 @@ async function restartAlone(
   pod: string,
   bringUp?: BringUp,
 ): Promise<Facts<"restart-nodes">> {
-  const uid = await readPodUid(ctx, pod);
-  await refuseUnwatchedOutage(() => Promise.resolve(true));
-  ctx.log(`OpenBao is NOT available while ${pod}, the only node, restarts.`);
-  const started = performance.now();
-  await replacePod(ctx, pod, uid);
+  let started = 0;
+  await replacePod(ctx, pod, await readPodUid(ctx, pod), async () => {
+    await refuseUnwatchedOutage(() => Promise.resolve(true));
+    ctx.log(`OpenBao is NOT available while ${pod}, the only node, restarts.`);
+    started = performance.now();
+  });
   if (bringUp !== undefined) await bringUp();
   else {
     await waitForPod(ctx, pod);

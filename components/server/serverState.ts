@@ -12,8 +12,8 @@ import { kubectl } from "../config/commands";
 import type { RemedyPart } from "../config/remedy";
 import { findPod, isScheduled, readStatefulSet, type ServerPod } from "./serverPods";
 
-/** How long a busy openbao-0 may fail to respond before it is treated as down. */
-const BUSY_SECONDS = 60;
+/** How long a busy server may fail to respond before it is treated as down. */
+export const BUSY_SECONDS = 60;
 
 export interface ServerState {
   readonly release: Release;

@@ -467,6 +467,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "OpenBao was installed with HashiCorp's Vault chart, whose pods have other paths and variables.",
     "Switch to the official chart first: docs/troubleshooting.md#openbao-runs-on-hashicorps-chart.",
   ],
+  F117: [
+    "The server's next pod could not start. No node takes it, or an image, Secret, ConfigMap or claim that the running pod once had is gone.",
+    "Do not restart the server. Restore what the message names: docs/next-pod.md.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

@@ -16,7 +16,9 @@ import { advanceRaftLog } from "../../server/catchUp";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { outdatedPods } from "../../server/outdatedPods";
 import { rollingRestart, untilSettled } from "../../server/restartInTurn";
-import { podUids } from "../../server/serverPods";
+import { podUids, readStatefulSet, serverPods } from "../../server/serverPods";
+import { previewSuccessors } from "../../server/successor/preview";
+import { refuseProblems } from "../../server/successor/prove";
 import { waitForSealStatus } from "../../server/serverWaits";
 import { requireEnoughShares } from "../../server/unseal/unseal";
 import { EXIT } from "../../steps/runStep";
@@ -27,7 +29,7 @@ import { askUser, INTERRUPTED, parseArguments, type Command } from "../terminal"
 import { planRestart, refuseUnsafeChange, requireMigrated, type RestartPlan } from "./restartPlan";
 import { pendingServers } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
-import { replacePod } from "../../server/podControl";
+import { replaceIdlePod } from "../../server/podControl";
 
 const USAGE = `npm run restart -- STACK [--yes]
   (with the installed package: npx openbao-raft-migration restart STACK)
@@ -136,8 +138,22 @@ async function prepare(
     requireEnoughShares(ctx, plan.leader, await waitForSealStatus(ctx, plan.leader), await ctx.keys());
   await requireToken(ctx, plan);
   const warning = staleReadsLines(staleReadsAfterRestart(facts, config, plan.image), ctx.place);
-  ctx.log([...describePlan(ctx, plan, method), ...warning, ""].join("\n"));
+  const unproven = await examineNextPods(ctx, plan, pendingServers(facts, config).length > 0);
+  ctx.log([...describePlan(ctx, plan, method), ...unproven, ...warning, ""].join("\n"));
   return plan;
+}
+
+/**
+ * Returns the sentences that say what is not proven about the next pods.
+ * @throws Refused if one could not start. If a server is sealed or down, that refusal waits until it has been revived.
+ */
+async function examineNextPods(ctx: StepContext, plan: RestartPlan, hasSealed: boolean): Promise<string[]> {
+  if (ctx.input.nextStartWaived === true) return ["The test that the new pods can start is waived."];
+  const [set, all] = await Promise.all([readStatefulSet(ctx), serverPods(ctx)]);
+  const pods = all.filter(({ metadata }) => plan.pods.some(({ name }) => name === metadata?.name));
+  const findings = await previewSuccessors(ctx.kube, ctx.input, set, pods);
+  if (plan.down.length === 0 && !hasSealed) refuseProblems(findings);
+  return findings.unproven.map((clause) => `It is not proven ${clause}.`);
 }
 
 async function requireToken(ctx: StepContext, { leader, replicas }: RestartPlan): Promise<void> {
@@ -204,7 +220,7 @@ async function replacePods(
   const now = planRestart(await command.readFacts(), command.config, ctx.place.stack, outdated);
   for (const { name, uid } of now?.down ?? []) {
     ctx.log(`replacing ${name}, which is down`);
-    await replacePod(ctx, name, uid);
+    await replaceIdlePod(ctx, name, uid);
   }
   await bringUp();
   await rollingRestart(ctx, pendingPods, bringUp);

@@ -31,6 +31,7 @@ import { shareChecks } from "./keys/shareChecks";
 import { sourceChecks } from "./server/sourceChecks";
 import { storageChecks } from "./storage/storageChecks";
 import { storeChecks } from "./storage/storeChecks";
+import { successorChecks } from "./server/successorChecks";
 import { targetChecks } from "./cluster/targetChecks";
 import { tokenChecks } from "./keys/tokenChecks";
 import { versionChecks } from "./server/versionChecks";
@@ -78,6 +79,7 @@ export const checks: readonly Check[] = [
   ...accessChecks,
   ...admissionChecks,
   ...raftWriteChecks,
+  ...successorChecks,
   ...rehearsalChecks,
   ...rollbackChecks,
 ];

@@ -40,9 +40,6 @@ export function unsealServer(config: MigrationConfig, ordinal = 0): Command {
 /** A warning to print before any advice to keep a Raft store that this program did not create. */
 export const CHECK_RAFT_CONTENT = `First read one of your secrets from this server. If it has none, it was started empty and initialised again: see ${docsPath("troubleshooting.md#the-empty-server-was-initialised")}.`;
 
-export const CLAIM_IN_DELETION =
-  "Do not restart the server yet: Kubernetes cannot cancel the deletion, and completes it once no pod uses the claim. First set the reclaim policy of its PersistentVolume to Retain, and back up the volume. Then have your cluster administrator bind that volume to a new claim of the same name, which needs an outage.";
-
 export const DO_NOT_RESTART =
   "Do not restart the server yet: after a restart it may not use the store that it is serving now. Resolve the other findings first, and then run the preview again for the remaining steps.";
 

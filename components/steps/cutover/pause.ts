@@ -12,6 +12,7 @@ import { ALREADY_MIGRATED } from "../../run/rollbackState";
 import type { Step, Observation } from "../../run/step";
 import { hasValuesRecord } from "../../release/values/originalValues";
 import { readServerState } from "../../server/serverState";
+import { proveSoleSuccessor } from "../../server/successor/prove";
 import { wantsRaft } from "../../release/release";
 import { labelAheadOfValues } from "../../server/activeLabel";
 
@@ -53,6 +54,8 @@ export const pause: Step<"pause"> = {
     await labelAheadOfValues(ctx);
     if (!(await isPastStop(ctx))) {
       await refuseObstacle(ctx);
+      // The stop repeats this proof, but a remedy may need a change of the Helm values, which the pause would hinder.
+      if (!ctx.input.path.keepsStore) await proveSoleSuccessor(ctx, "cutover");
       await deliveryOf(ctx.input).prove(ctx);
     }
     await pauseAll(ctx);

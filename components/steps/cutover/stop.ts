@@ -12,7 +12,7 @@ import { addCopyContainer, isRestartingWithCopy, removeCopyContainer } from "../
 import { DEFAULT_MAX_ENTRY_BYTES, largestFile, entryLimitMessage, maxEntryBytes } from "../../run/entrySize";
 import { assertProven } from "../../server/unseal/unseal";
 import { hasProvenKey } from "../../server/unseal/provenKey";
-import { refuseUnlessRestartable } from "../../server/nextPod";
+import { proveSoleSuccessor } from "../../server/successor/prove";
 import { otherWriters } from "../../server/otherWriters";
 import { isLeftResumed, refuseObstacle } from "../../release/applyRelease";
 import { isPaused, pauseBroken } from "../../release/pause/pauseRecord";
@@ -38,11 +38,11 @@ import { recordedDone } from "../../server/snapshotFile";
 import { isBlockedByGuard } from "../../server/volumeGuard";
 import { readServerState, type ServerState } from "../../server/serverState";
 import { loadStep } from "../loadStep";
-import { announceOutage, outlastLostConnection } from "../../run/outageNotice";
+import { announceOutage, outlastLostConnection, type OutageDriver } from "../../run/outageNotice";
 import { keyPlace } from "../../openbao/keys/keySource";
 import { refuseUnwatchedOutage } from "../../run/unwatched";
 import { stepTitle } from "../../run/stepTitles";
-import { stopPods, replacePod, scale } from "../../server/podControl";
+import { replacePod, stopAllServers, stopPods } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -122,7 +122,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     // checks below are skipped.
     if (statefulSet.spec?.replicas === 0) {
       announceOutage(ctx);
-      return stopAllPodsIfSeveral(ctx);
+      return stopPods(ctx, await serverPods(ctx));
     }
     const isUp = !isBlockedByGuard(ctx, current);
     if (isUp) await repeatPreStopSteps(ctx);
@@ -141,7 +141,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     await refuseUnready(ctx, pod0?.spec?.nodeName);
     // Check this before the Helm values are applied, because with updateStrategy RollingUpdate applying them
     // already replaces the pod.
-    if (isUp) await refuseUnlessRestartable(ctx, statefulSet);
+    if (isUp) await withdrawOnRefusal(ctx, () => proveSoleSuccessor(ctx, "cutover"));
     await refuseUnwatchedOutage(() => staysAvailable(ctx));
     // With updateStrategy RollingUpdate, the Helm values begin the outage.
     if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") outlastLostConnection();
@@ -151,10 +151,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       );
     if (ctx.input.path.fromFileStorage && (await prepareCopy(ctx, current)))
       return restartServer(ctx, pod0?.metadata?.uid);
-    await ctx.lease.assertHeld();
-    announceOutage(ctx);
-    await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
-    await stopAllPodsIfSeveral(ctx);
+    await withdrawOnRefusal(ctx, () => stopAllServers(ctx, "cutover", () => beginOutage(ctx, "run")));
   },
 
   async verify(ctx, restarted): Promise<Facts<"stop">> {
@@ -179,7 +176,7 @@ async function prepareCopy(ctx: StepContext, current: ServerState): Promise<bool
   await applyRaftValues(ctx, current);
   if (await staysAvailable(ctx))
     await withdrawOnRefusal(ctx, async () => {
-      await refuseUnlessRestartable(ctx, (await readServerState(ctx)).statefulSet);
+      await proveSoleSuccessor(ctx, "cutover");
       await refuseUntriedConfig(ctx);
     });
   const job = await migrateJob(ctx);
@@ -202,22 +199,20 @@ async function staysAvailable(ctx: StepContext): Promise<boolean> {
 async function restartServer(ctx: StepContext, oldUid: string | undefined): Promise<Facts<"stop">> {
   const name = `${ctx.input.release}-0`;
   const { pod0 } = await readServerState(ctx);
-  await ctx.lease.assertHeld();
-  announceOutage(ctx, "cluster");
+  const begin = (): Promise<void> => beginOutage(ctx, "cluster");
   // Something else may have replaced the pod a moment ago.
   const isOld = pod0 !== undefined && (pod0.metadata?.uid === oldUid || copyStateOf(pod0) === undefined);
   if (isOld)
-    await replacePod(ctx, name, pod0.metadata?.uid ?? "").catch(adviseOnTimeout(lostNodeRemedy([name])));
+    await withdrawOnRefusal(ctx, () => replacePod(ctx, name, pod0.metadata?.uid ?? "", begin)).catch(
+      adviseOnTimeout(lostNodeRemedy([name])),
+    );
+  else await begin();
   return { copiesInPod: true };
 }
 
-/**
- * Stops all server pods if there are several, which is possible when a snapshot file replaces the store.
- * Scaling down is not enough, because an ordered StatefulSet waits for a pod whose node is lost (F41).
- */
-async function stopAllPodsIfSeveral(ctx: StepContext): Promise<void> {
-  const pods = await serverPods(ctx);
-  if (pods.length > 1) await stopPods(ctx, pods);
+async function beginOutage(ctx: StepContext, driver: OutageDriver): Promise<void> {
+  await ctx.lease.assertHeld();
+  announceOutage(ctx, driver);
 }
 
 /**

@@ -15,7 +15,7 @@ import { assertSameCluster, catchUp } from "./probation";
 import { clearVolume } from "./removeFollowers";
 import { hasVote, withholdVote, readMembership } from "./votes";
 import { kubectl } from "../../config/commands";
-import { endBackOff, replacePod, scale } from "../../server/podControl";
+import { endBackOff, replaceIdlePod, scale } from "../../server/podControl";
 
 /**
  * The number of restarts that counts as a crash loop. Fewer are normal, because a postStart hook may fail
@@ -139,5 +139,5 @@ async function replaceIfUnsealedTwice(ctx: StepContext, pod: string): Promise<vo
 
 async function replace(ctx: StepContext, pod: string): Promise<void> {
   const uid = (await findPod(ctx, pod))?.metadata?.uid ?? "";
-  await replacePod(ctx, pod, uid);
+  await replaceIdlePod(ctx, pod, uid);
 }

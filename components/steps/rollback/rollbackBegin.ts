@@ -18,6 +18,7 @@ import type { Observation, Step, StepContext } from "../../run/step";
 import { removeCopyContainer } from "../../server/copyInPod";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { readServerState } from "../../server/serverState";
+import { proveSoleSuccessor } from "../../server/successor/prove";
 import { docsPath } from "../../config/commands";
 import type { RollbackMode } from "../../config/rollbackMode";
 
@@ -81,7 +82,9 @@ export const rollbackBegin: Step<"rollback-begin"> = {
   },
 
   async act(ctx) {
-    const { release } = await readServerState(ctx);
+    const { release, isMigrated } = await readServerState(ctx);
+    // The stop repeats this proof, but by then the followers may have lost their votes.
+    if (isMigrated && ctx.input.way !== "one-node") await proveSoleSuccessor(ctx, "rollback");
     if (!isPaused(release)) await pauseAll(ctx);
     await endLeaderOnly(ctx);
     await removeCopyContainer(ctx);

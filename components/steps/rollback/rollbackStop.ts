@@ -6,13 +6,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { OTHER_KEY, rollbackState } from "../../run/rollbackState";
 import { type Step, type StepContext, type Facts, type Observation, runByHand } from "../../run/step";
-import {
-  isOnLostNode,
-  lostNodeRemedy,
-  remainingServerPods,
-  serverPods,
-  waitUntilStopped,
-} from "../../server/serverPods";
+import { isOnLostNode, lostNodeRemedy, remainingServerPods, waitUntilStopped } from "../../server/serverPods";
 import { readServerState, type ServerState } from "../../server/serverState";
 import { runsOnFileStorage } from "./runsOnFileStorage";
 import { assertReadyToKeepWrites } from "./rollbackTrial";
@@ -22,7 +16,7 @@ import { setConfig } from "../../config/commands";
 import { announceOutage } from "../../run/outageNotice";
 import { keyPlace } from "../../openbao/keys/keySource";
 import { refuseUnwatchedOutage } from "../../run/unwatched";
-import { stopPods, scale } from "../../server/podControl";
+import { stopAllServers } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -84,11 +78,11 @@ export const rollbackStop: Step<"rollback-stop"> = {
   async act(ctx) {
     if (ctx.input.way === "keep-writes") await assertReadyToKeepWrites(ctx);
     else await testKeyAfterKeyHolders(ctx);
-    await ctx.lease.assertHeld();
-    await refuseUnwatchedOutage(async () => (await readServerState(ctx)).status0?.sealed === false);
-    announceOutage(ctx);
-    await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
-    await stopPods(ctx, await serverPods(ctx));
+    await stopAllServers(ctx, "rollback", async () => {
+      await ctx.lease.assertHeld();
+      await refuseUnwatchedOutage(async () => (await readServerState(ctx)).status0?.sealed === false);
+      announceOutage(ctx);
+    });
   },
 
   async verify(ctx): Promise<Facts<"rollback-stop">> {

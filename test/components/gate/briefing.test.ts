@@ -36,6 +36,25 @@ async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
 const beforeCutover = () => withJournal(withShares(standaloneFixture()), UNTIL_BACKUP);
 
 describe("what stage says before its question", () => {
+  it("says what is not proven about the next pod, and nothing for an ordinary one", async () => {
+    const stage = "cutover";
+    assert.doesNotMatch(await briefed(beforeCutover(), { stage }), /Not proven/);
+    const initContainers = [{ name: "prepare", envFrom: [{ secretRef: { name: "login" } }] }];
+    const fixture = beforeCutover().patch(STATEFUL_SET, { spec: { template: { spec: { initContainers } } } });
+    fixture.kube.fail("get", /secrets\/login$/, 403);
+    assert.match(
+      await briefed(fixture, { stage }),
+      /Not proven that Secret login exists.*sidecars \(prepare\) work/,
+    );
+    const waivers = [
+      { check: "next-pod-starts", reason: "an autoscaler adds a node", expires: "2026-12-01" },
+    ];
+    assert.match(
+      await briefed(beforeCutover(), { stage, waivers }),
+      /Not proven that the next pod can start/,
+    );
+  });
+
   for (const state of UNWATCHED)
     it(`does not ask to stop a server whose stop no run has recorded (${state})`, async () => {
       const text = await briefed(unwatchedCutover(state), { stage: "cutover", replicas: 1 });

@@ -6,6 +6,7 @@ import { at, textAt } from "../../../components/cluster/fields";
 import { KubeError } from "../../../components/cluster/kubeClient";
 import { CONFIG_KEY } from "../../../components/server/renderedConfig";
 import { FakeArgoCd } from "../fakes/fakeArgoCd";
+import { answerStartTests } from "../fakes/startTests";
 import { NS, OWNER, RELEASE, standaloneFixture, STATEFUL_SET } from "../fixtures/gateFixture";
 import { releaseSecret, revisionPath } from "../fixtures/helmRelease";
 import { runJobs } from "./jobs";
@@ -71,6 +72,7 @@ export class SimulatedCluster {
     else kube.drop(RELEASE);
     if (setup.delivery === "helm") for (const part of this.helmUpgrade(this.oldValues)) part();
     if (setup.delivery === "argocd") new FakeArgoCd(kube);
+    answerStartTests(kube);
     // This comes after Argo CD, which changes the StatefulSet without a request.
     kube.onWrite(({ path }) => /statefulsets|applications/.test(path) && this.reconcile());
   }

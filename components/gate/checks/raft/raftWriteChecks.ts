@@ -3,9 +3,7 @@ import { ACTIVE_LABEL } from "../../../release/values/raftObjects";
 import { NEXT_POD_CHECK } from "../../../run/stepInput";
 import { NEXT_POD_REMEDY } from "../../../server/nextPod";
 import { valueOr } from "../../read/observed";
-import { shortages } from "../../../cluster/quota";
 import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites";
-import type { ClusterState } from "../../read/clusterState";
 import { isDataMigrated, isDown, isPastStage } from "../../progress";
 import {
   fail,
@@ -20,7 +18,7 @@ import {
 } from "../check";
 import { amount } from "../../../cluster/text";
 import { docsPath, pulumi } from "../../../config/commands";
-import { applyValues, stayWithOneNode, showQuotas } from "../remedyParts";
+import { applyValues, stayWithOneNode } from "../remedyParts";
 
 const UNDECIDED =
   "The API server could not complete the dry run. If the finding names a webhook, repair that webhook, or exempt the object from it. Then run the preview again.";
@@ -43,15 +41,12 @@ export const raftWriteChecks: readonly Check[] = [
     alsoRollback: true,
     rollbackModes: TO_FILE_STORAGE,
     explains: ["followers-admitted"],
-    observe: "dry runs of the first server's pod, both for Raft and for a rollback, and the ResourceQuotas",
+    observe: "dry runs of the first server's pod, both for Raft and for a rollback",
     judge: (state, { rollback, stage }) => {
       const expected = "a new pod of the server is admitted";
       const stops = rollback ? isDataMigrated(state) : stage === "harden" || !isPastStage(state, "verify");
       if (!stops || isDown(state) || valueOr(state.pods, []).length === 0)
         return notApplicable("this run does not stop a server");
-      const overdrawn = overdrawnQuotas(state);
-      if (overdrawn.length > 0)
-        return fail(shortList(overdrawn), expected, ["Raise that quota. This shows it:", showQuotas()]);
       return judgeObserved(state.raftWrites, expected, ({ pods }) => judgeDryRuns(pods, expected));
     },
     remedy: NEXT_POD_REMEDY,
@@ -217,20 +212,4 @@ function judgeDryRuns(views: readonly WriteView[], expected: string): Judgement 
     );
   }
   return pass(amount(tried.length, "dry run"), expected);
-}
-
-/**
- * Describes the quotas that are already exceeded. A quota that was lowered below the current usage rejects
- * every new pod, even one that replaces a deleted pod.
- */
-function overdrawnQuotas({ quotas, admission }: ClusterState): string[] {
-  const needs = valueOr(admission, []).find(({ use }) => use === "follower")?.needs;
-  if (needs === undefined) return [];
-  const freed = valueOr(quotas, []).map((quota) => ({
-    ...quota,
-    left: Object.fromEntries(
-      Object.entries(quota.left).map(([key, left]) => [key, left + (needs.amounts[key] ?? 0)]),
-    ),
-  }));
-  return shortages(freed, [needs]).map((shortage) => `quota ${shortage}`);
 }

@@ -1,20 +1,9 @@
-import {
-  fail,
-  failIfAny,
-  notApplicable,
-  pass,
-  judgeObserved,
-  judgeExisting,
-  unclear,
-  type Check,
-} from "../check";
-import { fittingNodes } from "../../../cluster/nodeFit";
+import { fail, notApplicable, pass, judgeObserved, judgeExisting, unclear, type Check } from "../check";
 import { tagOf, versionIn } from "../../../openbao/imageTag";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { withServer } from "../../withServer";
-import { amount } from "../../../cluster/text";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { removeConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
@@ -218,36 +207,6 @@ export const versionChecks: readonly Check[] = [
     },
     remedy: (config, _now, state) => pinVersion(config, state),
   },
-  {
-    id: "image-present",
-    stage: "network",
-    hazard: {
-      ids: ["F39"],
-      loss: "a node that cannot pull the server's image delays the stage that needs it",
-    },
-    severity: "warn",
-    waivable: true,
-    observe: "the images that are present on the nodes which can run a server",
-    judge: ({ statefulSet, nodes }) => {
-      const expected = "the server's image on every node that can run a server";
-      return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
-        judgeObserved(nodes, expected, (all) => {
-          const fitting = fittingNodes(set, all);
-          const image = qualifyImageName(set.image);
-          const nodesWithoutImage = fitting.filter(
-            (node) => !node.images.map(qualifyImageName).includes(image),
-          );
-          return failIfAny(
-            nodesWithoutImage.map((node) => node.name),
-            `on ${amount(fitting.length, "node")}`,
-            expected,
-          );
-        }),
-      );
-    },
-    remedy:
-      "There is nothing to do if the nodes can pull the image: stage network pulls it on each of them. A kubelet lists only its 50 largest images, so the image may be there already.",
-  },
 ];
 
 function pinVersion(config: MigrationConfig, state: ClusterState | undefined): string[] {
@@ -272,14 +231,6 @@ export function valuesTag(state: ClusterState): string | undefined {
   const tag = valueOr(state.release, undefined)?.imageTag;
   if (tag === undefined || tag.kind === "absent" || tag.text === "") return undefined;
   return tag.text ?? tag.shown;
-}
-
-/** Returns the image name as a container runtime reports it, with its registry and tag. */
-function qualifyImageName(image: string): string {
-  const [first = ""] = image.split("/");
-  const hosted = image.includes("/") && /[.:]|^localhost$/.test(first);
-  const path = hosted ? image : `docker.io/${image.includes("/") ? "" : "library/"}${image}`;
-  return /@|:[^/]+$/.test(path) ? path : `${path}:latest`;
 }
 
 function judgeVersion(version: string, expected: string) {

@@ -23,7 +23,8 @@ import type { ClusterState } from "../../read/clusterState";
 import { withFollowersDue } from "../../withFollowersDue";
 import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies";
 import { docsPath, kubectl } from "../../../config/commands";
-import { applyValues, CLAIM_IN_DELETION, stayWithOneNode } from "../remedyParts";
+import { applyValues, stayWithOneNode } from "../remedyParts";
+import { CLAIM_IN_DELETION } from "../../../server/successor/references";
 import type { Remedy } from "../../../config/remedy";
 import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
 import { bytesOf } from "../../../cluster/fields";
@@ -50,6 +51,7 @@ export const storageChecks: readonly Check[] = [
     hazard: { ids: ["F37", "F38"], loss: "the data is not on the volume that the program would copy" },
     severity: "block",
     waivable: false,
+    explains: ["next-pod-starts"],
     observe: "the PersistentVolumeClaim data-<release>-0 and its phase",
     judge: ({ claims }, { release }) => {
       const name = `data-${release}-0`;

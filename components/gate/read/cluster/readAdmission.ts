@@ -47,7 +47,7 @@ interface Raw {
  * The timeout for the dry runs, as a multiple of the normal read timeout. Webhooks may be slow, and the
  * permission checks are sent first.
  */
-const ADMISSION_TIMEOUT_FACTOR = 4;
+export const ADMISSION_TIMEOUT_FACTOR = 4;
 
 /**
  * Sends the manifests that the steps will create as dry runs. They go through all admission controllers, but

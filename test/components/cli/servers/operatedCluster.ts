@@ -1,4 +1,5 @@
 // A landed cluster in memory for the commands unseal and restart. A deleted pod comes back sealed, with the template's image.
+import { answerStartTests } from "../../../support/fakes/startTests";
 import type { CommandContext } from "../../../../components/cli/commandContext";
 import { Journal } from "../../../../components/cluster/journal";
 import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts";
@@ -44,6 +45,7 @@ export class OperatedCluster {
 
   constructor(readonly replicas = 3) {
     const { kube } = this.fixture;
+    answerStartTests(kube);
     this.ordinals = [0, 1, 2].slice(0, replicas);
     this.apply(this.tag).journal(...LANDED);
     this.fixture.patch(STATEFUL_SET, { spec: { replicas, podManagementPolicy: "OrderedReady" } });

@@ -28,6 +28,14 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, [SNAPSHOT, ...IN_TURN]);
   });
 
+  it("refuses before its question if no node would take a new pod", async () => {
+    const cluster = upgraded();
+    for (const { metadata } of await cluster.fixture.kube.list("/api/v1/nodes"))
+      cluster.fixture.patch(`/api/v1/nodes/${metadata?.name}`, { spec: { unschedulable: true } });
+    await refuses(run(cluster, { ask: () => assert.fail("it has asked") }), "F117", /uncordon/);
+    assert.deepEqual(cluster.events, []);
+  });
+
   it("saves no snapshot if the image stays", async () => {
     const cluster = new OperatedCluster().apply("2.4.0");
     await run(cluster);

@@ -5,7 +5,11 @@ import { parse } from "yaml";
 import { at, listAt, textAt } from "../../../../components/cluster/fields";
 import { Journal } from "../../../../components/cluster/journal";
 import { permissionName } from "../../../../components/cluster/permission";
-import { DIAGNOSIS_PERMISSIONS, PERMISSIONS } from "../../../../components/gate/permissions/permissions";
+import {
+  DIAGNOSIS_PERMISSIONS,
+  PERMISSIONS,
+  QUOTA_PERMISSIONS,
+} from "../../../../components/gate/permissions/permissions";
 import { argocdDelivery } from "../../../../components/release/argocd/argocdDelivery";
 import { ARGOCD_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
 import { hasAutoSync } from "../../../../components/release/argocd/argoApplications";
@@ -349,6 +353,7 @@ describe("delivery argocd: its Role (F59)", () => {
     const permissions = [
       ...PERMISSIONS,
       ...DIAGNOSIS_PERMISSIONS,
+      ...QUOTA_PERMISSIONS,
       ...argocdDelivery.permissions,
       ...ARGOCD_PERMISSIONS,
       ...CLUSTER_READS,

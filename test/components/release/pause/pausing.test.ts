@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { isBesideProof } from "../../../support/fakes/startTests";
 import { pause } from "../../../../components/steps/cutover/pause";
 import { resume } from "../../../../components/steps/land/resume";
 import { VALUES_ANNOTATION, valuesRecord } from "../../../../components/release/values/originalValues";
@@ -87,7 +88,10 @@ describe("pausing every writer (hazards I1, I38)", () => {
   it("suspends the Kustomization before the HelmRelease, and the CronJobs too, with Flux's remediation off", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
-    const paths = fixture.kube.writesBesideJournal().map(({ path }) => path);
+    const paths = fixture.kube
+      .writesBesideJournal()
+      .filter(isBesideProof)
+      .map(({ path }) => path);
     // The first asks Flux to reconcile it once, before anything is paused.
     assert.deepEqual(paths, [RELEASE, OWNER, RELEASE, CRON_JOB]);
     for (const path of paths) assert.equal(peek(fixture, path).spec.suspend, true, path);

@@ -23,6 +23,7 @@ function remakes(fixture: StepFixture, made: () => unknown): readonly (object | 
   const removed: (object | undefined)[] = [];
   const remove = fixture.kube.remove.bind(fixture.kube);
   fixture.kube.remove = async (path, body) => {
+    if (path.includes("start-test")) return remove(path, body);
     removed.push(body);
     await remove(path, body);
     fixture.pod0("rev-2", "uid-1");

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { isBesideProof } from "../../../support/fakes/startTests";
 import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop";
 import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap";
 import { rollbackSetAside } from "../../../../components/steps/rollback/rollbackSetAside";
@@ -69,7 +70,7 @@ describe("step rollback-stop", () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     fixture.statefulSet(2).pod("openbao-0", "uid-0").pod("openbao-1", "uid-1");
     await fixture.run(rollbackStop);
-    const writes = fixture.kube.writesBesideJournal();
+    const writes = fixture.kube.writesBesideJournal().filter(isBesideProof);
     assert.deepEqual(
       writes.map(({ verb, path }) => `${verb} ${path.split("/").slice(-2).join("/")}`),
       ["mergePatch openbao/scale", "remove pods/openbao-0", "remove pods/openbao-1"],

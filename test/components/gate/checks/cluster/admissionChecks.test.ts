@@ -39,7 +39,10 @@ describe("the gate's dry runs (F59)", () => {
     const fixture = standaloneFixture();
     const sent = await dryRuns(fixture);
     assert.deepEqual(
-      sent.map((one) => `${one.kind} ${nameOf(one)}`).filter((what) => what !== "Pod openbao-0"),
+      sent
+        .map((one) => `${one.kind} ${nameOf(one)}`)
+        .filter((what) => what !== "Pod openbao-0")
+        .sort(),
       [
         ...[0, 1, 2].flatMap((n) => [`Pod openbao-raft-probe-${n}`, `Pod openbao-raft-probe-client-${n}`]),
         ...["file-copy", "key-proof", "trial", "carry"].flatMap((name) => [
@@ -51,7 +54,9 @@ describe("the gate's dry runs (F59)", () => {
           `Pod openbao-raft-audit-volume-${n}-`,
         ]),
         "Pod openbao-1",
-      ],
+        "Pod openbao-0-next",
+        "Pod openbao-raft-start-test-0",
+      ].sort(),
     );
     assert.equal(fixture.kube.peek(`${NS}/pods/openbao-raft-probe-0`), undefined);
   });

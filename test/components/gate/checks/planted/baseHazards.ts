@@ -73,7 +73,6 @@ export const baseHazards: readonly PlantedHazard[] = [
       "headless-service",
       "hook-wait",
       "host-network",
-      "image-present",
       "immutable-fields",
       "liveness-probe",
       "nodes-for-replicas",

@@ -23,7 +23,7 @@ export const started = (fixture: GateFixture, more: string, container: object = 
           ...container,
         },
       ],
-      volumes: [{ name: "userconfig-more", secret: { secretName: "more" } }],
+      volumes: [{ name: "userconfig-more", secret: { secretName: "more", optional: true } }],
     }),
   );
 /** A config that names a path on a volume which the StatefulSet makes for each server. */

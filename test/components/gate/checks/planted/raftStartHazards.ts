@@ -16,6 +16,7 @@ export function withTls(fixture: GateFixture, certificateNames: string, apiAddre
   };
   const volumes = [{ name: "tls", secret: { secretName: "bao-tls" } }];
   fixture.patch(STATEFUL_SET, template({ containers: [openbao], volumes }));
+  fixture.kube.patch(`${NS}/secrets/bao-tls`, {});
   fixture.servers["openbao-0"]!.certificateNames = certificateNames;
 }
 

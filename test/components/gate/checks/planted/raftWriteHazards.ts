@@ -50,6 +50,15 @@ export function mayNot(fixture: GateFixture, verb: "create" | "patch", resource:
 
 export const raftWriteHazards: readonly PlantedHazard[] = [
   {
+    check: "next-pod-starts",
+    title: "a deleted ConfigMap that only an init container reads (F117)",
+    plant: (fixture) => {
+      const initContainers = [{ name: "prepare", envFrom: [{ configMapRef: { name: "mirror" } }] }];
+      fixture.patch(STATEFUL_SET, { spec: { template: { spec: { initContainers } } } });
+    },
+    found: /^init container prepare needs ConfigMap mirror, which does not exist$/,
+  },
+  {
     check: "server-pod-admitted",
     title: "Pod Security that came after the server's start, with one node at the end (F59)",
     config: { replicas: 1 },

@@ -39,6 +39,7 @@ export const storageHazards: readonly PlantedHazard[] = [
     plant: (fixture) =>
       fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, { status: { phase: "Lost" } }),
     found: /Lost/,
+    beside: ["next-pod-starts"],
   },
   {
     check: "data-claim-bound",
@@ -48,6 +49,7 @@ export const storageHazards: readonly PlantedHazard[] = [
         metadata: { deletionTimestamp: "2026-11-24T08:00:00Z" },
       }),
     found: /being deleted/,
+    beside: ["next-pod-starts"],
     remedy: /^Do not restart the server yet.*Retain/,
   },
   {

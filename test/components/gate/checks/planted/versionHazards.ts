@@ -152,11 +152,4 @@ export const versionHazards: readonly PlantedHazard[] = [
     plant: (fixture) => fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } } } }),
     found: /chart openbao 0\.x, and no tag/,
   },
-  {
-    check: "image-present",
-    title: "a node without the server's image (F39)",
-    plant: (fixture) =>
-      fixture.patch("/api/v1/nodes/node-1", { status: { images: [{ names: ["pause:3"] }] } }),
-    found: /^node-1$/,
-  },
 ];

@@ -48,7 +48,7 @@ export const workloadHazards: readonly PlantedHazard[] = [
     plant: ({ kube }) =>
       kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "6" } } }),
     found: /pods: pods/,
-    beside: ["followers-quota", "probe-pods-admitted", "server-pod-admitted", "verify-jobs-admitted"],
+    beside: ["followers-quota", "probe-pods-admitted", "next-pod-starts", "verify-jobs-admitted"],
   },
   {
     check: "quota-room",

@@ -52,7 +52,10 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
     [
       "on a claim of the user's with the name of the chart's",
       (fixture) =>
-        onOwnVolume(fixture, { name: "store", persistentVolumeClaim: { claimName: "data-openbao-0" } }),
+        onOwnVolume(fixture, { name: "store", persistentVolumeClaim: { claimName: "data-openbao-0" } }).patch(
+          "/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0",
+          standaloneFixture().kube.peek("/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0")!,
+        ),
       /1\. Remove "store" from server\.volumes/,
       /^(?![^]*move-store)/,
     ],

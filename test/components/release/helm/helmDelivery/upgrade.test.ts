@@ -16,7 +16,7 @@ import { rollbackValues } from "../../../../../components/steps/rollback/rollbac
 import { runPhases } from "../../../../../components/steps/runStep";
 import { HELM_PERMISSIONS } from "../../../../../components/release/helm/helmPermissions";
 import { permissionName } from "../../../../../components/cluster/permission";
-import { PERMISSIONS } from "../../../../../components/gate/permissions/permissions";
+import { PERMISSIONS, QUOTA_PERMISSIONS } from "../../../../../components/gate/permissions/permissions";
 import { reaches } from "../../../../../components/config/configSchema";
 import { recordingPermissions } from "../../../../support/usedPermissions";
 import { FakeHelm } from "../../../../support/fakes/fakeHelm";
@@ -263,7 +263,7 @@ describe("delivery by Helm itself", () => {
       const used = new Set<string>();
       const kube = recordingPermissions(fixture.kube, used);
       await runPhases(step, { ...fixture.with({ step: step.id }), kube }).catch(() => undefined);
-      const granted = [...PERMISSIONS, ...HELM_PERMISSIONS]
+      const granted = [...PERMISSIONS, ...QUOTA_PERMISSIONS, ...HELM_PERMISSIONS]
         .filter((right) => reaches(stage, right.stage))
         .map(permissionName);
       assert.deepEqual([...used].filter((right) => !granted.includes(right)).sort(), []);

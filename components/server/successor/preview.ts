@@ -1,0 +1,31 @@
+import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import { nameOf } from "../../cluster/fields";
+import type { KubeReader } from "../../cluster/kubeClient";
+import { ordinalOf } from "../../cluster/readWorkload";
+import { probeResources } from "../../jobs/start/podResources";
+import type { StepInput } from "../../run/stepInput";
+import { examineSuccessor, untriedContainers } from "./examine";
+import { combine, PROVEN, unproven, type Findings } from "./findings";
+import { whyTestCannotRun } from "./startTest";
+import { buildTestPod, testPlaces } from "./testPod";
+
+/**
+ * Returns what the user must know about the successors of these pods before agreeing to a stop: the problems that can be
+ * found without a test pod, and all that the proof will leave open. It changes nothing.
+ */
+export async function previewSuccessors(
+  kube: KubeReader,
+  settings: Pick<StepInput, "namespace" | "release" | "jobResources">,
+  set: V1StatefulSet,
+  pods: readonly V1Pod[],
+): Promise<Findings> {
+  const { namespace, release } = settings;
+  const [resources, ...successors] = await Promise.all([
+    probeResources(kube, settings, set),
+    ...pods.map((pod) => examineSuccessor(kube, namespace, set, ordinalOf(nameOf(pod), release) ?? 0, pod)),
+  ]);
+  const [first] = successors;
+  const place = first && testPlaces(first, [nameOf(first.pod)])[0];
+  const untested = place && (await whyTestCannotRun(kube, namespace, buildTestPod(first, place, resources)));
+  return combine([...successors, untested ?? PROVEN, ...successors.flatMap(untriedContainers).map(unproven)]);
+}

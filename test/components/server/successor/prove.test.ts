@@ -1,0 +1,239 @@
+import assert from "node:assert/strict";
+import type { V1Pod } from "@kubernetes/client-node";
+import { KubeError } from "../../../../components/cluster/kubeClient";
+import { replacePod, stopAllServers } from "../../../../components/server/podControl";
+import { proveSuccessors } from "../../../../components/server/successor/prove";
+import { NO_COMMAND } from "../../../../components/server/successor/testPod";
+import { answerStartTests, created, isStartTest } from "../../../support/fakes/startTests";
+import { POD, PODS, SCALE, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
+import { node } from "../../../support/fixtures/workloadObjects";
+import { refuses } from "../../../support/refuses";
+import { simulateTime } from "../../../support/simulatedTime";
+
+const NS = "/api/v1/namespaces/openbao";
+const [CLAIM, VOLUME, NODE] = [
+  `${NS}/persistentvolumeclaims/data-openbao-0`,
+  "/api/v1/persistentvolumes/pv",
+  "/api/v1/nodes/node-1",
+];
+const CORDON = { spec: { unschedulable: true } };
+
+/** A working server on the first of two nodes, to which its volume is tied. */
+function server(spec: object = {}): StepFixture {
+  const fixture = new StepFixture("restart-nodes");
+  const matchExpressions = [{ key: "kubernetes.io/hostname", operator: "In", values: ["node-1"] }];
+  fixture.kube
+    .patch(STATEFUL_SET, {
+      spec: { volumeClaimTemplates: [{ metadata: { name: "data" } }], template: { spec } },
+    })
+    .put(CLAIM, { spec: { volumeName: "pv" } })
+    .put(VOLUME, { spec: { nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions }] } } } })
+    .put(NODE, node(1))
+    .put("/api/v1/nodes/node-2", node(2))
+    .put(`${NS}/secrets/there`, { data: { a: "" } });
+  return fixture;
+}
+
+const init = (fields: object) => ({ initContainers: [{ name: "prepare", ...fields }] });
+const mounted = (volume: object) => ({
+  ...init({ volumeMounts: [{ name: "v" }] }),
+  volumes: [{ name: "v", ...volume }],
+});
+const asking = (memory: string) => ({
+  containers: [{ name: "openbao", resources: { requests: { memory } } }],
+});
+const unschedulable = (message: string) => ({ conditions: [{ reason: "Unschedulable", message }] });
+const waiting =
+  (reason: string, message = "") =>
+  () => ({
+    containerStatuses: [{ name: "openbao", image: "bao:1", state: { waiting: { reason, message } } }],
+  });
+const testPods = ({ kube }: StepFixture) =>
+  kube.writes
+    .filter((one) => one.verb === "create" && isStartTest(one) && !one.query?.["dryRun"])
+    .map(({ body }) => body as V1Pod);
+
+async function isReplaced(fixture: StepFixture, context = fixture.context): Promise<void> {
+  await replacePod(context, "openbao-0", "uid-0");
+  assert.deepEqual(await fixture.kube.list(PODS), []);
+}
+
+async function isKept(fixture: StepFixture, words: RegExp): Promise<void> {
+  await refuses(
+    replacePod(fixture.context, "openbao-0", "uid-0", () => assert.fail("the stop was announced")),
+    "F117",
+    words,
+  );
+  assert.deepEqual(
+    (await fixture.kube.list(PODS)).map(({ metadata }) => metadata?.name),
+    ["openbao-0"],
+  );
+}
+
+describe("the proof before a working server's pod is deleted (hazard F117)", () => {
+  simulateTime();
+
+  for (const [spec, words] of [
+    [init({ envFrom: [{ secretRef: { name: "gone" } }] }), /init container prepare needs Secret gone/],
+    [init({ envFrom: [{ configMapRef: { name: "gone" } }] }), /prepare needs ConfigMap gone/],
+    [
+      init({ env: [{ valueFrom: { secretKeyRef: { name: "there", key: "b" } } }] }),
+      /key b, which Secret there lacks/,
+    ],
+    [init({ env: [{ valueFrom: { configMapKeyRef: { name: "map", key: "b" } } }] }), /needs ConfigMap map/],
+    [mounted({ secret: { secretName: "there", items: [{ key: "c" }] } }), /volume v needs the key c/],
+    [mounted({ projected: { sources: [{ configMap: { name: "gone" } }] } }), /volume v needs ConfigMap gone/],
+    [mounted({ csi: { nodePublishSecretRef: { name: "gone" } } }), /volume v needs Secret gone/],
+    [
+      { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "gone" } }] },
+      /PersistentVolumeClaim gone/,
+    ],
+    [{ nodeSelector: { disk: "ssd" } }, /does not match the pod's nodeSelector/],
+  ] as const)
+    it(`refuses: ${words.source}`, () => isKept(server(spec), words));
+
+  for (const [title, spec] of Object.entries({
+    "an optional Secret": init({ envFrom: [{ secretRef: { name: "gone", optional: true } }] }),
+    "a key with an empty value": init({
+      env: [{ valueFrom: { secretKeyRef: { name: "there", key: "a" } } }],
+    }),
+    "a volume that nobody mounts": { volumes: [{ name: "v", secret: { secretName: "gone" } }] },
+    "a pull Secret that the node does not need": { imagePullSecrets: [{ name: "gone" }] },
+  }))
+    it(`accepts ${title}`, () => isReplaced(server(spec)));
+
+  for (const [path, patch, words] of [
+    [NODE, CORDON, /node-1 is cordoned[^]*uncordon node-1/],
+    [NODE, { spec: { taints: [{ key: "repair", effect: "NoSchedule" }] } }, /taint repair:NoSchedule/],
+    [NODE, { metadata: { labels: { "kubernetes.io/hostname": "renamed" } } }, /PersistentVolume requires/],
+    [CLAIM, { metadata: { deletionTimestamp: "2026-01-01T00:00:00Z" } }, /is being deleted/],
+  ] as const)
+    it(`refuses, even after a test has passed: ${words.source}`, async () => {
+      const fixture = server();
+      await proveSuccessors(fixture.context, ["openbao-0"]);
+      fixture.kube.patch(path, patch);
+      await isKept(fixture, words);
+    });
+
+  it("accepts a cordon that the pod tolerates", async () => {
+    const fixture = server({ tolerations: [{ operator: "Exists" }] });
+    fixture.kube.patch(NODE, CORDON);
+    await isReplaced(fixture);
+  });
+
+  it("does not let a hostPath volume move to a node on which it is empty", async () => {
+    const fixture = server();
+    fixture.kube.patch(NODE, CORDON).put(VOLUME, { spec: { hostPath: { path: "/data" } } });
+    await isKept(fixture, /cordoned/);
+  });
+
+  it("asks for the additional requests on the same node, and for all of them on another", async () => {
+    const fixture = server(asking("3k"));
+    fixture.kube.patch(POD, { spec: asking("1k") }).put(VOLUME, { spec: { csi: {} } });
+    answerStartTests(fixture.kube, (pod) =>
+      JSON.stringify(pod).includes("node-2") ? created(pod) : unschedulable("1 Insufficient memory."),
+    );
+    await isReplaced(fixture);
+    assert.deepEqual(
+      testPods(fixture).map(({ spec }) => Number(spec!.containers[0]!.resources!.requests!["memory"])),
+      [2000, 3000],
+    );
+  });
+
+  it("counts what the old pod frees in a quota", async () => {
+    const [same, grown] = ["1k", "2k"].map((memory) => {
+      const fixture = server(asking(memory));
+      const full = { "requests.memory": "1k" };
+      fixture.kube
+        .patch(POD, { spec: asking("1k") })
+        .put(`${NS}/resourcequotas/team`, { status: { hard: full, used: full } });
+      return fixture;
+    });
+    await isReplaced(same!);
+    await isKept(grown!, /quota team: requests.memory, 1000 left, 2000 needed/);
+  });
+
+  it("gives the test pod no command, hook, variable, claim or priority of the user", async () => {
+    const own = { command: ["own"], args: ["own"], env: [{ name: "own" }], lifecycle: { postStart: "own" } };
+    const fixture = server({ ...init({ ...own, image: "tool:1" }), priorityClassName: "own" });
+    await isReplaced(fixture);
+    const { spec } = testPods(fixture)[0]!;
+    assert.doesNotMatch(JSON.stringify(spec), /"own"|claimName|initContainers/);
+    assert.deepEqual(
+      spec!.containers.map(({ image, command }) => [image, command]),
+      [
+        [undefined, [NO_COMMAND]],
+        ["tool:1", [NO_COMMAND]],
+      ],
+    );
+  });
+
+  for (const [status, words] of [
+    [waiting("ErrImagePull", "not found"), /image bao:1 \(ErrImagePull: not found/],
+    [waiting("ContainerCreating"), /did not start within 1 s/],
+    [
+      () => unschedulable("1 didn't match pod anti-affinity rules. preemption: none"),
+      /anti-affinity rules \[F117/,
+    ],
+    [() => ({ phase: "Failed", reason: "SysctlForbidden", message: "no" }), /SysctlForbidden/],
+  ] as const)
+    it(`refuses on the answer of Kubernetes: ${words.source}`, async () => {
+      const fixture = server();
+      answerStartTests(fixture.kube, status);
+      await isKept(fixture, words);
+    });
+
+  it("accepts a runtime that reports the missing command while it creates the container", async () => {
+    const fixture = server();
+    answerStartTests(
+      fixture.kube,
+      waiting("CreateContainerError", `executable file ${NO_COMMAND} not found`),
+    );
+    await isReplaced(fixture);
+  });
+
+  it("only warns if the node has no room for the test pod, or a policy refuses it", async () => {
+    const [full, strict] = [server(), server()];
+    answerStartTests(full.kube, () => unschedulable("1 Too many pods."));
+    strict.kube.answer("create", PODS, (path, _query, body) => {
+      if (isStartTest({ verb: "create", path, body })) throw new KubeError("no probes", 403, "Forbidden");
+    });
+    for (const fixture of [full, strict]) {
+      await isReplaced(fixture);
+      assert.match(fixture.said.join(), /it is not proven that the scheduler/);
+    }
+  });
+
+  it("replaces a killed run's test pod, and repeats a test only for another pod", async () => {
+    const fixture = server();
+    fixture.kube.put(`${PODS}/openbao-raft-start-test-0`, {});
+    await proveSuccessors(fixture.context, ["openbao-0"]);
+    await proveSuccessors(fixture.context, ["openbao-0"]);
+    assert.equal(testPods(fixture).length, 1);
+    fixture.kube.patch(STATEFUL_SET, { spec: { template: { spec: init({ image: "new:1" }) } } });
+    await isReplaced(fixture);
+    assert.equal(testPods(fixture).length, 2);
+  });
+
+  it("does not hold up a server that is sealed or down, or a user who has waived it", async () => {
+    const [sealed, down, waived] = [server().onRaft({ sealed: true }), server(), server()];
+    delete down.servers["openbao-0"];
+    for (const { kube } of [sealed, down, waived]) kube.patch(NODE, CORDON);
+    await isReplaced(sealed);
+    await isReplaced(down);
+    await isReplaced(waived, waived.with({ nextStartWaived: true }));
+  });
+
+  it("holds up a rollback while a leader serves, and not once the quorum is lost", async () => {
+    const fixture = server().onRaft();
+    fixture.kube.patch(NODE, CORDON);
+    await refuses(
+      stopAllServers(fixture.context, "rollback", () => {}),
+      "F117",
+    );
+    assert.deepEqual(fixture.kube.writesTo(SCALE), []);
+    Object.assign(fixture.servers["openbao-0"]!, { isLeader: false });
+    await stopAllServers(fixture.context, "rollback", () => {});
+    assert.equal(fixture.kube.writesTo(SCALE).length, 1);
+  });
+});

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { keepFileConfig } from "../../../../components/release/pause/fileConfig";
+import { valuesRecord } from "../../../../components/release/values/originalValues";
+import { Refused } from "../../../../components/run/step";
+import { renderedText, rendersRaft } from "../../../../components/server/renderedConfig";
+import { stop } from "../../../../components/steps/cutover/stop";
+import { withdrawOnRefusal } from "../../../../components/steps/cutover/withdrawRaftValues";
+import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
+import { runPhases } from "../../../../components/steps/runStep";
+import { ExternalFixture } from "../../../support/fixtures/externalFixture";
+import { obeyed } from "../../../support/fixtures/obeyedFixture";
+import { annotated } from "../../../support/fixtures/rollbackFixture";
+import { RELEASE, SCALE, StepFixture } from "../../../support/fixtures/stepContext";
+import { fixtures } from "../../../support/fixtures/stepFixtures";
+import { node } from "../../../support/fixtures/workloadObjects";
+import { refuses } from "../../../support/refuses";
+
+const refusal = () => Promise.reject(new Refused("no", "F117"));
+
+describe("a refusal after the values for Raft were applied", () => {
+  it("takes them back, and the next run continues", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    annotated(fixture, valuesRecord(fluxRelease({ spec: { values: {} } })));
+    const context = obeyed(fixture);
+    let unschedulable = true;
+    const updateNode = () =>
+      fixture.kube.put("/api/v1/nodes/node-1", { ...node(1), spec: { unschedulable } });
+    fixture.kube.onWrite(({ path }) => path === RELEASE && updateNode());
+    await refuses(runPhases(stop, context), "F117", /cordoned.*were taken back/);
+    assert.equal(await rendersRaft(context), false);
+    assert.deepEqual(fixture.kube.writesTo(SCALE), []);
+    unschedulable = false;
+    updateNode();
+    await runPhases(stop, context);
+    assert.equal(await rendersRaft(context), true);
+  });
+
+  it("restores the ConfigMap if the user's tool has applied them, and a rollback still waits for that tool", async () => {
+    const fixture = await new ExternalFixture("ask-raft-values").paused();
+    const before = await renderedText(fixture.context);
+    await keepFileConfig(fixture.context);
+    await fixture.applied().wrote("ask-raft-values", "act");
+    await keepFileConfig(fixture.context);
+    await refuses(withdrawOnRefusal(fixture.context, refusal), "F117", /Revert them there/);
+    assert.equal(await renderedText(fixture.context), before);
+    await assert.rejects(fixture.runAs(rollbackAskValues), /objects still select Raft/);
+  });
+
+  it("warns against a restart if the config cannot be restored", async () => {
+    const fixture = (await new ExternalFixture("stop").paused()).applied();
+    await refuses(withdrawOnRefusal(fixture.context, refusal), "F117", /DO NOT RESTART[^]*rollback/);
+  });
+
+  it("leaves them if the server is already on Raft", async () => {
+    const fixture = await new ExternalFixture("stop").paused();
+    await keepFileConfig(fixture.context);
+    await refuses(withdrawOnRefusal(fixture.applied().onRaft().context, refusal), "F117");
+    assert.equal(await rendersRaft(fixture.context), true);
+  });
+});
