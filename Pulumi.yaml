@@ -131,6 +131,9 @@ config:
   copyTimeoutSeconds:
     description: "integer: timeout of each copy of the data, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds, from 30 to 86400"
     default: 3600
+  discardEdits:
+    description: "array: ids of the edits of the chart's live objects that the migration may undo"
+    default: []
   waivers:
     description: "array: checks whose failure you accept. Members of each: check, reason, expires"
     default: []

@@ -1,4 +1,4 @@
-import { listAt, isMap } from "./fields";
+import { at, listAt, isMap } from "./fields";
 
 /**
  * The Kubernetes field manager names that this program uses: one for its direct API calls, and one for each
@@ -70,6 +70,33 @@ export function ownersOf(object: unknown, path: FieldPath): FieldOwner[] {
   return entries
     .filter(({ fieldsV1 }) => [path, ...atomicMaps].some((one) => nodeAt(fieldsV1, one) !== undefined))
     .map(toFieldOwner);
+}
+
+/** A step of a path that can lead into a list: the key of a map, or a live item of a list. */
+export type FieldStep = string | { readonly item: unknown };
+
+/** Returns the names of the managers of a field that may be inside a list, including those of subresources. */
+export function managersAt(object: unknown, path: readonly FieldStep[]): string[] {
+  let owners = listAt(object, "metadata", "managedFields").map((entry) => ({
+    name: toFieldOwner(asMap(entry)).manager,
+    node: asMap(at(entry, "fieldsV1")),
+  }));
+  for (const step of path) {
+    // A map or list is owned as a whole if no manager lists a part of it.
+    if (owners.every(({ node }) => Object.keys(node).length === 0)) break;
+    owners = owners.flatMap(({ name, node }) => {
+      const key = Object.keys(node).find((one) => isKeyOf(one, step));
+      return key === undefined ? [] : [{ name, node: asMap(node[key]) }];
+    });
+  }
+  return owners.map(({ name }) => name);
+}
+
+function isKeyOf(key: string, step: FieldStep): boolean {
+  if (typeof step === "string") return key === `f:${step}`;
+  if (!key.startsWith("k:")) return key === `v:${JSON.stringify(step.item)}`;
+  const keys = Object.entries(asMap(JSON.parse(key.slice(2))));
+  return keys.every(([name, value]) => at(step.item, name) === value);
 }
 
 /**

@@ -317,6 +317,13 @@ export const configSchema = z.strictObject({
     .describe(
       "timeout of each copy of the data by a Job or in the server's pod, each transfer of a Raft snapshot, and each reading under a rate limit quota, in seconds",
     ),
+  discardEdits: z
+    .array(z.string().regex(/^edit-[0-9a-f]{8}$/, "the id of an edit, such as edit-0a1b2c3d"))
+    .max(500)
+    .default([])
+    .describe(
+      "ids of the edits of the chart's live objects that the migration may undo; check live-edits prints them",
+    ),
   waivers: z
     .array(waiver)
     .max(100)

@@ -4,6 +4,9 @@ import type { StepContext, Obstacle } from "../run/step";
 import type { DeliveryFacts } from "./deliveryFacts";
 import type { Release, ReleaseName } from "./release";
 import type { Landing, OverrideLanding } from "./landing";
+import type { KubeReader } from "../cluster/kubeClient";
+import type { RemedyPart } from "../config/remedy";
+import type { Edit } from "./edits/edit";
 
 /**
  * The operations that steps perform on the release. There is one implementation for each way to deploy the
@@ -20,6 +23,10 @@ export interface Delivery extends DeliveryFacts {
    * stands for that ability, and must not be used to find out which tool applies the chart.
    */
   readonly override?: OverrideLanding;
+  /** Returns the edits of the live objects that the next apply of the chart would undo, as far as they can be known. */
+  undoneEdits(kube: KubeReader, name: ReleaseName, release: Release): Promise<Edit[]>;
+  /** Says how the user adds these values to the release, and changes nothing else. @default the sentence `applyValues` */
+  howToAddValues?(name: ReleaseName, release: Release, values: object): RemedyPart[];
   /** Given a release that is already annotated as paused, returns true if `pause` has nothing left to do. */
   isPauseComplete(release: Release): boolean;
   /**

@@ -17,6 +17,9 @@ const COMPARING = /compare|^trial|^stop$|^rollback-trial$|^snapshot-/;
 /** Matches the ids of the steps besides step stop that prove a server's next pod. */
 const PROVING = /^(?:pause|roll|failover-drill|seal-migration|restart-.*|rollback-(?:begin|stop))$/;
 
+/** Matches the ids of the steps that check whether an apply of the chart undoes an edit. */
+const APPLYING = /^(?:pause|stop|ask-.*|(?:service|seal)-values|apply-replicas|rollback-(?:stop|one-node))$/;
+
 /** The stages whose steps use the Git checkout. */
 const WITH_GIT: readonly PlanStage[] = ["land", "rollback", "harden"];
 
@@ -64,6 +67,7 @@ export function stepInput(step: string, config: MigrationConfig, stage: PlanStag
     ...(stage === "cleanup" && config.cleanup !== undefined && { cleanup: config.cleanup }),
     ...(stage === "harden" && config.harden !== undefined && { harden: config.harden }),
     ...(stage === "land" && config.talos !== undefined && { talos: config.talos }),
+    ...(APPLYING.test(step) && config.discardEdits.length > 0 && { discardEdits: config.discardEdits }),
     ...inputFromPlan(step, config),
     ...(PROVING.test(step) && successorInput(config)),
   };

@@ -99,6 +99,8 @@ const schema = z.strictObject({
   nextPodWaived: z.boolean().optional(),
   /** The same for the check that the next pod can start. */
   nextStartWaived: z.boolean().optional(),
+  /** The ids of the edits that may be undone. Set only for the steps that lead to an apply of the chart. */
+  discardEdits: z.array(z.string()).optional(),
   /** The names of the Helm values to set to false. Set only for step service-values. */
   serviceValues: z.array(z.string()).readonly().optional(),
   /** The plan that the preflight gate approved. Set only for the steps passed-STAGE. */

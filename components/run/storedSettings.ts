@@ -45,6 +45,7 @@ export const settingsSchema = configSchema
     readTimeoutSeconds: true,
     podTimeoutSeconds: true,
     copyTimeoutSeconds: true,
+    discardEdits: true,
     waivers: true,
   })
   .extend({

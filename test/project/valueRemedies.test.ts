@@ -1,5 +1,6 @@
 // Makes sure that test/contract/valueRemedies.test.ts renders every remedy that changes Helm values.
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { filesIn, findMentions, type Mention } from "../contract/valueRemedies/advice";
 import { CHANGES } from "../contract/valueRemedies/changes";
 import { PRINTED } from "../contract/valueRemedies/printed";
@@ -42,6 +43,6 @@ describe("advice that changes Helm values", () => {
     const places = filesIn("components", ".ts")
       .filter(([file]) => file !== "components/gate/valuesRemedy.ts")
       .flatMap(([file, text]) => (text.match(prints) ?? []).map(() => file));
-    assert.deepEqual(places.sort(), PRINTED.map(({ file }) => `components/gate/${file}.ts`).sort());
+    assert.deepEqual(places.sort(), PRINTED.map(({ file }) => join("components/gate", `${file}.ts`)).sort());
   });
 });

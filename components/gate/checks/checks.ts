@@ -39,6 +39,7 @@ import { applicationChecks } from "../deliveries/argocd/applicationChecks";
 import { unsealerChecks } from "./workloads/unsealerChecks";
 import { workloadChecks } from "./workloads/workloadChecks";
 import { helmChecks } from "../deliveries/helm/helmChecks";
+import { editChecks } from "./editChecks";
 
 /** All checks. docs/checks.md is generated from this list. */
 export const checks: readonly Check[] = [
@@ -65,6 +66,7 @@ export const checks: readonly Check[] = [
   ...unsealerChecks,
   ...workloadChecks,
   ...deliveryChecks,
+  ...editChecks,
   ...helmChecks,
   ...fluxChecks,
   ...fluxUpgradeChecks,

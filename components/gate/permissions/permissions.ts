@@ -27,9 +27,9 @@ export const PERMISSIONS: readonly KubePermission[] = [
   ...kubePermissions("replicas", "list", "poddisruptionbudgets", "policy"),
   ...kubePermissions("verify", "list", "endpointslices", "discovery.k8s.io"),
   // Helm's release record is a Secret that is found by its labels, which needs list.
-  ...kubePermissions("land", "list", "secrets"),
-  ...kubePermissions("land", "get", "services"),
-  ...kubePermissions("land", "get", "poddisruptionbudgets", "policy"),
+  ...kubePermissions("cutover", "list", "secrets"),
+  ...kubePermissions("cutover", "get", "services"),
+  ...kubePermissions("cutover", "get", "poddisruptionbudgets", "policy"),
 ];
 
 /**

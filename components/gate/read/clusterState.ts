@@ -48,6 +48,8 @@ import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
 import { readBackupTools } from "./workloads/readBackupTools";
 import type { BackupKey } from "../../steps/localBackupFile";
 import type { FluxState } from "../deliveries/flux/readFlux";
+import { readEdits } from "./readEdits";
+import type { Obstacle } from "../../run/step";
 
 /**
  * The state of the cluster, read once without changing anything. The object is immutable and contains no
@@ -165,6 +167,8 @@ export interface ClusterState extends FluxState {
    * helm).
    */
   readonly helm: Observed<HelmView | undefined>;
+  /** Describes the edits of the live objects that applying the chart would undo without the user's consent. */
+  readonly lostEdits: Observed<Obstacle | undefined>;
   readonly cronJobs: Observed<
     readonly (JobView & { readonly suspended: boolean; readonly schedule: string })[]
   >;
@@ -287,6 +291,7 @@ export async function readClusterState(
     settings: reader.read(`the ConfigMap ${SETTINGS_NAME}`, (kube) => readSettings(kube, config.namespace)),
     unsealers: readUnsealers(reader, cluster.set),
     raftWrites: readRaftWrites(reader, cluster),
+    lostEdits: readEdits(reader, cluster.releaseObject, servers.servers),
     rehearsal,
     stackTarget: observe("this stack's outputs", reader.timeoutMs, async () => access.stackTarget?.()),
   };

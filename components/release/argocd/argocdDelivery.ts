@@ -4,7 +4,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { logProgress, Refused, type Obstacle, type StepContext } from "../../run/step";
 import { adviseOnTimeout, until } from "../../run/until";
 import type { Delivery } from "../delivery";
-import { pauseSecretPath, removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
+import { pauseSecretPath, removePauseSecret, secretData, writePauseSecret } from "../pause/pauseSecret";
 import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release";
 import { readRelease } from "../releaseReader";
 import { patchOverlay, removeLayers, writeOverlay } from "../values/layers";
@@ -27,7 +27,6 @@ import {
   readApplication,
   readLastSync,
   readPin,
-  secretData,
   SYNC_KEY,
   SYNC_STATE,
   type Pin,
@@ -43,6 +42,7 @@ import { argocdLanding } from "./argocdLanding";
 import { remedyOf } from "../../config/remedy";
 import { NOTE } from "../../run/stepEvents";
 import { untilApplied } from "../untilApplied";
+import { syncedEdits } from "./syncedEdits";
 
 /**
  * The delivery for a chart that Argo CD renders from a Helm source. During the pause, automatic sync is off and other
@@ -51,6 +51,12 @@ import { untilApplied } from "../untilApplied";
 export const argocdDelivery: Delivery = {
   ...argocdFacts,
   isPauseComplete: ({ annotations }) => annotations[SYNC_STATE] !== undefined,
+  undoneEdits: syncedEdits,
+  howToAddValues: (_name, { suspended }) => [
+    suspended
+      ? "Commit them to Git. Argo CD applies them only after stage land or a rollback. Until then, you have to give the edits up, and repeat them after each stage."
+      : "Commit them to Git. Then sync the Application, even if it is Synced already.",
+  ],
   obstacle,
   prove,
   pause,

@@ -4,7 +4,7 @@ import { labelsAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { liveRelease } from "../liveRelease";
-import { pauseSecretPath } from "../pause/pauseSecret";
+import { pauseSecretPath, storedIn } from "../pause/pauseSecret";
 import type { Release, ReleaseName } from "../release";
 import { applyLayers, readLayers } from "../values/layers";
 import { merged } from "../values/mergeValues";
@@ -32,15 +32,6 @@ export interface Pin extends PinnedSources {
   readonly added: readonly SyncResource[];
   /** When the Application's last operation had started. */
   readonly lastSync?: string | undefined;
-}
-
-export function secretData(key: string, value: object): Record<string, string> {
-  return { [key]: Buffer.from(JSON.stringify(value)).toString("base64") };
-}
-
-function storedIn<T>(pauseSecret: KubeObject | undefined, key: string): T | undefined {
-  const text = (pauseSecret as { data?: Record<string, string> } | undefined)?.data?.[key];
-  return text === undefined ? undefined : (JSON.parse(Buffer.from(text, "base64").toString("utf8")) as T);
 }
 
 function pinIn(pauseSecret: KubeObject | undefined): Pin | undefined {

@@ -3,7 +3,7 @@ import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
 import { STANDALONE_VALUES } from "../liveRelease";
 import { pauseSelfHeal, resumeSelfHeal } from "./selfHeal";
-import { PAUSED_ANNOTATION } from "../release";
+import { PAUSED_ANNOTATION, wantsRaft } from "../release";
 import { removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
 import { valuesRecord } from "../values/originalValues";
 import { readRelease } from "../releaseReader";
@@ -11,6 +11,12 @@ import { removeIfExists } from "../../cluster/kubeClient";
 import { layerPath } from "../values/layers";
 import { untilApplied } from "../untilApplied";
 import { applicationPath, applicationsOf } from "../argocd/argoApplications";
+import { recordedEdits } from "../edits/recordedEdits";
+import { managersOf } from "../../cluster/fieldOwners";
+import { statefulSetsPath } from "../../cluster/paths";
+import { CONFIG_FIELD } from "../edits/edit";
+
+const APPLIES_WITHOUT_HELM = /^(?:argocd|kustomize|kapp|pulumi-kubernetes|kubectl(?:-client-side-apply)?$)/;
 
 /**
  * The delivery for a chart that is deployed by a tool that this program does not control. The user gives that
@@ -20,6 +26,17 @@ import { applicationPath, applicationsOf } from "../argocd/argoApplications";
 export const externalDelivery: Delivery = {
   ...externalFacts,
   isPauseComplete: () => true,
+
+  // Many tools run Helm. But Helm's record is out of date if a tool that does not has taken the objects over.
+  async undoneEdits(kube, name, release) {
+    const set = await kube.find(`${statefulSetsPath(name.namespace)}/${name.release}`);
+    const isTakenOver = managersOf(set).some(({ manager = "" }) => APPLIES_WITHOUT_HELM.test(manager));
+    if (isTakenOver || release.helmRecord?.name === undefined) return [];
+    // The config for Raft is derived from the live one, so it has every edit.
+    return (await recordedEdits(kube, name, release)).filter(
+      ({ field }) => field !== CONFIG_FIELD || wantsRaft(release),
+    );
+  },
 
   async obstacle(ctx) {
     const busy = await resumedSync(ctx);

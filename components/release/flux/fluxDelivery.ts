@@ -2,7 +2,7 @@ import { ownersRecord } from "./fieldConflicts";
 import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
 import { isPaused } from "../pause/pauseRecord";
 import { Refused, type StepContext } from "../../run/step";
-import { ownValues, APPLYING_ANNOTATION, PAUSED_ANNOTATION, type Release } from "../release";
+import { helmReleaseOf, ownValues, APPLYING_ANNOTATION, PAUSED_ANNOTATION, type Release } from "../release";
 import type { Delivery } from "../delivery";
 import { fluxObstacle, reconcileOnce } from "./fluxProof";
 import { applyOnce } from "./fluxApply";
@@ -31,6 +31,8 @@ import { RECONCILE, applierOf } from "./fluxOwner";
 import { fluxLanding } from "./fluxLanding";
 import { ownedValues } from "../values/serviceValues";
 import { adoptFromGit, helmReleasePatch, reconciledObjects } from "./fluxHandBack";
+import { recordedEdits } from "../edits/recordedEdits";
+import { kubectl } from "../../config/commands";
 
 /**
  * The delivery for a chart that Flux's helm-controller deploys from a HelmRelease. The HelmRelease is
@@ -52,6 +54,21 @@ export const fluxDelivery: Delivery = {
   patchedObjects: reconciledObjects,
   adoptValues: adoptFromGit,
   handBackPatch: helmReleasePatch,
+
+  undoneEdits: (kube, name, release) =>
+    recordedEdits(kube, name, release, {
+      replaces: requireHelmRelease(release).spec?.upgrade?.["force"] === true,
+    }),
+
+  howToAddValues(of, release, values) {
+    if (!release.suspended) return [fluxFacts.applyValues];
+    const { namespace, name } = helmReleaseOf(of);
+    const patch = JSON.stringify({ spec: { values } });
+    return [
+      "Commit them to the HelmRelease in Git. It is suspended, so also give them to the live HelmRelease:",
+      kubectl(["patch", "helmrelease", name, "--type=merge", "-p", patch], { namespace }),
+    ];
+  },
 
   async waitIdle(ctx) {
     const idle = await ctx.kube.waitFor<HelmRelease>(

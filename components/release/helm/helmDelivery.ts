@@ -18,6 +18,7 @@ import { ownedValues } from "../values/serviceValues";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { standaloneConfig } from "../../openbao/config/targetValues";
 import { untilApplied } from "../untilApplied";
+import { recordedEdits } from "../edits/recordedEdits";
 
 /**
  * The delivery for a chart that is installed with the Helm CLI. No controller reconciles the release, so
@@ -28,6 +29,19 @@ export const helmDelivery: Delivery = {
   ...helmFacts,
   landing: helmLanding,
   isPauseComplete: () => true,
+  undoneEdits: (kube, name, release) => recordedEdits(kube, name, release, { retriesOnlyOurs: true }),
+
+  howToAddValues: (name, { chart }) => [
+    "Keep them in your values file for later upgrades. Also save them as keep-edits.yaml, and apply that file with the installed version of the chart. In place of CHART, type your chart, such as openbao/openbao:",
+    helm([
+      "upgrade",
+      plainRelease(name).name,
+      "CHART",
+      `--version=${chart.version}`,
+      "--reuse-values",
+      "--values=keep-edits.yaml",
+    ]),
+  ],
 
   async obstacle(ctx) {
     const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));

@@ -16,6 +16,15 @@ export function pauseSecretPath(namespace: string): string {
   return `${secretsPath(namespace)}/${PAUSE_SECRET}`;
 }
 
+export function secretData(key: string, value: object): Record<string, string> {
+  return { [key]: Buffer.from(JSON.stringify(value)).toString("base64") };
+}
+
+export function storedIn<T>(pauseSecret: KubeObject | undefined, key: string): T | undefined {
+  const text = (pauseSecret as { data?: Record<string, string> } | undefined)?.data?.[key];
+  return text === undefined ? undefined : (JSON.parse(Buffer.from(text, "base64").toString("utf8")) as T);
+}
+
 /**
  * Returns the fields of a `Release` that the pause Secret and the ConfigMap of the Raft layer determine. That
  * ConfigMap still exists after stage land.

@@ -1,6 +1,7 @@
-import { isMap, textAt } from "../../cluster/fields";
+import { at as valueAt, isMap, textAt } from "../../cluster/fields";
 import { withoutCopyContainer } from "../../cluster/copyContainer";
 import { isRestartMarker } from "../../cluster/restartMarkers";
+import type { FieldStep } from "../../cluster/fieldOwners";
 
 /** A field that differs between a Helm manifest and the live object. The field's value is not included. */
 export interface FieldDifference {
@@ -18,6 +19,16 @@ export interface FieldDifference {
   readonly how: "gone" | "added" | "different";
 }
 
+/** A difference with both of its values, which may be secret. */
+export interface FieldChange {
+  readonly field: string;
+  readonly path: readonly FieldStep[];
+  /** "extra" means that only the live map has the key. */
+  readonly how: FieldDifference["how"] | "extra";
+  readonly wanted: unknown;
+  readonly live: unknown;
+}
+
 /** Fields that the API server drops if they are empty: for these, absent means the same. */
 const LEFT_OUT_WHEN_EMPTY = new Set([
   ...["hostNetwork", "hostPID", "hostIPC", "readOnly", "stdin", "stdinOnce", "tty"],
@@ -33,10 +44,7 @@ const FACTORS: Readonly<Record<string, number>> = {
   Ki: 2 ** 10, Mi: 2 ** 20, Gi: 2 ** 30, Ti: 2 ** 40, Pi: 2 ** 50, Ei: 2 ** 60,
 };
 
-interface At {
-  readonly field: string;
-  readonly within: readonly string[];
-  readonly inList: boolean;
+interface At extends Pick<FieldChange, "field" | "path"> {
   readonly quantity: boolean;
 }
 
@@ -47,19 +55,25 @@ interface At {
  * controller writes them in response to the migration itself, and so is the init container of the cutover.
  */
 export function fieldDrift(wanted: unknown, live: unknown): FieldDifference[] {
-  return differences(wanted, withoutCopyContainer(live), {
-    field: "",
-    within: [],
-    inList: false,
-    quantity: false,
+  return fieldChanges(wanted, live).flatMap(({ field, path, how }) => {
+    const item = path.findIndex((step) => typeof step !== "string");
+    const within = (item < 0 ? path : path.slice(0, item)) as string[];
+    return how === "extra" ? [] : [{ field, within, how }];
   });
 }
 
-function differences(wanted: unknown, live: unknown, at: At): FieldDifference[] {
-  const found = (how: FieldDifference["how"]): FieldDifference[] => [
-    { field: at.field, within: at.within, how },
-  ];
-  if (wanted === null || wanted === undefined) return [];
+/** Like `fieldDrift`, but also returns both values, and the keys that only a live map has. */
+export function fieldChanges(wanted: unknown, live: unknown): FieldChange[] {
+  const root: At = { field: "", path: [], quantity: false };
+  return differences(withoutCopyContainer(wanted), withoutCopyContainer(live), root);
+}
+
+function differences(wanted: unknown, live: unknown, at: At): FieldChange[] {
+  const found = (how: FieldChange["how"]): FieldChange[] => [{ ...at, how, wanted, live }];
+  if (wanted === null || wanted === undefined) {
+    if (METADATA.test(at.field) && isMap(live)) return differences({}, live, at);
+    return namesNothing(live) ? [] : found("extra");
+  }
   if (Array.isArray(wanted)) {
     if (POD_VARIABLES.test(at.field) && Array.isArray(live)) return variableDifferences(wanted, live, at);
     if (live === undefined || live === null) return wanted.length === 0 ? [] : found("gone");
@@ -68,21 +82,15 @@ function differences(wanted: unknown, live: unknown, at: At): FieldDifference[] 
   if (isMap(wanted)) {
     if (live === undefined || live === null) return namesNothing(wanted) ? [] : found("gone");
     if (!isMap(live)) return found("different");
-    return Object.entries(wanted)
-      .filter(([key]) => !(METADATA.test(at.field) && isRestartMarker(key, live[key])))
-      .flatMap(([key, value]) =>
-        differences(value, Object.hasOwn(live, key) ? live[key] : undefined, below(at, key)),
-      );
+    return Object.keys({ ...wanted, ...live })
+      .filter((key) => !(METADATA.test(at.field) && isRestartMarker(key, live[key])))
+      .flatMap((key) => differences(valueAt(wanted, key), valueAt(live, key), below(at, key)));
   }
   if (live === undefined || live === null) return isEmpty(wanted, at) ? [] : found("gone");
   return sameScalar(wanted, live, at) ? [] : found("different");
 }
 
-function variableDifferences(
-  wanted: readonly unknown[],
-  live: readonly unknown[],
-  at: At,
-): FieldDifference[] {
+function variableDifferences(wanted: readonly unknown[], live: readonly unknown[], at: At): FieldChange[] {
   const nameOf = (variable: unknown): string => textAt(variable, "name") ?? "";
   const markers = live.filter((one) => isRestartMarker(nameOf(one), textAt(one, "value"))).map(nameOf);
   const withoutMarkers = (list: readonly unknown[]) => list.filter((one) => !markers.includes(nameOf(one)));
@@ -93,26 +101,18 @@ function variableDifferences(
  * Compares two lists. Items are matched by name if all have a unique name, as containers and environment
  * variables do, and by position otherwise.
  */
-function listDifferences(wanted: readonly unknown[], live: readonly unknown[], at: At): FieldDifference[] {
+function listDifferences(wanted: readonly unknown[], live: readonly unknown[], at: At): FieldChange[] {
   const [names, there] = [namesOf(wanted), namesOf(live)];
   const byName = names !== undefined && there !== undefined;
   const keysOf = (list: readonly unknown[], own: readonly string[] | undefined): Map<string, unknown> =>
     new Map(list.map((item, n) => [byName ? own![n]! : String(n), item]));
   const [left, right] = [keysOf(wanted, names), keysOf(live, there)];
-  const itemAt = (key: string): At => ({ ...at, field: `${at.field}[${key}]`, inList: true });
-  const added = [...right.keys()].filter((key) => !left.has(key));
-  return [
-    ...[...left].flatMap(([key, item]): FieldDifference[] =>
-      right.has(key)
-        ? differences(item, right.get(key), itemAt(key))
-        : [{ field: itemAt(key).field, within: at.within, how: "gone" }],
-    ),
-    ...added.map((key): FieldDifference => ({
-      field: itemAt(key).field,
-      within: at.within,
-      how: "added",
-    })),
-  ];
+  return [...new Set([...left.keys(), ...right.keys()])].flatMap((key): FieldChange[] => {
+    const item = right.get(key);
+    const itemAt: At = { ...at, field: `${at.field}[${key}]`, path: [...at.path, { item }] };
+    if (left.has(key) && right.has(key)) return differences(left.get(key), item, itemAt);
+    return [{ ...itemAt, how: left.has(key) ? "gone" : "added", wanted: left.get(key), live: item }];
+  });
 }
 
 function namesOf(list: readonly unknown[]): string[] | undefined {
@@ -125,8 +125,7 @@ function below(at: At, key: string): At {
   const plain = /^[\w-]+$/.test(key) ? `.${key}` : `["${key}"]`;
   return {
     field: at.field === "" ? key : `${at.field}${plain}`,
-    within: at.inList ? at.within : [...at.within, key],
-    inList: at.inList,
+    path: [...at.path, key],
     quantity: at.quantity || QUANTITIES.has(key),
   };
 }

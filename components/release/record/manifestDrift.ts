@@ -66,12 +66,16 @@ export async function manifestDrift(
 }
 
 function driftOf(object: string, wanted: KubeObject, live: KubeObject): ObjectDrift[] {
-  const { metadata, status: _status, kind: _kind, apiVersion: _version, ...rest } = wanted as NamedObject;
-  const { labels, annotations } = metadata ?? {};
-  return fieldDrift({ metadata: { labels, annotations }, ...rest }, live).map(({ field, within, how }) => {
+  return fieldDrift(contentOf(wanted), live).map(({ field, within, how }) => {
     const by = otherWriter(live, within);
     return { object, field, how, ...(by !== undefined && { by }) };
   });
+}
+
+/** Returns the parts of an object that a chart can change: all but its identity and its status. */
+export function contentOf(object: KubeObject): Record<string, unknown> {
+  const { metadata, status: _status, kind: _kind, apiVersion: _version, ...rest } = object as NamedObject;
+  return { metadata: { labels: metadata?.labels ?? {}, annotations: metadata?.annotations ?? {} }, ...rest };
 }
 
 type NamedObject = KubeObject & { readonly status?: unknown };

@@ -14,6 +14,8 @@ import { isBlockedByGuard, setGuard } from "../../server/volumeGuard";
 import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
 import { commandsOf, remedyOf } from "../../config/remedy";
 import { rollback } from "../../config/commands";
+import { refuseLosingEdits } from "../editGuard";
+import { rememberObjects } from "../../release/edits/objectsBefore";
 
 /**
  * Applies the Helm values for Raft, unless an interrupted run or the user has applied them already.
@@ -26,6 +28,10 @@ export async function applyRaftValues(ctx: StepContext, current: ServerState): P
   await labelActive(ctx, current, true);
   if ((await rendersRaft(ctx)) && (delivery.isApplied(release) || isGoingDown(ctx, current)))
     return pauseIfLeftResumed(ctx);
+  if (!(await rendersRaft(ctx))) {
+    await refuseLosingEdits(ctx);
+    await rememberObjects(ctx);
+  }
   const config = await raftTarget(kube, input, release, largestFile(await journal.entries()));
   await setGuard(ctx, "raft", pod0?.spec?.nodeName);
   const { server } = raftLayer(config, input.delivery);

@@ -23,6 +23,9 @@ import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
 import { setGuard } from "../../server/volumeGuard";
 import { hasNodeId, readServerState } from "../../server/serverState";
+import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
+import { rememberObjects } from "../../release/edits/objectsBefore";
+import { withdrawOnRefusal } from "./withdrawRaftValues";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -72,10 +75,15 @@ export const askRaftValues: Step<"ask-raft-values"> = {
   async act(ctx) {
     const current = await readServerState(ctx);
     const { isMigrated, pod0 } = current;
+    if (!current.valuesSelectRaft) {
+      await refuseLosingEdits(ctx);
+      await rememberObjects(ctx);
+    }
     await keepFileConfig(ctx);
     await labelActive(ctx, current, true);
     if (!isMigrated) await setGuard(ctx, "raft", pod0?.spec?.nodeName);
     await untilApplied(ctx);
+    await withdrawOnRefusal(ctx, () => refuseUnplannedChanges(ctx));
     if (!isMigrated) await deliveryOf(ctx.input).pauseAutoSync?.(ctx);
   },
 

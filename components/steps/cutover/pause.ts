@@ -15,6 +15,7 @@ import { readServerState } from "../../server/serverState";
 import { proveSoleSuccessor } from "../../server/successor/prove";
 import { wantsRaft } from "../../release/release";
 import { labelAheadOfValues } from "../../server/activeLabel";
+import { refuseLosingEdits } from "../editGuard";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -56,6 +57,7 @@ export const pause: Step<"pause"> = {
       await refuseObstacle(ctx);
       // The stop repeats this proof, but a remedy may need a change of the Helm values, which the pause would hinder.
       if (!ctx.input.path.keepsStore) await proveSoleSuccessor(ctx, "cutover");
+      await refuseLosingEdits(ctx);
       await deliveryOf(ctx.input).prove(ctx);
     }
     await pauseAll(ctx);

@@ -17,6 +17,7 @@ import {
 import { oldRaftAsideJob } from "../../jobs/stepJobs";
 import { kubectl, setConfig } from "../../config/commands";
 import { readStatefulSet } from "../../server/serverPods";
+import { refuseLosingEdits } from "../editGuard";
 
 /**
  * The safety factor for estimating a snapshot's upload time from its download time. The upload may be slower,
@@ -33,6 +34,7 @@ const UPLOAD_FACTOR = 2;
 export async function refuseUnready(ctx: StepContext, node: string | undefined): Promise<void> {
   const { path } = ctx.input;
   if (!path.startsEmpty) return;
+  await refuseLosingEdits(ctx);
   await refuseSubfolder(ctx);
   await refuseMissingTools(ctx, node);
   if (path.makesNewKeys) return;
@@ -104,6 +106,7 @@ async function refuseSlowUpload(ctx: StepContext, seconds: number): Promise<void
       kubectl(["edit", "configmap", `${release}-config`]),
       "Then restart the server, so that it reads the new setting:",
       kubectl(["delete", "pod", `${release}-0`]),
+      "The next preview reports that a later stage will undo this edit. Give it up as that finding says, because only the upload needs it.",
     ],
   );
 }

@@ -37,6 +37,7 @@ import {
 import { recordedDone } from "../../server/snapshotFile";
 import { isBlockedByGuard } from "../../server/volumeGuard";
 import { readServerState, type ServerState } from "../../server/serverState";
+import { refuseUnplannedChanges } from "../editGuard";
 import { loadStep } from "../loadStep";
 import { announceOutage, outlastLostConnection, type OutageDriver } from "../../run/outageNotice";
 import { keyPlace } from "../../openbao/keys/keySource";
@@ -176,6 +177,7 @@ async function prepareCopy(ctx: StepContext, current: ServerState): Promise<bool
   await applyRaftValues(ctx, current);
   if (await staysAvailable(ctx))
     await withdrawOnRefusal(ctx, async () => {
+      await refuseUnplannedChanges(ctx);
       await proveSoleSuccessor(ctx, "cutover");
       await refuseUntriedConfig(ctx);
     });

@@ -20,6 +20,7 @@ import { sealInGit } from "./sealInGit";
 import { asRefusal, wantedSeal } from "./wantedSeal";
 import { untilApplied } from "../../release/untilApplied";
 import { handBackObjects } from "../../release/handBack";
+import { refuseLosingEdits } from "../editGuard";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -62,6 +63,7 @@ export const sealValues: Step<"seal-values"> = {
     const removed = shareNames(keySecret).filter((name) => name !== keySecret.rootToken);
     // An interrupted upgrade has to finish first. Step remove-old-key checks this again.
     if (!isMarked(release)) refuseKeyReferences(statefulSet.spec?.template.spec, keySecret.name, removed);
+    await refuseLosingEdits(ctx);
     const commits = ctx.input.git !== undefined && delivery.landing !== undefined;
     if (commits) await sealInGit(ctx, release, wanted);
     const values = release.values;

@@ -21,6 +21,7 @@ import { podUids, restartedPods } from "../../server/serverPods";
 import { amount } from "../../cluster/text";
 import { docsPath } from "../../config/commands";
 import { NOTE } from "../../run/stepEvents";
+import { refuseLosingEdits } from "../editGuard";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -83,6 +84,7 @@ export const applyReplicas: Step<"apply-replicas"> = {
     // Once the migration is permanent (stage land), the tool that applies the chart has already applied the
     // new count.
     if (await hasResumed(ctx)) return;
+    await refuseLosingEdits(ctx);
     const before = await podUids(ctx);
     await applyRelease(ctx, async () => {
       const { statefulSet } = await readServerState(ctx);

@@ -20,6 +20,7 @@ import { listServices, untilReady } from "../../server/endpoints";
 import { currentLeader } from "../../server/leader";
 import { readServerState } from "../../server/serverState";
 import { SKIPPED } from "../../run/stepEvents";
+import { refuseLosingEdits } from "../editGuard";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -60,6 +61,7 @@ export const applyServiceValues: Step<"service-values"> = {
     // An earlier run has started followers that the Helm values do not count yet. Applying the chart now would
     // stop them, so step apply-replicas applies these values together with the count.
     if (replicas !== wantedReplicas(release)) return;
+    await refuseLosingEdits(ctx);
     await delivery.patchValues(ctx, serviceLayer(added));
     await applyRelease(ctx, () => Promise.resolve(undefined));
     await reportUnchangedServices(ctx, added);

@@ -13,6 +13,8 @@ import { refuseLeftovers } from "./follower";
 import { withholdVote } from "./votes";
 import { amount } from "../../cluster/text";
 import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues";
+import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
+import { rememberObjects } from "../../release/edits/objectsBefore";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -52,6 +54,8 @@ export const askReplicas: Step<"ask-replicas"> = {
     await releaseStatefulSetFields(ctx);
     await deliveryOf(ctx.input).resumeAutoSync?.(ctx);
     if (before === replicas) return;
+    await refuseLosingEdits(ctx);
+    await rememberObjects(ctx);
     const why = `OpenBao is available, and runs on Raft with ${amount(before, "node")}.`;
     const added = addedServiceValues(await ctx.journal.entries());
     await showValues(ctx, why, "set", replicasLayer(replicas, added));
@@ -65,6 +69,7 @@ export const askReplicas: Step<"ask-replicas"> = {
   },
 
   async verify(ctx): Promise<Facts<"ask-replicas">> {
+    await refuseUnplannedChanges(ctx);
     const replicas = await replicasNow(ctx);
     if (replicas === ctx.input.replicas) return { replicas };
     throw new Refused(

@@ -20,6 +20,7 @@ import { layerPath } from "../../release/values/layers";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
 import { mergedChanges } from "../../release/values/mergeValues";
 import { stopPods, scale } from "../../server/podControl";
+import { refuseLosingEdits } from "../editGuard";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -85,6 +86,7 @@ async function applyOneReplica(ctx: StepContext): Promise<void> {
   const current = await readServerState(ctx);
   const added = addedServiceValues(await ctx.journal.entries());
   if (added.length > 0 || wantedReplicas(current.release) !== 1 || !delivery.isApplied(current.release)) {
+    await refuseLosingEdits(ctx);
     // If the layers of Helm values are ConfigMaps, the layer with the replica count would override the value
     // that is set below, so it is removed.
     if (delivery.patched === undefined) await removeIfExists(ctx.kube, layerPath(namespace, "replicas"));

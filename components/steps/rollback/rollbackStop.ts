@@ -9,6 +9,7 @@ import { type Step, type StepContext, type Facts, type Observation, runByHand } 
 import { isOnLostNode, lostNodeRemedy, remainingServerPods, waitUntilStopped } from "../../server/serverPods";
 import { readServerState, type ServerState } from "../../server/serverState";
 import { runsOnFileStorage } from "./runsOnFileStorage";
+import { refuseLosingEdits } from "../editGuard";
 import { assertReadyToKeepWrites } from "./rollbackTrial";
 import { loadStep } from "../loadStep";
 import { rollbackOutageSteps } from "../../run/plan";
@@ -76,6 +77,8 @@ export const rollbackStop: Step<"rollback-stop"> = {
   },
 
   async act(ctx) {
+    // The old values are applied during the outage, unless the user has applied them already.
+    if (!deliveryOf(ctx.input).userAppliesValues) await refuseLosingEdits(ctx);
     if (ctx.input.way === "keep-writes") await assertReadyToKeepWrites(ctx);
     else await testKeyAfterKeyHolders(ctx);
     await stopAllServers(ctx, "rollback", async () => {

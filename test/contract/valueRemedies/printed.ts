@@ -10,9 +10,13 @@ import type { ClusterState } from "../../../components/gate/read/clusterState";
 import { storePlace } from "../../../components/gate/read/storage/readDataVolume";
 import { HA_MODE, type Values } from "./changes";
 import { enlargeTemplates } from "../../../components/gate/checks/storage/claimSizeCheck";
+import { editsBetween } from "../../../components/release/edits/edit";
+import { judgeEdits } from "../../../components/release/edits/lostEdits";
+import { fluxRelease } from "../../../components/release/flux/helmRelease";
+import { contentOf } from "../../../components/release/record/manifestDrift";
 
 export interface PrintedRemedy {
-  /** The file below components/gate that prints the values. */
+  /** The file that prints the values, relative to components/gate. */
   readonly file: string;
   readonly title: string;
   readonly remedy: (config: MigrationConfig, state: ClusterState, statefulSet: object) => Remedy;
@@ -32,6 +36,18 @@ function ofCheck(file: string, id: string): PrintedRemedy {
 }
 
 export const PRINTED: readonly PrintedRemedy[] = [
+  {
+    file: "../release/edits/lostEdits",
+    title: "live-edits",
+    remedy: (name, _state, set) => {
+      const edited = JSON.stringify(set)
+        .replace(/openbao\/openbao:[^"]+/, "mirror/openbao:2.6.99")
+        .replace(/"timeoutSeconds":\d+/, '"timeoutSeconds":77');
+      const edits = editsBetween(JSON.parse(edited) as object, contentOf(set));
+      return judgeEdits(edits, { name, release: fluxRelease({}), version: "2.6.99" }, false)!.remedy!;
+    },
+    affects: /containers\[openbao\]\.(?:image|readinessProbe\.timeoutSeconds)=/,
+  },
   {
     ...ofCheck("storage/seLinuxChecks", "selinux-level"),
     affects: /^\+.*spec\.securityContext\.seLinuxOptions\.level=/,

@@ -16,7 +16,7 @@ import {
   labelFor,
   REVISION_LABEL,
 } from "../../../components/release/record/helmRecord";
-import { manifestDrift } from "../../../components/release/record/manifestDrift";
+import { contentOf, manifestDrift } from "../../../components/release/record/manifestDrift";
 import { readRelease } from "../../../components/release/releaseReader";
 import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm";
 import { readHelm } from "../../../components/gate/deliveries/helm/readHelm";
@@ -30,6 +30,9 @@ import { configOf } from "../../support/fixtures/gateFixture";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { LAYER_KEY, LAYERS } from "../../../components/release/values/layers";
 import { foreignRevisions } from "../../../components/release/helm/plainHelmRelease";
+import { placeOf } from "../../../components/release/edits/edit";
+import { liveServerObjects } from "../../../components/release/edits/liveObject";
+import { fieldChanges } from "../../../components/release/record/fieldDrift";
 
 /*
  * What delivery by Helm relies on in the real Helm, on a live API server: CONTRACT_KUBECONFIG, by default that of the
@@ -43,12 +46,14 @@ const chart = join(__dirname, "../../../rehearsal/standins/chart/openbao");
 const boundMs = 60_000;
 const values = {
   injector: { enabled: false },
+  ui: { enabled: true },
   server: {
     // Lies in no namespace, and the rehearsal's source may have it.
     authDelegator: { enabled: false },
     // Kept by the API server in other words.
     resources: { limits: { cpu: "1000m", memory: "0.5Gi" } },
     nodeSelector: { "openbao-raft-migration/none": "none" },
+    tolerations: [{ key: "own", operator: "Exists" }],
     // Not the mark of the leak scan: it stays in the API server's audit log, and would fail each later rehearsal.
     extraEnvironmentVars: { OWN: "of-the-user" },
     standalone: { enabled: true, config: 'storage "file" { path = "/openbao/data" }' },
@@ -237,5 +242,57 @@ describe("Helm contract", function () {
       drift.filter(({ field }) => !field.endsWith("env[BAO_LOG_LEVEL]")),
       [],
     );
+  });
+
+  it("undoes exactly those edits that this program reports beforehand (F102)", async () => {
+    const reported = async (): Promise<string[]> =>
+      (await helmDelivery.undoneEdits(kube, NAME, await readRelease(kube, NAME))).map(placeOf).sort();
+    assert.deepEqual(await reported(), []);
+    const edit = (apiVersion: string, kind: string, name: string, spec: object): Promise<unknown> => {
+      const patch = { apiVersion, kind, metadata: { name, namespace, labels: { added: "stays" } }, spec };
+      return KubernetesObjectApi.makeApiClient(kube.config).patch(
+        patch,
+        undefined,
+        undefined,
+        "kubectl-patch",
+      );
+    };
+    const container = {
+      name: "openbao",
+      image: "quay.io/openbao/openbao:2.6.99",
+      env: [
+        { name: "ADDED", value: "stays" },
+        { name: "OWN", value: "changed" },
+      ],
+      resources: { limits: { memory: "1Gi" }, requests: { cpu: "10m" } },
+      readinessProbe: null,
+    };
+    const spec = {
+      containers: [container, { name: "added", image: "stays" }],
+      volumes: [{ name: "added", emptyDir: {} }],
+      nodeSelector: { added: "stays" },
+      tolerations: [
+        { key: "own", operator: "Exists", effect: "NoSchedule" },
+        { key: "added", operator: "Exists" },
+      ],
+    };
+    await edit("apps/v1", "StatefulSet", "openbao", {
+      template: { metadata: { annotations: { added: "yes" } }, spec },
+    });
+    await edit("v1", "Service", "openbao", { ports: [{ name: "added", port: 9000 }] });
+    await edit("v1", "Service", "openbao-ui", { type: "NodePort" });
+    const [predicted, before] = [await reported(), await liveServerObjects(kube, namespace, "openbao")];
+    await runHelm(upgradeArgs(NAME, chart, []), values, boundMs);
+    const undone = (await liveServerObjects(kube, namespace, "openbao"))
+      .flatMap((object, n) =>
+        fieldChanges(contentOf(object), contentOf(before[n]!)).map((change) =>
+          placeOf({ ...change, object }),
+        ),
+      )
+      // These go with the type of the Service.
+      .filter((place) => !/nodePort|externalTrafficPolicy/.test(place));
+    assert.ok(undone.length >= 7, undone.join("\n"));
+    assert.deepEqual(predicted, undone.sort());
+    assert.deepEqual(await reported(), []);
   });
 });

@@ -39,8 +39,7 @@ export async function readAccess(
     ...(migrationMethod(config).makesNewKeys ? RESEED_PERMISSIONS : []),
     ...optional,
   ];
-  // Only the stage that makes the migration permanent (land) reads Helm's release record. The permission is
-  // checked from the first stage on, because another team may have to grant it in that namespace.
+  // The first preview already compares the live objects with Helm's release record.
   if (storage !== config.namespace)
     asked.push({ stage: "network", verb: "list", group: "", resource: "secrets", namespace: storage });
   asked.push(...ofOwners);

@@ -1,5 +1,5 @@
-import { PIN_KEY, secretData } from "../../../../../components/release/argocd/pinnedRelease";
-import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
+import { PIN_KEY } from "../../../../../components/release/argocd/pinnedRelease";
+import { pauseSecretPath, secretData } from "../../../../../components/release/pause/pauseSecret";
 import { APPLICATION } from "../../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../../support/fixtures/argocdFixture";
 import type { PlantedHazard } from "./plantedHazard";

@@ -113,10 +113,11 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
       const manifest = ["charts/bao/templates/server", "templates/database"]
         .map(
           (file, n) =>
-            `---\n# Source: platform/${file}.yaml\nkind: StatefulSet\nmetadata: { name: set-${n} }\n`,
+            `---\n# Source: platform/${file}.yaml\napiVersion: apps/v1\nkind: StatefulSet\nmetadata: { name: set-${n} }\n`,
         )
         .join("");
       fixture.kube.put(revisionPath(1), releaseSecret({ revision: 1, manifest }));
+      for (const n of [0, 1]) fixture.kube.put(`/apis/apps/v1/namespaces/openbao/statefulsets/set-${n}`, {});
     },
     found: /^StatefulSet\/set-1$/,
   },

@@ -37,6 +37,7 @@ import { unsealerHazards } from "./unsealerHazards";
 import { versionHazards } from "./versionHazards";
 import { workloadHazards } from "./workloadHazards";
 import type { PlantedHazard } from "./plantedHazard";
+import { editHazards } from "./editHazards";
 
 /** At least one for each check; those for `xChecks.ts` are in `xHazards.ts`. */
 export const plantedHazards: readonly PlantedHazard[] = [
@@ -61,6 +62,7 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...unsealerHazards,
   ...workloadHazards,
   ...deliveryHazards,
+  ...editHazards,
   ...helmHazards,
   ...fluxHazards,
   ...fluxUpgradeHazards,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import { PIN_KEY, secretData } from "../../../../../components/release/argocd/pinnedRelease";
+import { PIN_KEY } from "../../../../../components/release/argocd/pinnedRelease";
 import { ownOperation } from "../../../../../components/release/argocd/syncOperation";
-import { pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
+import { pauseSecretPath, secretData } from "../../../../../components/release/pause/pauseSecret";
 import { APPLICATION } from "../../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../../support/fixtures/argocdFixture";
 import { withRaftValues } from "../../../../support/fixtures/externalFixture";

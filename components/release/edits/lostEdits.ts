@@ -1,0 +1,159 @@
+// Decides which edits stop a run, and tells the user how to keep them or give them up.
+import { createHash } from "node:crypto";
+import { stringify } from "yaml";
+import { listAt, textAt } from "../../cluster/fields";
+import type { KubeReader } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { podsPath, statefulSetsPath } from "../../cluster/paths";
+import { serverContainer } from "../../cluster/serverContainer";
+import { clean } from "../../cluster/text";
+import { kubectl, setConfig } from "../../config/commands";
+import { snippetOf, type RemedyPart } from "../../config/remedy";
+import { tagOf, versionIn } from "../../openbao/imageTag";
+import type { Obstacle } from "../../run/step";
+import { deliveryOf } from "../deliveryOf";
+import { ownValues, wantsRaft, type Release, type ReleaseName } from "../release";
+import { mergedChanges } from "../values/mergeValues";
+import { describeEdit } from "./describeEdit";
+import { CONFIG_FIELD, placeOf, type Edit } from "./edit";
+import { isServerImage, keepingValues } from "./keepingValues";
+
+/** The release whose objects are compared. */
+export interface EditedRelease {
+  readonly name: ReleaseName & { readonly discardEdits?: readonly string[] | undefined };
+  readonly release: Release;
+  /** The version that the first server reports. */
+  readonly version: string | undefined;
+}
+
+const IMMUTABLE = /^spec\.(?:volumeClaimTemplates|podManagementPolicy|serviceName)/;
+/** How many characters of a finding are about single edits. The remedy lists the edits that do not fit. */
+const MAX_FINDING = 560;
+
+/** Describes the edits that the next apply would undo without the user's consent. Changes nothing. */
+export async function findLostEdits(kube: KubeReader, of: EditedRelease): Promise<Obstacle | undefined> {
+  const [edits, pod] = await Promise.all([
+    deliveryOf(of.name).undoneEdits(kube, of.name, of.release),
+    newerPod(kube, of),
+  ]);
+  const hasImage = edits.some((edit) => isServerImage(edit, of.name.release));
+  return judgeEdits(hasImage ? edits : [...pod, ...edits], of, false);
+}
+
+/** Finds a newer image that only the pod has. The migration replaces that pod with one from the template. */
+async function newerPod(kube: KubeReader, { name, version = "" }: EditedRelease): Promise<Edit[]> {
+  const [set, pod] = await Promise.all([
+    kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
+    kube.find<KubeObject>(`${podsPath(name.namespace)}/${name.release}-0`),
+  ]);
+  const imageOf = (containers: readonly unknown[]): string =>
+    textAt(serverContainer(containers), "image") ?? "";
+  const wanted = imageOf(listAt(set, "spec", "template", "spec", "containers"));
+  const live = imageOf(listAt(pod, "spec", "containers"));
+  const next = tagOf(wanted);
+  if (
+    next === undefined ||
+    next === tagOf(live) ||
+    next.localeCompare(versionIn(version) ?? "", "en", { numeric: true }) >= 0
+  )
+    return [];
+  const field = "spec.containers[openbao].image";
+  return [{ object: { ...pod, kind: "Pod" }, field, path: [], how: "different", wanted, live }];
+}
+
+/**
+ * Returns the finding and its remedy, or undefined if the user has given up all of these edits.
+ * @param isApplied true if an apply has already undone them
+ */
+export function judgeEdits(
+  all: readonly Edit[],
+  of: EditedRelease,
+  isApplied: boolean,
+): Obstacle | undefined {
+  const given = of.name.discardEdits ?? [];
+  const edits = all.filter((edit) => whyItMustStay(edit, of) !== undefined || !given.includes(idOf(edit)));
+  if (edits.length === 0) return undefined;
+  const texts = edits.map((edit) => describeEdit(edit, isApplied));
+  const more = texts.filter((_, n) => texts.slice(0, n + 1).join("; ").length > MAX_FINDING);
+  const found = [
+    ...texts.slice(0, texts.length - more.length),
+    ...(more.length > 0 ? [`${more.length} more`] : []),
+  ];
+  const reasons = new Set(edits.flatMap((edit) => whyItMustStay(edit, of) ?? []));
+  const ids = edits.filter((edit) => whyItMustStay(edit, of) === undefined).map(idOf);
+  const consent: RemedyPart[] = [
+    `To give up ${reasons.size > 0 ? "the other" : "these"} edits instead:`,
+    setConfig(Object.fromEntries(ids.map((id, n) => [`discardEdits[${given.length + n}]`, id]))),
+  ];
+  return {
+    why: found.join("; "),
+    remedy: [
+      ...more.map((text) => `Also ${text}.`),
+      ...howToKeep(edits, of),
+      ...reasons,
+      ...(ids.length > 0 ? consent : []),
+    ],
+  };
+}
+
+/** The id covers the edited value. The object's uid keeps a reader of the config from guessing that value. */
+function idOf(edit: Edit): string {
+  const text = JSON.stringify([edit.object.metadata?.uid, placeOf(edit), edit.live]);
+  return `edit-${createHash("sha256").update(text).digest("hex").slice(0, 8)}`;
+}
+
+function whyItMustStay(edit: Edit, { name, version }: EditedRelease): string | undefined {
+  if (IMMUTABLE.test(edit.field))
+    return "The edit of an immutable field cannot be given up, because Kubernetes would reject the upgrade.";
+  if (!isServerImage(edit, name.release) || hasVersion(edit.wanted, version)) return undefined;
+  return "The image cannot be given up, because the migration must not change the version of OpenBao.";
+}
+
+function hasVersion(image: unknown, version: string | undefined): boolean {
+  return version !== undefined && tagOf(String(image)) === versionIn(version);
+}
+
+function howToKeep(edits: readonly Edit[], { name, release, version }: EditedRelease): RemedyPart[] {
+  const delivery = deliveryOf(name);
+  const valuesOf = (edit: Edit): Record<string, unknown> | undefined => {
+    // An image that no server has started yet may be unable to open the store.
+    const tag = isServerImage(edit, name.release) ? tagOf(String(edit.live)) : undefined;
+    const running = versionIn(version ?? "");
+    const isUntried = tag !== undefined && running?.startsWith(tag) === false;
+    return isUntried ? { server: { image: { tag: running } } } : keepingValues(edit, name.release);
+  };
+  const known = edits.flatMap((edit) => valuesOf(edit) ?? []);
+  const values = ownValues(
+    name,
+    known.reduce<Record<string, unknown>>((all, one) => mergedChanges(all, one), {}),
+  );
+  const others = edits.filter((edit) => valuesOf(edit) === undefined && edit.field !== CONFIG_FIELD);
+  const parts: RemedyPart[] = [];
+  if (known.length > 0) {
+    // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
+    const { snippet } = snippetOf(stringify(values, { version: "1.1", lineWidth: 0 }));
+    const where =
+      delivery.readsValues || name.helmRelease?.dependency !== undefined
+        ? ""
+        : ", below the name of OpenBao's chart if it is a dependency of yours";
+    parts.push(`To keep the server as it is, add these Helm values${where}:`, {
+      snippet: snippet.map((line) => clean(line, 1000)),
+    });
+  }
+  if (edits.some(({ field }) => field === CONFIG_FIELD))
+    parts.push(
+      `Write the server's config into the Helm value server.${wantsRaft(release) ? "ha.raft" : "standalone"}.config. Leave out a first line with disable_mlock, which old charts add themselves. This prints the config:`,
+      kubectl([
+        "get",
+        "configmap",
+        `${name.release}-config`,
+        "-o",
+        "jsonpath={.data.extraconfig-from-values\\.hcl}",
+      ]),
+    );
+  if (others.length > 0)
+    parts.push(
+      `Look up the Helm values that keep ${others.length < edits.length ? clean(others.map(placeOf).join(", "), 600) : "these edits"} in the chart's values.yaml. Any upgrade without them undoes the edits.`,
+    );
+  return [...parts, ...(delivery.howToAddValues?.(name, release, values) ?? [delivery.applyValues])];
+}

@@ -1,0 +1,45 @@
+import { dryRun } from "../../cluster/dryRun";
+import { managersAt, managersOf } from "../../cluster/fieldOwners";
+import type { KubeReader } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { record } from "../../openbao/openBaoStatus";
+import { contentOf } from "../record/manifestDrift";
+import { exactPatch } from "../values/originalValues";
+import { afterApply, type ApplyMethod } from "./afterApply";
+import { editsBetween, isSetByHand, type Edit } from "./edit";
+
+/** Matches the field managers that apply the chart. */
+const APPLIERS = /helm|^argocd-(?:application-)?controller$/i;
+
+/**
+ * Returns the edits of one live object that applying `wanted` would undo. A dry run confirms them, because the API
+ * server adds its defaults again, and a mutating webhook repeats its changes.
+ */
+export async function objectEdits(
+  kube: KubeReader,
+  namespace: string,
+  wanted: KubeObject,
+  live: KubeObject,
+  method: ApplyMethod,
+): Promise<Edit[]> {
+  const predicted = record(afterApply(contentOf(wanted), contentOf(live), method, live.kind ?? ""));
+  // A controller writes its own labels and annotations again if an apply removes them.
+  const suspected = editsBetween(live, predicted).filter(
+    (edit) => edit.how !== "extra" || !edit.path.includes("metadata") || isSetByHand(edit),
+  );
+  if (suspected.length === 0) return [];
+  const patch = exactPatch(contentOf(live), predicted) ?? {};
+  const { stored } = await dryRun(kube, namespace, { object: live, patch });
+  if (stored === undefined) return suspected.filter(hasOtherAuthor);
+  return editsBetween(live, contentOf(stored)).filter(({ field }) =>
+    suspected.some((one) => field.startsWith(one.field) || one.field.startsWith(field)),
+  );
+}
+
+/** Decides without a dry run. A default or a webhook's change has no manager, or that of the apply which caused it. */
+function hasOtherAuthor(edit: Edit): boolean {
+  const { object, path, how, field } = edit;
+  if (how === "extra") return isSetByHand(edit) && !field.endsWith(".protocol");
+  if (how === "gone" || managersOf(object).length === 0) return true;
+  return managersAt(object, path).some((manager) => !APPLIERS.test(manager));
+}

@@ -1,0 +1,63 @@
+// Compares the server's objects before and after an apply whose manifest this program cannot see.
+import type { KubeReader } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { contentOf } from "../record/manifestDrift";
+import type { ReleaseName } from "../release";
+import { nodeIdPatch } from "../values/raftObjects";
+import { CONFIG_FIELD, editsBetween, isSetByHand, wholeObject, type Edit } from "./edit";
+import { liveObject } from "./liveObject";
+import { record } from "../../openbao/openBaoStatus";
+import { merged } from "../values/mergeValues";
+import { nameOf } from "../../cluster/fields";
+
+/** Returns how the objects have changed since `before`, apart from what the migration's Helm values change. */
+export async function unplannedChanges(
+  kube: KubeReader,
+  name: ReleaseName,
+  before: readonly KubeObject[],
+): Promise<Edit[]> {
+  const changes = before.map(async (object): Promise<Edit[]> => {
+    const now = await liveObject(kube, name.namespace, object);
+    if (typeof now === "string") return now === "missing" ? [wholeObject(object, "added")] : [];
+    return isOnlyEdited(object, now, name.release) ? [] : changesOf(object, now, name.release);
+  });
+  return (await Promise.all(changes)).flat();
+}
+
+/** Returns the objects from before an apply, with the edits that were made since in those that it has not reached. */
+export function withLaterEdits(
+  before: readonly KubeObject[],
+  live: readonly KubeObject[],
+  release: string,
+): KubeObject[] {
+  return before.map((object) => {
+    const now = live.find((one) => one.kind === object.kind && nameOf(one) === nameOf(object));
+    return now !== undefined && isOnlyEdited(object, now, release) ? now : object;
+  });
+}
+
+function isOnlyEdited(before: KubeObject, now: KubeObject, release: string): boolean {
+  const byHand = editsBetween(now, contentOf(before)).filter(isSetByHand);
+  return changesOf(before, now, release).every(({ field }) => byHand.some((one) => one.field === field));
+}
+
+function changesOf(before: KubeObject, now: KubeObject, release: string): Edit[] {
+  return editsBetween(withoutNodeId(before), contentOf(withoutNodeId(now))).filter(
+    (edit) => !isExpected(edit, release),
+  );
+}
+
+function withoutNodeId(object: KubeObject): KubeObject {
+  return object.kind === "StatefulSet" ? merged(record(object), nodeIdPatch(record(object), false)) : object;
+}
+
+function isExpected(edit: Edit, release: string): boolean {
+  const { field, live, wanted } = edit;
+  // Deployment tools and controllers write revisions and states into labels and annotations.
+  if (/^(?:spec\.template\.)?metadata\./.test(field)) return !isSetByHand(edit);
+  if (field === "spec.publishNotReadyAddresses") return wanted !== true;
+  if (field === "spec.maxUnavailable") return !isSetByHand(edit);
+  // The config for Raft is derived from the live one, so it has every edit.
+  if (field === CONFIG_FIELD) return true;
+  return live === release && wanted === `${release}-active`;
+}

@@ -1,0 +1,47 @@
+// Keeps an apply of the chart from undoing edits of the live objects unnoticed. Nothing here refuses while OpenBao is down.
+import { deliveryOf } from "../release/deliveryOf";
+import { findLostEdits, judgeEdits, type EditedRelease } from "../release/edits/lostEdits";
+import { unplannedChanges } from "../release/edits/unplannedChanges";
+import { Refused, type StepContext } from "../run/step";
+import { currentLeader } from "../server/leader";
+import { readServerState } from "../server/serverState";
+import { forgetObjects, rememberedObjects } from "../release/edits/objectsBefore";
+
+/** @throws Refused if the next apply would undo an edit that the user has not given up (F102) */
+export async function refuseLosingEdits(ctx: StepContext): Promise<void> {
+  const release = await availableRelease(ctx);
+  const lost = release && (await findLostEdits(ctx.kube, release));
+  if (lost !== undefined)
+    throw new Refused(
+      `applying the chart would undo edits in the cluster. ${lost.why}. OpenBao is still available`,
+      "F102",
+      lost.remedy,
+    );
+}
+
+/**
+ * Compares the live objects with those of `rememberObjects`, which are forgotten unless it refuses.
+ * @throws Refused if the apply has changed more than the migration's values, without the user's consent (F102)
+ */
+export async function refuseUnplannedChanges(ctx: StepContext): Promise<void> {
+  const { kube, input } = ctx;
+  const before = deliveryOf(input).readsValues ? undefined : await rememberedObjects(ctx);
+  if (before === undefined) return;
+  const release = await availableRelease(ctx);
+  const lost = release && judgeEdits(await unplannedChanges(kube, input, before), release, true);
+  if (lost !== undefined)
+    throw new Refused(
+      `applying the chart has changed more than the preview showed. ${lost.why}. OpenBao is still available`,
+      "F102",
+      lost.remedy,
+    );
+  await forgetObjects(ctx);
+}
+
+/** Returns undefined unless the first server is unsealed, and on Raft has a leader. */
+async function availableRelease(ctx: StepContext): Promise<EditedRelease | undefined> {
+  const { release, status0, statefulSet } = await readServerState(ctx);
+  if (status0?.sealed !== false || statefulSet.spec?.replicas === 0) return undefined;
+  if (status0.storageType === "raft" && (await currentLeader(ctx)) === undefined) return undefined;
+  return { name: ctx.input, release, version: status0.version };
+}
