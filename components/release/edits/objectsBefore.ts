@@ -1,4 +1,5 @@
 // Keeps the server's objects from before an apply in the pause Secret, because another run may have to compare them.
+import { isDeepStrictEqual } from "node:util";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { StepContext } from "../../run/step";
 import { deliveryOf } from "../deliveryOf";
@@ -18,6 +19,7 @@ export async function rememberObjects(ctx: StepContext): Promise<void> {
     liveServerObjects(kube, input.namespace, input.release),
   ]);
   const objects = earlier === undefined ? live : withLaterEdits(earlier, live, input.release);
+  if (isDeepStrictEqual(objects, earlier)) return;
   await kube.mergePatch(pauseSecretPath(input.namespace), { data: secretData(BEFORE_KEY, objects) });
 }
 

@@ -26,12 +26,16 @@ import { hasNodeId, readServerState } from "../../server/serverState";
 import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
 import { rememberObjects } from "../../release/edits/objectsBefore";
 import { withdrawOnRefusal } from "./withdrawRaftValues";
+import { startTimeLimit } from "../../openbao/quota/rateLimited";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
     "ask-raft-values": { file: "askRaftValues"; facts: OnNode & Values & { moved: boolean } };
   }
 }
+
+/** How often the waiting step looks for new edits, which the user's apply would undo, too. */
+const REFRESH_SECONDS = 3;
 
 export const askRaftValues: Step<"ask-raft-values"> = {
   id: "ask-raft-values",
@@ -100,6 +104,7 @@ async function untilApplied(ctx: StepContext): Promise<void> {
   await showValues(ctx, why, "set", await raftValuesToApply(ctx.kube, ctx.input.namespace));
   const what = "your deployment tool to apply the Helm values for Raft";
   let labelledUid = (await readServerState(ctx)).pod0?.metadata?.uid;
+  let isRefreshDue = startTimeLimit(REFRESH_SECONDS);
   await until(what, ctx.input.podTimeoutSeconds, async () => {
     // If the pod was replaced while the step waits for the user, the new pod lacks the label that marks it as
     // active.
@@ -107,6 +112,10 @@ async function untilApplied(ctx: StepContext): Promise<void> {
     if (current.status0 !== undefined && current.pod0?.metadata?.uid !== labelledUid) {
       await labelActive(ctx, current, true);
       labelledUid = current.pod0?.metadata?.uid;
+    }
+    if (!current.valuesSelectRaft && isRefreshDue()) {
+      await rememberObjects(ctx);
+      isRefreshDue = startTimeLimit(REFRESH_SECONDS);
     }
     const problem = await describeMissingValues(ctx);
     return problem === undefined ? { value: true } : { seen: problem };

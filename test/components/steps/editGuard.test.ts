@@ -64,6 +64,17 @@ describe("the comparison after the user's apply", () => {
     await refuses(fixture.run(askRaftValues), "F102", /was NodePort/);
   });
 
+  it("knows an edit that is made while the step waits", async () => {
+    Object.assign(fixture.context.input, { podTimeoutSeconds: 30 });
+    appliesWhenAsked(fixture, () => {
+      edit();
+      fixture.kube.onWrite(
+        ({ body }) => void (JSON.stringify(body ?? {}).includes("objects-before") && apply()),
+      );
+    });
+    await refuses(fixture.run(askRaftValues), "F102", /was NodePort/);
+  });
+
   it("passes the changes for Raft, and the tool's own annotations", async () => {
     const ingress = "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/openbao";
     const route = (name: string): unknown =>
