@@ -8,6 +8,13 @@ export const POLICY_READS: readonly KubePermission[] = [
   ...permissions("list", "ciliumnetworkpolicies ciliumclusterwidenetworkpolicies", "cilium.io"),
 ];
 
+/** The reads of the gate that the steps repeat around an apply of the chart. They do without those that are forbidden. */
+export const ROUTE_READS: readonly KubePermission[] = [
+  ...permissions("list", "ingresses", "networking.k8s.io"),
+  ...permissions("list", "httproutes tlsroutes", "gateway.networking.k8s.io"),
+  ...permissions("list", "routes", "route.openshift.io"),
+];
+
 /**
  * The read permissions that the gate needs in OpenBao's namespace, in addition to `PERMISSIONS`. If one is
  * missing, the checks that depend on it report "unknown" and block the run. Resource types that may not be
@@ -17,9 +24,8 @@ export const NAMESPACE_READS: readonly KubePermission[] = [
   ...permissions("get", "namespaces"),
   ...permissions("list", "services persistentvolumeclaims"),
   ...QUOTA_PERMISSIONS,
-  ...permissions("list", "networkpolicies ingresses", "networking.k8s.io"),
-  ...permissions("list", "httproutes tlsroutes", "gateway.networking.k8s.io"),
-  ...permissions("list", "routes", "route.openshift.io"),
+  ...permissions("list", "networkpolicies", "networking.k8s.io"),
+  ...ROUTE_READS,
   ...permissions("list", "ciliumnetworkpolicies", "cilium.io"),
   ...permissions("list", "horizontalpodautoscalers", "autoscaling"),
   ...permissions("list", "verticalpodautoscalers", "autoscaling.k8s.io"),

@@ -26,7 +26,7 @@ import { rollbackFlux } from "../../../../components/steps/rollback/rollbackFlux
 import { rollbackResume } from "../../../../components/steps/rollback/rollbackResume";
 import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
 import { runPhases } from "../../../../components/steps/runStep";
-import { CLUSTER_READS } from "../../../../docs/generate/gateReads";
+import { CLUSTER_READS, ROUTE_READS } from "../../../../docs/generate/gateReads";
 import { APPLICATION, helmApplication } from "../../../support/fakes/fakeArgoCd";
 import { fakeServer } from "../../../support/fakes/fakeOpenBao";
 import { ArgocdFixture, RAFT_LAYER } from "../../../support/fixtures/argocdFixture";
@@ -357,6 +357,7 @@ describe("delivery argocd: its Role (F59)", () => {
       ...argocdDelivery.permissions,
       ...ARGOCD_PERMISSIONS,
       ...CLUSTER_READS,
+      ...ROUTE_READS,
     ];
     const granted = new Set(permissions.map(permissionName));
     assert.ok(used.has("patch applications.argoproj.io"));

@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { externalFacts } from "../../../../components/release/external/externalFacts";
 import { QUOTA_PERMISSIONS, PERMISSIONS } from "../../../../components/gate/permissions/permissions";
-import { CLUSTER_READS, LABEL_PERMISSIONS, POLICY_READS } from "../../../../docs/generate/gateReads";
+import {
+  CLUSTER_READS,
+  ROUTE_READS,
+  LABEL_PERMISSIONS,
+  POLICY_READS,
+} from "../../../../docs/generate/gateReads";
 import { permissionName } from "../../../../components/cluster/permission";
 import type { Step } from "../../../../components/run/step";
 import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
@@ -60,6 +65,7 @@ describe("delivery by another tool", () => {
         ...externalFacts.reads,
         ...ARGO_PERMISSIONS,
         ...CLUSTER_READS,
+        ...ROUTE_READS,
         ...LABEL_PERMISSIONS,
         ...POLICY_READS,
       ].map(permissionName);
