@@ -25,8 +25,11 @@ export interface Delivery extends DeliveryFacts {
   readonly override?: OverrideLanding;
   /** Returns the edits of the live objects that the next apply of the chart would undo, as far as they can be known. */
   undoneEdits(kube: KubeReader, name: ReleaseName, release: Release): Promise<Edit[]>;
-  /** Says how the user adds these values to the release, and changes nothing else. @default the sentence `applyValues` */
-  howToAddValues?(name: ReleaseName, release: Release, values: object): RemedyPart[];
+  /**
+   * Says how the user adds these values to the release, and changes nothing else. The default is `applyValues`.
+   * @param replicas the live replica count, which is ahead of the Helm values while the followers are added
+   */
+  howToAddValues?(name: ReleaseName, release: Release, values: object, replicas?: number): RemedyPart[];
   /** Given a release that is already annotated as paused, returns true if `pause` has nothing left to do. */
   isPauseComplete(release: Release): boolean;
   /**

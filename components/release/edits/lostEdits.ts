@@ -1,7 +1,7 @@
 // Decides which edits stop a run, and tells the user how to keep them or give them up.
 import { createHash } from "node:crypto";
 import { stringify } from "yaml";
-import { listAt, textAt } from "../../cluster/fields";
+import { listAt, numberAt, textAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath, statefulSetsPath } from "../../cluster/paths";
@@ -24,6 +24,7 @@ export interface EditedRelease {
   readonly release: Release;
   /** The version that the first server reports. */
   readonly version: string | undefined;
+  readonly replicas?: number | undefined;
 }
 
 const IMMUTABLE = /^spec\.(?:volumeClaimTemplates|podManagementPolicy|serviceName)/;
@@ -32,20 +33,18 @@ const MAX_FINDING = 560;
 
 /** Describes the edits that the next apply would undo without the user's consent. Changes nothing. */
 export async function findLostEdits(kube: KubeReader, of: EditedRelease): Promise<Obstacle | undefined> {
-  const [edits, pod] = await Promise.all([
-    deliveryOf(of.name).undoneEdits(kube, of.name, of.release),
-    newerPod(kube, of),
-  ]);
-  const hasImage = edits.some((edit) => isServerImage(edit, of.name.release));
-  return judgeEdits(hasImage ? edits : [...pod, ...edits], of, false);
-}
-
-/** Finds a newer image that only the pod has. The migration replaces that pod with one from the template. */
-async function newerPod(kube: KubeReader, { name, version = "" }: EditedRelease): Promise<Edit[]> {
-  const [set, pod] = await Promise.all([
+  const { name, release, version } = of;
+  const [edits, set, pod] = await Promise.all([
+    deliveryOf(name).undoneEdits(kube, name, release),
     kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
     kube.find<KubeObject>(`${podsPath(name.namespace)}/${name.release}-0`),
   ]);
+  const ofPod = edits.some((edit) => isServerImage(edit, name.release)) ? [] : newerPod(set, pod, version);
+  return judgeEdits([...ofPod, ...edits], { ...of, replicas: numberAt(set, "spec", "replicas") }, false);
+}
+
+/** Finds a newer image that only the pod has. The migration replaces that pod with one from the template. */
+function newerPod(set: KubeObject | undefined, pod: KubeObject | undefined, version = ""): Edit[] {
   const imageOf = (containers: readonly unknown[]): string =>
     textAt(serverContainer(containers), "image") ?? "";
   const wanted = imageOf(listAt(set, "spec", "template", "spec", "containers"));
@@ -105,15 +104,20 @@ function idOf(edit: Edit): string {
 function whyItMustStay(edit: Edit, { name, version }: EditedRelease): string | undefined {
   if (IMMUTABLE.test(edit.field))
     return "The edit of an immutable field cannot be given up, because Kubernetes would reject the upgrade.";
-  if (!isServerImage(edit, name.release) || hasVersion(edit.wanted, version)) return undefined;
-  return "The image cannot be given up, because the migration must not change the version of OpenBao.";
+  if (!isServerImage(edit, name.release)) return undefined;
+  const [running = "the running version", next = "an unknown version"] = [
+    versionIn(version ?? ""),
+    tagOf(String(edit.wanted)),
+  ];
+  return running === next
+    ? undefined
+    : `OpenBao would change from ${running} to ${next}, so the image cannot be given up.`;
 }
 
-function hasVersion(image: unknown, version: string | undefined): boolean {
-  return version !== undefined && tagOf(String(image)) === versionIn(version);
-}
-
-function howToKeep(edits: readonly Edit[], { name, release, version }: EditedRelease): RemedyPart[] {
+function howToKeep(
+  edits: readonly Edit[],
+  { name, release, version, replicas }: EditedRelease,
+): RemedyPart[] {
   const delivery = deliveryOf(name);
   const valuesOf = (edit: Edit): Record<string, unknown> | undefined => {
     // An image that no server has started yet may be unable to open the store.
@@ -136,7 +140,7 @@ function howToKeep(edits: readonly Edit[], { name, release, version }: EditedRel
       delivery.readsValues || name.helmRelease?.dependency !== undefined
         ? ""
         : ", below the name of OpenBao's chart if it is a dependency of yours";
-    parts.push(`To keep the server as it is, add these Helm values${where}:`, {
+    parts.push(`Add these Helm values${where}, so that the server stays as it is:`, {
       snippet: snippet.map((line) => clean(line, 1000)),
     });
   }
@@ -155,5 +159,8 @@ function howToKeep(edits: readonly Edit[], { name, release, version }: EditedRel
     parts.push(
       `Look up the Helm values that keep ${others.length < edits.length ? clean(others.map(placeOf).join(", "), 600) : "these edits"} in the chart's values.yaml. Any upgrade without them undoes the edits.`,
     );
-  return [...parts, ...(delivery.howToAddValues?.(name, release, values) ?? [delivery.applyValues])];
+  return [
+    ...parts,
+    ...(delivery.howToAddValues?.(name, release, values, replicas) ?? [delivery.applyValues]),
+  ];
 }

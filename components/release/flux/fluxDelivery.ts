@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { ownersRecord } from "./fieldConflicts";
 import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
 import { isPaused } from "../pause/pauseRecord";
@@ -62,6 +63,10 @@ export const fluxDelivery: Delivery = {
 
   howToAddValues(of, release, values) {
     if (!release.suspended) return [fluxFacts.applyValues];
+    if (isDeepStrictEqual(values, ownValues(of, {})))
+      return [
+        "Commit them to the HelmRelease in Git. Flux applies them only when it is resumed. Until then, you have to give the edits up, and repeat them after each stage.",
+      ];
     const { namespace, name } = helmReleaseOf(of);
     const patch = JSON.stringify({ spec: { values } });
     return [

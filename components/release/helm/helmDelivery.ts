@@ -31,7 +31,7 @@ export const helmDelivery: Delivery = {
   isPauseComplete: () => true,
   undoneEdits: (kube, name, release) => recordedEdits(kube, name, release, { retriesOnlyOurs: true }),
 
-  howToAddValues: (name, { chart }) => [
+  howToAddValues: (name, { chart }, _values, replicas = 1) => [
     "Keep them in your values file for later upgrades. Also save them as keep-edits.yaml, and apply that file with the installed version of the chart. In place of CHART, type your chart, such as openbao/openbao:",
     helm([
       "upgrade",
@@ -40,6 +40,7 @@ export const helmDelivery: Delivery = {
       `--version=${chart.version}`,
       "--reuse-values",
       "--values=keep-edits.yaml",
+      ...(replicas > 1 ? [`--set=server.ha.replicas=${replicas}`] : []),
     ]),
   ],
 

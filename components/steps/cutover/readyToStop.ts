@@ -102,11 +102,10 @@ async function refuseSlowUpload(ctx: StepContext, seconds: number): Promise<void
     `the upload of the snapshot would probably time out: it took ${seconds.toFixed(0)} s to download, and OpenBao ends each request after ${limit} s. The server keeps running`,
     "F14",
     [
-      `Add http_read_timeout = "${wanted}m" to the listener. Edit the ConfigMap itself, because the release is paused:`,
+      `Add http_read_timeout = "${wanted}m" to the listener. Only the upload needs that setting, so give this edit up when the next preview reports it. Edit the ConfigMap itself, because the release is paused:`,
       kubectl(["edit", "configmap", `${release}-config`]),
       "Then restart the server, so that it reads the new setting:",
       kubectl(["delete", "pod", `${release}-0`]),
-      "The next preview reports that a later stage will undo this edit. Give it up as that finding says, because only the upload needs it.",
     ],
   );
 }

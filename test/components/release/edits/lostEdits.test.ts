@@ -25,6 +25,12 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.match(finding, /serviceNodePort: 30820.*upgrade openbao CHART --version=0.29.2 --reuse-values/s);
   });
 
+  it("prints an upgrade that keeps the followers which Helm's values do not count yet", async () =>
+    assert.match(
+      await findingOf(patchUi(helm().statefulSet(3))),
+      /--reuse-values .* --set=server.ha.replicas=3/,
+    ));
+
   const env = [{ name: "A", value: "a" }];
   const FOUND: readonly (readonly [title: string, recorded: object, live: object, words: RegExp])[] = [
     [
