@@ -18,7 +18,8 @@ refuse_config() {
     s/['\"].*['\"]/.../
     s/[\"\\\\].*/.../
     s/ +/ /g
-    s/[ .]\$//" | cut -c1-300)
+    s/ \$//
+    s/([^.])\\.\$/\\1/" | cut -c1-300)
   finish "$EXIT_CONFIG_REFUSED" "{\"problem\":\"config-refused\",\"said\":\"$said\"}"
 }
 

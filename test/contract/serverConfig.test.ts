@@ -29,7 +29,7 @@ describe("OpenBao's verdict on a server config", function () {
   for (const [config, reason] of [
     [
       `disable_mlock = true\ndisable_mlock = true\n${raft()}`,
-      /^The argument disable_mlock at 2:1 was already set/,
+      /^The argument disable_mlock at 2:1 was already set.*once$/,
     ],
     [raft() + TLS, /tls\.crt: no such file/],
     [raft('max_entry_size = "large"'), /storage of type raft/],
