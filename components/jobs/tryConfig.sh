@@ -9,9 +9,8 @@ EXIT_CONFIG_REFUSED=25
 # Ends the script with OpenBao's last error. Whatever that quotes from the config is left out, except for the name of a
 # setting, because it may be a credential.
 refuse_config() {
-  said=$(tr -d '\000-\010\013-\037' < "$WORK/config.log" | tr '\n\t' '  ' | sed -E "
+  said=$(grep -vE '^[0-9-]{10}T' "$WORK/config.log" | tr -d '\000-\010\013-\037' | tr '\n\t' '  ' | sed -E "
     s/.*error loading configuration from [^ ]*: //
-    s/ 20[0-9-]{8}T.*//
     s/The argument \"([a-z_]+)\"/The argument \\1/
     s/error parsing ['\"]([a-z_]+)['\"]/error parsing \\1/g
     s/(IDENT|STRING|NUMBER|FLOAT|HEREDOC|ILLEGAL|&\\{).*/.../
