@@ -126,10 +126,10 @@ function howToKeep(
     const isUntried = tag !== undefined && running?.startsWith(tag) === false;
     return isUntried ? { server: { image: { tag: running } } } : keepingValues(edit, name.release);
   };
-  const known = edits.flatMap((edit) => valuesOf(edit) ?? []);
+  const known = edits.map(valuesOf).filter((one) => one !== undefined);
   const values = ownValues(
     name,
-    known.reduce<Record<string, unknown>>((all, one) => mergedChanges(all, one), {}),
+    known.reduce((all, one) => mergedChanges(all, one), {}),
   );
   const others = edits.filter((edit) => valuesOf(edit) === undefined && edit.field !== CONFIG_FIELD);
   const parts: RemedyPart[] = [];
