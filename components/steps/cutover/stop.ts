@@ -53,6 +53,8 @@ declare module "../../cluster/stepFacts" {
         replicas: number;
         /** True if any restart of the server from now on copies the data, whether or not a run watches. */
         copiesInPod: boolean;
+        /** True in a refusal after the Helm values were applied. The guard stays on the volume until a rollback. */
+        leavesGuard: boolean;
       };
     };
   }

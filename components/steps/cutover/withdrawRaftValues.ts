@@ -5,7 +5,7 @@ import { remedyOf, type RemedyPart } from "../../config/remedy";
 import { deliveryOf } from "../../release/deliveryOf";
 import { restoreFileConfig } from "../../release/pause/fileConfig";
 import { readRelease } from "../../release/releaseReader";
-import { Refused, type StepContext } from "../../run/step";
+import { Refused, type Facts, type StepContext } from "../../run/step";
 import { removeCopyContainer } from "../../server/copyInPod";
 import { rendersRaft } from "../../server/renderedConfig";
 import { readServerState } from "../../server/serverState";
@@ -37,7 +37,8 @@ export async function withdrawOnRefusal(ctx: StepContext, proof: () => Promise<v
       ];
     });
     const remedy = [...remedyOf(error), ...advice];
-    throw new Refused(`${error.why}. ${outcome}`, error.hazard, remedy).withFacts(error.observed);
+    const facts: Facts<"stop"> = { ...error.observed, leavesGuard: true };
+    throw new Refused(`${error.why}. ${outcome}`, error.hazard, remedy).withFacts(facts);
   }
 }
 

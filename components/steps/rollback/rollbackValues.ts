@@ -8,9 +8,17 @@ import { applyRelease, pauseIfLeftResumed, isLeftResumed } from "../../release/a
 import { originalValues } from "../../release/values/originalValues";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { rendersRaft } from "../../server/renderedConfig";
-import { Refused, type Step, type Facts, type Observation, runByHand } from "../../run/step";
+import {
+  Refused,
+  type Step,
+  type StepContext,
+  type Facts,
+  type Observation,
+  runByHand,
+} from "../../run/step";
 import { setGuard } from "../../server/volumeGuard";
-import { readServerState } from "../../server/serverState";
+import { isEntryOf } from "../../cluster/journal";
+import { readServerState, type ServerState } from "../../server/serverState";
 import { kubectl, docsPath } from "../../config/commands";
 import { scale } from "../../server/podControl";
 
@@ -29,7 +37,8 @@ export const rollbackValues: Step<"rollback-values"> = {
     const replicas = current.statefulSet.spec?.replicas ?? 0;
     const leftOpen = isLeftResumed(current.release);
     const applied = deliveryOf(ctx.input).isApplied(current.release);
-    if (!current.valuesSelectRaft && replicas > 0 && !leftOpen && applied && !(await rendersRaft(ctx))) {
+    const isRestored = !current.valuesSelectRaft && replicas > 0 && !leftOpen && applied;
+    if (isRestored && !(await rendersRaft(ctx)) && !(await isGuardLeft(ctx, current))) {
       return { state: "done", observed: { rendered: "file", replicas } };
     }
     if (!isPaused(current.release) && !leftOpen) {
@@ -95,3 +104,13 @@ export const rollbackValues: Step<"rollback-values"> = {
     return { rendered: "file", replicas };
   },
 };
+
+/** Returns true if step stop has taken the values back by itself, so that only the guard remains to be removed. */
+async function isGuardLeft({ journal }: StepContext, { release, status0 }: ServerState): Promise<boolean> {
+  if (!isPaused(release) || status0?.storageType !== "file") return false;
+  const entries = await journal.entries();
+  const since = entries.slice(
+    entries.findLastIndex(isEntryOf(["rollback-swap", "rollback-values"], "done")) + 1,
+  );
+  return since.filter(isEntryOf("stop")).some(({ observed }) => observed.leavesGuard === true);
+}

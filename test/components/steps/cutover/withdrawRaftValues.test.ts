@@ -7,11 +7,13 @@ import { renderedText, rendersRaft } from "../../../../components/server/rendere
 import { stop } from "../../../../components/steps/cutover/stop";
 import { withdrawOnRefusal } from "../../../../components/steps/cutover/withdrawRaftValues";
 import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
+import { guardOf } from "../../../support/jobsEnd";
 import { runPhases } from "../../../../components/steps/runStep";
 import { ExternalFixture } from "../../../support/fixtures/externalFixture";
 import { obeyed } from "../../../support/fixtures/obeyedFixture";
 import { annotated } from "../../../support/fixtures/rollbackFixture";
-import { RELEASE, SCALE, StepFixture } from "../../../support/fixtures/stepContext";
+import { RAFT_VALUES, RELEASE, SCALE, StepFixture } from "../../../support/fixtures/stepContext";
 import { fixtures } from "../../../support/fixtures/stepFixtures";
 import { node } from "../../../support/fixtures/workloadObjects";
 import { refuses } from "../../../support/refuses";
@@ -34,6 +36,19 @@ describe("a refusal after the values for Raft were applied", () => {
     updateNode();
     await runPhases(stop, context);
     assert.equal(await rendersRaft(context), true);
+  });
+
+  it("leaves the guard, which a rollback removes once", async () => {
+    const fixture = (await fixtures["paused"]!(new StepFixture("rollback-values")))
+      .release(RAFT_VALUES, true)
+      .rendered("raft");
+    annotated(fixture, valuesRecord(fluxRelease({ spec: { values: {} } })));
+    const context = obeyed(fixture);
+    const { observed = {} } = await refuses(withdrawOnRefusal(context, refusal), "F117", /were taken back/);
+    await context.journal.append({ step: "stop", beat: "refused", observed });
+    await runPhases(rollbackValues, context);
+    assert.equal(guardOf(fixture), "none");
+    assert.equal((await runPhases(rollbackValues, context)).result, "already-done");
   });
 
   it("restores the ConfigMap if the user's tool has applied them, and a rollback still waits for that tool", async () => {
