@@ -148,7 +148,7 @@ describe("the proof that a server's next pod can start", function () {
     );
     let tested: V1Pod | undefined;
     const remove: KubeClient["remove"] = async (path, body) => {
-      tested = await kube.get(path);
+      tested = await kube.get<V1Pod & KubeObject>(path);
       await kube.remove(path, body);
     };
     await proveSuccessors(
