@@ -15,6 +15,10 @@ import {
   type HelmRecord,
   type HelmRevision,
 } from "../record/helmRecord";
+import { wantsRaft } from "../release";
+import { merged } from "../values/mergeValues";
+import { hasValuesRecord } from "../values/originalValues";
+import { addedServiceValues, serviceLayer } from "../values/serviceValues";
 import { readRelease } from "../releaseReader";
 import { HelmError, helmVersion, runHelm, upgradeArgs, type HelmTarget } from "./runHelm";
 import { secretsPath } from "../../cluster/paths";
@@ -57,10 +61,15 @@ async function upgradeOnce(ctx: StepContext, pendingSeconds: number): Promise<vo
       ["This command shows what is left of it:", helm(["history", plainRelease(ctx.input).name])],
     );
   }
-  const { chart, manifest } = helmRecord(deployed);
-  const lost = lostSubcharts({ chart, manifest });
+  const recorded = helmRecord(deployed);
+  const lost = lostSubcharts(recorded);
   if (lost !== undefined) throw new Refused(lost, "F54");
-  const { values } = await readRelease(ctx.kube, ctx.input);
+  const release = await readRelease(ctx.kube, ctx.input);
+  const { values } = release;
+  const chart =
+    hasValuesRecord(release) && !wantsRaft(release)
+      ? await withoutRaftDefaults(ctx, recorded.chart)
+      : recorded.chart;
   await ctx.lease.assertHeld();
   const seconds = ctx.input.podTimeoutSeconds;
   const args = [
@@ -88,6 +97,24 @@ async function upgradeOnce(ctx: StepContext, pendingSeconds: number): Promise<vo
       helm(["history", plainRelease(ctx.input).name]),
     ]);
   }
+}
+
+/**
+ * Restores the official chart's defaults for a return to file storage. `helm upgrade --reuse-values` records the release's
+ * values as the chart's defaults, so after such an upgrade on Raft, removing the migration's values would change nothing.
+ */
+async function withoutRaftDefaults(
+  { journal }: StepContext,
+  chart: HelmRecord["chart"],
+): Promise<HelmRecord["chart"]> {
+  const values = record(chart["values"]);
+  if (!wantsRaft({ values })) return chart;
+  const server = {
+    standalone: { enabled: "-" },
+    ha: { enabled: false, raft: { enabled: false, setNodeId: false } },
+  };
+  const services = serviceLayer(addedServiceValues(await journal.entries()), true);
+  return { ...chart, values: merged(merged(values, { server }), services) };
 }
 
 /**

@@ -27,8 +27,8 @@ export function serviceValuesIn(values: unknown): ServiceValue[] {
   return SERVICE_VALUES.filter((name) => at(values, ...name.split(".")) !== undefined);
 }
 
-/** Returns nested Helm values that set each of `names` to false, or that remove them if `to` is null. */
-export function serviceLayer(names: readonly string[], to: false | null = false): Record<string, unknown> {
+/** Returns nested Helm values that set each of `names` to `to`. The value null removes them. */
+export function serviceLayer(names: readonly string[], to: boolean | null = false): Record<string, unknown> {
   return names
     .map((name) => name.split(".").reduceRight<unknown>((inner, key) => ({ [key]: inner }), to))
     .reduce<Record<string, unknown>>((all, one) => mergedChanges(all, one as typeof all), {});

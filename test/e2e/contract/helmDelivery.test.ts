@@ -244,6 +244,27 @@ describe("Helm contract", function () {
     );
   });
 
+  it("returns to file storage after --reuse-values has made the values for Raft the chart's defaults", async () => {
+    const manifest = async () =>
+      helmRecord(deployedOf(await helmRevisions(kube, plainRelease(NAME)))!).manifest;
+    const before = await manifest();
+    await helmDelivery.pause(ctx, await readRelease(kube, NAME));
+    const added = ["ui.publishNotReadyAddresses"];
+    await ctx.journal.append({ step: "service-values", beat: "done", observed: { added } });
+    const raft = raftLayer('storage "raft" { path = "/openbao/data" }', "helm");
+    await helmDelivery.patchValues(ctx, { ...raft, ui: { publishNotReadyAddresses: false } });
+    await helmDelivery.apply(ctx, () => Promise.resolve(undefined));
+    await runHelm(
+      ["upgrade", "openbao", chart, "--namespace", namespace, "--reuse-values"],
+      undefined,
+      boundMs,
+    );
+    await helmDelivery.restoreValues(ctx, await readRelease(kube, NAME));
+    await helmDelivery.apply(ctx, () => Promise.resolve(undefined));
+    await helmDelivery.resume(ctx, await readRelease(kube, NAME), {});
+    assert.equal(await manifest(), before);
+  });
+
   it("undoes exactly those edits that this program reports beforehand (F102)", async () => {
     const reported = async (): Promise<string[]> =>
       (await helmDelivery.undoneEdits(kube, NAME, await readRelease(kube, NAME))).map(placeOf).sort();
