@@ -72,10 +72,12 @@ export async function refuseUnlessAdmitted(ctx: StepContext, set: V1StatefulSet)
     nextPodDryRun(ctx.kube, ctx.input.namespace, set),
     refuseStrayPods(ctx),
   ]);
-  if (answer !== "refused") return;
+  // A webhook that does not answer keeps the real pod out, too. One that only lacks support for dry runs does not.
+  const isWebhookDown = words.includes("failed calling webhook");
+  if (answer !== "refused" && !isWebhookDown) return;
   throw new Refused(
     `the server was not stopped, because it could not be started again. The API server refuses ${what}: ${words}`,
     "F59",
-    NEXT_POD_REMEDY,
+    isWebhookDown ? "Repair that webhook, and do not restart the server until then." : NEXT_POD_REMEDY,
   );
 }

@@ -115,6 +115,13 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
       await isKept(fixture, words);
     });
 
+  it("refuses while an admission webhook does not answer", async () => {
+    const fixture = server();
+    fixture.kube.fail("create", PODS, 500, 'failed calling webhook "inject.example.test"');
+    await refuses(replacePod(fixture.context, "openbao-0", "uid-0"), "F59", /Repair that webhook/);
+    assert.deepEqual(fixture.kube.writesTo(POD), []);
+  });
+
   it("accepts a cordon that the pod tolerates", async () => {
     const fixture = server({ tolerations: [{ operator: "Exists" }] });
     fixture.kube.patch(NODE, CORDON);
