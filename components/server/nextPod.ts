@@ -72,7 +72,8 @@ export async function refuseUnlessAdmitted(ctx: StepContext, set: V1StatefulSet)
     nextPodDryRun(ctx.kube, ctx.input.namespace, set),
     refuseStrayPods(ctx),
   ]);
-  // A webhook that does not answer keeps the real pod out, too. One that only lacks support for dry runs does not.
+  // If an admission webhook is down, the API server would reject the real pod, too. A webhook that only lacks
+  // support for dry runs gives another error, and is no reason to refuse.
   const isWebhookDown = words.includes("failed calling webhook");
   if (answer !== "refused" && !isWebhookDown) return;
   throw new Refused(

@@ -36,7 +36,10 @@ export async function objectEdits(
   );
 }
 
-/** Decides without a dry run. A default or a webhook's change has no manager, or that of the apply which caused it. */
+/**
+ * Tells an edit from a default or a webhook's change when no dry run is possible. Such a change has either no field
+ * manager, or the field manager of the tool that applied the chart.
+ */
 function hasOtherAuthor(edit: Edit): boolean {
   const { object, path, how, field } = edit;
   if (how === "extra") return isSetByHand(edit) && !field.endsWith(".protocol");

@@ -47,7 +47,7 @@ export async function recordedEdits(
   const recorded = helmRecord(deployed);
   let edits = await manifestEdits(kube, name, recorded, replaces);
   if (edits.length === 0) return [];
-  // What a later upgrade has written is no edit, whether it has failed, was killed, or has begun only now.
+  // An upgrade that has failed or is still pending may have changed the live objects. Its changes are not edits.
   for (const later of await readRevisions()) {
     if (later.revision <= deployed.revision || (retriesOnlyOurs && !later.ours)) continue;
     const places = (await manifestEdits(kube, name, helmRecord(later), replaces)).map(placeOf);
