@@ -133,12 +133,15 @@ describe("the token that a rehearsal makes by docs/openbao-policy.hcl, on a real
     assert.equal(status, 403);
   });
 
-  it("lets a leader step down, and seals a copy", async () => {
-    for (const path of ["step-down", "seal"]) {
+  // The step-down comes last, because OpenBao answers it before it has begun, and a standby cannot be sealed.
+  it("seals a copy, and lets a leader step down", async () => {
+    const status = async (path: string) => {
       await one.active();
-      const { status } = await one.bao.request("PUT", `/v1/sys/${path}`, { token });
-      assert.equal(status, 204, path);
-    }
+      return (await one.bao.request("PUT", `/v1/sys/${path}`, { token })).status;
+    };
+    assert.equal(await status("seal"), 204);
     assert.equal((await sealStatus(one.bao)).sealed, true);
+    await unsealAndWait(one.bao, given.shares.slice(1));
+    assert.equal(await status("step-down"), 204);
   });
 });
