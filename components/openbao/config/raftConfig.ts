@@ -8,6 +8,7 @@ import {
 } from "./configBlocks";
 import { hclItems, type HclItem, type HclObject } from "./hclBlocks";
 import { keyName } from "./hclLiteral";
+import { cacheSetting, DISABLE_CACHE, DISABLE_CACHE_LINE } from "./cacheSetting";
 import { clusterListeners } from "./clusterAddress";
 import { refusePlaceholders, withPodNameInAudit } from "./chartPlaceholders";
 import { joinTargets, storageTuning, type RaftConfigOptions } from "./retryJoin";
@@ -107,12 +108,17 @@ function addTopLevelItems(source: string, result: string, options: RaftConfigOpt
       ? []
       : ['service_registration "kubernetes" {}']),
     ...(disablesStandbyReads(source, options) ? [DISABLE_STANDBY_READS_LINE] : []),
+    ...(disablesCache(source, options) ? [DISABLE_CACHE_LINE] : []),
   ];
   return lines.length === 0 ? ended : [ended, ...lines, ""].join(newline);
 }
 
 function disablesStandbyReads(source: ServerConfig, { keepsStandbyReads }: RaftConfigOptions): boolean {
   return keepsStandbyReads !== true && standbyReadsSetting(source) === "not-set";
+}
+
+function disablesCache(source: ServerConfig, options: RaftConfigOptions): boolean {
+  return options.disablesCache === true && cacheSetting(source) === "not-set";
 }
 
 function findItem(source: string, block: ConfigBlock): HclItem {
@@ -155,6 +161,7 @@ function raftConfigMap(
   if (field(config, "service_registration") === undefined)
     entries.push(["service_registration", { kubernetes: {} }]);
   if (disablesStandbyReads(config, options)) entries.push([DISABLE_STANDBY_READS, true]);
+  if (disablesCache(config, options)) entries.push([DISABLE_CACHE, true]);
   return Object.fromEntries(entries);
 }
 

@@ -37,6 +37,8 @@ export interface RaftConfigOptions extends JoinRoute {
   readonly leaderServerName?: string;
   /** Leaves out the setting disable_standby_reads (standbyReads.ts). @default false */
   readonly keepsStandbyReads?: boolean;
+  /** Adds the setting disable_cache, unless the config has it (cacheSetting.ts). @default false */
+  readonly disablesCache?: boolean;
 }
 
 /** The Raft config options other than the release name, the namespace and the number of nodes. */

@@ -1,8 +1,8 @@
 // From OpenBao 2.5 on, a standby answers reads itself, from a copy that lags behind the leader. A client can then miss
 // its own writes, which never happens on a single server. The setting disable_standby_reads makes a standby forward
 // every request to the leader. OpenBao 2.4 always forwards, and starts with the setting, too.
-import { topLevel, type ServerConfig } from "./configBlocks";
-import { ServerConfigError } from "./hclTokens";
+import type { ServerConfig } from "./configBlocks";
+import { topLevelFlag } from "./topLevelFlag";
 
 export const DISABLE_STANDBY_READS = "disable_standby_reads";
 
@@ -12,16 +12,10 @@ export const DISABLE_STANDBY_READS_LINE = `${DISABLE_STANDBY_READS} = true`;
 /** What a server config says about reads on standbys. "allowed" is a choice that the user has written down. */
 export type StandbyReadsSetting = "disabled" | "allowed" | "not-set";
 
-/** A config that cannot be parsed counts as not having the setting, because check server-config reports it. */
 export function standbyReadsSetting(config: ServerConfig): StandbyReadsSetting {
-  try {
-    const value = topLevel(config, DISABLE_STANDBY_READS);
-    if (value === undefined || value === null) return "not-set";
-    return [true, "true", 1, "1"].some((one) => one === value) ? "disabled" : "allowed";
-  } catch (error) {
-    if (error instanceof ServerConfigError) return "not-set";
-    throw error;
-  }
+  const isDisabled = topLevelFlag(config, DISABLE_STANDBY_READS);
+  if (isDisabled === undefined) return "not-set";
+  return isDisabled ? "disabled" : "allowed";
 }
 
 /** Returns true if the standbys of this version of OpenBao can answer reads. An unknown version may be such a one. */

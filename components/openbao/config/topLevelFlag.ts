@@ -1,0 +1,19 @@
+import { topLevel, type ServerConfig } from "./configBlocks";
+import { ServerConfigError } from "./hclTokens";
+
+/** The values that OpenBao takes for true. */
+const TRUE_VALUES: readonly unknown[] = [true, 1, "1", "t", "T", "true", "True", "TRUE"];
+
+/**
+ * Reads a boolean setting of a server config. A config that cannot be parsed counts as not having the setting, because
+ * check server-config reports it.
+ */
+export function topLevelFlag(config: ServerConfig, name: string): boolean | undefined {
+  try {
+    const value = topLevel(config, name);
+    return value === undefined || value === null ? undefined : TRUE_VALUES.includes(value);
+  } catch (error) {
+    if (error instanceof ServerConfigError) return undefined;
+    throw error;
+  }
+}
