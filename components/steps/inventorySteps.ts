@@ -3,6 +3,7 @@
 import { isEntryOf, type JournalEntry } from "../cluster/journal";
 import type { StepId } from "../cluster/stepFacts";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
+import { findAffectedMounts } from "../openbao/differences/affectedMounts";
 import { withUnlistedNames } from "../openbao/inventory/baseline";
 import { TOKENS } from "../openbao/inventory/compareInventory";
 import { takeInventory, type InventoryOptions } from "../openbao/inventory/inventory";
@@ -103,8 +104,11 @@ export function inventoryStep(
     async verify(ctx): Promise<Facts<InventoryStep>> {
       const stored = await loadInventory(ctx.kube, ctx.input.namespace, label);
       if (stored === undefined) throw new Error(`the inventory "${label}" was not found after it was stored`);
-      const status = await waitForSealStatus(ctx, `${ctx.input.release}-0`);
-      return { entries: stored.entries.length, clusterId: status.clusterId, version: status.version };
+      const pod = `${ctx.input.release}-0`;
+      const { clusterId, version } = await waitForSealStatus(ctx, pod);
+      const facts = { entries: stored.entries.length, clusterId, version };
+      if (of === "moved") return facts;
+      return { ...facts, affected: await findAffectedMounts(ctx.bao(pod), await ctx.token()) };
     },
   };
 }

@@ -1,11 +1,12 @@
 // Step inventory-backup takes the first inventory of OpenBao's content.
 // Before: the old server is running and unsealed.
 // After: an inventory of its content is stored in the namespace under the label "backup".
+import type { AffectedMounts } from "../../openbao/differences/differences";
 import { inventoryStep } from "../inventorySteps";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
-    "inventory-backup": { file: "backupInventory"; facts: Inventory };
+    "inventory-backup": { file: "backupInventory"; facts: Inventory & { affected: AffectedMounts } };
   }
 }
 

@@ -153,6 +153,8 @@ export class FakeOpenBao implements OpenBao {
           Array.isArray(server.capabilities) ? server.capabilities : (server.capabilities[one] ?? []);
         return { status: 200, body: { data: Object.fromEntries(paths.map((one) => [one, of(one)])) } };
       }
+      case "/v1/sys/auth":
+        return { status: 200, body: { data: {} } };
       case "/v1/sys/mounts":
         return { status: 200, body: { data: { "database/": {} } } };
       case "/v1/sys/leases/lookup/database/":

@@ -1,0 +1,111 @@
+// Finds the mounts that will behave differently on Raft. It reads settings and names, and no secret.
+import { booleanAt, numberAt, textAt } from "../../cluster/fields";
+import { InventoryReader, type JsonObject } from "../inventory/inventoryReader";
+import { PacedTasks } from "../inventory/pacedTasks";
+import type { Credential } from "../keys/concealed";
+import type { OpenBao } from "../openBaoClient";
+import { sampleOf, type AffectedMounts, type DifferenceId } from "./differences";
+
+/** A mount with more AppRole roles counts as affected without a look at each role, so that a preview stays quick. */
+const MAX_ROLES = 100;
+
+interface Mount {
+  /** The mount's entry in sys/mounts or sys/auth. */
+  readonly entry: unknown;
+  read(path: string): Promise<JsonObject>;
+  list(path: string, query?: string): Promise<readonly string[]>;
+}
+
+type Rule = readonly [DifferenceId, types: readonly string[], (mount: Mount) => boolean | Promise<boolean>];
+
+const RULES: readonly Rule[] = [
+  ["transit-cache", ["transit"], ({ entry }) => booleanAt(entry, "config", "force_no_cache") !== true],
+  ["reviewer-token", ["auth/kubernetes"], hasReviewerToken],
+  ["empty-kv", ["kv"], async (mount) => isKv2(mount) && !(await hasAny(mount, "metadata/"))],
+  ["static-roles", ["database"], (mount) => hasAny(mount, "static-roles")],
+  ["rotate-root", ["database"], (mount) => hasAny(mount, "config")],
+  ["counted-uses", ["auth/approle"], hasCountedUses],
+  ["jwt-config", ["auth/jwt", "auth/oidc"], () => true],
+  ["oidc-issuer", ["identity", "ns_identity"], usesDefaultIssuer],
+  ["deadlock", ["kv"], isKv2],
+  ["deadlock", ["database"], (mount) => hasAny(mount, "roles")],
+];
+
+interface Options {
+  /** @default all differences */
+  readonly only?: DifferenceId | undefined;
+  /** The time limit for all requests. @default only that of each request */
+  readonly seconds?: number;
+}
+
+/**
+ * Examines the mounts of all namespaces, at a pace that keeps to the server's rate limit quotas.
+ * @throws Error if the server is not active, the token lacks a permission, or the time limit is reached
+ */
+export async function findAffectedMounts(
+  bao: OpenBao,
+  token: Credential,
+  { only, seconds = Infinity }: Options = {},
+): Promise<AffectedMounts> {
+  const reader = new InventoryReader(bao, token, seconds);
+  const tasks = new PacedTasks(reader, { seconds });
+  const rules = RULES.filter(([id]) => only === undefined || id === only);
+  const found = new Map<DifferenceId, string[]>(rules.map(([id]) => [id, []]));
+
+  const readTable = async (namespace: string, table: string, prefix: string): Promise<void> => {
+    const { status, data } = await reader.read(namespace, table);
+    if (status !== 200) throw new Error(`GET ${table} answered ${status}, expected 200`);
+    for (const [name, entry] of Object.entries(data)) {
+      const mount: Mount = {
+        entry,
+        read: async (path) => (await reader.read(namespace, prefix + name + path)).data,
+        list: async (path, query) => (await reader.list(namespace, prefix + name + path, query)).keys,
+      };
+      for (const [id, types, applies] of rules)
+        if (types.includes(prefix + textAt(entry, "type")))
+          tasks.push(async () => {
+            if (await applies(mount)) found.get(id)?.push(namespace + prefix + name);
+          });
+    }
+  };
+  const readNamespace = async (namespace: string): Promise<void> => {
+    tasks.push(() => readTable(namespace, "sys/mounts", ""));
+    tasks.push(() => readTable(namespace, "sys/auth", "auth/"));
+    const { status, keys } = await reader.list(namespace, "sys/namespaces");
+    // There may be no child namespace (404), or a server that does not support namespaces (405).
+    if (![200, 404, 405].includes(status))
+      throw new Error(`LIST sys/namespaces answered ${status}, expected 200 or 404`);
+    for (const key of keys) tasks.push(() => readNamespace(namespace + key.replace(/\/?$/, "/")));
+  };
+
+  tasks.push(() => readNamespace(""));
+  await tasks.drain(reader.window);
+  return Object.fromEntries(
+    [...found].filter(([, paths]) => paths.length > 0).map(([id, paths]) => [id, sampleOf(paths)]),
+  );
+}
+
+function isKv2({ entry }: Mount): boolean {
+  return textAt(entry, "options", "version") === "2";
+}
+
+async function hasAny(mount: Mount, path: string): Promise<boolean> {
+  return (await mount.list(path, "?limit=1")).length > 0;
+}
+
+async function hasReviewerToken(mount: Mount): Promise<boolean> {
+  return booleanAt(await mount.read("config"), "token_reviewer_jwt_set") === true;
+}
+
+/** Clients cannot share a secret ID that has a single use. */
+async function hasCountedUses(mount: Mount): Promise<boolean> {
+  const roles = await mount.list("role");
+  if (roles.length > MAX_ROLES) return true;
+  for (const role of roles)
+    if ((numberAt(await mount.read(`role/${role}`), "secret_id_num_uses") ?? 0) > 1) return true;
+  return false;
+}
+
+async function usesDefaultIssuer(mount: Mount): Promise<boolean> {
+  return (await hasAny(mount, "oidc/role")) && !textAt(await mount.read("oidc/config"), "issuer");
+}

@@ -1,0 +1,63 @@
+// The ways in which a mount behaves differently on Raft than on file storage. docs/raft-differences.md explains them.
+import { clean } from "../../cluster/text";
+import { docsPath } from "../../config/commands";
+import { DISABLE_CACHE_LINE, type CacheSetting } from "../config/cacheSetting";
+
+export const DIFFERENCES_PAGE = "raft-differences.md";
+
+export const DIFFERENCES_TITLE = "What the move to Raft means for your mounts";
+
+/** The effect and the cure of each difference, the most harmful one first. The journal stores the ids. */
+const TEXTS = {
+  "transit-cache": `With the cache on, one failed request can lose a key, and all that it encrypts afterwards. The cure is ${DISABLE_CACHE_LINE} in the server config.`,
+  "reviewer-token": `If token_reviewer_jwt is the token of the server's own pod, every login fails once that pod is replaced. Write the mount's config again without it before the cutover: ${docsPath(`${DIFFERENCES_PAGE}#kubernetes-auth`)}`,
+  "empty-kv":
+    "If the very first write fails, later secrets are lost. Write one secret before the cutover; you may delete it again.",
+  "static-roles": "Two rotations of a static role at once leave a wrong password. Rotate it once more.",
+  "rotate-root":
+    "An interrupted rotate-root can lose the password. Keep a second administrator in the database.",
+  "counted-uses": "Concurrent logins with one secret ID of limited uses fail. Set secret_id_num_uses=0.",
+  "jwt-config": "A change of the config during logins may not apply. Read it back, and write it again.",
+  "oidc-issuer": "The issuer of identity tokens follows the leader. Set issuer in identity/oidc/config.",
+  deadlock:
+    "A great many concurrent requests can hang all KV v2 and transit mounts. Replace the leader's pod.",
+} as const;
+
+const CURED_TRANSIT = {
+  added: `The Raft config gets ${DISABLE_CACHE_LINE}, because with the cache one failed request can lose a key. Requests then take up to seven times the CPU. The config key keepCache leaves the line out.`,
+  disabled: `Keep ${DISABLE_CACHE_LINE} in the server config, because with the cache one failed request can lose a key.`,
+} as const;
+
+export type DifferenceId = keyof typeof TEXTS;
+
+/** Some mounts: how many they are, and the paths of the first few, with their namespaces. */
+export type MountSample = { readonly count: number; readonly mounts: readonly string[] };
+
+/** The mounts that each difference concerns. A difference that concerns none is absent. */
+export type AffectedMounts = Readonly<Partial<Record<DifferenceId, MountSample>>>;
+
+export interface Difference extends MountSample {
+  readonly id: DifferenceId;
+  readonly text: string;
+}
+
+const MAX_NAMED_MOUNTS = 3;
+
+export function sampleOf(paths: readonly string[]): MountSample {
+  const mounts = paths.toSorted().slice(0, MAX_NAMED_MOUNTS);
+  return { count: paths.length, mounts: mounts.map((path) => clean(path)) };
+}
+
+export function describeMounts({ count, mounts }: MountSample): string {
+  const more = count > mounts.length ? ` and ${count - mounts.length} more` : "";
+  return `${mounts.map((path) => clean(path)).join(", ")}${more}`;
+}
+
+/** @param cache what the server config says about the cache, or "added" if the cutover is going to disable it */
+export function listDifferences(affected: AffectedMounts, cache: CacheSetting | "added"): Difference[] {
+  return (Object.keys(TEXTS) as DifferenceId[]).flatMap((id) => {
+    const sample = affected[id];
+    const isCured = id === "transit-cache" && (cache === "added" || cache === "disabled");
+    return sample === undefined ? [] : { id, ...sample, text: isCured ? CURED_TRANSIT[cache] : TEXTS[id] };
+  });
+}

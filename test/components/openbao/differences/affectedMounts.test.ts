@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { findAffectedMounts } from "../../../../components/openbao/differences/affectedMounts";
+import type { OpenBao } from "../../../../components/openbao/openBaoClient";
+
+const KV2 = { type: "kv", options: { version: "2" } };
+const ONE = { keys: ["a"] };
+
+/** A server with this data, by namespace and path. A number stands for a status. */
+function serverWith(store: Record<string, object | number>, requests: string[] = []): OpenBao {
+  return {
+    where: "openbao-0",
+    close: () => undefined,
+    request(method, url, call) {
+      const path = (call?.namespace ?? "") + url.slice("/v1/".length).replace(/\?.*/, "");
+      requests.push(`${method} ${path}`);
+      const data = store[path] ?? (/sys\/(mounts|auth)$/.test(path) ? {} : 404);
+      return Promise.resolve(
+        typeof data === "number" ? { status: data, body: {} } : { status: 200, body: { data } },
+      );
+    },
+  };
+}
+
+const engine = (entry: object, more = {}) => ({ "sys/mounts": { "m/": entry }, ...more });
+const method = (type: string, more = {}) => ({ "sys/auth": { "m/": { type } }, ...more });
+const appRole = (uses: number) =>
+  method("approle", { "auth/m/role": ONE, "auth/m/role/a": { secret_id_num_uses: uses } });
+const kubernetes = (isSet: boolean) =>
+  method("kubernetes", { "auth/m/config": { token_reviewer_jwt_set: isSet } });
+const identity = (issuer: string) =>
+  engine({ type: "identity" }, { "m/oidc/role": ONE, "m/oidc/config": { issuer } });
+
+describe("findAffectedMounts", () => {
+  for (const [title, store, ids] of [
+    ["a transit mount without keys", engine({ type: "transit" }), "transit-cache"],
+    ["a transit mount without a cache", engine({ type: "transit", config: { force_no_cache: true } }), ""],
+    ["KV v1", engine({ type: "kv" }), ""],
+    ["KV v2 with a secret", engine(KV2, { "m/metadata/": ONE }), "deadlock"],
+    ["KV v2 without a secret", engine(KV2), "empty-kv deadlock"],
+    ["an unused database mount", engine({ type: "database" }), ""],
+    [
+      "a static role",
+      engine({ type: "database" }, { "m/config": ONE, "m/static-roles": ONE }),
+      "static-roles rotate-root",
+    ],
+    [
+      "a dynamic role",
+      engine({ type: "database" }, { "m/config": ONE, "m/roles": ONE }),
+      "rotate-root deadlock",
+    ],
+    ["Kubernetes auth with a stored token", kubernetes(true), "reviewer-token"],
+    ["Kubernetes auth with the pod's current token", kubernetes(false), ""],
+    ["Kubernetes auth without a config", method("kubernetes"), ""],
+    ["secret IDs with unlimited uses", appRole(0), ""],
+    ["secret IDs with one use", appRole(1), ""],
+    ["secret IDs with ten uses", appRole(10), "counted-uses"],
+    ["OIDC auth", method("oidc"), "jwt-config"],
+    ["identity tokens with the default issuer", identity(""), "oidc-issuer"],
+    ["identity tokens with a fixed issuer", identity("https://bao.example"), ""],
+  ] as const)
+    it(`finds ${ids || "nothing"} for ${title}`, async () =>
+      assert.equal(Object.keys(await findAffectedMounts(serverWith(store), "t")).join(" "), ids));
+
+  it("finds a mount in a nested namespace", async () => {
+    const store = {
+      "sys/namespaces": { keys: ["a/"] },
+      "a/sys/namespaces": { keys: ["b/"] },
+      "a/b/sys/mounts": { "crypto/": { type: "transit" } },
+    };
+    assert.deepEqual(await findAffectedMounts(serverWith(store), "t"), {
+      "transit-cache": { count: 1, mounts: ["a/b/crypto/"] },
+    });
+  });
+
+  it("names three of many mounts, without their control characters", async () => {
+    const mounts = Array.from({ length: 5000 }, (_, n) => [`\u001b[2J${n}/`, { type: "transit" }] as const);
+    const found = await findAffectedMounts(serverWith({ "sys/mounts": Object.fromEntries(mounts) }), "t");
+    const { count, mounts: named } = found["transit-cache"]!;
+    assert.deepEqual([count, named.length, named.join().includes("\u001b")], [5000, 3, false]);
+  });
+
+  it("does not read each of thousands of roles", async () => {
+    const requests: string[] = [];
+    const store = method("approle", { "auth/m/role": { keys: Array(5000).fill("a") } });
+    assert.ok("counted-uses" in (await findAffectedMounts(serverWith(store, requests), "t")));
+    assert.ok(!requests.includes("GET auth/m/role/a"));
+  });
+
+  for (const path of ["sys/mounts", "sys/namespaces"])
+    it(`does not take a failure of ${path} for a store without a transit mount`, () =>
+      assert.rejects(findAffectedMounts(serverWith({ [path]: 400 }), "t"), /answered 400/));
+});
