@@ -1,3 +1,4 @@
+import type { AffectedMounts } from "../../openbao/differences/differences";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { ClaimState } from "../../openbao/initClaim";
 import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/storedSettings";
@@ -135,6 +136,8 @@ export interface ClusterState extends FluxState {
    * `harden.rootLeases` is not set. Otherwise undefined.
    */
   readonly leasingMounts: Observed<readonly string[] | undefined>;
+  /** The mounts that behave differently on Raft. After the cutover, only the transit mounts are examined. */
+  readonly affectedMounts: Observed<AffectedMounts>;
   readonly services: Observed<readonly ServiceView[]>;
   readonly activeEndpoints: Observed<EndpointsView>;
   readonly budgets: Observed<readonly BudgetView[]>;

@@ -18,6 +18,7 @@ import {
   storageBlock,
 } from "../../../openbao/config/serverConfig";
 import { configBlocks, field, type ServerConfig } from "../../../openbao/config/configBlocks";
+import { cacheSetting, type CacheSetting } from "../../../openbao/config/cacheSetting";
 import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads";
 import { missingPaths, type VolumePath } from "../../../openbao/config/volumePaths";
 import { effectiveValues, type DesiredValues } from "../../../release/release";
@@ -59,6 +60,7 @@ export interface ServerConfigView {
   /** The settings that are missing for followers. Present only if the config already uses Raft. */
   readonly raftLacks?: RaftLacks;
   readonly standbyReads: StandbyReadsSetting;
+  readonly cache: CacheSetting;
   readonly tls?: boolean;
   /** True if the listener requires client certificates. */
   readonly clientCerts?: boolean;
@@ -129,6 +131,7 @@ export function serverConfigView(
     }).value,
     raftLacks: attempt(() => raftLacks(whole, { ...options, ...joinTrust(options.tls) })).value,
     standbyReads: standbyReadsSetting(rendered === "" ? whole : running),
+    cache: cacheSetting(rendered === "" ? whole : running),
     tls: attempt(() => listenerTls(whole).enabled).value,
     clientCerts: attempt(() => listenerTls(whole).requireClientCert).value,
     certFile: attempt(() => listenerTls(whole).certFile).value,

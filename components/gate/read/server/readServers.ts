@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { findAffectedMounts } from "../../../openbao/differences/affectedMounts";
 import { leasingMounts } from "../../../openbao/hardenNeeds";
 import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../../openbao/keys/keySecret";
 import { migrationMethod } from "../../../config/migrationMethod";
@@ -52,11 +53,23 @@ export function readServers(
   };
   const { harden } = reader.config;
   const mindsLeases = harden?.rootToken !== undefined && harden.rootLeases === undefined;
+  const { finalSnapshot, fromFileStorage } = migrationMethod(reader.config);
+  const view = ask("the requests to OpenBao that need the token", (bao, token) =>
+    tokenView(bao, token, reader.timeoutMs, finalSnapshot),
+  );
   return {
     servers,
-    token: ask("the requests to OpenBao that need the token", (bao, token) =>
-      tokenView(bao, token, reader.timeoutMs, migrationMethod(reader.config).finalSnapshot),
-    ),
+    token: view,
+    // The mounts come last, so that their requests do not use up a rate limit quota that the checks need.
+    affectedMounts: Promise.all([servers, view]).then(([answers]) => {
+      const isOnRaft = Object.values(answers).some(
+        (one) => one.known && one.value.seal.storageType === "raft",
+      );
+      const only = isOnRaft && fromFileStorage ? "transit-cache" : undefined;
+      return ask("OpenBao's mounts", (bao, token) =>
+        findAffectedMounts(bao, token, { only, seconds: reader.timeoutMs / 1000 }),
+      );
+    }),
     leasingMounts: mindsLeases
       ? ask("the leases of OpenBao's secrets engines", leasingMounts)
       : Promise.resolve(known(undefined)),
