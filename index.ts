@@ -33,6 +33,7 @@ import { VerifyStage } from "./components/stages/verifyStage";
 import { rollbackAttemptTime } from "./components/run/rollbackState";
 import { readableConfig } from "./components/config/readableConfig";
 import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
+import { storeFactsIn } from "./components/gate/raftDifferences";
 import { StageChain } from "./components/stages/stageChain";
 
 /**
@@ -60,7 +61,10 @@ async function plan() {
   await shareSettings(gate);
   // The server config is only read from stage cutover on, because the check server-config lets the earlier
   // stages run with a config that cannot be converted to Raft.
-  const live = reaches(config.stage, "cutover") ? await readLiveConfig(kube, config, journal) : undefined;
+  const store = storeFactsIn(state);
+  const live = reaches(config.stage, "cutover")
+    ? await readLiveConfig(kube, config, journal, store)
+    : undefined;
 
   const parts = planPartsOf(state, config);
   const isOnRaft = isDataMigrated(state);

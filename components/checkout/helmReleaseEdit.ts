@@ -2,7 +2,7 @@ import { chartConfig } from "../openbao/config/chartConfig";
 import { readJoinRoute } from "../openbao/config/joinRoute";
 import type { RaftTuning } from "../openbao/config/retryJoin";
 import { sourceStorage } from "../openbao/config/serverConfig";
-import { standbyReadsSetting } from "../openbao/config/standbyReads";
+import { deployedOptions } from "../openbao/config/deployedOptions";
 import { containsCredential, standaloneConfig } from "../openbao/config/targetValues";
 import { isVariableName } from "./fluxSubstitute";
 import { record } from "../openbao/openBaoStatus";
@@ -101,7 +101,7 @@ function configEdits(values: object, options: HelmReleaseEditOptions, line: stri
   const asRunning = {
     ...options,
     ...readJoinRoute(runningConfig, options.release),
-    keepsStandbyReads: runningConfig !== undefined && standbyReadsSetting(runningConfig) === "not-set",
+    ...(runningConfig !== undefined && deployedOptions(runningConfig)),
   };
   const value =
     source === undefined ? requireRunningConfig(options, line) : chartConfig(source, values, asRunning);

@@ -4,7 +4,6 @@ import { joinTrust, type RaftTuning } from "../openbao/config/retryJoin";
 import { haRaftConfig } from "../openbao/config/targetValues";
 import { raftTiming } from "../config/raftClusterConfig";
 import type { RaftPolicyObject } from "../cluster/raftPolicyObjects";
-import { entryLimit } from "../run/entrySize";
 import type { ReleaseName } from "../release/release";
 import type { PolicyFile } from "./networkPolicyEdit";
 import type { ReleaseFiles } from "./renderedValues";
@@ -21,10 +20,6 @@ export type PlannedConfig = Pick<MigrationConfig, "release" | "namespace" | "rep
   readonly talos?: { readonly nodeSubnets: readonly string[] } | undefined;
   readonly tls?: MigrationConfig["tls"];
   readonly performanceMultiplier?: number | undefined;
-  /**
-   * The size in bytes of the largest file in the file storage. @default no larger than the server's own limit
-   */
-  readonly largestFile?: number;
   /**
    * The Helm values of the live release. @default a file that relies on the chart's default server config is
    * refused
@@ -59,7 +54,6 @@ export function landPlan(
     talos,
     tls,
     performanceMultiplier,
-    largestFile = 0,
     liveValues,
     referred,
     override,
@@ -87,7 +81,7 @@ export function landPlan(
     ...(networkPolicy !== undefined && { networkPolicy: { file: networkPolicy, objects: policies } }),
     // A single node violates any replica minimum, so it keeps its exemption.
     ...(replicaFloor !== undefined && replicas > 1 && { replicaFloor }),
-    raft: { ...entryLimit(largestFile), ...raftTiming(performanceMultiplier), ...joinTrust(tls) },
+    raft: { ...raftTiming(performanceMultiplier), ...joinTrust(tls) },
   };
 }
 

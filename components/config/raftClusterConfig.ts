@@ -34,6 +34,12 @@ export const raftClusterKeys = {
     .describe(
       "true leaves disable_standby_reads out of the server config. From OpenBao 2.5 on, standbys then answer reads themselves, and a client can miss its own latest writes",
     ),
+  keepCache: z
+    .boolean()
+    .default(false)
+    .describe(
+      "true leaves disable_cache out of the server config of a store with a transit mount. Requests then take less CPU, but one failed request can lose a transit key",
+    ),
   performanceMultiplier: z
     .number()
     .int()

@@ -15,7 +15,6 @@ import { deliveryInfo } from "../release/deliveryInfo";
 import { readRelease } from "../release/releaseReader";
 import { raftLayer } from "../release/values/raftLayer";
 import { raftTarget, sourceConfig } from "../release/values/raftTarget";
-import { largestFile } from "../run/entrySize";
 import { describeExpectedOutage, distanceSeconds } from "../run/expectedOutage";
 import { formatAge, rollbackState } from "../run/rollbackState";
 import type { ClusterState } from "./read/clusterState";
@@ -30,6 +29,7 @@ import { addedServiceValues } from "../release/values/serviceValues";
 import { plannedServiceValues } from "./servicePlan";
 import { activePod } from "./read/server/readServers";
 import { describeUnproven } from "./checks/server/successorChecks";
+import { differenceLines, differencesAhead, storeFactsIn } from "./raftDifferences";
 import { startDelays } from "./startDelays";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
@@ -38,7 +38,7 @@ const STANDBY_READS_REASON = "    Without disable_standby_reads, clients of a st
 
 export interface Briefing {
   readonly lines: readonly string[];
-  /** Those of the lines that are about the outage and the rollback. */
+  /** Those of the lines that are about the mounts, the outage and the rollback. */
   readonly outage?: readonly string[];
   /**
    * The start of the confirmation question, such as "Stop the server of". The caller appends the context,
@@ -105,7 +105,10 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),
   ];
+  const differences = due.includes("cutover") ? differenceLines(differencesAhead(state, config)) : [];
+  if (differences.length > 0) differences.push("");
   const lines = [
+    ...differences,
     ...sentences.flatMap((sentence) => prose(sentence)),
     ...valuesRows(due, state, config),
     ...outage,
@@ -116,7 +119,11 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
   ];
   if (cleans && due.length === 0) return { lines, question: "Delete the old file storage of" };
   const stages = goal === ofRun.stage ? `stage ${goal}` : `stages ${ofRun.stage} to ${goal}`;
-  return { lines, outage, question: stops ? "Stop the server of" : `Run ${stages} on` };
+  return {
+    lines,
+    outage: [...differences, ...outage],
+    question: stops ? "Stop the server of" : `Run ${stages} on`,
+  };
 }
 
 function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefing {
@@ -391,7 +398,7 @@ export async function readChanges(
   if (isFlipped) return lines;
   const [before, after] = await Promise.all([
     sourceConfig(kube, config, release),
-    raftTarget(kube, config, release, largestFile(valueOr(state.journal, []))),
+    raftTarget(kube, config, release, storeFactsIn(state)),
   ]);
   const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
   return [
@@ -444,7 +451,7 @@ const ADDED_BLOCK = /^( {2}\+ +\w+ \{)\n {2}\+ +(\w+ = .*)\n {2}\+ +\}$/gm;
 const HARMLESS = [
   /^[\s{}[\],]*$/,
   /^\s*(?:\w+(?: "[\w-]+")?|"[\w-]+":) [{[]\s*\}?,?\s*$/,
-  /^\s*"?(?:path|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|disable_standby_reads|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
+  /^\s*"?(?:path|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|disable_standby_reads|disable_cache|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
 ];
 
 function withoutValue(line: string): string {

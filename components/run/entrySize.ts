@@ -10,12 +10,19 @@ export const DEFAULT_MAX_ENTRY_BYTES = 1_048_576;
 const KEY_BYTES = 33 * 1024;
 
 /**
- * Returns the `max_entry_size`, in bytes, that both `bao operator migrate` and the server need in order to
- * accept the largest entry (I13). File storage encodes each value as base64, so a value is at most 3/4 of the
- * size of its file.
+ * Returns the most that a file of the file storage can take as a Raft entry. File storage encodes each value as base64,
+ * so a value is at most 3/4 of the size of its file.
+ */
+export function entryBytes(fileBytes: number): number {
+  return Math.ceil((fileBytes * 3) / 4) + KEY_BYTES;
+}
+
+/**
+ * Returns the `max_entry_size`, in bytes, for both `bao operator migrate` and the server (I13). It lets the largest entry
+ * double, because file storage had no limit.
  */
 export function maxEntryBytes(largestFileBytes: number): number {
-  const entry = Math.ceil((largestFileBytes * 3) / 4) + KEY_BYTES;
+  const entry = entryBytes(2 * largestFileBytes);
   return entry <= DEFAULT_MAX_ENTRY_BYTES ? DEFAULT_MAX_ENTRY_BYTES : 2 ** Math.ceil(Math.log2(entry));
 }
 
@@ -32,14 +39,6 @@ const MEASURING_STEPS = ["file-copy", "key-proof-cutover"] as const;
 export function largestFile(journal: readonly JournalEntry[]): number {
   const measurements = journal.filter(isEntryOf(MEASURING_STEPS, "done"));
   return Math.max(0, ...measurements.map(({ observed }) => Number(observed.largest ?? 0)));
-}
-
-/**
- * Returns the message with which a step refuses if `max_entry_size` in the planned server config is too small
- * for the largest entry (I13).
- */
-export function entryLimitMessage(needed: number, planned: number): string {
-  return `the largest entry needs max_entry_size ${needed}, but the planned server config has ${planned}. The next run will plan with the larger limit, because the size is now recorded`;
 }
 
 /**

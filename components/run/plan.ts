@@ -84,8 +84,12 @@ function standbyReadsInput({ standbyReads }: MigrationConfig): Partial<WrittenIn
   return standbyReads ? { standbyReads } : {};
 }
 
+function cacheInput({ keepCache }: MigrationConfig): Partial<WrittenInput> {
+  return keepCache ? { keepCache } : {};
+}
+
 function raftConfigInput(config: MigrationConfig): Partial<WrittenInput> {
-  return { ...raftTiming(config.performanceMultiplier), ...standbyReadsInput(config) };
+  return { ...raftTiming(config.performanceMultiplier), ...standbyReadsInput(config), ...cacheInput(config) };
 }
 
 function stopInput(config: MigrationConfig): Partial<WrittenInput> {
@@ -93,6 +97,7 @@ function stopInput(config: MigrationConfig): Partial<WrittenInput> {
     ...raftTiming(config.performanceMultiplier),
     ...successorInput(config),
     ...standbyReadsInput(config),
+    ...cacheInput(config),
   };
 }
 

@@ -85,7 +85,7 @@ const schema = z.strictObject({
   reseed: reseedSchema.optional(),
   /** The file that the step writes on this machine. Set only for steps backup-file and snapshot-drill. */
   file: z.string().optional(),
-  /** The planned `max_entry_size` in bytes. Set only for the steps that may copy the data to Raft. */
+  /** Accepted from releases up to 1.2.0, and ignored: the steps take `max_entry_size` from the journal. */
   maxEntryBytes: z.number().int().optional(),
   /**
    * Makes the step's process continue with the following steps until OpenBao is available again. Set only for
@@ -141,6 +141,8 @@ const schema = z.strictObject({
   performanceMultiplier: z.number().int().optional(),
   /** True if the Raft config does not disable reads on standbys. Set only for steps stop and failover-drill. */
   standbyReads: z.boolean().optional(),
+  /** True if the Raft config does not disable the cache. Set only for step stop and the trial migrations. */
+  keepCache: z.boolean().optional(),
   /** The name and version of the chart that the preflight gate found. Set only for step zero-drift. */
   chart: z.string().optional(),
   /** Set only for a rollback, whose finished steps run again when it changes (`rollbackAttemptTime`). */

@@ -30,6 +30,7 @@ export const settingsSchema = configSchema
     replicas: true,
     keepServices: true,
     standbyReads: true,
+    keepCache: true,
     performanceMultiplier: true,
     keySecret: true,
     unseal: true,

@@ -1,12 +1,15 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { MigrationConfig } from "../config/configSchema";
 import { migrationMethod } from "../config/migrationMethod";
-import { type JournalEntry, isEntryOf } from "../cluster/journal";
+import { type JournalEntry, currentEntries, isEntryOf } from "../cluster/journal";
 import type { KubeReader } from "../cluster/kubeClient";
+import type { ServerConfig } from "../openbao/config/configBlocks";
 import { containsCredential } from "../openbao/config/targetValues";
 import { existingRaftConfig, raftTarget } from "../release/values/raftTarget";
 import { readRelease } from "../release/releaseReader";
-import { DEFAULT_MAX_ENTRY_BYTES, largestFile, maxEntryBytes } from "../run/entrySize";
+import { deliveryInfo } from "../release/deliveryInfo";
+import { readJournalOf } from "../run/releaseJournal";
+import { storeFacts, type StoreFacts } from "../run/storeFacts";
 import { wantsRaft } from "../release/release";
 import { phaseOf } from "../run/phase";
 
@@ -18,10 +21,10 @@ export interface LiveConfig {
    */
   readonly raftConfig?: pulumi.Input<string | object>;
   /**
-   * The `max_entry_size` in bytes. It is OpenBao's default, unless the copy of the file storage found a
-   * larger entry.
+   * Derives that value again, from what the steps of this run have found in the store. Absent if they can no longer
+   * change it.
    */
-  readonly maxEntryBytes: number;
+  readonly rereadRaftConfig?: () => Promise<pulumi.Input<string | object>>;
 }
 
 /**
@@ -34,21 +37,30 @@ export async function readLiveConfig(
   kube: KubeReader,
   config: MigrationConfig,
   journal: readonly JournalEntry[],
+  store: StoreFacts = storeFacts(journal),
 ): Promise<LiveConfig> {
   const release = await readRelease(kube, config);
   const hasRaftLayer =
     release.hasRaftLayer ||
     journal.filter(isEntryOf("hand-back", "act")).some(({ observed }) => observed.hadRaftLayer);
-  if (!migrationMethod(config).fromFileStorage && wantsRaft(release) && !hasRaftLayer) {
-    return { maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES };
-  }
-  const largest = largestFile(journal);
+  const { fromFileStorage } = migrationMethod(config);
+  if (!fromFileStorage && wantsRaft(release) && !hasRaftLayer) return {};
   // Once the migration is permanent (stage land), the Raft config may have been changed in Git. Use the live
   // one, so that a stack with a new Pulumi state does not overwrite it with the config of the cutover.
   const landed = phaseOf(journal).name === "landed" ? existingRaftConfig(release) : undefined;
-  const target = landed ?? (await raftTarget(kube, config, release, largest));
+  const raftConfig = asInput(landed ?? (await raftTarget(kube, config, release, store)));
+  // The user is asked for the values right after that step, so no later step can change them.
+  const isAsked = deliveryInfo(config).userAppliesValues && journal.some(isEntryOf("trial-cutover", "done"));
+  if (!fromFileStorage || wantsRaft(release) || isAsked) return { raftConfig };
   return {
-    raftConfig: containsCredential(target) ? pulumi.secret(target) : target,
-    maxEntryBytes: maxEntryBytes(largest),
+    raftConfig,
+    async rereadRaftConfig() {
+      const [now, history] = await Promise.all([readRelease(kube, config), readJournalOf(kube, config)]);
+      return asInput(await raftTarget(kube, config, now, storeFacts(currentEntries(history))));
+    },
   };
+}
+
+function asInput(config: ServerConfig): pulumi.Input<string | object> {
+  return containsCredential(config) ? pulumi.secret(config) : config;
 }

@@ -88,7 +88,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F21: [
     "A storage entry is larger than Raft accepts by default.",
-    "You do not have to do anything. The program raises `max_entry_size` to fit the entries that stage backup measured.",
+    "You do not have to do anything. The program raises `max_entry_size` to at least twice the largest entry.",
   ],
   F22: [
     "An OpenBao server or another pod is using a data volume, or may start to use it, while the program has to work on that volume alone.",
@@ -471,6 +471,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The server's next pod could not start. No node takes it, or an image, Secret, ConfigMap or claim that the running pod once had is gone.",
     "Do not restart the server. Restore what the message names: docs/next-pod.md.",
   ],
+  F118: [
+    "On Raft, a transit mount with a cache can keep a key only in the leader's memory. After the next change of leader, its ciphertexts cannot be decrypted.",
+    "Before the cutover, run the stage again, which adds `disable_cache = true`. After the cutover, store the keys before you restart anything: docs/raft-differences.md.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",
@@ -549,7 +553,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I13: [
     "An entry that is larger than Raft's `max_entry_size` makes the copy fail.",
-    "Run stage backup again, which measures the entries, or delete that entry. If the server has already stopped, roll back first.",
+    "Run stage cutover again, which measures the entries, or delete that entry. If the server has already stopped, roll back first.",
   ],
   I14: [
     "`bao operator migrate` was killed and left its lock in the file storage. The lock keeps the old server from starting, and the command cannot continue in a Raft store that already has data.",

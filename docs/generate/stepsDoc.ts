@@ -54,7 +54,7 @@ OPENBAO_MIGRATION_STEP='{"step":"services","namespace":"openbao","release":"open
 \`\`\`
 
 The last argument is the name of the step's file. Add \`context\`, \`delivery\`, \`path\`, \`tls\`, \`unseal\`, \`keyFile\` and \`tokenFile\` if your config has
-them. \`stop\` and \`carry\` also need \`maxEntryBytes\`, and \`land-git\` needs \`git\` and \`performanceMultiplier\`.
+them. \`land-git\` also needs \`git\` and \`performanceMultiplier\`.
 `.split("\n");
 
 function planForPath(path: keyof typeof MIGRATION_METHODS): StepRecord[] {

@@ -5,14 +5,22 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { TlsConfig } from "../../config/platformConfig";
 import { raftTiming } from "../../config/raftClusterConfig";
+import { cacheSetting } from "../../openbao/config/cacheSetting";
 import { chartConfig } from "../../openbao/config/chartConfig";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { readAdditionalConfig } from "../../openbao/config/configFiles";
+import { deployedOptions } from "../../openbao/config/deployedOptions";
 import { readJoinRoute, routeBypassingProxy } from "../../openbao/config/joinRoute";
-import { joinTrust, type JoinRoute, type RaftConfigOptions } from "../../openbao/config/retryJoin";
+import {
+  joinTrust,
+  type JoinRoute,
+  type RaftConfigOptions,
+  type RaftTuning,
+} from "../../openbao/config/retryJoin";
 import { standbyReadsSetting } from "../../openbao/config/standbyReads";
 import { haRaftConfig, standaloneConfig } from "../../openbao/config/targetValues";
 import { entryLimit } from "../../run/entrySize";
+import type { StoreFacts } from "../../run/storeFacts";
 import { effectiveValues, wantsRaft, type DesiredValues } from "../release";
 import { renderedConfig } from "../liveRelease";
 import { configValue } from "../../openbao/config/configValue";
@@ -27,22 +35,22 @@ export interface RaftTarget {
   readonly replicas: number;
   readonly performanceMultiplier?: number | undefined;
   readonly standbyReads?: boolean | undefined;
+  readonly keepCache?: boolean | undefined;
   readonly tls?: TlsConfig | undefined;
 }
 
 /**
  * Builds `server.ha.raft.config` from the live standalone config. The standalone config itself stays in the
  * release until stage land.
- * @param largest the size in bytes of the largest file in the file storage
  * @throws ServerConfigError if the config is missing or not supported; KubeError if it cannot be read.
  */
 export async function raftTarget(
   kube: KubeReader,
   target: RaftTarget,
   live: DesiredValues,
-  largest: number,
+  store: StoreFacts,
 ): Promise<ServerConfig> {
-  const options = await raftOptions(kube, target, live, largest);
+  const options = await raftOptions(kube, target, live, store);
   const raftOf = (source: ServerConfig) => chartConfig(source, effectiveValues(live), options);
   const standalone = standaloneConfig(effectiveValues(live));
   if (standalone !== undefined) return raftOf(standalone);
@@ -57,51 +65,51 @@ export async function expectedRendering(
   kube: KubeReader,
   target: RaftTarget,
   live: DesiredValues,
-  largest: number,
+  store: StoreFacts,
   rendered: string,
 ): Promise<string> {
   // Without Helm values, the result for a text is a text.
-  return chartConfig(rendered, {}, await raftOptions(kube, target, live, largest)) as string;
+  return chartConfig(rendered, {}, await raftOptions(kube, target, live, store)) as string;
 }
 
 async function raftOptions(
   kube: KubeReader,
   target: RaftTarget,
   live: DesiredValues,
-  largest: number,
+  store: StoreFacts,
 ): Promise<RaftConfigOptions> {
   const { namespace, release, replicas, performanceMultiplier, tls } = target;
-  const [route, keepsStandbyReads] = await Promise.all([
+  const deployed = existingRaftConfig(live);
+  const [route, optional] = await Promise.all([
     joinRoute(kube, { namespace, release, tls }, live),
-    leavesStandbyReads(kube, target, live),
+    deployed === undefined ? chooseOptions(kube, target, store) : deployedOptions(deployed),
   ]);
   return {
     namespace,
     release,
     replicas,
-    ...entryLimit(largest),
     ...raftTiming(performanceMultiplier),
     ...joinTrust(tls),
     ...route,
-    keepsStandbyReads,
+    ...optional,
   };
 }
 
-/**
- * Returns true if the Raft config does not get the setting disable_standby_reads. A Raft config that is already
- * deployed keeps what it has, because any change of its text would cost the servers another restart.
- */
-async function leavesStandbyReads(
+/** Chooses the optional settings of a new Raft config. A setting that another config file of the user has is left out. */
+async function chooseOptions(
   kube: KubeReader,
-  { namespace, release, standbyReads }: RaftTarget,
-  live: DesiredValues,
-): Promise<boolean> {
-  const deployed = existingRaftConfig(live);
-  if (deployed !== undefined) return standbyReadsSetting(deployed) === "not-set";
-  if (standbyReads === true) return true;
+  { namespace, release, standbyReads = false, keepCache = false }: RaftTarget,
+  { largestFile = 0, cachesTransitKeys = false }: StoreFacts,
+): Promise<RaftTuning> {
   const set = await kube.find(`${statefulSetsPath(namespace)}/${release}`);
   const { files } = await readAdditionalConfig(kube, namespace, set);
-  return files.some(({ text = "" }) => standbyReadsSetting(text) !== "not-set");
+  const isInFiles = (setting: (text: string) => string): boolean =>
+    files.some(({ text = "" }) => setting(text) !== "not-set");
+  return {
+    ...entryLimit(largestFile),
+    keepsStandbyReads: standbyReads || isInFiles(standbyReadsSetting),
+    disablesCache: cachesTransitKeys && !keepCache && !isInFiles(cacheSetting),
+  };
 }
 
 /**

@@ -39,7 +39,7 @@ import { NOTE } from "../../run/stepEvents";
 import { differsFromLiveServer, warnOfRestart, writeRestartNames } from "./liveDifferences";
 import { readRelease } from "../../release/releaseReader";
 import { expectedRendering } from "../../release/values/raftTarget";
-import { largestFile } from "../../run/entrySize";
+import { storeFacts } from "../../run/storeFacts";
 import { planConfigTrial, type ConfigTrial } from "../../server/configTrial";
 import { renderedText, rendersRaft } from "../../server/renderedConfig";
 
@@ -201,7 +201,7 @@ async function expectedRaftConfig(ctx: StepContext): Promise<ConfigTrial | undef
     journal.entries(),
   ]);
   if (isApplied) return undefined;
-  return planConfigTrial(ctx, await expectedRendering(kube, input, release, largestFile(entries), rendered));
+  return planConfigTrial(ctx, await expectedRendering(kube, input, release, storeFacts(entries), rendered));
 }
 
 /**

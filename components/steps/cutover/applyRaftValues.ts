@@ -6,7 +6,7 @@ import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
 import { raftLayer } from "../../release/values/raftLayer";
 import { raftTarget } from "../../release/values/raftTarget";
-import { largestFile } from "../../run/entrySize";
+import { storeFacts } from "../../run/storeFacts";
 import { Refused, type StepContext } from "../../run/step";
 import { labelActive } from "../../server/activeLabel";
 import { rendersRaft } from "../../server/renderedConfig";
@@ -32,7 +32,7 @@ export async function applyRaftValues(ctx: StepContext, current: ServerState): P
     await refuseLosingEdits(ctx);
     await rememberObjects(ctx);
   }
-  const config = await raftTarget(kube, input, release, largestFile(await journal.entries()));
+  const config = await raftTarget(kube, input, release, storeFacts(await journal.entries()));
   await setGuard(ctx, "raft", pod0?.spec?.nodeName);
   const { server } = raftLayer(config, input.delivery);
   // Set the replicas explicitly. The chart's default is 3, which would start two empty nodes at once (H5).

@@ -1,5 +1,5 @@
 // Builds and runs the Job of step carry, which copies the file storage to Raft, and turns its exit codes into refusals.
-import { DEFAULT_MAX_ENTRY_BYTES, largestFile, entryLimitMessage, maxEntryBytes } from "../../run/entrySize";
+import { largestFile, maxEntryBytes } from "../../run/entrySize";
 import {
   INACCESSIBLE_FOLDER,
   MISSING_TOOL,
@@ -135,23 +135,15 @@ export async function runMigrateJob(ctx: StepContext): Promise<JobResult> {
   return generation === undefined ? result : { ...result, facts: { ...result.facts, generation } };
 }
 
-/**
- * Builds the Job that copies the file storage to Raft, from the results of the earlier steps.
- * @throws Refused if an entry is larger than the planned max_entry_size
- */
+/** Builds the Job that copies the file storage to Raft, from the results of the earlier steps. */
 export async function migrateJob(ctx: StepContext, { onDisk = false } = {}): Promise<NodeJob> {
   const [entries, node] = await Promise.all([ctx.journal.entries(), nodeAtStop(ctx)]);
-  const needed = maxEntryBytes(largestFile(entries));
-  const planned = ctx.input.maxEntryBytes ?? DEFAULT_MAX_ENTRY_BYTES;
-  if (needed > planned) {
-    throw new Refused(entryLimitMessage(needed, planned), "I13");
-  }
   const [copied, tried] = await Promise.all([
     ctx.journal.done("file-copy"),
     ctx.journal.done("trial-cutover"),
   ]);
   return carryJob(ctx.input, {
-    files: migrateConfigs(ctx.input.release, planned),
+    files: migrateConfigs(ctx.input.release, maxEntryBytes(largestFile(entries))),
     // If the trial migration had to repair the mount tables, the Job copies the repaired tables instead of
     // the tables in the file storage.
     env: Number(tried?.observed.repaired ?? 0) > 0 ? { TABLES: "repaired" } : {},

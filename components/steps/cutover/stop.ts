@@ -9,7 +9,6 @@
 import { copyStateOf } from "../../cluster/copyContainer";
 import { adviseOnTimeout } from "../../run/until";
 import { addCopyContainer, isRestartingWithCopy, removeCopyContainer } from "../../server/copyInPod";
-import { DEFAULT_MAX_ENTRY_BYTES, largestFile, entryLimitMessage, maxEntryBytes } from "../../run/entrySize";
 import { assertProven } from "../../server/unseal/unseal";
 import { hasProvenKey } from "../../server/unseal/provenKey";
 import { proveSoleSuccessor } from "../../server/successor/prove";
@@ -24,16 +23,10 @@ import { askRaftValues } from "./askRaftValues";
 import { withdrawOnRefusal } from "./withdrawRaftValues";
 import { wasFileConfigRestored } from "../../release/pause/fileConfig";
 import { failureTexts, migrateJob } from "./runMigrateJob";
+import { refuseUnsuitableConfig } from "./suitableConfig";
 import { refuseUntriedConfig } from "./triedConfig";
 import { refuseUnready } from "./readyToStop";
-import {
-  Refused,
-  type Step,
-  type StepContext,
-  type Facts,
-  type Observation,
-  FORGET_STEPS,
-} from "../../run/step";
+import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step";
 import { recordedDone } from "../../server/snapshotFile";
 import { isBlockedByGuard } from "../../server/volumeGuard";
 import { readServerState, type ServerState } from "../../server/serverState";
@@ -111,8 +104,6 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
         remedy: FORGET_STEPS,
       };
     }
-    const sizeProblem = await entrySizeProblem(ctx);
-    if (sizeProblem !== undefined) return { state: "refuse", hazard: "I13", why: sizeProblem };
     return (await otherWriters(ctx)) ?? { state: "todo", observed: { node: current.pod0?.spec?.nodeName } };
   },
 
@@ -133,8 +124,6 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       ctx.log(
         "the server was restarted with the Helm values for Raft. OpenBao is NOT available until its data is migrated",
       );
-    const sizeProblem = await entrySizeProblem(ctx);
-    if (sizeProblem !== undefined) throw new Refused(sizeProblem, "I13");
     // Check the key again: the repeated steps take minutes on a large store, and the Secret may have changed
     // in the meantime.
     const unsealMethod =
@@ -182,6 +171,7 @@ async function prepareCopy(ctx: StepContext, current: ServerState): Promise<bool
       await refuseUnplannedChanges(ctx);
       await proveSoleSuccessor(ctx, "cutover");
       await refuseUntriedConfig(ctx);
+      await refuseUnsuitableConfig(ctx);
     });
   const job = await migrateJob(ctx);
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
@@ -217,16 +207,6 @@ async function restartServer(ctx: StepContext, oldUid: string | undefined): Prom
 async function beginOutage(ctx: StepContext, driver: OutageDriver): Promise<void> {
   await ctx.lease.assertHeld();
   announceOutage(ctx, driver);
-}
-
-/**
- * Describes the problem if the largest entry exceeds the planned max_entry_size. Such an entry would make
- * `bao operator migrate` fail during the outage.
- */
-async function entrySizeProblem(ctx: StepContext): Promise<string | undefined> {
-  const limit = maxEntryBytes(largestFile(await ctx.journal.entries()));
-  const planned = ctx.input.maxEntryBytes ?? DEFAULT_MAX_ENTRY_BYTES;
-  return ctx.input.path.fromFileStorage && limit > planned ? entryLimitMessage(limit, planned) : undefined;
 }
 
 /**

@@ -16,7 +16,6 @@ import { livePolicies } from "../../checkout/livePolicies";
 import { addedServiceValues, ownedValues } from "../../release/values/serviceValues";
 import { differenceLine, valueDifferences } from "../../release/values/valueDifferences";
 import { pullRequestText } from "../../checkout/pullRequest";
-import { largestFile } from "../../run/entrySize";
 import { showValuesToKeep } from "./keptValues";
 import { convertLandRefusal } from "./landRefused";
 import { effectiveValues } from "../../release/release";
@@ -147,10 +146,6 @@ async function buildLandPlan(
   const release = await readRelease(ctx.kube, input);
   const override = await deliveryOf(input).override?.read(ctx.kube, input);
   const values = { liveValues: effectiveValues(release), referred: release.merged?.referred, override };
-  const plan = landPlan(
-    git,
-    { ...input, largestFile: largestFile(entries), serviceValues: addedServiceValues(entries), ...values },
-    policies,
-  );
+  const plan = landPlan(git, { ...input, serviceValues: addedServiceValues(entries), ...values }, policies);
   return { ...plan, ...(await deliveryOf(input).landing?.variables?.(ctx, release)) };
 }

@@ -34,9 +34,7 @@ function build(applied = false): void {
     (o) => new NetworkStage("network", { ...args, restricted: { kubernetes: ["Ingress"], cilium: [] } }, o),
   );
   stage((o) => new BackupStage("backup", args, o));
-  stage(
-    (o) => new CutoverStage("cutover", { ...args, raftConfig: "hcl", maxEntryBytes: 1048576, applied }, o),
-  );
+  stage((o) => new CutoverStage("cutover", { ...args, raftConfig: "hcl", applied }, o));
   stage((o) => new ReplicasStage("replicas", args, o));
   stage((o) => new VerifyStage("verify", { ...args, rulesServed: false }, o));
   stage((o) => new LandStage("land", { ...args, chart: "openbao 0.29.2" }, o));
@@ -171,11 +169,6 @@ for (const preview of [true, false]) {
         assert.equal((input as { step: string }).step, record.id);
         assert.equal("withNext" in input, record.id === "stop", record.id);
         assert.equal("git" in input, record.stage === "land", record.id);
-        assert.equal(
-          "maxEntryBytes" in input,
-          ["stop", "carry", "flip", "roll"].includes(record.id),
-          record.id,
-        );
       }
     });
 

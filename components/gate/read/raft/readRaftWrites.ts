@@ -128,7 +128,7 @@ async function planned(
   timeoutMs: number,
 ): Promise<Planned> {
   // If no Raft config can be built, check server-config reports the reason.
-  const raftConfig = raftTarget(kube, config, release, 0).catch(() => "");
+  const raftConfig = raftTarget(kube, config, release, {}).catch(() => "");
   const { writes, ...failure } = await renderWithHelm(kube, config, raftConfig, timeoutMs);
   if (writes !== undefined) return { writes };
   const source = {

@@ -43,7 +43,11 @@ async function bothConfigs(
   const later = { step: "key-proof-cutover", beat: "done", observed: { largest } } as unknown as JournalEntry;
   const smaller = { ...copied, observed: { largest: 100 } };
   const live = await readLiveConfig(kube, config, since === "backup" ? [smaller, later] : [copied]);
-  const plan = landPlan(config.git!, { ...config, largestFile: largest }, []);
+  const plan = landPlan(
+    config.git!,
+    { ...config, liveValues: { server: { ha: { raft: { config: live.raftConfig } } } } },
+    [],
+  );
   const before = new Map([[HELM_RELEASE_FILE, TEXT]]);
   const [theme] = plannedCommits(plan);
   const text = theme!.change(before).get(HELM_RELEASE_FILE) ?? "";
@@ -63,8 +67,8 @@ describe("Raft's limit and timing in the server config", () => {
     assert.doesNotMatch(raftConfig(FILE, NAMES) as string, /performance_multiplier|max_entry_size/);
   });
 
-  it("have room for the key beside the value: Raft counts both (I13)", () => {
-    const fileOf = (value: number) => Math.floor((value * 4) / 3);
+  it("have room for twice the largest value and for its key: Raft counts both (I13)", () => {
+    const fileOf = (value: number) => Math.floor((value * 4) / 3 / 2);
     const limit = 1024 * 1024;
     assert.equal(maxEntryBytes(fileOf(limit - 33 * 1024)), limit);
     assert.equal(maxEntryBytes(fileOf(limit - 32 * 1024)), 2 * limit);
@@ -78,13 +82,13 @@ describe("Raft's limit and timing in the server config", () => {
 
   it("are the same in Git as in the cluster: a landing must not take the limit away (I13)", async () => {
     const { live, landed } = await bothConfigs({}, 2_000_000);
-    assert.match(String(live), /performance_multiplier = "1"\n.*max_entry_size = "2097152"/);
+    assert.match(String(live), /performance_multiplier = "1"\n.*max_entry_size = "4194304"/);
     assert.equal(landed, live);
   });
 
   it("take in what was written since stage backup, as step key-proof-cutover saw it (I13)", async () => {
     const { live, landed } = await bothConfigs({}, 2_000_000, "backup");
-    assert.match(String(live), /max_entry_size = "2097152"/);
+    assert.match(String(live), /max_entry_size = "4194304"/);
     assert.equal(landed, live);
   });
 

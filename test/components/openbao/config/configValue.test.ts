@@ -13,7 +13,7 @@ async function valueFor(rendered: string): Promise<string> {
     new StepFixture("stop").serverConfig(rendered).kube,
     TARGET,
     { values: {} },
-    0,
+    {},
   )) as string;
 }
 

@@ -14,7 +14,7 @@ const USUAL = { ...PROXY, NO_PROXY: "localhost,127.0.0.1,.svc,.cluster.local,10.
 
 async function target(fixture: GateFixture, more: object = {}): Promise<string> {
   const release = fluxRelease(fixture.kube.peek(RELEASE)!);
-  return (await raftTarget(fixture.kube, { ...NAMES, ...more }, release, 0)) as string;
+  return (await raftTarget(fixture.kube, { ...NAMES, ...more }, release, {})) as string;
 }
 
 const firstJoin = (config: string) => /leader_api_addr = "(.*)"/.exec(config)?.[1];

@@ -31,7 +31,7 @@ const MAP = {
 
 async function target(fixture: GateFixture, more: object = {}): Promise<string> {
   const release = fluxRelease(fixture.kube.peek(RELEASE)!);
-  return (await raftTarget(fixture.kube, { ...NAMES, ...more }, release, 0)) as string;
+  return (await raftTarget(fixture.kube, { ...NAMES, ...more }, release, {})) as string;
 }
 
 describe("reads on standbys in the Raft config (F112)", () => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
+import { migrateJob } from "../../../../components/steps/cutover/runMigrateJob";
 import { carry } from "../../../../components/steps/cutover/carry";
 import { fileCopy } from "../../../../components/steps/backup/fileCopy";
 import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
@@ -80,14 +81,10 @@ describe("what a Job's script refuses", () => {
 });
 
 describe("entries larger than a Raft entry may be (hazards I13, F21)", () => {
-  it("stop step carry before its Job when the planned server config has a smaller limit", async () => {
-    const fixture = await jobsEnd(stopped(), 0, { entries: 5 }).done("file-copy", { largest: 2_000_000 });
-    await notDone(
-      carry,
-      fixture,
-      /needs max_entry_size 2097152, but the planned server config has 1048576.*\[I13\]/,
-    );
-    assert.deepEqual(fixture.kube.writesTo(JOBS), []);
+  it("raise the limit of the copy to what the journal's largest entry needs", async () => {
+    const fixture = await stopped().done("file-copy", { largest: 2_000_000 });
+    const { files } = await migrateJob(fixture.context);
+    assert.match(files?.["forth.hcl"] ?? "", /max_entry_size = "4194304"/);
   });
 
   it("give migrate the limit that the server gets, forth and back", () => {

@@ -21,9 +21,9 @@ async function applied(config: string | object, before: Chart, after = before): 
   const fixture = new StepFixture("stop");
   const { kube, input } = fixture.context;
   const live = { values: { server: { standalone: { config } } } };
-  const expected = await expectedRendering(kube, input, live, 0, before(config));
+  const expected = await expectedRendering(kube, input, live, {}, before(config));
   await fixture.done("trial", { raftConfig: (await planConfigTrial(fixture.context, expected)).digest });
-  return fixture.serverConfig(after(await raftTarget(kube, input, live, 0)));
+  return fixture.serverConfig(after(await raftTarget(kube, input, live, {})));
 }
 
 describe("refuseUntriedConfig", () => {

@@ -30,15 +30,6 @@ describe("step stop refuses before it writes", () => {
     return refusesToAct(stop, await fixture.tried(), "F72");
   });
 
-  it("stop: an entry that was written since stage backup is too large for the planned limit (hazard I13)", async () => {
-    const fixture = await new StepFixture("stop").release({}, true).done("file-copy", { largest: 1000 });
-    await fixture.done("key-proof-cutover", { largest: 2_000_000 });
-    await (await fixture.provenKey()).tried();
-    await refusesToAct(stop, fixture, "I13");
-    Object.assign(fixture.context.input, { maxEntryBytes: 2_097_152 });
-    assert.equal((await stop.observe(fixture.context)).state, "todo");
-  });
-
   it("stop: a Raft source that nobody has snapshotted is not taken for one that was moved (H2)", () =>
     refusesToAct(stop, pausedOnRaft("stop"), "F72", "restore"));
 

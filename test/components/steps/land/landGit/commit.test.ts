@@ -79,7 +79,7 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
 });
 
 describe("step land-git of a source with large entries (hazard I13)", () => {
-  it("writes the limit that runs, by the journal: a landing must not take it away", async () => {
+  it("writes the limit that runs, although this release would choose a larger one: a landing must not take it away", async () => {
     const made = await LandingCheckout.make();
     const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
     const { values } = await land({ ...made.plan, raft: { maxEntrySize: 2_097_152 } });

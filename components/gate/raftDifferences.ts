@@ -1,0 +1,46 @@
+// Tells the user before the outage which mounts will behave differently on Raft.
+import { docsPath } from "../config/commands";
+import type { MigrationConfig } from "../config/configSchema";
+import {
+  describeMounts,
+  DIFFERENCES_PAGE,
+  DIFFERENCES_TITLE,
+  listDifferences,
+  type Difference,
+} from "../openbao/differences/differences";
+import { recordedMounts, storeFacts, type StoreFacts } from "../run/storeFacts";
+import { hasLeftOldStore } from "./progress";
+import type { ClusterState } from "./read/clusterState";
+import { known, valueOr, type Observed } from "./read/observed";
+import { COLUMNS, prose } from "./statusText";
+
+/** Returns the facts with which the preview builds the Raft config. */
+export function storeFactsIn({ journal, affectedMounts }: ClusterState): StoreFacts {
+  return storeFacts(valueOr(journal, []), valueOr(affectedMounts, undefined));
+}
+
+/** Lists the differences while the cutover lies ahead. If the mounts cannot be read in time, the journal stands in. */
+export function differencesAhead(
+  state: ClusterState,
+  config: MigrationConfig,
+): Observed<readonly Difference[]> {
+  const { affectedMounts, journal, serverConfig, release, path } = state;
+  if (config.rollback || hasLeftOldStore(state)) return known([]);
+  const affected = valueOr(affectedMounts, undefined) ?? recordedMounts(valueOr(journal, []));
+  if (affected === undefined) return affectedMounts.known ? known([]) : affectedMounts;
+  const cache = valueOr(serverConfig, undefined)?.cache ?? "not-set";
+  const writesConfig = path.fromFileStorage || valueOr(release, undefined)?.mode !== "raft";
+  const isAdded = cache === "not-set" && writesConfig && !config.keepCache;
+  return known(listDifferences(affected, isAdded ? "added" : cache));
+}
+
+export function differenceLines(differences: Observed<readonly Difference[]>, columns = COLUMNS): string[] {
+  const title = `${DIFFERENCES_TITLE} (${docsPath(DIFFERENCES_PAGE)})`;
+  if (!differences.known) return prose(`${title} is not known: ${differences.why}`, "", columns);
+  const items = differences.value.flatMap((one) =>
+    prose(`${describeMounts(one)}: ${one.text}`, "    ", columns).map((line, index) =>
+      index === 0 ? `  - ${line.trimStart()}` : line,
+    ),
+  );
+  return items.length === 0 ? [] : [...prose(`${title}:`, "", columns), ...items];
+}

@@ -1,0 +1,29 @@
+// Proves that the Raft config suits the store as it is now. Its Helm values may have waited days for their merge, or
+// an earlier release may have applied them.
+import { cacheSetting, DISABLE_CACHE_LINE } from "../../openbao/config/cacheSetting";
+import { deployedOptions } from "../../openbao/config/deployedOptions";
+import { DEFAULT_MAX_ENTRY_BYTES, entryBytes } from "../../run/entrySize";
+import { Refused, type StepContext } from "../../run/step";
+import { storeFacts } from "../../run/storeFacts";
+import { serverConfig } from "../../server/renderedConfig";
+
+const RUN_AGAIN = "Run the stage again. Its Helm values will then have that setting.";
+
+/** @throws Refused if the rendered config lacks a setting that the store needs (I13, F118) */
+export async function refuseUnsuitableConfig(ctx: StepContext): Promise<void> {
+  const [config, journal] = await Promise.all([serverConfig(ctx), ctx.journal.entries()]);
+  const { largestFile = 0, cachesTransitKeys = false } = storeFacts(journal);
+  const { maxEntrySize = DEFAULT_MAX_ENTRY_BYTES } = deployedOptions(config);
+  if (entryBytes(largestFile) > maxEntrySize)
+    throw new Refused(
+      `the largest entry needs a max_entry_size of at least ${entryBytes(largestFile)}, but the Raft config has ${maxEntrySize}`,
+      "I13",
+      RUN_AGAIN,
+    );
+  if (cachesTransitKeys && ctx.input.keepCache !== true && cacheSetting(config) === "not-set")
+    throw new Refused(
+      `a transit mount could lose keys, because the Raft config lacks ${DISABLE_CACHE_LINE}`,
+      "F118",
+      RUN_AGAIN,
+    );
+}

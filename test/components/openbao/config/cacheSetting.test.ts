@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { parse, stringify } from "yaml";
+import { helmReleaseEdit } from "../../../../components/checkout/helmReleaseEdit";
+import { cacheSetting } from "../../../../components/openbao/config/cacheSetting";
+import { raftConfig } from "../../../../components/openbao/config/raftConfig";
+import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { raftTarget } from "../../../../components/release/values/raftTarget";
+import { stepInput } from "../../../../components/run/inputFromConfig";
+import { withSecondFile } from "../../gate/checks/planted/clientHazards";
+import { server } from "../../gate/checks/planted/hazardParts";
+import { configOf, RELEASE, standaloneFixture } from "../../../support/fixtures/gateFixture";
+
+const NAMES = { namespace: "openbao", release: "openbao", replicas: 3 };
+const HCL = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
+const MAP = { listener: { tcp: { tls_disable: 1 } }, storage: { file: { path: "/d" } } };
+const TRANSIT = { cachesTransitKeys: true, largestFile: 1_200_000 };
+
+function target(store: object, { kube } = standaloneFixture(), more: object = {}) {
+  return raftTarget(kube, { ...NAMES, ...more }, fluxRelease(kube.peek(RELEASE)!), store);
+}
+
+describe("the cache in the Raft config (F118)", () => {
+  for (const [title, source, setting] of [
+    ["HCL", HCL, "disabled"],
+    ["JSON", JSON.stringify(MAP), "disabled"],
+    ["a map", MAP, "disabled"],
+    ["HCL that disables it", `Disable_Cache = "True"\n${HCL}`, "disabled"],
+    ["HCL that enables it", `disable_cache = false\n${HCL}`, "enabled"],
+    ["a map that enables it", { ...MAP, disable_cache: false }, "enabled"],
+  ] as const)
+    it(`is ${setting}, by one setting, for ${title}`, () => {
+      const made = raftConfig(source, { ...NAMES, disablesCache: true });
+      assert.deepEqual(
+        [cacheSetting(made), JSON.stringify(made).match(/disable_cache/gi)?.length],
+        [setting, 1],
+      );
+    });
+
+  it("is disabled only for a store that caches transit keys", async () => {
+    assert.equal(cacheSetting(await target(TRANSIT)), "disabled");
+    assert.equal(cacheSetting(await target({})), "not-set");
+  });
+
+  it("is left to another config file that has the setting", async () => {
+    const fixture = withSecondFile(standaloneFixture(), "2.4.0", "disable_cache = false");
+    assert.equal(cacheSetting(await target(TRANSIT, fixture)), "not-set");
+  });
+
+  it("stays on with the config key keepCache, for Pulumi and for the steps", async () => {
+    const config = configOf({ keepCache: true });
+    for (const settings of [
+      config,
+      stepInput("stop", config, "cutover"),
+      stepInput("trial", config, "backup"),
+    ])
+      assert.equal(cacheSetting(await target(TRANSIT, undefined, settings)), "not-set");
+  });
+
+  for (const [title, then, now] of [
+    ["without", {}, TRANSIT],
+    ["with", TRANSIT, {}],
+  ] as const)
+    it(`a config that was deployed ${title} this setting and max_entry_size stays, also in Git`, async () => {
+      const fixture = standaloneFixture();
+      const file = stringify(fluxRelease(fixture.kube.peek(RELEASE)!).values);
+      const runningConfig = await target(then);
+      fixture.patch(
+        RELEASE,
+        server({ ha: { enabled: true, raft: { enabled: true, config: runningConfig } } }),
+      );
+      const landed = helmReleaseEdit(file, {
+        ...NAMES,
+        file: "values.yaml",
+        plainValues: true,
+        runningConfig,
+      });
+      assert.deepEqual(
+        [await target(now, fixture), haRaftConfig(parse(landed))],
+        [runningConfig, runningConfig],
+      );
+    });
+});

@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { valuesRecord } from "../../../../components/release/values/originalValues";
+import { rendersRaft } from "../../../../components/server/renderedConfig";
+import { stop } from "../../../../components/steps/cutover/stop";
+import { refuseUnsuitableConfig } from "../../../../components/steps/cutover/suitableConfig";
+import { runPhases } from "../../../../components/steps/runStep";
+import { obeyed } from "../../../support/fixtures/obeyedFixture";
+import { annotated } from "../../../support/fixtures/rollbackFixture";
+import { RAFT_VALUES, SCALE, StepFixture } from "../../../support/fixtures/stepContext";
+import { fixtures } from "../../../support/fixtures/stepFixtures";
+import { refuses } from "../../../support/refuses";
+
+const TRANSIT = [
+  "inventory-cutover",
+  { affected: { "transit-cache": { count: 1, mounts: ["t/"] } } },
+] as const;
+const LARGE = ["file-copy", { largest: 2_000_000 }] as const;
+
+describe("a Raft config that was applied before the store was examined", () => {
+  for (const [[step, facts], hazard, lacks] of [
+    [TRANSIT, "F118", /lacks disable_cache.*were taken back/],
+    [LARGE, "I13", /needs a max_entry_size.*were taken back/],
+  ] as const)
+    it(`is taken back before the stop if it lacks a setting (${hazard})`, async () => {
+      const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+      const recorded = await fixture.context.journal.done(step);
+      await fixture
+        .release(RAFT_VALUES, true)
+        .rendered("raft")
+        .done(step, { ...recorded?.observed, ...facts });
+      const context = obeyed(annotated(fixture, valuesRecord(fluxRelease({ spec: { values: {} } }))));
+      await refuses(runPhases(stop, context), hazard, lacks);
+      assert.deepEqual([await rendersRaft(context), fixture.kube.writesTo(SCALE)], [false, []]);
+    });
+
+  for (const [title, [step, facts], config, input] of [
+    ["the cure", TRANSIT, 'storage "raft" {}\ndisable_cache = true', {}],
+    ["the user's own choice", TRANSIT, 'storage "raft" {}\ndisable_cache = false', {}],
+    ["the config key keepCache", TRANSIT, 'storage "raft" {}', { keepCache: true }],
+    ["the limit of an earlier release", LARGE, 'storage "raft" {\nmax_entry_size = "2097152"\n}', {}],
+  ] as const)
+    it(`is accepted with ${title}`, async () => {
+      const { context } = await new StepFixture("stop").serverConfig(config).done(step, facts);
+      await assert.doesNotReject(
+        refuseUnsuitableConfig({ ...context, input: { ...context.input, ...input } }),
+      );
+    });
+});
