@@ -2,11 +2,13 @@ import { LeaseHeld } from "../../cluster/lease";
 import { ignoreOutput } from "../../cluster/gitIgnore";
 import { amount, clean } from "../../cluster/text";
 import { docsPath, own } from "../../config/commands";
-import { askToSet } from "../../config/remedy";
+import { askToSet, remedyText } from "../../config/remedy";
 import { staleReadsAfterRestart } from "../../gate/availability/staleReads";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/seal";
 import { staleReadsLines } from "../../gate/statusText";
+import { describeMounts } from "../../openbao/differences/differences";
+import { findCachingMounts, STORE_KEYS_FIRST } from "../../openbao/differences/unstoredKeys";
 import { hasPermission } from "../../openbao/hardenNeeds";
 import { NoKey } from "../../openbao/keys/keySecret";
 import { keyPlace } from "../../openbao/keys/keySource";
@@ -139,7 +141,8 @@ async function prepare(
   await requireToken(ctx, plan);
   const warning = staleReadsLines(staleReadsAfterRestart(facts, config, plan.image), ctx.place);
   const unproven = await examineNextPods(ctx, plan, pendingServers(facts, config).length > 0);
-  ctx.log([...describePlan(ctx, plan, method), ...unproven, ...warning, ""].join("\n"));
+  const keys = await transitWarning(ctx, plan, config.readTimeoutSeconds);
+  ctx.log([...describePlan(ctx, plan, method), ...unproven, ...warning, ...keys, ""].join("\n"));
   return plan;
 }
 
@@ -154,6 +157,22 @@ async function examineNextPods(ctx: StepContext, plan: RestartPlan, hasSealed: b
   const findings = await previewSuccessors(ctx.kube, ctx.input, set, pods);
   if (plan.down.length === 0 && !hasSealed) refuseProblems(findings);
   return findings.unproven.map((clause) => `It is not proven ${clause}.`);
+}
+
+/** Warns if the restart replaces a leader that may have the only copy of a transit key. */
+async function transitWarning(
+  ctx: StepContext,
+  { pods, leader }: RestartPlan,
+  seconds: number,
+): Promise<string[]> {
+  if (!pods.some(({ name }) => name === leader)) return [];
+  const which = await findCachingMounts(ctx.bao(leader), await ctx.token(), seconds).then(
+    (found) => found && `A transit key of ${describeMounts(found)}`,
+    () => "The mounts could not be read. If you use the transit engine, a key",
+  );
+  if (which === undefined) return [];
+  const risk = `WARNING: ${which} may exist only in the memory of ${leader}, which runs with the cache. This restart would destroy such a key, and its ciphertexts could never be decrypted.`;
+  return ["", remedyText([risk, ...STORE_KEYS_FIRST], ctx.place)];
 }
 
 async function requireToken(ctx: StepContext, { leader, replicas }: RestartPlan): Promise<void> {

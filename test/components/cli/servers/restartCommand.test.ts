@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { restart, type RestartIo } from "../../../../components/cli/servers/restartCommand";
 import { NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { OperatedCluster, podPath } from "./operatedCluster";
+import { withTransitMount } from "../../gate/checks/planted/clientHazards";
 import { refuses } from "../../../support/refuses";
 import { LeaseHeld } from "../../../../components/cluster/lease";
 
@@ -61,6 +62,21 @@ describe("the command restart", () => {
       const cluster = new OperatedCluster(replicas).apply(tag, { more });
       assert.equal(await run(cluster, { ask: () => Promise.resolve("no") }), 1);
       assert.equal(/OLD\s+DATA[^]*disable_standby_reads = true/.test(cluster.said.join("\n")), warns);
+    });
+
+  for (const [hasTransit, isCacheOff, warns] of [
+    [true, false, true],
+    [true, true, false],
+    [false, false, false],
+  ] as const)
+    it(`${warns ? "warns" : "does not warn"} of unstored keys before it asks: transit ${hasTransit}, running cache off ${isCacheOff}`, async () => {
+      const cluster = new OperatedCluster().apply("2.4.0", { more: "disable_cache = true" });
+      const leader = cluster.fixture.servers["openbao-0"]!;
+      leader.data = { ...leader.data, "GET /v1/sys/config/state/sanitized": { disable_cache: isCacheOff } };
+      if (hasTransit) withTransitMount(cluster.fixture);
+      await run(cluster, { ask: () => Promise.resolve("no") });
+      const said = cluster.said.join(" ");
+      assert.deepEqual([/transit/.test(said), /crypto\/[^]*NAME\/rotate/.test(said)], [warns, warns]);
     });
 
   /** Leaves the Service as a killed run does. The result tells whether it is still narrowed. */

@@ -1,5 +1,5 @@
 import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
-import { base64, NS, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { base64, NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import { FILE, started } from "./configHazards";
 import { server } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
@@ -15,7 +15,20 @@ export function withSecondFile(fixture: GateFixture, tag: string, text = "ui = t
   return started(fixture, FILE, { image }).patch(RELEASE, server({ image: { tag } }));
 }
 
+export function withTransitMount(fixture: GateFixture): GateFixture {
+  for (const one of Object.values(fixture.servers))
+    one.data = { ...one.data, "GET /v1/sys/mounts": { "crypto/": { type: "transit" } } };
+  return fixture;
+}
+
 export const clientHazards: readonly PlantedHazard[] = [
+  {
+    check: "transit-cache",
+    title: "a transit mount that an earlier release has moved to Raft with its cache (F118)",
+    fixture: raftFixture,
+    plant: withTransitMount,
+    found: /caches the transit keys of crypto\//,
+  },
   {
     check: "standby-reads",
     title: "a second config file, with which OpenBao 2.6 loses the setting (F112)",
