@@ -7,6 +7,7 @@ import { checks as allChecks } from "./checks/checks";
 import { diagnose } from "./diagnosis/diagnosis";
 import { isOnlyFinding } from "./diagnosis/stopsRun";
 import { isDown, observedStage, isDone, endsOutage } from "./progress";
+import { differencesAhead } from "./raftDifferences";
 import type { GateReport } from "./report";
 import type { ClusterState } from "./read/clusterState";
 import { describeSeal } from "./seal";
@@ -62,6 +63,7 @@ export function evaluate(
     waivers: config.waivers.filter((waiver) => waiver !== UNREADABLE_WAIVER),
     config: [...findings, ...waivers],
     seal: isUnhealthy ? [] : describeSeal(state, config),
+    differences: differencesAhead(state, config),
     diagnosis,
     ...(isGuessed(result) && { isGuessed: true }),
     ...(isUnhealthy && { unhealthy: diagnosis }),

@@ -6,6 +6,9 @@ import { remedyText } from "../config/remedy";
 import type { RollbackMode } from "../config/rollbackMode";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines";
+import type { Difference } from "../openbao/differences/differences";
+import { differenceLines } from "./raftDifferences";
+import { valueOr, type Observed } from "./read/observed";
 import { diagnosisJson, type Status } from "./status";
 import {
   adviceLines,
@@ -33,6 +36,8 @@ export interface GateReport extends Findings {
   readonly tookMs: number;
   /** Lines that explain how the servers are unsealed, if key holders or auto-unseal do it. */
   readonly seal: readonly string[];
+  /** How the mounts of this store will behave differently on Raft. */
+  readonly differences: Observed<readonly Difference[]>;
   /**
    * The status of the migration. If present, the report begins with the target cluster and ends with the next
    * command to run.
@@ -76,6 +81,9 @@ export function formatReport(report: GateReport, verbose = false): string {
   const more = verbose ? "" : ` To list all checks, use --verbose or set ${VERBOSE}=1.`;
   const help = `${docsPath("checks.md")} explains each check, and ${docsPath("codes.md")} the error codes of the steps.${more}`;
   const seal = report.seal.flatMap((line) => prose(line, line.startsWith(" ") ? "    " : "  ", IN_PULUMI));
+  // If the run is blocked, a finding says why the mounts could not be read.
+  const isExplained = report.unhealthy !== undefined || (blocks(report) && !report.differences.known);
+  const differences = isExplained ? [] : differenceLines(report.differences, IN_PULUMI);
   const passed =
     report.unhealthy === undefined
       ? ["", "Checks that passed:", ...stageLines(report), ...announcedLines(report)]
@@ -84,6 +92,7 @@ export function formatReport(report: GateReport, verbose = false): string {
     ...headLines(report),
     ...(seal.length === 0 ? [] : ["", "How the servers are unsealed:", ...seal]),
     ...findingLines(report, { columns: IN_PULUMI }),
+    ...(differences.length === 0 ? [] : ["", ...differences]),
     ...passed,
     ...table,
     "",
@@ -220,6 +229,7 @@ export function reportJson(report: GateReport): string {
     config: config.map((finding) => ({ ...finding, fix: remedyText(finding.fix, place) })),
     waivers,
     ...(seal.length > 0 && { seal }),
+    differences: valueOr(report.differences, null),
     checks,
   });
 }

@@ -1,13 +1,21 @@
 // Builds the report of a real migration from its journal. The report avoids the messages and other free text
 // of journal entries, because they may contain the name of a secret. It uses counts, digests and times.
 import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
-import { commandLine } from "../../config/commands";
+import { commandLine, docsPath } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { programVersion } from "../../config/programVersion";
 import { availabilitySentences } from "../../gate/availability/availability";
 import { DUTIES_TITLE } from "../../gate/duties";
 import { placeOf, type Status } from "../../gate/status";
 import { targetLine } from "../../gate/statusText";
+import type { CacheSetting } from "../../openbao/config/cacheSetting";
+import {
+  describeMounts,
+  DIFFERENCES_PAGE,
+  DIFFERENCES_TITLE,
+  listDifferences,
+} from "../../openbao/differences/differences";
+import { recordedMounts } from "../../run/storeFacts";
 import { comparisonSentence, formatItems, notComparedSentence } from "../../run/comparisonLine";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import type { ReportDocument, ReportTable } from "./document";
@@ -32,6 +40,8 @@ export interface MigrationData {
   /** All journal entries, including those from before a rollback. */
   readonly history: readonly JournalEntry[];
   readonly leftovers: readonly Leftover[];
+  /** What the server config says about the cache. @default "not-set" */
+  readonly cache?: CacheSetting;
 }
 
 const PURPOSES: Readonly<Record<string, string>> = {
@@ -50,7 +60,8 @@ const ENTRY_KIND_LABELS = {
 } as const;
 
 /** Builds the report from data that has already been read. It does no I/O. */
-export function buildMigrationReport({ status, config, history, leftovers }: MigrationData): ReportDocument {
+export function buildMigrationReport(data: MigrationData): ReportDocument {
+  const { status, config, history, leftovers } = data;
   const journal = currentEntries(history);
   const { served } = status.clients;
   const { accepted } = config.inventory;
@@ -85,6 +96,7 @@ export function buildMigrationReport({ status, config, history, leftovers }: Mig
     lastLine: lastComparisonLine(history),
     tables: [
       ...dutyTables(status),
+      ...differenceTables(data),
       ...(rollbacks.length === 0 ? [] : [rollbackTable(rollbacks)]),
       {
         title: "Servers",
@@ -194,6 +206,20 @@ function dutyTables(status: Status): ReportTable[] {
     commands.map((one) => commandLine(one, place)).join("; "),
   ]);
   return rows === undefined ? [] : [{ title: DUTIES_TITLE, head: ["Task", "Command"], rows }];
+}
+
+function differenceTables({ status, config, history, cache = "not-set" }: MigrationData): ReportTable[] {
+  const isAhead = status.servers.some(({ storage }) => storage === "file");
+  const isAdded = isAhead && cache === "not-set" && !config.keepCache;
+  const affected = recordedMounts(currentEntries(history)) ?? {};
+  const rows = listDifferences(affected, isAdded ? "added" : cache).map((one) => [
+    describeMounts(one),
+    one.text,
+  ]);
+  const about = `These are the mounts that the old server had. ${docsPath(DIFFERENCES_PAGE)} has all differences between file storage and Raft.`;
+  return rows.length === 0
+    ? []
+    : [{ title: DIFFERENCES_TITLE, about, head: ["Mounts", "Effect and cure"], rows }];
 }
 
 type Tile = ReportDocument["tiles"][number];

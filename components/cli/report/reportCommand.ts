@@ -7,6 +7,8 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
 import { withLiveAccess, located } from "../../gate/read/liveAccess";
 import { targetLine } from "../../gate/statusText";
+import { cacheSetting } from "../../openbao/config/cacheSetting";
+import { serverConfig } from "../../server/renderedConfig";
 import { stackConfig, stackName } from "../stackFile";
 import { readStatus } from "../statusCommand";
 import { parseArguments, print, type Command } from "../terminal";
@@ -43,13 +45,15 @@ export async function writeReport(folder: string, stack: string, out: string): P
       throw new Error(
         `No report was written: the journal of ${targetLine(status)} cannot be read. ${status.clients.why ?? ""}`,
       );
-    const history = await readJournalOf(kube, await located(config, { kube }));
+    const target = await located(config, { kube });
+    const history = await readJournalOf(kube, target);
     if (history.length === 0)
       throw new Error(`No report was written: no stage has run on ${targetLine(status)}.`);
     return buildMigrationReport({
       status,
       config,
       history,
+      cache: await serverConfig({ kube, input: target }).then(cacheSetting, () => "not-set" as const),
       leftovers: await readLeftovers(kube, config.namespace),
     });
   });

@@ -46,6 +46,14 @@ describe("the report of a move", () => {
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
   });
 
+  it("lists the mounts that behave differently on Raft, as text", async () => {
+    const affected = { "counted-uses": { count: 2, mounts: ["auth/<b>/"] } };
+    const { html } = await reportOf(
+      withJournal(raftFixture(), [["inventory-cutover", "done", { affected }]]),
+    );
+    assert.match(html, /auth\/&[^;]+;b&[^;]+;\/ and 1 more[^]*secret_id_num_uses/);
+  });
+
   it("has the outage of a cutover that finished while no run watched, without a length", async () => {
     const fixture = unwatchedCutover("serving");
     assert.match((await reportOf(fixture)).markdown, /\| cutover \|.*\| not recorded \|/);

@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { briefingOf, readChanges } from "../../../components/gate/briefing";
+import { differenceLines, differencesAhead, storeFactsIn } from "../../../components/gate/raftDifferences";
+import { notKnown } from "../../../components/gate/read/observed";
+import { blocks, formatReport, reportJson } from "../../../components/gate/report";
+import type { Difference } from "../../../components/openbao/differences/differences";
+import {
+  configOf,
+  raftFixture,
+  standaloneFixture,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+import { withJournal } from "../../support/fixtures/movedStates";
+import { withSecondFile, withTransitMount } from "./checks/planted/clientHazards";
+
+const flat = (text: string | readonly string[]) => [text].flat().join(" ").replace(/\s+/g, " ");
+
+async function preview(fixture: GateFixture, more: object = {}) {
+  const config = configOf({ stage: "cutover", ...more });
+  const { report, state } = await fixture.gate(config);
+  const { differences } = JSON.parse(reportJson(report)) as { differences: Difference[] };
+  return {
+    config,
+    report,
+    state,
+    differences,
+    changes: flat(await readChanges(fixture.kube, state, config)),
+  };
+}
+
+describe("the list of what Raft changes for this store", () => {
+  it("is the same in the preview, in JSON and at both questions, with the line, its reason and its price", async () => {
+    const { config, report, state, differences, changes } = await preview(
+      withTransitMount(standaloneFixture()),
+    );
+    const { lines, outage = [] } = briefingOf(state, config);
+    assert.equal(differences.length, 1);
+    assert.match(differences[0]!.text, /gets disable_cache = true, because .* CPU.* keepCache/);
+    for (const shown of [formatReport(report), lines, outage])
+      assert.ok(flat(shown).includes(`- crypto/: ${differences[0]!.text}`), flat(shown));
+    assert.match(changes, /\+ disable_cache = true/);
+  });
+
+  for (const [title, fixture, more] of [
+    ["keepCache", standaloneFixture, { keepCache: true }],
+    [
+      "the user's own setting",
+      () => withSecondFile(standaloneFixture(), "2.4.0", "disable_cache = false"),
+      {},
+    ],
+  ] as const)
+    it(`names the risk that remains with ${title}`, async () => {
+      const { differences, changes } = await preview(withTransitMount(fixture()), more);
+      assert.match(differences[0]!.text, /With the cache on.*The cure is/);
+      assert.doesNotMatch(changes, /disable_cache/);
+    });
+
+  it("has at most three items for KV secrets and Kubernetes auth, from the first preview on", async () => {
+    const fixture = standaloneFixture();
+    const kv = { type: "kv", options: { version: "2" } };
+    fixture.servers["openbao-0"]!.data = {
+      "GET /v1/sys/mounts": { "a/": kv, "b/": kv, "c/": kv, "d/": kv },
+      "GET /v1/sys/auth": { "k8s/": { type: "kubernetes" } },
+      "GET /v1/auth/k8s/config": { token_reviewer_jwt_set: true },
+    };
+    const { differences, report } = await preview(fixture, { stage: "network" });
+    assert.deepEqual([differences.length, blocks(report)], [3, false]);
+    assert.match(
+      flat(formatReport(report)),
+      /auth\/k8s\/: If token_reviewer_jwt.* a\/, b\/, c\/ and 1 more: /,
+    );
+  });
+
+  it("is empty after the cutover", async () =>
+    assert.deepEqual((await preview(withTransitMount(raftFixture()))).differences, []));
+
+  it("comes from the journal if the mounts cannot be read, and is otherwise not known", async () => {
+    const unread = async (fixture: GateFixture) => ({
+      ...(await fixture.readState()),
+      affectedMounts: notKnown("too slow"),
+    });
+    const affected = { "transit-cache": { count: 1, mounts: ["crypto/"] } };
+    const recorded = await unread(
+      withJournal(standaloneFixture(), [["inventory-backup", "done", { affected }]]),
+    );
+    assert.match(
+      flat(differenceLines(differencesAhead(recorded, configOf()))),
+      /crypto\/: The Raft config gets/,
+    );
+    assert.equal(storeFactsIn(recorded).cachesTransitKeys, true);
+    const fresh = differencesAhead(await unread(standaloneFixture()), configOf());
+    assert.match(flat(differenceLines(fresh)), /is not known: too slow/);
+  });
+});
