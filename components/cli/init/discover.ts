@@ -32,6 +32,7 @@ import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
 import type { ValuesSource } from "../../release/landing";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
+import { findExternalSecrets } from "./findExternalSecrets";
 import { findMigration, type FoundMigration } from "./findMigration";
 import { readNamespaceUid } from "../../access/provenTarget";
 
@@ -65,6 +66,8 @@ export interface Discovered extends FoundServer {
    */
   readonly autoUnseal?: string;
   readonly keySecret?: LikelyKeySecret;
+  /** Some ExternalSecrets that read from this server. A migration that has begun keeps its own list. */
+  readonly externalSecrets?: MigrationConfig["externalSecrets"];
   readonly diagnosis: Diagnosis;
   /** Present if a migration of this server is under way or has landed. Its settings replace the detected ones. */
   readonly migration?: FoundMigration;
@@ -117,6 +120,7 @@ export async function discover(
   const storage = seal === undefined ? configuredStorage : seal.initialized ? seal.storageType : undefined;
   const argoCd = await read(() => deliveryOf(config).override?.source(kube, server));
   const helmRelease = helmOwnerOf(statefulSet);
+  const externalSecrets = migration ? [] : await findExternalSecrets(kube, server, keySecret?.name);
   return {
     ...server,
     context,
@@ -133,6 +137,7 @@ export async function discover(
     ...(seal && { seal }),
     ...(autoUnseal && { autoUnseal }),
     ...(keySecret && { keySecret }),
+    ...(externalSecrets.length > 0 && { externalSecrets }),
     diagnosis,
     ...(migration && { migration }),
   };

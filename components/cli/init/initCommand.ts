@@ -392,5 +392,11 @@ function describeServer(found: Discovered, given: Answers): string[] {
   return [
     `Found ${clean(context)} / ${serverName(found)}`,
     ...Object.entries(rows).map(([name, text]) => `  ${name.padEnd(10)} ${clean(text)}`),
+    ...(found.externalSecrets
+      ? ["  Clients    stage verify will refresh these ExternalSecrets as a test:"]
+      : []),
+    ...(found.externalSecrets ?? []).map(
+      ({ namespace, name }) => `             ${clean(`${namespace}/${name}`)}`,
+    ),
   ];
 }

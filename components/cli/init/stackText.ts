@@ -95,6 +95,13 @@ export function stackText(found: Discovered, answers: Answers, stack: string): s
       storage === "raft" ? { snapshotFile: files.backup.snapshotFile } : files.backup,
     ),
     ...accessEntries(found, answers),
+    ...(found.externalSecrets === undefined
+      ? []
+      : entry(
+          `Stage verify refreshes these ExternalSecrets, to test that they still read from OpenBao (${docsPath("migrating.md#if-you-use-external-secrets")}).`,
+          "externalSecrets",
+          found.externalSecrets,
+        )),
     ...(answers.git === undefined
       ? valuesFileEntry(found, files)
       : entry("Stage land commits the final Helm values to a branch in this clone.", "git", answers.git)),

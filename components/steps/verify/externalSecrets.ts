@@ -16,7 +16,7 @@ declare module "../../cluster/stepFacts" {
 export const FORCE_SYNC = "force-sync";
 const READS_ONCE =
   "the ExternalSecret's refreshInterval or refreshPolicy lets it sync only once, so it cannot be tested. Name another ExternalSecret in openbao-migration:externalSecrets";
-const VERSIONS = ["v1", "v1beta1"];
+export const API_VERSIONS = ["v1", "v1beta1"];
 
 interface ExternalSecret extends KubeObject {
   spec?: { refreshPolicy?: string; refreshInterval?: string };
@@ -60,8 +60,7 @@ export const externalSecrets: Step<"external-secrets", Statuses> = {
     for (const sample of configuredSecrets(ctx)) {
       const path = await knownPath(ctx, sample);
       before.set(nameOf(sample), (await ctx.kube.get<ExternalSecret>(path)).status);
-      const annotations = { [FORCE_SYNC]: String(Date.now()) };
-      await ctx.kube.mergePatch(path, { metadata: { annotations } });
+      await ctx.kube.mergePatch(path, refreshPatch());
       ctx.log(`${nameOf(sample)}: requested a new sync from OpenBao`);
     }
     return before;
@@ -73,6 +72,11 @@ export const externalSecrets: Step<"external-secrets", Statuses> = {
     return { refreshed: samples.map(nameOf) };
   },
 };
+
+/** Returns the merge patch that makes the operator sync an ExternalSecret. */
+export function refreshPatch(): object {
+  return { metadata: { annotations: { [FORCE_SYNC]: String(Date.now()) } } };
+}
 
 /**
  * Returns true if the operator syncs this ExternalSecret only once, and so ignores the force-sync annotation.
@@ -126,7 +130,7 @@ function configuredSecrets(ctx: StepContext): readonly SecretRef[] {
  * exist.
  */
 async function findPath(ctx: StepContext, { namespace, name }: SecretRef): Promise<string | undefined> {
-  for (const version of VERSIONS) {
+  for (const version of API_VERSIONS) {
     const path = `/apis/external-secrets.io/${version}/namespaces/${namespace}/externalsecrets/${name}`;
     if ((await ctx.kube.find(path)) !== undefined) return path;
   }

@@ -1,0 +1,120 @@
+import assert from "node:assert/strict";
+import { readAddressTest } from "../../../../components/cli/init/serverAddresses";
+import { FakeKube } from "../../../support/fakes/fakeKube";
+
+const rule = (host: string, name: string, path = "/") => ({
+  host,
+  http: { paths: [{ path, backend: { service: { name } } }] },
+});
+const GATEWAY = "/apis/gateway.networking.k8s.io";
+
+/** Namespace vault has the servers bao and bao-ui behind one load balancer, and namespace lab has another bao. */
+function cluster(): FakeKube {
+  const kube = new FakeKube();
+  const put = (api: string, resource: string, id: string, fields: object, metadata = {}) => {
+    const [namespace, name] = id.split("/");
+    kube.put(`${api}/namespaces/${namespace}/${resource}/${name}`, {
+      metadata: { namespace, name, ...metadata },
+      ...fields,
+    });
+  };
+  for (const [index, id] of ["vault/bao", "vault/bao-ui", "lab/bao"].entries()) {
+    const name = id.split("/")[1];
+    put(
+      "/api/v1",
+      "pods",
+      `${id}-0`,
+      {},
+      { labels: { name, app: "openbao" }, ownerReferences: [{ kind: "StatefulSet", name }] },
+    );
+    put("/api/v1", "services", id, {
+      spec: {
+        selector: { name },
+        clusterIPs: [`10.0.0.${index}`, `fd00::1${index}`],
+        ports: [{ port: 8200 + index, nodePort: 30000 + index }],
+      },
+      status: { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } },
+    });
+  }
+  put("/api/v1", "services", "vault/bao-internal", { spec: { selector: { name: "bao" } } });
+  put("/api/v1", "services", "vault/both", { spec: { selector: { app: "openbao" } } });
+  put("/api/v1", "services", "shop/alias", { spec: { externalName: "bao.vault.svc.cluster.local." } });
+  const rules = [
+    rule("a.test", "bao"),
+    rule("a.test", "bao-ui", "/lab"),
+    rule("b.test", "bao-ui"),
+    rule("b.test", "bao", "/prod(/|$)(.*)"),
+    rule("api.test", "bao", "/v1/*"),
+  ];
+  put("/apis/networking.k8s.io/v1", "ingresses", "vault/all", { spec: { rules } });
+  put("/apis/networking.k8s.io/v1", "ingresses", "lab/bao", { spec: { rules: [rule("lab.test", "bao")] } });
+  put("/apis/route.openshift.io/v1", "routes", "vault/bao", {
+    spec: { host: "route.test", to: { name: "bao" } },
+  });
+  const route = (host: string, ...backendRefs: object[]) => ({
+    spec: { hostnames: [host], rules: [{ backendRefs }] },
+  });
+  put(`${GATEWAY}/v1`, "httproutes", "edge/bao", route("http.test", { name: "bao", namespace: "vault" }));
+  put(`${GATEWAY}/v1`, "httproutes", "vault/split", route("split.test", { name: "bao" }, { name: "bao-ui" }));
+  put(`${GATEWAY}/v1alpha2`, "tlsroutes", "vault/bao", route("tls.test", { name: "bao" }));
+  return kube
+    .put("/api/v1/nodes/a", { status: { addresses: [{ address: "192.0.2.9" }] } })
+    .put("/api/v1/namespaces/kube-system/configmaps/coredns", {
+      data: { Corefile: ".:53 {\n  kubernetes eu.test in-addr.arpa {\n" },
+    });
+}
+
+async function leadsHere(address: string, clients: string[] = [], kube = cluster()): Promise<boolean> {
+  return (await readAddressTest(kube, { namespace: "vault", release: "bao" }, clients))(`https://${address}`);
+}
+
+describe("the addresses of a server", () => {
+  for (const address of [
+    "bao.vault:8200",
+    "BAO.vault.svc:8200/",
+    "bao.vault.svc.cluster.local.:8200",
+    "bao.vault.svc.eu.test:8200",
+    "bao-0.bao-internal.vault:8200",
+    "alias.shop:8200",
+    "10.0.0.0:8200",
+    "[fd00::10]:8200",
+    "192.0.2.1:8200",
+    "192.0.2.9:30000",
+    "a.test",
+    "b.test/prod",
+    "api.test",
+    "route.test",
+    "http.test",
+    "tls.test:8443",
+  ])
+    it(`include ${address}`, async () => assert.equal(await leadsHere(address), true));
+
+  for (const address of [
+    "bao.lab:8200",
+    "bao-ui.vault:8200",
+    "both.vault:8200",
+    "bao.vault.test",
+    "bao.vault.svc.us.test",
+    "bao.vault@other.test",
+    "192.0.2.1:8201",
+    "192.0.2.9:30001",
+    "a.test/lab",
+    "b.test",
+    "lab.test",
+    "split.test",
+    "no url",
+  ])
+    it(`do not include ${address}`, async () => assert.equal(await leadsHere(address), false));
+
+  it("include a bare name only if the client cannot mean another Service", async () => {
+    assert.equal(await leadsHere("bao", ["vault"]), true);
+    for (const clients of [["lab"], ["lab", "vault"], []])
+      assert.equal(await leadsHere("bao", clients), false);
+    assert.equal(await leadsHere("bao-internal"), true);
+    assert.equal(await leadsHere("bao", [], cluster().fail("get", "/api/v1/services", 403)), false);
+  });
+
+  it("are found with permissions for the server's namespace alone", async () => {
+    assert.equal(await leadsHere("a.test", [], cluster().fail("get", /^(?!.*namespaces\/vault)/, 403)), true);
+  });
+});
