@@ -30,7 +30,13 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
     command: ["npm", "run", "-s", name],
   })),
   { name: "tool-contracts", from: "--long", command: mocha("test/contract/*.test.ts", ...IN_MEMORY) },
+  {
+    name: "file-or-raft",
+    from: "--long",
+    command: mocha("test/contract/fileOrRaft/differences.test.ts", ...IN_MEMORY),
+  },
   { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
+  { name: "file-or-raft-races", from: "--all", command: mocha("test/contract/fileOrRaft/races.test.ts") },
 ];
 
 export const ON_A_CLUSTER: readonly Part[] = [

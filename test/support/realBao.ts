@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { openBaoAt, type StreamingOpenBao } from "../../components/openbao/openBaoClient";
 import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
@@ -15,13 +15,13 @@ export interface Keys {
 
 /** With BAO=PATH another release than the one that is built here. */
 export function baoBinary(): string {
-  return process.env["BAO"] ?? toolPath("bao");
+  return resolve(process.env["BAO"] ?? toolPath("bao"));
 }
 
 /** The real server on loopback, with its storage in a folder; ended by its own pid. */
 export class RealBao {
   readonly data: string;
-  /** Once it is started. */
+  /** The address is empty until the ports are chosen. */
   address = "";
   private process: ChildProcess | undefined;
   private client: StreamingOpenBao | undefined;
@@ -41,10 +41,20 @@ export class RealBao {
     return this.client;
   }
 
+  get pid(): number | undefined {
+    return this.process?.pid;
+  }
+
+  /** Returns the server's ports. Call it before `start` if another server's config needs `address`. */
+  async choosePorts(): Promise<readonly [api: number, cluster: number]> {
+    this.ports ??= [await freePort(), await freePort()];
+    this.address = `http://127.0.0.1:${this.ports[0]}`;
+    return this.ports;
+  }
+
   /** @param config server config in place of the plain one; its ports are PORT and CLUSTER_PORT. */
   async start(config?: string): Promise<void> {
-    this.ports ??= [await freePort(), await freePort()];
-    const [port, clusterPort] = this.ports;
+    const [port, clusterPort] = await this.choosePorts();
     const text = (config ?? PLAIN)
       .replaceAll("CLUSTER_PORT", String(clusterPort))
       .replaceAll("PORT", String(port))
@@ -52,8 +62,7 @@ export class RealBao {
       .replaceAll("NODE", this.nodeId);
     const file = join(this.folder, "server.hcl");
     writeFileSync(file, text);
-    this.process = spawn(baoBinary(), ["server", `-config=${file}`], { stdio: "ignore" });
-    this.address = `http://127.0.0.1:${port}`;
+    this.process = spawn(baoBinary(), ["server", `-config=${file}`], { stdio: "ignore", cwd: this.folder });
     this.client = openBaoAt(this.address);
     for (let i = 0; i < 150; i++) {
       if ((await sealStatusIfUp(this.bao)) !== undefined) return;
