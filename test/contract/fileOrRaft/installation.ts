@@ -19,6 +19,7 @@ interface Settings {
 const fileConfig = ({ top = "", listener = "" }: Settings): string => `
 listener "tcp" {
   address = "[::]:8200"
+  cluster_address = "[::]:8201"
   tls_disable = 1
   ${listener}
 }
