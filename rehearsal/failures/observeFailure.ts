@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { nameOf } from "../../components/cluster/fields";
 import { withServer } from "../cluster/servers";
 import { waitFor } from "../cluster/waitFor";
-import { readLoadLog, startLoad } from "../load/clientLoad";
+import { readLoadLog, rehearsalLoad, startLoad } from "../load/clientLoad";
 import { ofClients, type LoadLog } from "../load/loadLog";
 import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
 import { GO_TIMEOUT_MS, type GoClient } from "../objects/goClients";
@@ -57,9 +57,7 @@ export async function observeFailure(
   const clients = await goClientsOf(cluster, services, failure);
   const failing = await failure.leader?.(await recover(cluster), cluster);
   const running = await startLoad(runDir, {
-    kube,
-    names: options.names,
-    tls: options.tls,
+    ...rehearsalLoad(kube, options),
     intervalMs: INTERVAL_MS,
     byIngress: false,
     go: { image: cluster.image, clients },

@@ -14,7 +14,8 @@ type AllowedPatterns = Readonly<Record<string, RegExp>>;
 
 const TOP: AllowedPatterns = {
   ui: SWITCH,
-  disable_cache: SWITCH,
+  // The rehearsal's client would lose transit keys on a server that is told to keep its cache.
+  disable_cache: /^(?:true|1)$/,
   cache_size: COUNT,
   default_max_request_duration: DURATION,
   enable_response_header_hostname: SWITCH,

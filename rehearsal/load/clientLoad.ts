@@ -14,6 +14,9 @@ import {
   type LoadSettings,
 } from "../objects/clientObjects";
 import { GO_TIMEOUT_MS, type GoClients } from "../objects/goClients";
+import type { RehearsalOptions } from "../options/options";
+import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import type { Encryption } from "./client/encryption";
 import { followPodLog, type FollowedPodLog } from "./followedPodLog";
 import { acknowledgedSequences, parseLoadLog, type LoadLog } from "./loadLog";
 import { placeScript } from "../cluster/placeProgram";
@@ -51,10 +54,23 @@ export interface LoadOptions {
    * find a lost write. @default false
    */
   readonly overwrites?: boolean;
+  /** How the client uses the transit engine. @default it does not encrypt */
+  readonly encryption?: Pick<Encryption, "provokes">;
   /** Go clients that make the writes and reads in turn. @default none */
   readonly go?: GoClients;
   /** A node on which the client must not run. @default none */
   readonly awayFrom?: string;
+}
+
+/**
+ * Returns the options that all clients of a rehearsal share. They provoke the loss of a transit key only in a migration
+ * from file storage, because a source on Raft would lose such keys whether or not it is migrated.
+ */
+export function rehearsalLoad(
+  kube: KubeClient,
+  { names, tls, carry }: Pick<RehearsalOptions, "names" | "tls" | "carry">,
+): LoadOptions {
+  return { kube, names, tls, encryption: { provokes: REHEARSED_PATHS[carry].fromFileStorage } };
 }
 
 /** A client load that runs on the cluster. */
@@ -90,6 +106,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
     overwrites,
     prefix: `secret/load/${id}`,
     ...(options.deletes === true && { changes: id }),
+    ...(options.encryption !== undefined && { encryption: { ...options.encryption, id } }),
     intervalMs: options.intervalMs ?? (process.env[LIGHT_LOAD] === "1" ? 250 : 100),
     timeoutMs: go === undefined ? 5000 : GO_TIMEOUT_MS + 5000,
     ...(options.tls === true && { tls: true }),

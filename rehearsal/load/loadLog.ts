@@ -1,4 +1,5 @@
 import type { ChangeAttempt } from "./client/changes";
+import type { TransitEvent } from "./client/encryption";
 
 /** One HTTP attempt of the client load. Times are in milliseconds since the epoch. */
 export interface Attempt {
@@ -34,6 +35,8 @@ export interface LoadLog {
   readonly attempts: readonly Attempt[];
   /** The attempts to write, delete and recreate items, in order. Absent for a client that only adds secrets. */
   readonly changes?: readonly ChangeAttempt[];
+  /** What the client saw of the transit engine, in order. Absent for a client that does not encrypt. */
+  readonly transit?: readonly TransitEvent[];
   /** The client's own count of acknowledged writes. Undefined if the log has no end line. */
   readonly counted?: number;
   /** Each Service that the Ingress has pointed to, in order. Empty if the client did not use an Ingress. */
@@ -91,6 +94,7 @@ interface Line {
   prefix?: unknown;
   address?: unknown;
   attempt?: ChangeAttempt;
+  event?: TransitEvent;
 }
 
 /**
@@ -102,6 +106,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
   const roads = new Map<number, IngressBackend>();
   const changes = new Map<number, ChangeAttempt>();
   const pauses = new Map<number, Pause>();
+  const transit = new Map<string, TransitEvent>();
   let counted: number | undefined;
   let prefix = "";
   for (const text of lines) {
@@ -113,6 +118,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     if (line?.o === "pause" && typeof line.s === "number" && typeof line.e === "number")
       pauses.set(line.s, { startMs: line.s, endMs: line.e });
     if (line?.o === "change" && line.attempt !== undefined) changes.set(line.attempt.n, line.attempt);
+    if (line?.o === "transit" && line.event !== undefined) transit.set(text, line.event);
     const attempt = line && attemptOf(line);
     if (attempt) attempts.set(`${attempt.op}/${attempt.sequence}/${attempt.try}/${attempt.startMs}`, attempt);
   }
@@ -122,6 +128,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     attempts: ordered,
     roads: [...roads.values()],
     ...(changes.size > 0 && { changes: [...changes.values()].sort((a, b) => a.n - b.n) }),
+    ...(transit.size > 0 && { transit: [...transit.values()] }),
     ...(pauses.size > 0 && { pauses: [...pauses.values()] }),
     ...(counted !== undefined && { counted }),
   };

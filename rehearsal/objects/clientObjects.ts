@@ -56,6 +56,8 @@ export interface LoadSettings {
   readonly prefix: string;
   /** The id in the names of the items that the client deletes and recreates. @default none: it only adds secrets */
   readonly changes?: string;
+  /** The id in the names of the client's transit keys, and whether malformed requests create them. @default none */
+  readonly encryption?: { readonly id: string; readonly provokes: boolean };
   /** Whether all writes go to one secret. @default false */
   readonly overwrites?: boolean | undefined;
   /** Milliseconds between two writes. */
@@ -110,7 +112,7 @@ export function clientAccount(): [collection: string, object: KubeObject & Recor
 
 /** Returns the client's pod. It is never restarted, so that its log covers exactly one run. */
 export function clientPod(settings: LoadSettings): KubeObject & { spec: object } {
-  const { go, tls = false } = settings;
+  const { go, encryption, tls = false } = settings;
   const [mount, ...rest] = settings.prefix.split("/");
   const args = [
     `--address=${settings.address}`,
@@ -119,6 +121,8 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
     `--prefix=${[mount, "data", ...rest].join("/")}`,
     ...(settings.overwrites === true ? ["--overwrite"] : []),
     ...(settings.changes === undefined ? [] : [`--changes=${settings.changes}`]),
+    ...(encryption === undefined ? [] : [`--encrypt=${encryption.id}`]),
+    ...(encryption?.provokes === true ? ["--provoke"] : []),
     `--interval-ms=${settings.intervalMs}`,
     `--timeout-ms=${settings.timeoutMs}`,
     ...(tls ? [`--ca-file=${CA_FILE}`] : []),

@@ -8,7 +8,7 @@ import type { KubeObject } from "../../components/cluster/kubeObject";
 import { readUnsealKey } from "../../components/openbao/keys/keySecret";
 import { sealStatus } from "../../components/openbao/openBaoStatus";
 import { rollBackHarden, type HardenRun } from "./hardenRollback";
-import { startLoad } from "../load/clientLoad";
+import { rehearsalLoad, startLoad } from "../load/clientLoad";
 import type { LoadLog } from "../load/loadLog";
 import { verifyAcknowledged } from "../load/verifyAcknowledged";
 import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages";
@@ -22,6 +22,7 @@ import { autoUnsealSecret } from "../source/sourceSecrets";
 import { readSourceRootToken } from "../source/tokens";
 import { verifySource } from "../source/verifySource";
 import { type HardenView, hardenClaims } from "../claims/hardenClaims";
+import { checkCiphertexts } from "./ciphertexts";
 import type { Rehearsal } from "./setUp";
 import { reveal } from "../../components/openbao/keys/concealed";
 
@@ -62,7 +63,7 @@ async function harden(run: HardenRun): Promise<Hardened> {
     const config = { ...(await prepareNewSeal(run)), keepKeyIn };
     const rollbackClaims =
       options.hardenRollback === true ? await rollBackOrFail(run, config, { unsealKey, shares }) : [];
-    const load = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
+    const load = await startLoad(runDir, rehearsalLoad(kube, options));
     const { kill, carry, replicas } = options;
     let loadLog: LoadLog;
     let stages: StageRun[];
@@ -76,7 +77,8 @@ async function harden(run: HardenRun): Promise<Hardened> {
     const isKeyInFile = readFileSync(keepKeyIn, "utf8").trim().split("\n").join() === oldKeys.join();
     const view = { ...(await observeHardened(run, oldKeys, loadLog)), isKeyInFile, noChange };
     const keys = [...oldKeys, ...(run.pgpHolders?.secrets() ?? [])];
-    return { stages, claims: [...rollbackClaims, ...hardenClaims(view)], keys };
+    const decrypted = await checkCiphertexts(run, "after stage harden");
+    return { stages, claims: [...rollbackClaims, ...hardenClaims(view), decrypted], keys };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

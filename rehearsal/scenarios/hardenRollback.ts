@@ -13,7 +13,7 @@ import { waitFor } from "../cluster/waitFor";
 import { failureReason } from "../pulumi/errorLines";
 import { killWhen } from "../pulumi/pulumiStack";
 import { LANDED_BRANCH } from "../claims/landedClaims";
-import { startLoad } from "../load/clientLoad";
+import { rehearsalLoad, startLoad } from "../load/clientLoad";
 import type { LoadLog } from "../load/loadLog";
 import { verifyAcknowledged } from "../load/verifyAcknowledged";
 import { withServers } from "../cluster/servers";
@@ -43,7 +43,7 @@ type RollbackResult = Pick<HardenRollbackView, "replaced" | "isReverted" | "up" 
  */
 export async function rollBackHarden(run: HardenRun, config: object, key: UnsealKey): Promise<Claim[]> {
   const { kube, runDir, options, content, log } = run;
-  const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls });
+  const running = await startLoad(runDir, rehearsalLoad(kube, options));
   let result: RollbackResult;
   let load: LoadLog;
   try {

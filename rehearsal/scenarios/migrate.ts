@@ -1,6 +1,6 @@
 import { readJournal } from "../../components/cluster/journal";
 import { errorsClaim } from "../claims/runClaims";
-import { loadLogs, startLoad } from "../load/clientLoad";
+import { loadLogs, rehearsalLoad, startLoad } from "../load/clientLoad";
 import type { LoadLog } from "../load/loadLog";
 import { prepareServerInUse } from "../load/serverInUse";
 import { withServer } from "../cluster/servers";
@@ -20,6 +20,7 @@ import { movedReport } from "../report/movedReport";
 import { leakClaim } from "../claims/leaks/leakClaim";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { rehearseFailures } from "./serverFailures";
+import { checkCiphertexts } from "./ciphertexts";
 import type { Rehearsal } from "./setUp";
 import { KeepingRollback } from "./rollback";
 import type { RunReport } from "../report/runReport";
@@ -40,6 +41,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   if (failed !== undefined) return await reportFailure(run, failed, load);
 
   const outcome = await observeOutcome(kube, loadLogs(runDir), run.content, options, sourceId);
+  const decrypted = await checkCiphertexts(run, "after the migration");
   await rollbackHooks?.end();
   const landed = await claimsAfterMove(run, load, outcome.journal);
   // The failures come before stage harden, after which the old key shares unseal no server.
@@ -53,6 +55,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const isStraight =
     !options.kill && !options.failedCutover && options.rollback === undefined && !options.way;
   const moreClaims = [
+    decrypted,
     ...(run.keyHolders !== undefined && isStraight
       ? [roundsClaim(run.keyHolders.rounds, options.replicas, outcome.journal)]
       : []),
@@ -87,7 +90,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
     const token = await readSourceRootToken(kube);
     await withServer(kube, options, (bao) => prepareServerInUse(baoSession(bao, token)));
   }
-  const running = await startLoad(runDir, { kube, names: options.names, tls: options.tls, deletes });
+  const running = await startLoad(runDir, { ...rehearsalLoad(kube, options), deletes });
   log(`client load is writing${deletes ? ", deleting and recreating, under rate limit quotas" : ""}`);
   const rollbackHooks = options.way && new KeepingRollback(run, options.way, running.file);
   const stages: StageRun[] = [];

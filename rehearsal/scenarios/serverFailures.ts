@@ -19,6 +19,7 @@ import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { FAILURES } from "../options/failures";
 import { shareKeys } from "../options/seal";
 import { PODS } from "../source/sourceServer";
+import { checkCiphertexts } from "./ciphertexts";
 import type { Rehearsal } from "./setUp";
 
 export interface SurvivedFailures {
@@ -52,6 +53,7 @@ export async function rehearseFailures(run: Rehearsal): Promise<SurvivedFailures
       claims.push(
         keptWritesClaim(failure, observed),
         readsClaim(observed.load, { when: `when ${failure.event}` }),
+        await checkCiphertexts(run, `after ${failure.event}`),
         ...freedClaims(failure, observed),
       );
       if (excuse !== undefined)

@@ -18,6 +18,10 @@ const PERIOD = "72h";
 export const ROOT_TOKEN_SECRET = "openbao-root-token";
 /** A policy of the client load's token. It exists only on a server whose client deletes items. */
 export const CHANGES_POLICY = "client-changes";
+const LOAD_POLICY = `path "secret/data/load/*" { capabilities = ["create", "update", "read"] }
+path "transit/encrypt/load-*" { capabilities = ["create", "update"] }
+path "transit/decrypt/load-*" { capabilities = ["update"] }
+`;
 
 /**
  * A shell script that runs, unchanged, the commands documented at the top of docs/openbao-policy.hcl. It
@@ -89,9 +93,7 @@ export async function makeLoadToken(
   root: BaoSession,
   ca: string | undefined,
 ): Promise<void> {
-  await root.call("PUT", "sys/policies/acl/client-load", {
-    policy: 'path "secret/data/load/*" {\n  capabilities = ["create", "update", "read"]\n}\n',
-  });
+  await root.call("PUT", "sys/policies/acl/client-load", { policy: LOAD_POLICY });
   await root.call("POST", `auth/kubernetes/role/${SAMPLE_ROLE}`, sampleRole("client-load"));
   const token = await orphan(root, { policies: ["client-load", CHANGES_POLICY] });
   for (const [collection, object] of clientAccount()) await kube.create(collection, object);

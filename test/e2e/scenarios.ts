@@ -46,6 +46,7 @@ const SAME_SEAL = "each server has the same seal as the source server";
 const READS = "every read showed the write that was acknowledged before it";
 const LEDGER =
   "the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted";
+const CIPHERTEXTS = "every ciphertext of the client has survived each change of leader";
 const AFTER_NOT_READY =
   "no request failed that opened a new connection later than 10 s after Kubernetes marked the pod as not ready";
 const SYNCED = "the Application is Synced and has its original sync policy";
@@ -69,6 +70,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       `at the end, ${LEDGER}`,
       "the generated content is all there (checked by the rehearsal itself)",
       "every acknowledged write is readable",
+      `after the migration, ${CIPHERTEXTS}`,
       READS,
       "OpenBao was available through the Ingress until the server stopped",
       "the old file storage still equals what was copied to Raft, file by file (hashed by the rehearsal itself)",
@@ -121,6 +123,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "when a follower's node was drained, no request failed",
       "when the leader was killed, no request failed later than 10 s after the kill",
       `when the leader was killed, ${READS}`,
+      `after the leader was killed, ${CIPHERTEXTS}`,
       `when the leader's process froze, ${AFTER_NOT_READY}`,
       "when the leader's process froze, connected clients were served again within 30 s after the pod was deleted",
       `when the leader's node was cut off, ${AFTER_NOT_READY}`,
@@ -209,6 +212,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "the snapshot of the stopped store was restored, and the stored key unseals it",
       READS,
       `during stage harden, ${READS}`,
+      `after stage harden, ${CIPHERTEXTS}`,
     ],
   },
   {

@@ -6,14 +6,16 @@
 // - It writes through the Service that the Ingress currently names, as clients behind an ingress controller do.
 //   Each of these writes opens a new connection, because an open one would hide a Service without endpoints.
 // - It keeps one more connection to a standby, on which it reads each secret as soon as it has written it.
+// - With --encrypt, it keeps a connection to the leader, on which it encrypts and decrypts (encryption.ts).
 //
-// With --go-client NAME=HOST:PORT, it instead hands its requests to these Go clients in turn (objects/goClients.ts).
+// With --go-client NAME=HOST:PORT, it instead hands its writes and reads to these Go clients in turn (objects/goClients.ts).
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { createSecureContext } from "node:tls";
 import { parseArgs } from "node:util";
 import { Caller, type Answer } from "./caller";
 import { isAcknowledged, MARK, plannedChanges, requestOf } from "./changes";
+import { Encrypter } from "./encryption";
 import { followIngress } from "./ingress";
 import { withRetries } from "./retries";
 
@@ -32,6 +34,8 @@ const WRITES_PER_CHANGE = 4;
 const [WRITES_PER_STANDBY_ROUND, LONGEST_STANDBY_PAUSE_MS] = [5, 2000];
 /** The status with which an unsealed standby answers sys/health. */
 const STANDBY = 429;
+/** How often the client asks who leads, and how long it waits for a leader that may be frozen. */
+const [LEADER_POLL_MS, LEADER_TIMEOUT_MS] = [200, 5000];
 const MAX_ERROR_LENGTH = 300;
 /** If a tick is later than this, the client reports that its own process did not run. */
 const SHORTEST_REPORTED_PAUSE_MS = 1000;
@@ -43,6 +47,8 @@ const { values: flags } = parseArgs({
     "go-client": { type: "string", multiple: true, default: [] },
     prefix: { type: "string", default: "" },
     changes: { type: "string" },
+    encrypt: { type: "string" },
+    provoke: { type: "boolean", default: false },
     overwrite: { type: "boolean", default: false },
     "interval-ms": { type: "string" },
     "timeout-ms": { type: "string" },
@@ -188,6 +194,15 @@ async function useStandby(): Promise<void> {
   }
 }
 
+async function useTransit(id: string): Promise<void> {
+  const leader = new Caller(flags.address, { ...options, timeoutMs: LEADER_TIMEOUT_MS });
+  const encrypter = new Encrypter(leader, { id, provokes: flags.provoke }, (event) =>
+    print({ o: "transit", event }),
+  );
+  do await encrypter.runRound();
+  while (await pause(LEADER_POLL_MS));
+}
+
 function start(work: () => Promise<unknown>): void {
   // Skip this request: so many are already waiting for their timeout that one more would add no information.
   if (inFlight.size >= MAX_IN_FLIGHT) return;
@@ -237,6 +252,7 @@ async function end(): Promise<void> {
 
 print({ o: "start", s: Date.now(), prefix: flags.prefix });
 void begin();
+if (flags.encrypt !== undefined) inFlight.add(useTransit(flags.encrypt));
 process.once("SIGTERM", () => void end());
 if (flags.ingress !== undefined)
   void followIngress(flags.ingress, (address) => {

@@ -47,14 +47,20 @@ export function reportTests(run: () => RehearsedRun): void {
     assert.deepEqual(after.split(", "), [before, before, before]);
   });
 
+  it("had a client that provoked the loss of each of its transit keys", () => {
+    const { seen = "" } = reportOf(run()).claims.find(({ claim }) => claim.includes("ciphertext")) ?? {};
+    assert.match(seen, /^([1-9]\d*) ciphertexts, 0 lost, .*; \1 followed a malformed request/);
+  });
+
   // OpenBao 2.4 serves no reads on a standby, so the client cannot show what an upgrade would bring.
-  it("left servers with a config that disables reads on standbys", () => {
+  it("left servers with a config that disables reads on standbys, and the cache", () => {
     for (const pod of PODS) {
       const [program, ...args] = shellInPod(kubeClient(loadKubeConfig()), PLATFORM_NAMES, pod);
       const config = execFileSync(program, [...args, "-c", "cat /tmp/storageconfig.hcl"], {
         timeout: 60_000,
       });
       assert.match(config.toString(), /^\s*disable_standby_reads\s*=\s*true\b/m, pod);
+      assert.match(config.toString(), /^\s*disable_cache\s*=\s*true\b/m, pod);
     }
   });
 }

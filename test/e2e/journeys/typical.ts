@@ -121,6 +121,10 @@ export function typicalInstallation(): void {
     assert.deepEqual([isSynced(application), at(application, "spec", "syncPolicy")], [true, SYNC_POLICY]);
   });
 
+  it("keeps the cache on, because the store has no transit mount", async () => {
+    assert.equal(at(await request("GET", "sys/config/state/sanitized"), "data", "disable_cache"), false);
+  });
+
   it(`has shown at most ${MAX_ROWS} lines, with no refusal, secret, step id, or command of Pulumi or kubectl`, () => {
     const shown = runs.map(({ text }) => text).join("");
     assert.doesNotMatch(shown, /Stopped|FAILED|refused|REFUSED|^ +(?:\w+=\S+ )?(?:pulumi|kubectl) /m);

@@ -117,6 +117,14 @@ describe("a source like production", () => {
       assert.ok(listed.includes(left), `${left} in\n${listed}`);
   });
 
+  it("copies disable_cache only if it turns the cache off", () => {
+    const like = (value: boolean) =>
+      sourceLike({ serverConfig: `disable_cache = ${value}\n${PLAIN_CONFIG}` });
+    assert.match(like(true).config, /disable_cache = true/);
+    assert.doesNotMatch(like(false).config, /disable_cache/);
+    assert.match(like(false).listed, /server config: disable_cache/);
+  });
+
   it("has each part of the plan, and the harmless settings", () => {
     const audit =
       'audit "file" "a/" { options { file_path = "stdout" hmac_accessor = false } }\naudit "socket" "b" {}';
