@@ -13,14 +13,16 @@ const TEXTS = {
   "reviewer-token": `If token_reviewer_jwt is the token of the server's own pod, every login fails once that pod is replaced. Write the mount's config again without it before the cutover: ${docsPath(`${DIFFERENCES_PAGE}#kubernetes-auth`)}`,
   "empty-kv":
     "If the very first write fails, later secrets are lost. Write one secret before the cutover; you may delete it again.",
-  "static-roles": "Two rotations of a static role at once leave a wrong password. Rotate it once more.",
+  "static-roles":
+    "Two rotations of a static role at once leave a wrong password. If that happens, rotate it once more.",
   "rotate-root":
     "An interrupted rotate-root can lose the password. Keep a second administrator in the database.",
   "counted-uses": "Concurrent logins with one secret ID of limited uses fail. Set secret_id_num_uses=0.",
-  "jwt-config": "A change of the config during logins may not apply. Read it back, and write it again.",
+  "jwt-config":
+    "A change of the config during logins may not apply. Write each change twice, and read it back.",
   "oidc-issuer": "The issuer of identity tokens follows the leader. Set issuer in identity/oidc/config.",
   deadlock:
-    "A great many concurrent requests can hang all KV v2 and transit mounts. Replace the leader's pod.",
+    "A great many concurrent requests can hang all KV v2 and transit mounts. If that happens, delete the leader's pod.",
 } as const;
 
 const CURED_TRANSIT = {
