@@ -9,8 +9,9 @@ import { findAffectedMounts } from "./affectedMounts";
 import { DIFFERENCES_PAGE, type MountSample } from "./differences";
 
 export const STORE_KEYS_FIRST: readonly RemedyPart[] = [
-  `Store the keys first, and restart afterwards (${docsPath(`${DIFFERENCES_PAGE}#rescue-transit-keys`)}). Rotate each key that your applications use, one at a time, even if the mount does not list it:`,
+  "Store the keys first, and restart afterwards. Unless you have just done so, rotate each key that your applications use, one at a time, even if the mount does not list it:",
   baoCommand("write", "-f", "MOUNT/keys/NAME/rotate"),
+  `The whole procedure is "Rescue transit keys" in ${docsPath(DIFFERENCES_PAGE)}.`,
 ];
 
 /**
