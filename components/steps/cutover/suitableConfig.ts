@@ -7,7 +7,7 @@ import { Refused, type StepContext } from "../../run/step";
 import { storeFacts } from "../../run/storeFacts";
 import { serverConfig } from "../../server/renderedConfig";
 
-const RUN_AGAIN = "Run the stage again. Its Helm values will then have that setting.";
+const NEXT_RUN = "The next run of this stage puts that setting into the Helm values.";
 
 /** @throws Refused if the rendered config lacks a setting that the store needs (I13, F118) */
 export async function refuseUnsuitableConfig(ctx: StepContext): Promise<void> {
@@ -18,12 +18,12 @@ export async function refuseUnsuitableConfig(ctx: StepContext): Promise<void> {
     throw new Refused(
       `the largest entry needs a max_entry_size of at least ${entryBytes(largestFile)}, but the Raft config has ${maxEntrySize}`,
       "I13",
-      RUN_AGAIN,
+      NEXT_RUN,
     );
   if (cachesTransitKeys && ctx.input.keepCache !== true && cacheSetting(config) === "not-set")
     throw new Refused(
       `a transit mount could lose keys, because the Raft config lacks ${DISABLE_CACHE_LINE}`,
       "F118",
-      RUN_AGAIN,
+      NEXT_RUN,
     );
 }
