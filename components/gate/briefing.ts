@@ -7,6 +7,7 @@ import type { KubeReader } from "../cluster/kubeClient";
 import { amount, clean } from "../cluster/text";
 import { docsPath } from "../config/commands";
 import { reaches, type MigrationConfig, type Stage } from "../config/configSchema";
+import { cacheSetting } from "../openbao/config/cacheSetting";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { standbyReadsSetting } from "../openbao/config/standbyReads";
 import { containsCredential, OWNED_VALUES } from "../openbao/config/targetValues";
@@ -35,6 +36,7 @@ import { startDelays } from "./startDelays";
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
 
 const STANDBY_READS_REASON = "    Without disable_standby_reads, clients of a standby can get old data.";
+const CACHE_REASON = "    disable_cache keeps transit from losing keys, at several times the CPU.";
 
 export interface Briefing {
   readonly lines: readonly string[];
@@ -105,7 +107,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),
   ];
-  const differences = due.includes("cutover") ? differenceLines(differencesAhead(state, config)) : [];
+  const differences = stops ? differenceLines(differencesAhead(state, config)) : [];
   if (differences.length > 0) differences.push("");
   const lines = [
     ...differences,
@@ -406,6 +408,7 @@ export async function readChanges(
     "Changes to the server config (server.ha.raft.config):",
     ...configDiff(before, after),
     ...(disablesStandbyReads ? [STANDBY_READS_REASON] : []),
+    ...(cacheSetting(before) === cacheSetting(after) ? [] : [CACHE_REASON]),
   ];
 }
 

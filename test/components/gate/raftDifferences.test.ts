@@ -29,7 +29,7 @@ async function preview(fixture: GateFixture, more: object = {}) {
 }
 
 describe("the list of what Raft changes for this store", () => {
-  it("is the same in the preview, in JSON and at both questions, with the line, its reason and its price", async () => {
+  it("is the same in the preview, in JSON and at the question before the outage, with the line, its reason and its price", async () => {
     const { config, report, state, differences, changes } = await preview(
       withTransitMount(standaloneFixture()),
     );
@@ -38,7 +38,7 @@ describe("the list of what Raft changes for this store", () => {
     assert.match(differences[0]!.text, /gets disable_cache = true, because .* CPU.* keepCache/);
     for (const shown of [formatReport(report), lines, outage])
       assert.ok(flat(shown).includes(`- crypto/: ${differences[0]!.text}`), flat(shown));
-    assert.match(changes, /\+ disable_cache = true/);
+    assert.match(changes, /\+ disable_cache = true .*losing keys.*CPU/);
   });
 
   for (const [title, fixture, more] of [
