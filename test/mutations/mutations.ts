@@ -223,12 +223,12 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     bug: "vault#12487",
-    says: "the planned config has a smaller limit than the largest entry needs",
-    guard: "components/steps/cutover/runMigrateJob.ts",
-    find: "if (needed > planned) {",
-    by: "if (needed < 0) {",
-    test: "test/components/steps/cutover/carry.test.ts",
-    red: /stop step carry before its Job when the planned server config has a smaller limit/,
+    says: "the applied config has a smaller limit than the largest entry needs",
+    guard: "components/steps/cutover/suitableConfig.ts",
+    find: "if (entryBytes(largestFile) > maxEntrySize)",
+    by: "if (entryBytes(largestFile) < 0)",
+    test: "test/components/steps/cutover/suitableConfig.test.ts",
+    red: /is taken back before the stop if it lacks a setting \(I13\)/,
   },
   {
     bug: "vault#12487",

@@ -84,6 +84,9 @@ const UI: Values = { "ui.enabled": true };
 const SERVICE_TYPE = /Service\/.*spec\.(?:type|externalTrafficPolicy)=/;
 
 export const CHANGES: Readonly<Record<string, Change>> = {
+  "server.authDelegator.enabled": set(true, /^\+\.ClusterRoleBinding/, {
+    "server.authDelegator.enabled": false,
+  }),
   "server.affinity": add({ nodeAffinity: { added: true } }),
   "server.annotations": add({ added: "true" }),
   "server.dataStorage.enabled": set(true, /^\+.*(?:volumeClaimTemplates|volumeMounts\[data\])/, {
