@@ -26,7 +26,7 @@ const TEXTS = {
 } as const;
 
 const CURED_TRANSIT = {
-  added: `The Raft config gets ${DISABLE_CACHE_LINE}, because with the cache one failed request can lose a key. Requests then take up to seven times the CPU. The config key keepCache leaves the line out.`,
+  added: `The Raft config gets ${DISABLE_CACHE_LINE}, because with the cache one failed request can lose a key. Requests then take about two to seven times the CPU. The config key keepCache leaves the line out.`,
   disabled: `Keep ${DISABLE_CACHE_LINE} in the server config, because with the cache one failed request can lose a key.`,
 } as const;
 
