@@ -7,6 +7,9 @@ import type { LiveConfig } from "./liveConfig";
 import type { MigrationStep } from "./migrationStep";
 import { MigrationStage, type StageArgs } from "./stage";
 
+/** The exit code that tells Pulumi that the program has already logged its error. */
+const ERROR_IS_LOGGED = 32;
+
 export interface CutoverStageArgs extends StageArgs, LiveConfig {
   /** True once the live release is on Raft. */
   readonly applied: boolean;
@@ -69,5 +72,13 @@ function raftConfigAfter(
 ): LiveConfig["raftConfig"] {
   const isPlainPreview = pulumi.runtime.isDryRun() && boundPlanFile() === undefined;
   if (step === undefined || rereadRaftConfig === undefined || isPlainPreview) return raftConfig;
-  return pulumi.unsecret(step.finished).apply(rereadRaftConfig);
+  return pulumi.unsecret(step.finished).apply(() => rereadRaftConfig().catch(endRun));
+}
+
+/** Pulumi SDK 3.259.0 waits forever for a resource whose input has failed. No step is running at this point. */
+async function endRun(error: Error): Promise<never> {
+  await pulumi.log.error(
+    `The Helm values for Raft could not be read: ${error.message}. Nothing is lost, and the next run continues from here.`,
+  );
+  process.exit(ERROR_IS_LOGGED);
 }

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { mock } from "node:test";
 import { CutoverStage } from "../../../components/stages/cutoverStage";
 import { readLiveConfig } from "../../../components/stages/liveConfig";
 import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
@@ -19,5 +20,15 @@ describe("the Helm values of stage cutover", () => {
     });
     const values = seen.find(({ type }) => type.startsWith("kubernetes:"));
     assert.match(JSON.stringify(values?.inputs), /max_entry_size = \\"2097152.*disable_cache = true/);
+  });
+
+  it("end the program if they cannot be read again, because Pulumi would wait forever", async () => {
+    const exit = mock.method(process, "exit", () => undefined);
+    const live = { raftConfig: "outdated", rereadRaftConfig: () => Promise.reject(new Error("no answer")) };
+    const seen = await recordResources(false, () => {
+      new CutoverStage("cutover", { config: configOf({ stage: "cutover" }), ...live, applied: false });
+    }).finally(() => exit.mock.restore());
+    assert.equal(exit.mock.callCount(), 1);
+    assert.doesNotMatch(JSON.stringify(seen), /outdated/);
   });
 });
