@@ -219,7 +219,7 @@ export async function readJobResult(
   // Exit status 0 alone does not prove success, because a script that was cut short can exit with 0, too.
   if (facts === undefined && state.exitCode === 0) {
     throw new Error(
-      `Job ${name} ended with exit status 0, but its script did not finish, so its work does not count. Read the Job's log. The next run checks the volume and repeats what is missing [F16]`,
+      `Job ${name} ended with exit status 0, but its script did not finish, so its work does not count. Anything that the script has logged is in this run's output. The next run checks the volume and repeats what is missing [F16]`,
     );
   }
   return {

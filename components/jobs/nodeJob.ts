@@ -24,6 +24,7 @@ import {
   showProgress,
 } from "./jobResult";
 import { fileAnnotations, filesVolume, readJobScripts } from "./jobFiles";
+import { keepFailedJobLog } from "./jobLog";
 import { CONTAINER_SECURITY, podSecurity, withImageUser } from "./podSecurity";
 import { logProgress, Refused, type StepContext } from "../run/step";
 import { withJobResources } from "./start/podResources";
@@ -214,7 +215,8 @@ export function buildJob(statefulSet: V1StatefulSet, job: NodeJob, settings: Job
 }
 
 /**
- * Runs the Job, after removing an earlier Job of the same name, and waits for its result.
+ * Runs the Job, after removing an earlier Job of the same name, and waits for its result. Unless the caller
+ * removes the Job, it stays until the end of the step (leftJobs.ts).
  * @param onLine receives each line of the Job's log, and receives lines twice if the log had to be read
  * again. By default, the progress is logged.
  * @throws PodNotStarted if the script has not started within podTimeoutSeconds
@@ -235,6 +237,7 @@ export async function runJob(
     const byJob = waitForJobEnd(kube, input.namespace, job.name, wait).then((done) =>
       readJobResult(kube, input.namespace, done).catch(async (error: unknown) => {
         await start.throwUnlessStarted(done);
+        await keepFailedJobLog(ctx, done);
         throw error;
       }),
     );
@@ -247,6 +250,7 @@ export async function runJob(
         return byJob;
       });
     const result = await Promise.race([byJob, byScript.catch(() => byJob), byLog]);
+    if (result.exitCode !== 0) await keepFailedJobLog(ctx, started);
     // A sidecar would keep running and keep the volume attached, so the server could not start on another
     // node.
     if (await hasSidecar(ctx, started)) await removeOwnJob(ctx, job.name);
@@ -292,21 +296,6 @@ export async function waitForJobEnd(
 /** Returns true if this program created the Job, in this run or in another. */
 export function isOwnJob({ metadata }: KubeObject): boolean {
   return Object.entries(OUR_LABELS).every(([name, value]) => metadata?.labels?.[name] === value);
-}
-
-/**
- * Deletes this program's finished Jobs with their pods, because such a pod blocks the deletion of its
- * PersistentVolumeClaim. Returns the number of Jobs.
- */
-export async function removeFinishedJobs({ kube, input }: StepContext): Promise<number> {
-  const jobs = `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
-  const finished = (await kube.list<V1Job & KubeObject>(jobs)).filter(
-    (job) => isOwnJob(job) && hasEnded(job),
-  );
-  for (const { metadata } of finished) {
-    await removeIfExists(kube, `${jobs}/${metadata?.name}`, { propagationPolicy: "Background" });
-  }
-  return finished.length;
 }
 
 /**

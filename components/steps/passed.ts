@@ -2,10 +2,8 @@
 // Before: the steps of the stage have run.
 // After: the journal records that the stage was passed, with its plan and the id of the migration. Other
 // stacks read this record as proof of a rehearsal. The record is not written unless this version of the
-// program did every step in this migration. With the record of stage replicas, the program's finished Jobs are
-// removed, and with that of stage harden its inventory.
+// program did every step in this migration. With the record of stage harden, its inventory is removed.
 import type { JournalRun } from "../cluster/journal";
-import { removeFinishedJobs } from "../jobs/nodeJob";
 import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from "../run/evidence/evidence";
 import { planDigest } from "../run/evidence/planDigest";
 import { STAGES, type Stage } from "../config/configSchema";
@@ -46,10 +44,7 @@ export const passed: Step<`passed-${Stage}`> = {
     return { state: "done", observed: { evidence: "none", why, ...rehearsalFacts(ctx) } };
   },
 
-  // From stage replicas on, a node can be rebuilt on a new volume, which the pod of a finished Job would prevent.
-  // The journal has the results of those Jobs, and the steps that ran them have succeeded.
   async act(ctx) {
-    if (stageOf(ctx) === "replicas") await removeFinishedJobs(ctx);
     if (stageOf(ctx) === "harden") await removeUnusedInventories(ctx);
   },
 

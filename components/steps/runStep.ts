@@ -6,6 +6,7 @@ import { armFailpoint } from "../cluster/failpoint";
 import { Journal, isEntryOf } from "../cluster/journal";
 import { reportLine } from "../cluster/text";
 import { LeaseHeld, runIdentity, withLease } from "../cluster/lease";
+import { removeLeftJobs } from "../jobs/leftJobs";
 import type { OpenBao } from "../openbao/openBaoClient";
 import { withThrottledPolls } from "../openbao/quota/throttledPolls";
 import { quotaWaitOf } from "../run/quotaWait";
@@ -136,8 +137,22 @@ export async function runWithNext(
   const first = contextOf(id);
   // The following steps are loaded now, before the first step stops OpenBao.
   const following = first.input.withNext === true ? (step.next?.(first.input.path) ?? []) : [];
-  const result = await runJournalled(step, first);
-  if (result.result !== "done") return result;
+  try {
+    const result = await runJournalled(step, first);
+    if (result.result === "done") await runFollowing(following, contextOf, onNext);
+    await removeLeftJobs(first, false);
+    return result;
+  } catch (error) {
+    await removeLeftJobs(first, true);
+    throw error;
+  }
+}
+
+async function runFollowing(
+  following: readonly Step[],
+  contextOf: (id: string) => StepContext,
+  onNext: (next: Step) => void,
+): Promise<void> {
   for (const next of following) {
     onNext(next);
     armFailpoint(next.id);
@@ -148,7 +163,6 @@ export async function runWithNext(
     if (observation.state === "refuse") break;
     await runJournalled(next, ctx, observation);
   }
-  return result;
 }
 
 async function runJournalled(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {

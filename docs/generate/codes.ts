@@ -337,7 +337,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F84: [
     "During a rollback, `bao operator migrate` failed to copy the entries from Raft to file storage.",
-    "Read the Job's log, fix the cause, and run the rollback again: docs/rollback.md#if-a-rollback-is-interrupted.",
+    "Fix the cause, which the message or the Job's log in Pulumi's output shows, and run the rollback again: docs/rollback.md#if-a-rollback-is-interrupted.",
   ],
   F85: [
     "The snapshot file is not on this machine, or is not the file that this migration has been using.",

@@ -6,6 +6,7 @@ import { READ_DURATION } from "../../components/gate/report";
 import type { WriteKeepingMode } from "../../components/config/rollbackMode";
 import { planSteps } from "../../components/run/plan";
 import { parseEvidence } from "../../components/run/evidence/evidence";
+import { finishedPodsOnClaims } from "../cluster/finishedPods";
 import { failureReason } from "./errorLines";
 import { killWhen, type PulumiRun, type PulumiStack } from "./pulumiStack";
 import type { RehearsalOptions } from "../options/options";
@@ -191,6 +192,9 @@ export async function runStages(
     if (preview !== NO_PREVIEW) log(`${name}: previewed in ${preview.seconds.toFixed(1)} s`);
     requireSuccess(name, "up", up);
     log(`${name}: done in ${up.seconds.toFixed(1)} s (${summaryOf(up)})`);
+    const left = await finishedPodsOnClaims(kube, SOURCE_NAMESPACE);
+    if (left.length > 0)
+      throw new Error(`stage ${name} has left finished pods that name a claim: ${left.join(", ")}`);
     await rollbackHooks?.after();
     if (name === "rollback") await how.rolledBack?.();
     if (name !== "rollback" && name !== "cleanup") requireEvidence(name, await stack.outputs());

@@ -20,8 +20,9 @@ const idle: Step = {
 };
 
 /** Counts the round trips of a step's process, from the proof of the target to the release of the Lease. */
-async function roundTripsOf(step: Step): Promise<number> {
+async function roundTripsOf(step: Step, isOutage = false): Promise<number> {
   const fixture = await pausedOnRaft(step.id).done("pause");
+  if (isOutage) await fixture.done("stop");
   fixture.kube.put("/api/v1/namespaces/openbao", {});
   const { kube, input, place, bao } = fixture.with({ withNext: true });
   const trips = new RoundTrips();
@@ -38,9 +39,13 @@ async function roundTripsOf(step: Step): Promise<number> {
 }
 
 describe("the number of sequential round trips", () => {
-  it("is 8 for a step that does nothing, and 2 more if the release must stay paused", async () => {
-    assert.equal(await roundTripsOf(idle), 8);
-    assert.equal(await roundTripsOf({ ...idle, needsPause: true }), 10);
+  it("is 9 for a step that does nothing, and 2 more if the release must stay paused", async () => {
+    assert.equal(await roundTripsOf(idle), 9);
+    assert.equal(await roundTripsOf({ ...idle, needsPause: true }), 11);
+  });
+
+  it("is 8 during the outage, when no step looks for Jobs to remove", async () => {
+    assert.equal(await roundTripsOf(idle, true), 8);
   });
 
   const job = { name: "guard", script: "guard.sh", timeoutSeconds: 1 };
@@ -54,12 +59,12 @@ describe("the number of sequential round trips", () => {
     it(`is ${expected} for ${what}`, async () => {
       const paused: Step = { ...idle, needsPause: true };
       const acting: Step = { ...paused, act: async (ctx) => void (await action(ctx)) };
-      assert.equal((await roundTripsOf(acting)) - (await roundTripsOf(paused)), expected);
+      assert.equal((await roundTripsOf(acting, true)) - (await roundTripsOf(paused, true)), expected);
     });
 
   it("includes only one observation of a step that follows in the same process", async () => {
     const observe: Step["observe"] = (ctx) => readServerState(ctx).then(() => idle.observe(ctx));
-    assert.equal(await roundTripsOf({ ...idle, next: () => [{ ...idle, id: "next", observe }] }), 13);
+    assert.equal(await roundTripsOf({ ...idle, next: () => [{ ...idle, id: "next", observe }] }), 14);
   });
 
   for (const fixtureOf of [standaloneFixture, raftFixture])

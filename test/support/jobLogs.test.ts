@@ -57,7 +57,7 @@ describe("the copies of the Jobs' logs (leak scan)", () => {
       const { logs: before, lists } = api.asked;
       await api.until(() => api.asked.lists >= lists + 6);
       assert.ok(api.asked.logs - before <= 2, `${api.asked.logs - before} requests after the Job's end`);
-      assert.deepEqual(await logs.stop(), ["carry-x"]);
+      assert.deepEqual(await logs.stop(), { copied: ["carry-x"], missed: [] });
       assert.match(readFileSync(join(folder, "carry-x.log"), "utf8"), /first\nlast\n$/);
     } finally {
       api.stop();

@@ -1,4 +1,4 @@
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { KubeError, type KubeClient } from "../../components/cluster/kubeClient";
@@ -14,20 +14,23 @@ interface Pod extends KubeObject {
 
 /** Copies of the logs of all Jobs of a namespace, also of those that are removed straight after their end. */
 export interface JobLogs {
-  /** Names of the pods whose logs were copied. @throws what broke the copying */
-  stop(): Promise<readonly string[]>;
+  /** Names of the pods whose logs were copied, and of those of which no line was seen. @throws what broke the copying */
+  stop(): Promise<Readonly<Record<"copied" | "missed", readonly string[]>>>;
 }
 
-/** Follows the log of each pod of a Job from its start, into `folder`, one file a pod. */
+/** Follows the log of each pod of a Job from its start, into `folder`, and saves the pod beside it. */
 export function followJobLogs(kube: KubeClient, namespace: string, folder: string): JobLogs {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const pods = `/api/v1/namespaces/${namespace}/pods`;
   const followed = new Map<string, FollowedPodLog>();
+  const seen = new Set<string>();
   let over = false;
   const follow = async (): Promise<void> => {
     while (!over) {
       for (const pod of await jobPods(kube, pods)) {
         const name = pod.metadata?.name ?? "";
+        if (!seen.has(name)) writeFileSync(join(folder, `${name}.json`), JSON.stringify(pod));
+        seen.add(name);
         // Else the ended container's log would be asked for four times a second, until the end of the run.
         if (hasEnded(pod)) followed.get(name)?.containerEnded();
         if (followed.has(name) || !hasStarted(pod)) continue;
@@ -46,8 +49,10 @@ export function followJobLogs(kube: KubeClient, namespace: string, folder: strin
     stop: async () => {
       over = true;
       await running;
-      for (const log of followed.values()) await log.finish(END_SECONDS);
-      return [...followed.keys()];
+      const copied: string[] = [];
+      for (const [name, log] of followed)
+        if ((await log.finish(END_SECONDS)).some(Boolean)) copied.push(name);
+      return { copied, missed: [...seen].filter((name) => !copied.includes(name)) };
     },
   };
 }

@@ -40,7 +40,7 @@ describe("the leak scan that every cluster test ends with", () => {
     process.env["XDG_CACHE_HOME"] = dir;
     write(pkiFile("rehearsal-runner.key"), KEYS.runner);
     write(join(runDir(), "pulumi.log"), "nothing");
-    jobLog = "nothing";
+    jobLog = "nothing\n";
     kube = new FakeKube();
     secret("openbao", "openbao-unseal", { "unseal-key": KEYS.unseal, "root-token": KEYS.root });
     kube.put("/api/v1/namespaces/openbao/pods/carry-x", {

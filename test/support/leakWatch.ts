@@ -47,10 +47,13 @@ export async function watchLeaks(kube: KubeClient, folder: string, root = proces
   return {
     stop: async (runDir) => {
       const [words, jobs] = await Promise.all([processes.stop(), jobLogs.stop()]);
+      // This is no finding, because a pod of a killed run may never have logged anything.
+      if (jobs.missed.length > 0)
+        process.stderr.write(`The leak scan saw no log of these pods: ${jobs.missed.join(", ")}\n`);
       const places = await leakedPlaces({ kube, runDir, throwAway: true, watched: { folder, words, keys } });
       const findings = [
         ...places.map((place) => `a secret leaked into ${place}`),
-        ...unseen(folder, words, jobs),
+        ...unseen(folder, words, jobs.copied),
       ];
       if (findings.length === 0) rmSync(folder, { recursive: true, force: true });
       return findings;

@@ -5,6 +5,7 @@
 import type { V1Job, V1Pod } from "@kubernetes/client-node";
 import { isEntryOf } from "../../cluster/journal";
 import type { KubeObject } from "../../cluster/kubeObject";
+import { RESEED_JOB_PREFIX } from "../../jobs/leftJobs";
 import { hasEnded, removeJob, removeOwnJob, waitForJobEnd, hasCondition } from "../../jobs/nodeJob";
 import { describeLastState } from "../../cluster/kubeClient";
 import { podsPath } from "../../cluster/paths";
@@ -143,5 +144,5 @@ async function waitForStart(ctx: StepContext, name: string): Promise<void> {
 }
 
 function nameOf(job: ReseedJob, index: number): string {
-  return `openbao-reseed-${index}-${job.name}`.slice(0, 63).replace(/[-.]+$/, "");
+  return `${RESEED_JOB_PREFIX}${index}-${job.name}`.slice(0, 63).replace(/[-.]+$/, "");
 }

@@ -1,11 +1,10 @@
 // Before: step resume has made the migration permanent.
-// After: the program's finished Jobs are removed. The step has printed which copies of the data and the keys
+// After: the step has printed which copies of the data and the keys
 // remain, and what could still cause the loss of the store. If it cannot read the volumes, it reports that
 // instead of failing a completed migration.
 import { textAt } from "../../cluster/fields";
 import { lastDone, type JournalEntry } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
-import { removeFinishedJobs } from "../../jobs/nodeJob";
 import { isNewerThanOldStore, rollbackState } from "../../run/rollbackState";
 import { findDataClaim } from "../../server/serverPods";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
@@ -24,7 +23,7 @@ import { retainVolume } from "../../cluster/claimUse";
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
     /**
-     * Only earlier releases wrote `obstacles`, a list of the known obstacles to an upgrade to OpenBao 2.7.
+     * Only earlier releases wrote `removedJobs`, and `obstacles`, a list of the known obstacles to an upgrade to OpenBao 2.7.
      */
     ending: {
       file: "ending";
@@ -48,7 +47,6 @@ export const ending: Step<"ending", Facts<"ending">> = {
   },
 
   async act(ctx): Promise<Facts<"ending">> {
-    const removedJobs = await removeFinishedJobs(ctx);
     const entries = await ctx.journal.entries();
     const lines = [
       ...(await remainingCopies(ctx, entries)),
@@ -64,7 +62,7 @@ export const ending: Step<"ending", Facts<"ending">> = {
     for (const { why, remedy } of advice) ctx.log(why, remedy);
     // Plain `pulumi up` prints these lines in its summary. In a terminal, the step's log has disappeared by then.
     const adviceLines = advice.flatMap(({ why, remedy = [] }) => [why, ...remedyLines(remedy, ctx.place)]);
-    return { removedJobs, lines: [...lines, ...adviceLines] };
+    return { lines: [...lines, ...adviceLines] };
   },
 
   verify: verifiedByAct,

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { Journal, readJournalRun } from "../../../components/cluster/journal";
-import { OUR_LABELS } from "../../../components/cluster/fieldOwners";
 import { buildEvidence } from "../../../components/run/evidence/evidence";
 import { runPhases } from "../../../components/steps/runStep";
 import type { StepContext } from "../../../components/run/step";
@@ -13,7 +12,7 @@ import { type MethodName, MIGRATION_METHODS } from "../../../components/config/m
 import { PLAN } from "../../support/fixtures/evidenceBuilder";
 import { recordResources } from "../../support/recordResources";
 import { configOf } from "../../support/fixtures/gateFixture";
-import { JOBS, SECRETS, StepFixture } from "../../support/fixtures/stepContext";
+import { SECRETS, StepFixture } from "../../support/fixtures/stepContext";
 
 const NS = "openbao";
 
@@ -69,19 +68,6 @@ describe("step passed-STAGE", () => {
       await runPhases(passed, stepOf(fixture, stage));
     }
     assert.equal(Object.keys((await evidenceIn(fixture)).stages).length, 6);
-  });
-
-  it("removes the program's finished Jobs after stage replicas, because their pods block the deletion of a claim", async () => {
-    const fixture = new StepFixture("passed-replicas");
-    const status = { conditions: [{ type: "Complete", status: "True" }] };
-    fixture.kube
-      .put(`${JOBS}/openbao-raft-guard`, { metadata: { labels: OUR_LABELS }, status })
-      .put(`${JOBS}/running`, { metadata: { labels: OUR_LABELS } })
-      .put(`${JOBS}/of-the-user`, { status });
-    await carryOut(fixture, "replicas");
-    await runPhases(passed, stepOf(fixture, "replicas"));
-    const left = (await fixture.kube.list(JOBS)).map(({ metadata }) => metadata?.name);
-    assert.deepEqual(left.sort(), ["of-the-user", "running"]);
   });
 
   for (const [steps, isKept] of [

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
+import { FakeKube } from "../../support/fakes/fakeKube";
 import { judgeCleanup } from "../../../rehearsal/claims/cleanupClaims";
 import { runStages } from "../../../rehearsal/pulumi/runStages";
 import { parseOptions } from "../../../rehearsal/options/options";
@@ -22,7 +22,7 @@ describe("the rehearsal of stage cleanup (hazard F38)", () => {
       outputs: () => Promise.resolve({ evidence: evidence("2026-11-24T10:00:00Z") }),
     } as unknown as PulumiStack;
     const how = { kill: false, carry: "migrate", cleanup: true, names: namesOf("bao") } as const;
-    const runs = await runStages(stack, {} as KubeClient, how, () => undefined);
+    const runs = await runStages(stack, new FakeKube(), how, () => undefined);
     assert.deepEqual(asked.slice(-2), [
       ["land", {}],
       ["land", { cleanup: { fileData: "data-bao-openbao-0" } }],

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { KubeClient } from "../../../components/cluster/kubeClient";
+import { FakeKube } from "../../support/fakes/fakeKube";
 import { STAGES, type Stage } from "../../../components/config/configSchema";
 import { reseedReport } from "../../../rehearsal/scenarios/reseed";
 import { runStages, StageFailed } from "../../../rehearsal/pulumi/runStages";
@@ -52,7 +52,7 @@ function stackThatFails(failing: string, passed: readonly Stage[] = STAGES): Pul
 
 async function failureOf(failing: string, passed?: readonly Stage[]): Promise<StageFailed> {
   const how = { kill: false, carry: "migrate" } as const;
-  const moved = runStages(stackThatFails(failing, passed), {} as KubeClient, how, () => undefined);
+  const moved = runStages(stackThatFails(failing, passed), new FakeKube(), how, () => undefined);
   return await moved.then(
     () => assert.fail("a failed stage was taken for passed"),
     (error: unknown) => {
@@ -159,7 +159,7 @@ describe("a rehearsal of reseed", () => {
 
   /** @returns the exit code and the report's text */
   async function rehearsed(failing: string, claims: () => Promise<Claim[]>) {
-    const kube = {} as KubeClient;
+    const kube = new FakeKube();
     const options = { kill: false, carry: "reseed" } as RehearsalOptions;
     const stack = stackThatFails(failing);
     const log = () => undefined;

@@ -25,8 +25,13 @@ export function runJobs(kube: FakeKube, volume: Volume, servers: Servers): void 
 
   function end(name: string, [exitCode, facts]: ScriptResult): void {
     const conditions = [{ type: exitCode === 0 ? "Complete" : "Failed", status: "True" }];
+    const { metadata, spec } = kube.peek<V1Job>(`${JOBS}/${name}`)!.spec!.template;
     podOfJob(kube, name, { exitCode, message: JSON.stringify(facts) });
-    kube.patch(`${PODS}/${name}-x`, { status: { phase: exitCode === 0 ? "Succeeded" : "Failed" } });
+    kube.patch(`${PODS}/${name}-x`, {
+      metadata: { labels: metadata!.labels },
+      spec,
+      status: { phase: exitCode === 0 ? "Succeeded" : "Failed" },
+    });
     kube.patch(`${JOBS}/${name}`, { status: { conditions } });
   }
 

@@ -29,6 +29,7 @@ import { configOf, NS, POLICIES, RELEASE } from "../fixtures/gateFixture";
 import { previewProgram } from "../previewError";
 import { PLACE, printed } from "../printed";
 import type { Recorded } from "../recordResources";
+import { finishedPodsOnClaims } from "../../../rehearsal/cluster/finishedPods";
 import { FaultyProcess, type Fault } from "./faultyProcess";
 import type { SimulatedCluster } from "./simulatedCluster";
 
@@ -135,6 +136,7 @@ export class SimulatedUser {
       if (stored === undefined || (stored !== inputs && !isIgnored)) await this.apply(resource);
       this.state.set(resource.urn, inputs);
     }
+    await this.assertNoFinishedPod();
   }
 
   private async apply({ type, inputs }: Recorded): Promise<unknown> {
@@ -151,7 +153,16 @@ export class SimulatedUser {
     if (input.step === "network-probe")
       return contextOf(input.step).journal.append({ step: input.step, beat: "done", observed: {} });
     const script = textAt(inputs, "create")!;
-    return runWithNext((steps[script] ??= loadStep(script)), input.step, contextOf, () => undefined);
+    const step = (steps[script] ??= loadStep(script));
+    await runWithNext(step, input.step, contextOf, () => undefined).catch(async (error: unknown) => {
+      await this.assertNoFinishedPod();
+      throw error;
+    });
+  }
+
+  /** This holds whenever a run has passed or a step has failed. */
+  private async assertNoFinishedPod(): Promise<void> {
+    assert.deepEqual(await finishedPodsOnClaims(this.cluster.kube, "openbao"), []);
   }
 
   private command(work: typeof unseal): Promise<number> {

@@ -1,8 +1,6 @@
 import assert from "node:assert/strict";
-import { OUR_LABELS } from "../../../../components/cluster/fieldOwners";
-import { nameOf } from "../../../../components/cluster/fields";
 import { ending } from "../../../../components/steps/land/ending";
-import { JOBS, oneNode } from "../../../support/fixtures/stepContext";
+import { oneNode } from "../../../support/fixtures/stepContext";
 import { findsDone, refusesToAct } from "../../../support/refuses";
 import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
 
@@ -15,14 +13,9 @@ async function landed() {
 describe("step ending", () => {
   it("is refused before the move has landed", () => refusesToAct(ending, oneNode("ending"), "F72"));
 
-  it("removes the program's finished Jobs, and no other", async () => {
+  it("finds its work done the second time", async () => {
     const fixture = await landed();
-    const status = { conditions: [{ type: "Complete", status: "True" }] };
-    fixture.kube.put(`${JOBS}/finished`, { metadata: { name: "finished", labels: OUR_LABELS }, status });
-    fixture.kube.put(`${JOBS}/running`, { metadata: { name: "running", labels: OUR_LABELS } });
-    fixture.kube.put(`${JOBS}/theirs`, { metadata: { name: "theirs" }, status });
     await fixture.run(ending);
-    assert.deepEqual((await fixture.kube.list(JOBS)).map(nameOf).sort(), ["running", "theirs"]);
     fixture.kube.writes.length = 0;
     await findsDone(ending, fixture);
   });

@@ -1,0 +1,35 @@
+// Copies the log of a failed Job into the run's output, because the Job's pod does not stay (leftJobs.ts).
+import { nameOf } from "../cluster/fields";
+import { KubeError } from "../cluster/kubeClient";
+import type { KubeObject } from "../cluster/kubeObject";
+import { podsPath } from "../cluster/paths";
+import { clean } from "../cluster/text";
+import type { StepContext } from "../run/step";
+import { NOTE } from "../run/stepEvents";
+import { SCRIPT_CONTAINER } from "./jobResult";
+import { podSelector } from "./start/podStart";
+
+const QUERY = { container: SCRIPT_CONTAINER, tailLines: "500" };
+const LIMITS = { timeoutSeconds: 5 };
+const MAX_LINE_LENGTH = 1_000;
+
+/** Returns the last lines of the script's log, as far as they can be read. */
+export async function readJobLog({ kube, input }: StepContext, job: KubeObject): Promise<string[]> {
+  const pods = podsPath(input.namespace);
+  const lines: string[] = [];
+  try {
+    for (const pod of await kube.list(pods, podSelector(job)))
+      await kube.lines(`${pods}/${nameOf(pod)}/log`, QUERY, (line) => lines.push(line) > 0, LIMITS);
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+  }
+  return lines;
+}
+
+/** Lines that begin with "@" are left out. They are data for the step, and can contain the encrypted keyring. */
+export async function keepFailedJobLog(ctx: StepContext, job: KubeObject): Promise<void> {
+  const snippet = (await readJobLog(ctx, job))
+    .filter((line) => /^[^@]/.test(line))
+    .map((line) => clean(line, MAX_LINE_LENGTH));
+  if (snippet.length > 0) ctx.log(`The log of the failed Job ${nameOf(job)}:`, [{ snippet }], NOTE);
+}

@@ -1,0 +1,112 @@
+// Longhorn's NodePublishVolume (longhorn-manager, csi/node_server.go) aborts if no pod that names the claim is Pending
+// and not all of them are Running. So one finished pod prevents a remount: https://github.com/longhorn/longhorn/issues/13723
+import assert from "node:assert/strict";
+import { underLease } from "../../../components/access/underLease";
+import { OUR_LABELS } from "../../../components/cluster/fieldOwners";
+import { nameOf } from "../../../components/cluster/fields";
+import { LeaseHeld } from "../../../components/cluster/lease";
+import { throwUnlessSucceeded } from "../../../components/jobs/jobResult";
+import { removeLeftJobs } from "../../../components/jobs/leftJobs";
+import { runJob } from "../../../components/jobs/nodeJob";
+import { guardJob } from "../../../components/jobs/stepJobs";
+import type { Step } from "../../../components/run/step";
+import { runWithNext } from "../../../components/steps/runStep";
+import { JOBS, PODS, StepFixture } from "../../support/fixtures/stepContext";
+import { jobsEnd, podOfJob } from "../../support/jobsEnd";
+import { withSimulatedTime } from "../../support/simulatedTime";
+
+const step: Step = {
+  id: "file-copy",
+  observe: async () => ({ state: "todo", observed: {} }),
+  act: async (ctx) => throwUnlessSucceeded(await runJob(ctx, guardJob(ctx.input, "none")), {}),
+  verify: async () => ({}),
+};
+
+describe("the Jobs at the end of a step", () => {
+  let fixture: StepFixture;
+  beforeEach(() => void (fixture = new StepFixture(step.id)));
+
+  const run = () =>
+    runWithNext(
+      step,
+      step.id,
+      () => fixture.context,
+      () => undefined,
+    );
+  const left = async () => (await fixture.kube.list(JOBS)).map(nameOf);
+  function putJob(name: string, type?: "Complete" | "Failed", log = ""): void {
+    const status = { conditions: type === undefined ? [] : [{ type, status: "True" }] };
+    fixture.kube.put(`${JOBS}/${name}`, { metadata: { labels: OUR_LABELS }, status });
+    podOfJob(fixture.kube, name, {});
+    fixture.kube.answer("lines", `${PODS}/${name}-x/log`, () => log);
+  }
+
+  it("are removed without a word, after the journal has the result", async () => {
+    jobsEnd(fixture, 0, {});
+    await run();
+    assert.deepEqual([await left(), fixture.said, fixture.kube.writes.at(-1)?.verb], [[], [], "remove"]);
+  });
+
+  for (const [exitCode, facts] of [
+    [1, {}],
+    [0, undefined],
+  ] as const)
+    it(`are removed after a failure with exit code ${exitCode}, and the log is kept once`, async () => {
+      jobsEnd(fixture, exitCode, facts).kube.answer("lines", /log$/, () => "@facts data\nmv: \x1bI/O error");
+      await assert.rejects(run(), /ended with exit/);
+      assert.deepEqual(await left(), []);
+      assert.deepEqual(fixture.said, ["The log of the failed Job openbao-raft-guard:\n  mv: ?I/O error"]);
+    });
+
+  it("include those of earlier runs, but no template and no Job of the user", async () => {
+    putJob("passed", "Complete", "fine");
+    putJob("failed", "Failed", "disk full");
+    putJob("abandoned");
+    fixture.kube.put(`${JOBS}/template`, { metadata: { labels: OUR_LABELS }, spec: { suspend: true } });
+    fixture.kube.put(`${JOBS}/theirs`, { status: { conditions: [{ type: "Complete", status: "True" }] } });
+    await removeLeftJobs(fixture.context, false);
+    assert.deepEqual(await left(), ["template", "theirs"]);
+    assert.deepEqual(fixture.said, ["The log of the failed Job failed:\n  disk full"]);
+  });
+
+  it("stay during the outage, and a run that fails there leaves only a script that still works", async () => {
+    await fixture.done("stop");
+    putJob("ended", "Complete");
+    putJob("just-ended", undefined, "@result 24 {}");
+    putJob("copying", undefined, "@copied 7");
+    await removeLeftJobs(fixture.context, false);
+    assert.equal((await left()).length, 3);
+    await removeLeftJobs(fixture.context, true);
+    assert.deepEqual(await left(), ["copying"]);
+  });
+
+  it("stay until a reseed is recorded, so that none of the user's runs twice", async () => {
+    await fixture.context.journal.append({ step: "reseed-jobs", beat: "act", observed: {} });
+    putJob("openbao-reseed-0-a", "Complete");
+    putJob("openbao-reseed-1-b", "Failed", "a password");
+    await removeLeftJobs(fixture.context, true);
+    assert.equal((await left()).length, 2);
+    await fixture.done("reseed-jobs");
+    await removeLeftJobs(fixture.context, false);
+    assert.deepEqual([await left(), fixture.said], [[], []]);
+  });
+
+  it("stay if another run has the Lease", async () => {
+    putJob("of-the-other-run");
+    const assertHeld = () => Promise.reject(Object.create(LeaseHeld.prototype) as Error);
+    await removeLeftJobs(underLease(fixture.context, { ...fixture.context.lease, assertHeld }), true);
+    assert.deepEqual([await left(), fixture.said], [["of-the-other-run"], []]);
+  });
+
+  it("do not fail the step if they cannot be removed", async () => {
+    jobsEnd(fixture, 0, {}).kube.fail("remove", /jobs/, 403);
+    assert.equal((await run()).result, "done");
+    assert.match(fixture.said.join(), /could not be removed[^]*delete job openbao-raft-guard/);
+  });
+
+  it("do not keep the step from ending if the API server is silent", () =>
+    withSimulatedTime(() => {
+      fixture.kube.list = () => new Promise(() => undefined);
+      return removeLeftJobs(fixture.context, true);
+    }));
+});
