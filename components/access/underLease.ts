@@ -3,6 +3,7 @@
 import { type KubeClient, KubeError } from "../cluster/kubeClient";
 import { changesNothing, type Query } from "../cluster/kubeTransport";
 import { type OwnedLease, LeaseHeld } from "../cluster/lease";
+import { writeAfterCheck } from "../cluster/link/retryAfter";
 import { hasServerName } from "../cluster/podOwner";
 import { streaming, type OpenBao, type StreamingOpenBao } from "../openbao/openBaoClient";
 import { isUnsealPath } from "../openbao/openBaoStatus";
@@ -58,14 +59,15 @@ export function throwIfStopped(error: unknown): void {
 
 function checkedKube(kube: KubeClient, check: Check): KubeClient {
   const plain = withoutLeaseCheck(kube);
-  const before = (path: string, query: Query = {}): Promise<void> =>
-    changesNothing({ method: "POST", path, query }) ? Promise.resolve() : check();
+  const before = (path: string, query: Query = {}): Check =>
+    changesNothing({ method: "POST", path, query }) ? () => Promise.resolve() : check;
   const checked = Object.create(kube) as KubeClient;
-  checked.create = (path, body, query) => before(path, query).then(() => plain.create(path, body, query));
+  checked.create = (path, body, query) =>
+    writeAfterCheck(before(path, query), () => plain.create(path, body, query));
   checked.mergePatch = (path, body, query) =>
-    before(path, query).then(() => plain.mergePatch(path, body, query));
-  checked.replace = (path, body) => check().then(() => plain.replace(path, body));
-  checked.remove = (path, body) => check().then(() => plain.remove(path, body));
+    writeAfterCheck(before(path, query), () => plain.mergePatch(path, body, query));
+  checked.replace = (path, body) => writeAfterCheck(check, () => plain.replace(path, body));
+  checked.remove = (path, body) => writeAfterCheck(check, () => plain.remove(path, body));
   return markChecked(checked, plain);
 }
 

@@ -18,6 +18,7 @@ import type { KubeObject } from "./kubeObject";
 import type { V1PodStatus } from "@kubernetes/client-node";
 import { connectedTime, linkWatch, repeatAfterLoss } from "./link/linkWatch";
 import { isRepeatable, repeatableWrite } from "./link/repeatableWrite";
+import { asksToWait, followRetryAfter } from "./link/retryAfter";
 
 /** The maximum number of characters of an object's status that a timeout message quotes. */
 const MAX_STATUS_LENGTH = 400;
@@ -83,8 +84,8 @@ export interface KubeReader {
 }
 
 /**
- * A Kubernetes client that can also write. Writes are sent only once, except during an outage, when all requests
- * outlast a lost connection (link/).
+ * A Kubernetes client that can also write. Writes are sent only once, except after HTTP 429, and during an outage,
+ * when all requests outlast a lost connection (link/).
  */
 export interface KubeClient extends KubeReader {
   create<T extends KubeObject>(path: string, body: T, query?: Query): Promise<T>;
@@ -131,6 +132,8 @@ export function kubeReader(config: KubeConfig): KubeReader & { close(): void } {
 }
 
 class RestClient implements KubeClient {
+  private readonly closing = new AbortController();
+
   constructor(
     readonly config: KubeConfig,
     private readonly transport: KubeTransport,
@@ -141,6 +144,7 @@ class RestClient implements KubeClient {
   }
 
   close(): void {
+    this.closing.abort();
     this.transport.close();
   }
 
@@ -167,7 +171,7 @@ class RestClient implements KubeClient {
 
   lines(path: string, query: Query, onLine: (line: string) => boolean, limits: WaitLimits): Promise<void> {
     const timeoutMs = limits.timeoutSeconds * 1000;
-    return this.transport.lines({ ...limits, method: "GET", path, query, timeoutMs }, onLine);
+    return this.stream({ ...limits, method: "GET", path, query, timeoutMs }, onLine);
   }
 
   create<T extends KubeObject>(path: string, body: T, query: Query = {}): Promise<T> {
@@ -260,7 +264,7 @@ class RestClient implements KubeClient {
     const query = { watch: "1", ...which, timeoutSeconds: String(seconds) };
     let result: { done: boolean; object?: T } = { done: false };
     try {
-      await this.transport.lines(
+      await this.stream(
         {
           method: "GET",
           path: collection,
@@ -286,8 +290,16 @@ class RestClient implements KubeClient {
     return result;
   }
 
+  private send(call: ApiCall): Promise<string> {
+    return followRetryAfter(call, this.closing.signal, () => this.transport.send(call));
+  }
+
+  private stream(call: ApiCall, onLine: (line: string) => boolean): Promise<void> {
+    return followRetryAfter(call, this.closing.signal, () => this.transport.lines(call, onLine));
+  }
+
   private read(call: ApiCall): Promise<string> {
-    return this.persist(() => this.transport.send(call));
+    return this.persist(() => this.send(call));
   }
 
   private persist(send: () => Promise<string>): Promise<string> {
@@ -305,12 +317,12 @@ class RestClient implements KubeClient {
 
   private change(call: ApiCall): Promise<string> {
     const link = linkWatch();
-    if (link?.isOutage !== true) return this.transport.send(call);
+    if (link?.isOutage !== true) return this.send(call);
     let attempts = 0;
     const send = async (one: ApiCall) => {
       // The Lease is confirmed by a write, which has a precondition of its own.
       if (!one.path.startsWith("/apis/coordination.k8s.io/")) await link.beforeWrite(attempts++ > 0);
-      return this.transport.send(one);
+      return this.send(one);
     };
     return isRepeatable(call) ? this.persist(repeatableWrite(call, send)) : send(call);
   }
@@ -335,7 +347,8 @@ export async function retryTransient<T>(send: () => Promise<T>): Promise<T> {
     try {
       return await send();
     } catch (error) {
-      if (!isTransient(error) || attempt === ATTEMPTS) throw error;
+      // A response that asks to wait has already had its ten retries.
+      if (!isTransient(error) || asksToWait(error) || attempt === ATTEMPTS) throw error;
       await delay(150 * 2 ** attempt);
     }
   }
@@ -414,10 +427,12 @@ export function podEventsHint(pod: string | undefined): string {
  */
 function allowLocalHttp(config: KubeConfig): void {
   const cluster = config.getCurrentCluster();
-  if (!cluster || cluster.skipTLSVerify || cluster.proxyUrl || !URL.canParse(cluster.server)) return;
+  if (!cluster || cluster.skipTLSVerify || !URL.canParse(cluster.server)) return;
   const { protocol, hostname } = new URL(cluster.server);
   if (protocol !== "http:") return;
-  if (!isLoopback(hostname)) {
+  // Behind a proxy, "localhost" is the proxy's machine.
+  const { proxyUrl = "" } = cluster;
+  if (!isLoopback(hostname) || (URL.canParse(proxyUrl) && !isLoopback(new URL(proxyUrl).hostname))) {
     throw new Error(
       `the kubeconfig's cluster "${cluster.name}" has an http:// address without insecure-skip-tls-verify: anybody on the ` +
         "network could read the credentials. Change the address to https://, or accept the risk by setting insecure-skip-tls-verify: true for this cluster",

@@ -18,6 +18,8 @@ export type Query = Record<string, string>;
 /** A request to the Kubernetes API server failed. A `status` of 0 means that there was no response. */
 export class KubeError extends Error {
   override readonly name = "KubeError";
+  /** Set if the API server has asked for a repetition after this time, and the request is safe to repeat. */
+  declare retryAfterSeconds?: number;
   constructor(
     message: string,
     readonly status: number,
@@ -216,7 +218,8 @@ export class KubeTransport {
           });
           response.on("end", () => {
             if (status < 400) return resolve();
-            if (status !== 401 || !this.hasPlugin) return reject(statusError(label, status, errors));
+            if (status !== 401 || !this.hasPlugin)
+              return reject(withRetryAfter(statusError(label, status, errors), call, response));
             forgetCredential(this.config);
             reject(tokenRejectedError(label));
           });
@@ -274,6 +277,14 @@ function usesProxy(config: KubeConfig): boolean {
 function tokenRejectedError(label: string): KubeError {
   const why = "HTTP 401 Unauthorized: the API server refuses the token of the kubeconfig's credential plugin";
   return new KubeError(`${label}: ${why}`, 0, "NoCredentials");
+}
+
+/** After HTTP 429, a write has had no effect. After a server error it may have, so only client-go repeats it then. */
+function withRetryAfter(error: KubeError, call: ApiCall, { headers }: http.IncomingMessage): KubeError {
+  const seconds = headers["retry-after"] ?? "";
+  const isSafe = error.status === 429 || (error.status >= 500 && changesNothing(call));
+  if (isSafe && /^\d+$/.test(seconds)) error.retryAfterSeconds = Number(seconds);
+  return error;
 }
 
 function statusError(label: string, status: number, body: Buffer[]): KubeError {

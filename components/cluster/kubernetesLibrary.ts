@@ -1,6 +1,7 @@
 import type { RequestOptions } from "node:https";
 import { impersonationHeaders } from "./impersonation";
 import * as library from "./kubernetesExports";
+import { readTrustedCertificates } from "./systemTrust";
 
 /** The `cluster` section of a kubeconfig, exactly as it is in the file. */
 export interface WrittenCluster extends Record<string, unknown> {
@@ -26,15 +27,25 @@ export class KubeConfig extends library.KubeConfig {
    */
   writtenUsers: ReadonlyMap<string, unknown> = new Map();
 
+  private trustedCertificates: string[] | undefined;
+
   /**
    * Adds the same TLS trust and impersonation headers that kubectl, Helm and the Pulumi provider use. This
    * applies to API requests and to port-forwards.
    */
   override async applyToHTTPSOptions(options: RequestOptions): Promise<void> {
+    const { server = "", proxyUrl = "", caData, caFile, skipTLSVerify } = this.getCurrentCluster() ?? {};
+    const trusted = (): string[] => (this.trustedCertificates ??= readTrustedCertificates());
+    if (/^https:/i.test(server) && !caData && !caFile && !skipTLSVerify) options.ca = trusted();
     await (this.withPluginAuthenticator()?.applyToHTTPSOptions(options) ??
       super.applyToHTTPSOptions(options));
     // Trust the cluster's CA even if it is an intermediate CA.
     options.allowPartialTrustChain = true;
+    // The library's agent (hpagent) has separate options for the connection to the proxy itself.
+    if (/^https:/i.test(proxyUrl)) {
+      const ca = [...new Set([trusted(), options.ca ?? []].flat())];
+      Object.assign(options.agent ?? {}, { proxyRequestOptions: { ca, allowPartialTrustChain: true } });
+    }
     const user = this.writtenUsers.get(this.getCurrentUser()?.name ?? "");
     options.headers = { ...options.headers, ...impersonationHeaders(user) };
   }

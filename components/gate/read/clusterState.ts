@@ -35,6 +35,7 @@ import type { Findings } from "../../server/successor/findings";
 import type { PodTrouble } from "../../server/podTrouble";
 import type { TokenView } from "./server/readOpenBao";
 import type { PolicySubjects, PolicyView } from "./raft/readPolicies";
+import { setReadTimeout } from "../../cluster/link/retryAfter";
 import type { JobView } from "./workloads/readJobs";
 import type { ReleaseView } from "./readRelease";
 import type { ServerConfigView } from "./server/readServerConfig";
@@ -317,8 +318,8 @@ export async function readClusterState(
  * as unknown, with the timeout as the reason.
  */
 async function resolveWithinTimeout(parts: Pending<Part>, boundMs: number): Promise<Record<string, unknown>> {
-  let timer: NodeJS.Timeout | undefined;
-  const end = new Promise<void>((resolve) => (timer = setTimeout(resolve, boundMs)));
+  let cancel: (() => void) | undefined;
+  const end = new Promise<void>((resolve) => (cancel = setReadTimeout(resolve, boundMs)));
   const late = notKnown(
     `no answer within the overall timeout of ${boundMs} ms for reading the cluster`,
     "timeout",
@@ -331,7 +332,7 @@ async function resolveWithinTimeout(parts: Pending<Part>, boundMs: number): Prom
   try {
     return Object.fromEntries(await Promise.all(entries));
   } finally {
-    clearTimeout(timer);
+    cancel?.();
   }
 }
 

@@ -1,6 +1,7 @@
 import { KubeError } from "../../cluster/kubeClient";
 import { isBusy, OpenBaoUnreachable } from "../../openbao/openBaoClient";
 import { RateLimited } from "../../openbao/quota/rateLimited";
+import { setReadTimeout } from "../../cluster/link/retryAfter";
 import { clean } from "../../cluster/text";
 
 /** A value that was read from the cluster or another source, or the reason why it could not be read. */
@@ -28,9 +29,9 @@ export async function observe<T>(
   timeoutMs: number,
   look: () => Promise<T>,
 ): Promise<Observed<T>> {
-  let timer: NodeJS.Timeout | undefined;
+  let cancel: (() => void) | undefined;
   const late = new Promise<Observed<T>>((resolve) => {
-    timer = setTimeout(
+    cancel = setReadTimeout(
       () => resolve(notKnown(`${what}: no answer within ${timeoutMs} ms`, "timeout")),
       timeoutMs,
     );
@@ -41,7 +42,7 @@ export async function observe<T>(
   try {
     return await Promise.race([seen, late]);
   } finally {
-    clearTimeout(timer);
+    cancel?.();
   }
 }
 

@@ -11,7 +11,7 @@ import { listen } from "../../../support/cleanUp";
 
 describe("a kubeconfig that leads to http", () => {
   let folder: string;
-  keepEnvironment("KUBECONFIG");
+  keepEnvironment("KUBECONFIG", "HTTP_PROXY");
   let server: Server;
   const seen: (string | undefined)[] = [];
   beforeEach(async () => {
@@ -26,10 +26,14 @@ describe("a kubeconfig that leads to http", () => {
     await listen(server);
   });
 
-  const write = (address: string, users = '[{ name: u, user: { exec: { command: "false" } } }]') =>
+  const write = (
+    address: string,
+    users = '[{ name: u, user: { exec: { command: "false" } } }]',
+    proxy = "",
+  ) =>
     writeFileSync(
       join(folder, "config"),
-      `{ clusters: [{ name: c, cluster: { server: "${address}" } }], users: ${users},
+      `{ clusters: [{ name: c, cluster: { server: "${address}", proxy-url: "${proxy}" } }], users: ${users},
          contexts: [{ name: x, context: { cluster: c, user: u } }], current-context: x }`,
     );
 
@@ -51,6 +55,20 @@ describe("a kubeconfig that leads to http", () => {
     const kube = kubeClient(loadKubeConfig());
     assert.deepEqual(await kube.get("/version"), { kind: "Version" });
     kube.close();
+  });
+
+  it("is refused if a proxy carries it to or from another machine", () => {
+    process.env["HTTP_PROXY"] = "http://proxy.example";
+    for (const [address, proxy] of [
+      ["http://api.example", ""],
+      ["http://api.example", "socks5://127.0.0.1:1080"],
+      ["http://localhost", "http://proxy.example"],
+    ] as const) {
+      write(address, undefined, proxy);
+      assert.throws(() => loadKubeConfig(), /without insecure-skip-tls-verify/);
+    }
+    write("http://localhost", undefined, "socks5://127.0.0.1:1080");
+    assert.deepEqual(loadKubeConfig().getCurrentUser(), { name: "u" });
   });
 
   it("is refused for another machine, by the cause and with the way out", () => {
