@@ -2,6 +2,7 @@
 // from conda-forge, and Pulumi downloads its own plugins.
 import { rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
+import { noSignUpEnv } from "../../components/config/pulumiSignUp";
 import { cacheDir } from "./cache";
 import { runLogged } from "./childProcess";
 import { condaDir, executablesOnPath, locate } from "./locate";
@@ -48,7 +49,7 @@ function usersPulumi(): string | undefined {
 /** Installs a plugin into the user's own Pulumi home, because the real migration needs the same plugins. */
 function installPlugin(command: string, part: ToolPart): Promise<void> {
   const logFile = cacheDir("tools", "plugins.log");
-  return runLogged({ command, args: pluginArgs(part), env: process.env, logFile });
+  return runLogged({ command, args: pluginArgs(part), env: { ...process.env, ...noSignUpEnv() }, logFile });
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   symlinkSync,
 } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
+import { noSignUpEnv } from "../../components/config/pulumiSignUp";
 import { installStandIn, STAND_IN_MARK, isStandInInstalled } from "./commandStandIn";
 import { installHostLauncher, isHostLauncherCurrent, languageHost } from "./hostLauncher";
 import { locate, pulumiHome, toolPath } from "./locate";
@@ -63,6 +64,7 @@ export function pulumiEnv(): NodeJS.ProcessEnv {
   const dirs = [toolPath("pulumi"), languageHost(), process.execPath].map(dirname);
   return {
     PATH: [...new Set(dirs), process.env["PATH"] ?? ""].join(delimiter),
+    ...noSignUpEnv(),
     PULUMI_HOME: pulumiHome(),
     PULUMI_SKIP_UPDATE_CHECK: "true",
     PULUMI_AUTOMATION_API_SKIP_VERSION_CHECK: "true",

@@ -89,7 +89,9 @@ function shortName(stack: unknown): string {
  * @returns true if Pulumi is logged in afterwards
  */
 export async function logIn(backend: string | undefined, terminal: InitTerminal): Promise<boolean> {
-  const whoami = await runPulumi(["whoami", "--non-interactive"], {}, "ignore").catch(() => undefined);
+  // With an access token, this question would itself log in to Pulumi Cloud, and store the token.
+  const noToken = { PULUMI_ACCESS_TOKEN: "" };
+  const whoami = await runPulumi(["whoami", "--non-interactive"], noToken, "ignore").catch(() => undefined);
   if (whoami === undefined) {
     terminal.show(
       "There is no pulumi command on your PATH. Install it: https://www.pulumi.com/docs/install/",
@@ -102,6 +104,12 @@ export async function logIn(backend: string | undefined, terminal: InitTerminal)
         "Pulumi is already logged in, so --backend is ignored. To see the current backend, run pulumi whoami -v.",
       );
     return true;
+  }
+  if (backend === undefined && process.env["PULUMI_ACCESS_TOKEN"]) {
+    terminal.show(
+      "PULUMI_ACCESS_TOKEN is set, so Pulumi logs in with it, and keeps the stack in that account.",
+    );
+    if ((await runPulumi(["login", "--non-interactive"], {}, "inherit")) === 0) return true;
   }
   const url =
     backend ??

@@ -5,6 +5,7 @@ import { closeSync, openSync, readFileSync, readSync, rmSync, writeSync } from "
 import { dirname } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { stripVTControlCharacters } from "node:util";
+import { pulumiEnvironment } from "../askPulumi";
 import type { Progress } from "./progress";
 import { removeEvents, STEP_EVENTS } from "../../run/stepEvents";
 import { createIgnoredFolder } from "../../cluster/gitIgnore";
@@ -12,8 +13,6 @@ import { createIgnoredFolder } from "../../cluster/gitIgnore";
 type Env = Readonly<Record<string, string>>;
 
 const FOLLOW_MS = 200;
-/** A migration is not the time to update Pulumi, so it need not ask for a newer version. The rehearsal does the same. */
-const DEFAULT_ENV: Env = { PULUMI_SKIP_UPDATE_CHECK: "true" };
 
 /** The signals that are meant for the whole run. */
 const FORWARDED = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;
@@ -48,7 +47,7 @@ export function runPulumi(
   return new Promise((resolve, reject) => {
     const detached = stdio !== "inherit";
     const child = spawn("pulumi", [...args], {
-      env: { ...DEFAULT_ENV, ...process.env, ...env },
+      env: { ...pulumiEnvironment(), ...env },
       stdio,
       detached,
     });
