@@ -2,9 +2,10 @@
 # Set BAO_ADDR, BAO_TOKEN and, with a private CA, BAO_CACERT. Then run:
 #
 #   bao policy write raft-migration docs/openbao-policy.hcl
-#   bao token create -orphan -policy=raft-migration -period=72h -field=token
+#   bao token create -orphan -no-default-policy -policy=raft-migration -period=72h -field=token
 #
 # The program proves that no secret is lost, so this token can read every secret. Revoke it after the move.
+# The token also works with the policy "default", but OpenBao parses that policy for every request, which slows down the comparisons.
 
 # Reads all content in every namespace. Without "sudo" OpenBao shows neither leases, tokens and audit devices nor settings.
 path "*" {
@@ -13,6 +14,14 @@ path "*" {
 
 # The gate asks what the token may do.
 path "sys/capabilities-self" {
+  capabilities = ["update"]
+}
+
+# The token's owner can renew and revoke it.
+path "auth/token/renew-self" {
+  capabilities = ["update"]
+}
+path "auth/token/revoke-self" {
   capabilities = ["update"]
 }
 
