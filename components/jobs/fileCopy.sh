@@ -108,17 +108,30 @@ mkdir -p "$PARTIAL" 2> /dev/null || finish "$EXIT_CANNOT_WRITE" "$not_copied"
 : > "$PARTIAL.begun"
 copy_storage "$PARTIAL" files || finish "$EXIT_CANNOT_WRITE" "$not_copied"
 
-# Entries that changed during the copy are copied again, up to three times.
-round=0
-changed=1
-while [ "$round" -lt 3 ] && [ "$changed" -gt 0 ]; do
-  round=$((round + 1))
-  interruptible write_manifest "$DATA" "$WORK/source"
-  interruptible write_manifest "$PARTIAL" "$WORK/copy"
-  awk 'FILENAME == ARGV[1] { copied[$0]; next } !($0 in copied)' "$WORK/copy" "$WORK/source" > "$WORK/differ"
+# Copies the entries in which the source's manifest $1 differs from the copy's manifest $2, and sets $changed to their number.
+copy_differences() {
+  awk 'FILENAME == ARGV[1] { copied[$0]; next } !($0 in copied)' "$2" "$1" > "$WORK/differ"
   changed=$(wc -l < "$WORK/differ")
   manifest_paths "$WORK/differ" > "$WORK/again"
   copy_listed_entries "$PARTIAL" < "$WORK/again" || finish "$EXIT_CANNOT_WRITE" "$not_copied"
+}
+
+# Writes the manifest of those entries in folder $1 that $WORK/again lists to file $2.
+# shellcheck disable=SC2317 # It is called through interruptible.
+write_recent_manifest() {
+  (cd "$1" && sort -u "$WORK/again" | tr '\n' '\0' | xargs -0 -r sha256sum) > "$2" 2> /dev/null || true
+}
+
+# The first round compares every entry. Up to two more compare only those that differed, or have been written meanwhile.
+interruptible write_manifest "$DATA" "$WORK/source"
+interruptible write_manifest "$PARTIAL" "$WORK/copy"
+copy_differences "$WORK/source" "$WORK/copy"
+for _ in 2 3; do
+  [ "$changed" -gt 0 ] || break
+  find_in_storage -type f -name '_*' -newer "$PARTIAL.begun" 2> /dev/null | cut -c"$((${#DATA} + 2))"- >> "$WORK/again"
+  interruptible write_recent_manifest "$DATA" "$WORK/recent.source"
+  interruptible write_recent_manifest "$PARTIAL" "$WORK/recent.copy"
+  copy_differences "$WORK/recent.source" "$WORK/recent.copy"
 done
 remove_unfinished_writes "$PARTIAL"
 interruptible sync
