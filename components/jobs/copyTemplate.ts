@@ -1,7 +1,14 @@
 // Turns the Job that copies the data to Raft into an init container of the server's pod.
-import type { V1Container, V1PodTemplateSpec, V1StatefulSet, V1Volume } from "@kubernetes/client-node";
+import type {
+  V1Container,
+  V1EnvVar,
+  V1PodSpec,
+  V1PodTemplateSpec,
+  V1StatefulSet,
+  V1Volume,
+} from "@kubernetes/client-node";
 import { createHash } from "node:crypto";
-import { CHART_REVISION, COPY_CONTAINER } from "../cluster/copyContainer";
+import { ADDED_NODE, ADDED_POLICY, CHART_REVISION, COPY_CONTAINER } from "../cluster/copyContainer";
 import { quoteForShell } from "../config/commands";
 import { buildJob, type JobSettings, type NodeJob } from "./nodeJob";
 
@@ -56,6 +63,7 @@ export function templateWithCopy(
     volumeMounts: container.volumeMounts?.map((mount) => ({ ...mount, name: nameInServerPod(mount.name) })),
   });
   const script = pod.containers[0]!;
+  const quick = withQuickStart(spec!, job.node);
   const copy: V1Container = {
     ...script,
     command: ["/bin/sh", "-c", COPY_COMMAND],
@@ -63,6 +71,7 @@ export function templateWithCopy(
       ...(script.env ?? []),
       { name: "POD_NAME", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } },
       { name: "CHECKSUMS", value: checksums(expectedFiles) },
+      ...quick.added,
     ],
     volumeMounts: [
       ...(script.volumeMounts ?? []),
@@ -81,7 +90,7 @@ export function templateWithCopy(
       annotations: { ...metadata?.annotations, [CHART_REVISION]: set.status?.updateRevision ?? "" },
     },
     spec: {
-      ...spec!,
+      ...quick.pod,
       initContainers: [
         ...(spec?.initContainers ?? []),
         ...(pod.initContainers ?? []).map((one) => moveToServerPod(one, nameInServerPod(one.name))),
@@ -93,6 +102,32 @@ export function templateWithCopy(
       ],
     },
   };
+}
+
+/**
+ * Lets the pod prefer the node on which its volumes are attached, and keeps the kubelet from changing the owner of every
+ * file, unless the user has chosen a policy for that. The Jobs have read every entry with the owners that it has now.
+ */
+function withQuickStart(
+  original: V1PodSpec,
+  node: string | undefined,
+): { pod: V1PodSpec; added: V1EnvVar[] } {
+  const pod = structuredClone(original);
+  const added: V1EnvVar[] = [];
+  // The policy is also set without an fsGroup, because OpenShift adds that when it admits the pod.
+  if (pod.securityContext !== undefined && pod.securityContext.fsGroupChangePolicy === undefined) {
+    pod.securityContext.fsGroupChangePolicy = "OnRootMismatch";
+    added.push({ name: ADDED_POLICY, value: pod.securityContext.fsGroupChangePolicy });
+  }
+  if (node !== undefined) {
+    const nodeAffinity = ((pod.affinity ??= {}).nodeAffinity ??= {});
+    (nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution ??= []).push({
+      weight: 100,
+      preference: { matchFields: [{ key: "metadata.name", operator: "In", values: [node] }] },
+    });
+    added.push({ name: ADDED_NODE, value: node });
+  }
+  return { pod, added };
 }
 
 /** The volumes data and config are the chart's own. Every other name gets a prefix, so that it can be removed again. */

@@ -1,6 +1,6 @@
 // Adds the init container that copies the data to Raft to the server's pod template, and removes it again. With
 // the update strategy OnDelete, neither change restarts a pod.
-import type { V1PodTemplateSpec, V1StatefulSet } from "@kubernetes/client-node";
+import type { V1Affinity, V1PodTemplateSpec, V1StatefulSet } from "@kubernetes/client-node";
 import { CHART_REVISION, hasCopyContainer, withoutCopyContainer } from "../cluster/copyContainer";
 import { dryRun } from "../cluster/dryRun";
 import { OUR_LABELS } from "../cluster/fieldOwners";
@@ -166,5 +166,15 @@ function readSettled(ctx: StepContext): Promise<StatefulSet> {
 function templatePatch({ metadata, spec }: V1PodTemplateSpec): object {
   const annotations = { [CHART_REVISION]: metadata?.annotations?.[CHART_REVISION] ?? null };
   const lists = { initContainers: spec?.initContainers ?? null, volumes: spec?.volumes ?? null };
-  return { spec: { template: { metadata: { annotations }, spec: lists } } };
+  const securityContext = spec?.securityContext && { fsGroupChangePolicy: spec.securityContext.fsGroupChangePolicy ?? null };
+  const settings = { affinity: affinityPatch(spec?.affinity), ...(securityContext && { securityContext }) };
+  return { spec: { template: { metadata: { annotations }, spec: { ...lists, ...settings } } } };
+}
+
+/** An empty object that stayed in the template would give the StatefulSet another revision than the chart's. */
+function affinityPatch(affinity: V1Affinity | undefined): object | null {
+  if (affinity === undefined) return null;
+  if (affinity.nodeAffinity === undefined) return { nodeAffinity: null };
+  const preferred = affinity.nodeAffinity.preferredDuringSchedulingIgnoredDuringExecution ?? null;
+  return { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: preferred } };
 }

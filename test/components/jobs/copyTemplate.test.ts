@@ -57,6 +57,45 @@ describe("the pod template with the init container that copies the data", () => 
     assert.deepEqual(fieldDrift(SET, live), []);
   });
 
+  // The kubelet's rule is skipPermissionChange in pkg/volume/volume_linux.go of Kubernetes.
+  const onNode = (node: string) => ({
+    weight: 100,
+    preference: { matchFields: [{ key: "metadata.name", operator: "In", values: [node] }] },
+  });
+  for (const [what, own, policy] of [
+    [
+      "the chart's defaults",
+      { securityContext: { fsGroup: 1000 }, affinity: { podAntiAffinity: {} } },
+      "OnRootMismatch",
+    ],
+    ["the same policy", { securityContext: { fsGroupChangePolicy: "OnRootMismatch" } }, "OnRootMismatch"],
+    ["another policy", { securityContext: { fsGroupChangePolicy: "Always" } }, "Always"],
+    [
+      "the same preference",
+      {
+        securityContext: {},
+        affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [onNode("node-2")] } },
+      },
+      "OnRootMismatch",
+    ],
+  ] as const)
+    it(`prefers the old node, has the policy ${policy}, and restores a pod with ${what}`, () => {
+      const set = structuredClone(SET);
+      Object.assign(set.spec!.template.spec!, own);
+      const before = structuredClone(set);
+      const quick = templateWithCopy(
+        { set, withUser: set, expectedFiles: {} },
+        { ...job, node: "node-2" },
+        {},
+      );
+      assert.equal(quick.spec?.securityContext?.fsGroupChangePolicy, policy);
+      assert.deepEqual(
+        quick.spec.affinity?.nodeAffinity?.preferredDuringSchedulingIgnoredDuringExecution?.at(-1),
+        onNode("node-2"),
+      );
+      assert.deepEqual(withoutCopyContainer({ ...set, spec: { ...set.spec, template: quick } }), before);
+    });
+
   it("starts no server if the scripts are deleted after a failed copy", () => {
     const cwd = tempFolder("copy-command");
     writeFileSync(join(cwd, "unfinished"), "");
