@@ -19,6 +19,7 @@ import { nextPodDryRun } from "./nextPod";
 import { CONFIG_KEY, renderedText } from "./renderedConfig";
 import type { ServerState } from "./serverState";
 import { readStatefulSet } from "./serverPods";
+import { releaseVolumes } from "./volumeHolder";
 
 type StatefulSet = V1StatefulSet & KubeObject;
 
@@ -99,12 +100,13 @@ export async function addCopyContainer(ctx: StepContext, job: NodeJob): Promise<
   }
 }
 
-/** Restores the chart's pod template. The scripts go first, because a pod without them copies nothing. */
+/** Restores the chart's pod template, and removes the volume holder. The scripts go first, because a pod without them copies nothing. */
 export async function removeCopyContainer(ctx: StepContext): Promise<void> {
   const { kube, input } = ctx;
   const [set, scripts] = await Promise.all([
     readStatefulSet(ctx),
     kube.find(`${secretsPath(input.namespace)}/${SCRIPTS_SECRET}`),
+    releaseVolumes(ctx),
   ]);
   const isInTemplate = hasCopyContainer(set.spec?.template);
   if (!isInTemplate && scripts === undefined) return;
@@ -166,7 +168,9 @@ function readSettled(ctx: StepContext): Promise<StatefulSet> {
 function templatePatch({ metadata, spec }: V1PodTemplateSpec): object {
   const annotations = { [CHART_REVISION]: metadata?.annotations?.[CHART_REVISION] ?? null };
   const lists = { initContainers: spec?.initContainers ?? null, volumes: spec?.volumes ?? null };
-  const securityContext = spec?.securityContext && { fsGroupChangePolicy: spec.securityContext.fsGroupChangePolicy ?? null };
+  const securityContext = spec?.securityContext && {
+    fsGroupChangePolicy: spec.securityContext.fsGroupChangePolicy ?? null,
+  };
   const settings = { affinity: affinityPatch(spec?.affinity), ...(securityContext && { securityContext }) };
   return { spec: { template: { metadata: { annotations }, spec: { ...lists, ...settings } } } };
 }

@@ -29,6 +29,7 @@ import { refuseUnready } from "./readyToStop";
 import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step";
 import { recordedDone } from "../../server/snapshotFile";
 import { isBlockedByGuard } from "../../server/volumeGuard";
+import { holdVolumes } from "../../server/volumeHolder";
 import { readServerState, type ServerState } from "../../server/serverState";
 import { refuseUnplannedChanges } from "../editGuard";
 import { loadStep } from "../loadStep";
@@ -172,6 +173,7 @@ async function prepareCopy(ctx: StepContext, current: ServerState): Promise<bool
       await proveSoleSuccessor(ctx, "cutover");
       await refuseUntriedConfig(ctx);
       await refuseUnsuitableConfig(ctx);
+      await holdVolumes(ctx);
     });
   const job = await migrateJob(ctx);
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
