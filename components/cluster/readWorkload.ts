@@ -8,7 +8,7 @@ import {
   hasCopyContainer,
   COPY_CONTAINER,
 } from "./copyContainer";
-import { at, booleanAt, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
+import { at, booleanAt, bytesOf, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
 import { hookDelay, hookView, type HookDelay, type HookView } from "./postStartHook";
 import { readinessRejectsSealed } from "./readinessProbe";
 import { restartControllers } from "./restartMarkers";
@@ -64,6 +64,8 @@ export interface StatefulSetView {
   readonly hook?: HookView;
   /** By how many seconds the postStart hook prolongs an outage. It is 0 without a hook. */
   readonly hookDelay: HookDelay;
+  /** The CPU limit of the server's container, in cores. */
+  readonly cpuLimit?: number;
   /**
    * The topology keys in which two server pods cannot share a value. They come from required pod
    * anti-affinity, and from the use of a host port.
@@ -180,6 +182,7 @@ export function statefulSetView(live: unknown): StatefulSetView {
     rejectsSealed: readinessRejectsSealed(pod as V1PodSpec | undefined),
     hook: hookView(server),
     hookDelay: hookDelay(server),
+    cpuLimit: bytesOf(textAt(server, "resources", "limits", "cpu") ?? "") || undefined,
     hasLiveness: at(server, "livenessProbe") !== undefined,
     livenessPath: textAt(server, "livenessProbe", "httpGet", "path"),
     spreadKeys: listAt(pod, "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")

@@ -16,7 +16,7 @@ import { deliveryInfo } from "../release/deliveryInfo";
 import { readRelease } from "../release/releaseReader";
 import { raftLayer } from "../release/values/raftLayer";
 import { raftTarget, sourceConfig } from "../release/values/raftTarget";
-import { describeExpectedOutage, distanceSeconds } from "../run/expectedOutage";
+import { describeExpectedOutage, distanceSeconds, measuredStore } from "../run/expectedOutage";
 import { formatAge, rollbackState } from "../run/rollbackState";
 import type { ClusterState } from "./read/clusterState";
 import type { ArgoView } from "./deliveries/argocd/readArgo";
@@ -95,6 +95,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
   }
   const outage = [
     ...briefingRow("Outage", describeOutage(due, state, config)),
+    ...briefingRow("Not counted", stops ? uncountedDelays(state) : undefined),
     ...briefingRow("Begins", stops ? OUTAGE_START : undefined),
     ...briefingRow(
       "Connection",
@@ -235,17 +236,27 @@ export function briefingRow(name: string, text: string | undefined): string[] {
 }
 
 /**
- * Describes the expected length of the outage. The estimate uses the number of storage entries that stage
- * backup counted, which may be days old, because no newer count exists.
+ * Describes the expected length of the outage. The estimate uses what stage backup has measured, which may be
+ * days old.
  */
 function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
   const { journal, path, roundTripMs } = state;
-  const copy = path.fromFileStorage ? lastDone(valueOr(journal, []), "file-copy") : undefined;
-  const entries = copy?.observed.entries;
-  if (entries === undefined) return "from when the server stops until the data is on Raft";
+  const store = path.fromFileStorage ? measuredStore(valueOr(journal, [])) : undefined;
+  if (store === undefined) return "from when the server stops until the data is on Raft";
   const task = unsealMethodIn(state, config) === "secret" ? "unseal" : "watch";
   const distance = distanceSeconds(roundTripMs, whyMachineIsNeeded(state) === undefined ? task : "run-job");
-  return `${describeExpectedOutage(entries, { ...startDelays(state), distance })} on a local disk if the store has not grown since stage backup counted ${entries.toLocaleString("en")} storage entries`;
+  return `${describeExpectedOutage(store, { ...startDelays(state), distance })} if the store has not grown since stage backup ${store.times ? "timed" : "counted"} ${store.entries.toLocaleString("en")} storage entries`;
+}
+
+/** Names what can add to the outage, and is not part of the estimate. */
+function uncountedDelays(state: ClusterState): string | undefined {
+  const hasCsi = valueOr(state.volumes, []).some(({ isCsi }) => isCsi);
+  const runsJob = state.path.fromFileStorage && whyMachineIsNeeded(state) !== undefined;
+  const delays = [
+    ...(hasCsi ? ["attaching the CSI volume again can add to the outage"] : []),
+    ...(runsJob ? ["a Job has to start, and the kubelet may change the owner of every file"] : []),
+  ];
+  return delays.length === 0 ? undefined : delays.join("; ");
 }
 
 /** Returns why this machine has to drive the steps of the outage, or undefined if the server's pod copies the data. */

@@ -4,5 +4,6 @@ import { valueOr } from "./read/observed";
 
 /** Returns what the user's own parts of the server's pod add to each start. */
 export function startDelays({ statefulSet, pods }: ClusterState): OutageDelays {
-  return { hook: valueOr(statefulSet, undefined)?.hookDelay, init: valueOr(pods, [])[0]?.initSeconds };
+  const set = valueOr(statefulSet, undefined);
+  return { hook: set?.hookDelay, cpuLimit: set?.cpuLimit, init: valueOr(pods, [])[0]?.initSeconds };
 }

@@ -120,6 +120,8 @@ serve() {
       echo "@open $1"
     fi
     if [ "$unsealed" = yes ] && [ "${seal##* }" = sealed ]; then
+      # shellcheck disable=SC2034 # trial.sh reads it. The kernel counts in hundredths of a second.
+      server_cpu_ms=$(awk '{ print ($14 + $15) * 10 }' "/proc/$server/stat" 2> /dev/null || echo 0)
       stop_server
       return
     fi

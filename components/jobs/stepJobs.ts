@@ -94,7 +94,14 @@ export function trialJob(
   return {
     name: TRIAL,
     script: "trial.sh",
-    sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh", "serve.sh", "tryConfig.sh"],
+    sourcedScripts: [
+      "migrate.sh",
+      "liveStorage.sh",
+      "liveCopy.sh",
+      "serve.sh",
+      "tryConfig.sh",
+      "timedCopy.sh",
+    ],
     graceSeconds: REMOVE_COPY_SECONDS,
     sourceAt: "/openbao/source",
     timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 3 * unsealTimeoutSeconds : 0),
@@ -205,7 +212,13 @@ export function guardJob({ podTimeoutSeconds }: Timeouts, guard: Guard, node?: s
  * collection with Go's defaults. They let the heap grow to five times the live data, unless that exceeds the
  * memory limit given here.
  */
-const FEWER_COLLECTIONS = { GOGC: "400", GOMEMLIMIT: "640MiB" };
+export const FEWER_COLLECTIONS = { GOGC: "400", GOMEMLIMIT: "640MiB" };
+
+/** Returns the Job with its work folder on the node's disk, and with Go's default garbage collection. */
+export function withLessMemory(job: NodeJob): NodeJob {
+  const kept = Object.entries(job.env ?? {}).filter(([name]) => !(name in FEWER_COLLECTIONS));
+  return { ...job, memory: false, env: Object.fromEntries(kept) };
+}
 
 /**
  * Describes the Job that copies the file storage to Raft. With `memory: false`, it uses less memory and takes

@@ -6,8 +6,9 @@
 # 2. Migrate that copy to Raft in the work folder.
 # 3. Start a server on it twice. Each time, the program unseals the server, checks it and seals it again
 #    (serve.sh).
-# 4. Save the mount tables and Raft's TLS keyring for carry.sh.
-# 5. Log the result after "@facts", and start a server a third time, on the same copy as file storage. This is the
+# 4. Copy the Raft store back into files, and save the mount tables and Raft's TLS keyring for carry.sh.
+# 5. Complete the times from which the program estimates the outage (timedCopy.sh).
+# 6. Log the result after "@facts", and start a server a third time, on the same copy as file storage. This is the
 #    control, with which the program compares the migrated copy. The program then deletes the Job.
 #
 # The server must not affect anything outside the pod. It listens on loopback, and its storage lacks the
@@ -29,14 +30,12 @@ set -eu
 EXIT_NO_KEYRING=22
 EXIT_NO_SPACE=24
 EXIT_MISSING_TOOL=29
-EXIT_COPY_FAILED=30
-EXIT_TABLES_NOT_READ=31
 
 # The copy of the file storage on which the migration is tried, reached through a second, read-only mount of
 # the data volume.
 COPY=/openbao/source/.openbao-raft-migration/trial
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep kill ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep head kill ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
 # shellcheck source=migrate.sh
 . /job/migrate.sh
 # shellcheck source=liveStorage.sh
@@ -47,6 +46,8 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep
 . /job/serve.sh
 # shellcheck source=tryConfig.sh
 . /job/tryConfig.sh
+# shellcheck source=timedCopy.sh
+. /job/timedCopy.sh
 
 [ ! -f /job/config-0.hcl ] || try_config
 
@@ -70,27 +71,25 @@ copy_as links || copy_as files || finish "$EXIT_NO_SPACE" "$not_copied"
 remove_unfinished_writes "$KEEP/trial"
 
 # --- 2. Migrate the copy to Raft ---
-mkdir -p "$WORK/raft" "$WORK/back"
 build_isolated_view "$COPY"
 started=$(date +%s)
-interruptible run_migrate /job/forth.hcl "$WORK/forth.log" ||
-  finish "$EXIT_COPY_FAILED" "{\"problem\":\"migrate-failed\",\"why\":\"$(classify_failure "$WORK/forth.log")\"}"
-copied=$(grep -c 'copied key' "$WORK/forth.log" || true)
+copy_to_raft
 copied_at=$(date +%s)
 
 # --- 3. Start a server twice on the migrated copy ---
 serve 1
+start_cpu_ms=$server_cpu_ms
 report_server_log
 serve 2
 report_server_log
 checked_at=$(date +%s)
 
 # --- 4. Save the mount tables, if a child namespace has its own ---
+copy_to_files
 saved_tables=0
 rm -rf "$KEEP/tables.replaced" "$KEEP/tables" "$KEEP/tables.partial" "$KEEP/raft-tls" "$KEEP/raft-tls.sum"
 hash_mount_tables "$COPY" > "$WORK/tables"
 if grep -q '  namespaces/' "$WORK/tables"; then
-  interruptible run_migrate /job/back.hcl "$WORK/back.log" || finish "$EXIT_TABLES_NOT_READ" "{\"problem\":\"tables-not-read\",\"why\":\"$(classify_failure "$WORK/back.log")\"}"
   (cd "$WORK/back" && for folder in core namespaces/*/core; do
     for name in mounts auth local-mounts local-auth; do
       [ ! -d "$folder/$name" ] || { mkdir -p "$KEEP/tables.partial/$folder" && cp -R "$folder/$name" "$KEEP/tables.partial/$folder/"; } || exit
@@ -101,22 +100,33 @@ if grep -q '  namespaces/' "$WORK/tables"; then
   cp "$WORK/tables" "$KEEP/tables.replaced"
   flush "$KEEP/tables.replaced" "$KEEP"
   saved_tables=$(cd "$KEEP/tables" && find . -type f | wc -l)
-else
-  # No mount tables have to be saved, so extract only core/raft, which has Raft's TLS keyring. migrate copies
-  # in alphabetical order, and fails at the first folder that it cannot create. So empty files named `logical`
-  # and `sys` stop it early.
-  for name in logical sys; do : > "$WORK/back/$name"; done
-  bao operator migrate -config=/job/back.hcl -start=core/raft/ -max-parallel=1 > /dev/null 2>&1 || true
 fi
 
 # Save Raft's TLS keyring, and the checksums with which carry.sh checks that it is still usable. Errors are
 # ignored, because the migration also works without the keyring.
 { cp "$WORK/back/core/raft/_tls" "$KEEP/raft-tls" && { tls_sums "$COPY" && list_tls_witnesses "$COPY"; } > "$KEEP/raft-tls.sum"; } 2> /dev/null || true
 mounts=$(hash_mount_tables "$COPY" | sha256sum | cut -d' ' -f1)
-facts="{\"copied\":$copied,\"frozenAt\":$frozen_at,\"mounts\":\"$mounts\",\"carrySeconds\":$((copied_at - started)),\"serveSeconds\":$((checked_at - copied_at)),\"tables\":$saved_tables}"
+facts="\"copied\":$copied,\"frozenAt\":$frozen_at,\"mounts\":\"$mounts\",\"carrySeconds\":$((copied_at - started)),\"serveSeconds\":$((checked_at - copied_at)),\"tables\":$saved_tables"
 
-# --- 5. Start a server on the copy as file storage ---
-rm -rf "$WORK/raft" "$WORK/back"
+# --- 5. Complete the times ---
+# If the isolated copy lacks many entries, such as leases or certificates, all entries are copied for the times alone.
+# No server starts on that copy.
+total=$(find "$KEEP/trial" -type f -name '_*' | wc -l)
+if [ "$total" -gt "$((copied * 5 / 4))" ]; then
+  rm -rf "$WORK/raft" "$WORK/back"
+  mv "$VIEW" "$WORK/isolated"
+  build_view "$COPY"
+  copy_to_raft
+  copy_to_files
+  rm -rf "$VIEW"
+  mv "$WORK/isolated" "$VIEW"
+fi
+disk_ms=$(estimate_disk_ms)
+hash_and_remove_copies
+[ "$copied" -eq 0 ] || copy_ms=$((copy_ms * total / copied))
+facts="{$facts,\"copyMs\":$copy_ms,\"diskMs\":$disk_ms,\"startCpuMs\":$start_cpu_ms}"
+
+# --- 6. Start a server on the copy as file storage ---
 interruptible cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
   finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/control.log")\"}"
 # All work on the data volume ends here, because the program may delete the Job at any moment from now on.

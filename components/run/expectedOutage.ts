@@ -1,13 +1,41 @@
+import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
 import type { HookDelay } from "../cluster/postStartHook";
 
-/** The seconds that it takes to stop, start and unseal the server, regardless of the size of the store. */
-const BASE_SECONDS = 5;
-/** The number of entries that are copied, compared and written to the volume per second. */
-const ENTRIES_A_SECOND = 4_000;
+/** The seconds that Kubernetes needs to remove the old pod, start the containers of the new one, and route the Service to it. */
+const KUBERNETES_SECONDS = 3;
+/** What is assumed for a local disk if an earlier release has run the trial, which then has no times. */
+const UNTIMED = { seconds: 2, entriesPerSecond: 4_000 };
 /** About how many sequential round trips the outage contains, by what this machine has to do in it. */
 const ROUND_TRIPS = { watch: 0, unseal: 10, "run-job": 60 } as const;
 
-/** The seconds by which the user's pod and connection lengthen the outage. */
+/** What the trial migration has measured on the server's node (jobs/timedCopy.sh). */
+export interface TrialTimes {
+  /** The copy of all entries to Raft and back, and their hashing. */
+  readonly copyMs: number;
+  /** The writing of the Raft store to the volume, as calculated from a sample. */
+  readonly diskMs: number;
+  /** The CPU time of the server's first start on Raft. The elapsed time would include the wait for key holders. */
+  readonly startCpuMs: number;
+}
+
+export interface MeasuredStore {
+  readonly entries: number;
+  readonly times?: TrialTimes;
+}
+
+/** Returns what the journal knows about the file storage, or undefined before stage backup has counted its entries. */
+export function measuredStore(journal: readonly JournalEntry[]): MeasuredStore | undefined {
+  const entries = lastDone(journal, "file-copy")?.observed.entries;
+  if (entries === undefined || !(entries > 0)) return undefined;
+  const {
+    copyMs,
+    diskMs = 0,
+    startCpuMs = 0,
+  } = journal.findLast(isEntryOf(["trial", "trial-cutover"], "done"))?.observed ?? {};
+  return copyMs === undefined ? { entries } : { entries, times: { copyMs, diskMs, startCpuMs } };
+}
+
+/** How the user's pod and connection lengthen the outage. Times are in seconds. */
 export interface OutageDelays {
   /** The server's postStart hook. */
   readonly hook?: HookDelay;
@@ -15,20 +43,25 @@ export interface OutageDelays {
   readonly init?: number;
   /** The result of `distanceSeconds`. */
   readonly distance?: number;
+  /** The CPU limit of the server, in cores. The trial's server does not have it. */
+  readonly cpuLimit?: number;
 }
 
 /**
- * Estimates for how many seconds clients cannot write during the cutover of a file storage with this number
- * of entries. docs/performance.md compares the estimate with what `npm run bench` measured on 2 cores and a
- * local disk. A very large store or a network volume can take longer.
+ * Estimates for how many seconds clients cannot write during the cutover of a file storage. docs/performance.md compares
+ * the estimate with what `npm run bench` has measured.
  */
 export function expectedOutageSeconds(
-  entries: number,
-  { hook = 0, init = 0, distance = 0 }: OutageDelays = {},
+  { entries, times }: MeasuredStore,
+  { hook = 0, init = 0, distance = 0, cpuLimit = Infinity }: OutageDelays = {},
 ): number {
-  return Math.round(
-    BASE_SECONDS + entries / ENTRIES_A_SECOND + (hook === "unknown" ? 0 : hook) + init + distance,
-  );
+  // A hook that polls the server runs in the server's container, and takes half of its CPU limit.
+  const cores = Math.min(1, hook === 0 ? cpuLimit : cpuLimit / 2);
+  const work =
+    times === undefined
+      ? UNTIMED.seconds + entries / UNTIMED.entriesPerSecond
+      : (times.copyMs + times.diskMs + times.startCpuMs / cores) / 1000;
+  return Math.round(KUBERNETES_SECONDS + work + (hook === "unknown" ? 0 : hook) + init + distance);
 }
 
 /** Returns the seconds that the distance between this machine and the API server adds to the outage. */
@@ -37,9 +70,9 @@ export function distanceSeconds(roundTripMs: number, task: keyof typeof ROUND_TR
 }
 
 /**
- * Returns the estimate in words, such as "about 12 s (including 5 s in which your postStart hook sleeps)".
+ * Returns the estimate in words, such as "about 12 s (including 5 s in which your postStart hook sleeps) on your node".
  */
-export function describeExpectedOutage(entries: number, delays: OutageDelays): string {
+export function describeExpectedOutage(store: MeasuredStore, delays: OutageDelays): string {
   const { hook = 0, init = 0, distance = 0 } = delays;
   const sleep = hook === "unknown" ? 0 : Math.round(hook);
   const included = [
@@ -51,6 +84,7 @@ export function describeExpectedOutage(entries: number, delays: OutageDelays): s
     ...(included.length > 0 ? [`including ${included.join(" and ")}`] : []),
     ...(hook === "unknown" ? ["plus the time of your postStart hook"] : []),
   ];
-  const about = `about ${expectedOutageSeconds(entries, delays)} s`;
-  return notes.length === 0 ? about : `${about} (${notes.join(", ")})`;
+  const about = `about ${expectedOutageSeconds(store, delays)} s`;
+  const where = store.times === undefined ? "on a local disk" : "on your node";
+  return notes.length === 0 ? `${about} ${where}` : `${about} (${notes.join(", ")}) ${where}`;
 }

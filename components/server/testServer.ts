@@ -6,7 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { textAt, textsAt } from "../cluster/fields";
 import { MISSING_TOOL, ranOutOfMemory, throwUnlessSucceeded, type JobResult } from "../jobs/jobResult";
 import { removeOwnJob, runJob, type NodeJob } from "../jobs/nodeJob";
-import { configTrialJob, TRIAL } from "../jobs/stepJobs";
+import { configTrialJob, TRIAL, withLessMemory } from "../jobs/stepJobs";
 import { helperContainers, neededContainers } from "../jobs/trialContainers";
 import { trialServerPort, prefixedName, type TrialPod } from "../jobs/trialPod";
 import type { ServerConfig } from "../openbao/config/configBlocks";
@@ -183,7 +183,7 @@ export async function runTestServer<T>(
       next = end;
     } else if (job.memory === true && ranOutOfMemory(end)) {
       ctx.log(AGAIN_ON_DISK);
-      next = { ...copy, job: { ...job, memory: false } };
+      next = { ...copy, job: withLessMemory(job) };
     } else {
       refuseRejectedConfig(ctx, end);
       refuseFailed(ctx, end, copy);

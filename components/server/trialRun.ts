@@ -1,5 +1,5 @@
 import { migrateConfigs } from "../jobs/migrateConfigs";
-import { fitsMemory, trialJob } from "../jobs/stepJobs";
+import { FEWER_COLLECTIONS, fitsMemory, trialJob } from "../jobs/stepJobs";
 import { trialConfig } from "../openbao/config/loopbackConfig";
 import { repairMountTables } from "../openbao/mountTables";
 import type { UnsealKey } from "../openbao/keys/keySecret";
@@ -16,6 +16,8 @@ import type { Credential } from "../openbao/keys/concealed";
 import type { ConfigTrial } from "./configTrial";
 
 const KEEP_ALIVE_MS = 20_000;
+/** Above this size, the trial trades memory for time as the cutover does. Below it, the test server's memory matters more. */
+const MANY_ENTRIES = 10_000;
 
 type Read<T> = (bao: OpenBao, token: Credential) => Promise<T>;
 
@@ -91,6 +93,8 @@ async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>): Promise<
     port: pod.port,
     maxEntryBytes: maxEntryBytes(largestFile(entries)),
   };
+  const memory = fitsMemory(copied?.observed);
+  const isLarge = Number(copied?.observed.entries) > MANY_ENTRIES;
   const job = trialJob(input, {
     unsealMethod: pod.unsealMethod,
     trial,
@@ -110,8 +114,8 @@ async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>): Promise<
         rawStorage: false,
       }),
     },
-    env: { TRIAL_ADDRESS: `127.0.0.1:${server.port}` },
-    memory: fitsMemory(copied?.observed),
+    env: { TRIAL_ADDRESS: `127.0.0.1:${server.port}`, ...(memory && isLarge && FEWER_COLLECTIONS) },
+    memory,
     node: options.node,
   });
   return { name: "trial", job, ...pod, isDeletedEarly: true };

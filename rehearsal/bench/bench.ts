@@ -5,6 +5,9 @@ import { parseArgs } from "node:util";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
 import { readJournal, isEntryOf } from "../../components/cluster/journal";
 import { DEFAULT_PERFORMANCE_MULTIPLIER, raftClusterKeys } from "../../components/config/raftClusterConfig";
+import { statefulSetsPath } from "../../components/cluster/paths";
+import { statefulSetView } from "../../components/cluster/readWorkload";
+import { expectedOutageSeconds, measuredStore } from "../../components/run/expectedOutage";
 import { until } from "../../components/run/until";
 import { cacheDir } from "../tools/cache";
 import { kubeconfigPath, up } from "../cluster/cluster";
@@ -24,6 +27,7 @@ import { installCrds } from "../standins/crds/installCrds";
 import { startHelmController } from "../standins/helmController/start";
 import { ensureTools, toolPath } from "../tools/tools";
 import {
+  describeLongSteps,
   describeOutageBySteps,
   benchTable,
   describeCopyRate,
@@ -40,12 +44,12 @@ import { distantKubeconfig } from "../cluster/slowLink";
 import { roundTripProblem } from "../options/roundTrip";
 
 const USAGE = `npm run bench -- [--sizes 1000,10000,100000] [--runs N] [--same-store] [--beside CHECKOUT] [--openbao BINARY]
-  [--performance-multiplier N] [--only outage|migration] [--round-trip MS]
+  [--performance-multiplier N] [--only outage|migration] [--round-trip MS] [--cpu-limit MILLICORES]
 Measures the cutover on the throw-away cluster, once for each number of KV keys in --sizes. It reports the outage that a
 client sees and the copy rate, both for this program and for a manual migration (scale to 0, bao operator migrate, start,
 unseal, with OpenBao's default Raft timing). Then it measures the outage of a rollback that keeps every write.
 Finally it runs the default rehearsal, and reports how long its migration takes from the first preview to the end of land.
---only measures only the outage, or only the whole migration. --sizes, --same-store, --openbao and
+--only measures only the outage, or only the whole migration. --sizes, --same-store, --openbao, --cpu-limit and
   --performance-multiplier apply only to the outage.
 --runs (1 to 100, default 1) repeats the program's migration, each time on a new store, and reports the median.
 --same-store runs one complete migration, and then repeats only the steps from the stop to the unseal on the same store.
@@ -53,6 +57,7 @@ Finally it runs the default rehearsal, and reports how long its migration takes 
   It also runs the default rehearsal of that checkout once.
 --round-trip (0 to 1000, default 0) adds that many milliseconds between the program and the API server, as for a remote
   operator. The client and the manual migration are not delayed. To rehearse, --beside needs a version with this option.
+--cpu-limit (100 to 9999, default none) limits the CPU of the server and of the program's Jobs.
 --openbao is the version or the binary of another OpenBao.
 --performance-multiplier sets the config key performanceMultiplier (1 to 10, default 1; OpenBao's default is 5).`;
 const started = Date.now();
@@ -61,27 +66,8 @@ const started = Date.now();
  * values and therefore does not update the Ingress. It overwrites one secret, so that later runs do not get a larger store.
  */
 const LOAD_OPTIONS = { byIngress: false, intervalMs: 50, overwrites: true };
-/**
- * Helm values that make the server start quickly, as docs/performance.md advises: the unseal hook sleeps only
- * briefly, and Kubernetes does not change the owner of every file at each start.
- */
-const QUICK_START = {
-  server: {
-    postStart: ["/bin/sh", "-c", unsealOnce(0.1)],
-    statefulSet: {
-      securityContext: {
-        pod: {
-          runAsNonRoot: true,
-          runAsUser: 100,
-          runAsGroup: 1000,
-          fsGroup: 1000,
-          seccompProfile: { type: "RuntimeDefault" },
-          fsGroupChangePolicy: "OnRootMismatch",
-        },
-      },
-    },
-  },
-};
+/** The unseal hook sleeps only briefly, as docs/performance.md advises. */
+const QUICK_HOOK = ["/bin/sh", "-c", unsealOnce(0.1)];
 /** Timeout for the client's first acknowledged write after a migration. */
 const WRITE_SECONDS = 60;
 
@@ -105,7 +91,7 @@ interface BenchOptions {
   readonly roundTripMs: number;
   readonly openbao: OpenBaoBuild;
   /** Config values for the program's Pulumi stack. */
-  readonly config: { readonly performanceMultiplier: number };
+  readonly config: { readonly performanceMultiplier: number; readonly jobResources?: object };
 }
 
 /**
@@ -121,6 +107,7 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
       runs: { type: "string", default: "1" },
       "same-store": { type: "boolean", default: false },
       "round-trip": { type: "string", default: "0" },
+      "cpu-limit": { type: "string" },
       only: { type: "string" },
       beside: { type: "string" },
       openbao: { type: "string", default: OPENBAO_VERSION },
@@ -140,6 +127,10 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
     throw new Error(`--only ${JSON.stringify(values.only)}: expected outage or migration\n${USAGE}`);
   const distance = roundTripProblem(values["round-trip"]);
   if (distance !== undefined) throw new Error(`${distance}\n${USAGE}`);
+  const cpu = values["cpu-limit"];
+  if (cpu !== undefined && !/^[1-9]\d{2,3}$/.test(cpu))
+    throw new Error(`--cpu-limit ${JSON.stringify(cpu)}: expected 100 to 9999\n${USAGE}`);
+  const jobResources = cpu && { requests: { cpu: "10m" }, limits: { cpu: `${cpu}m` } };
   const multiplier = raftClusterKeys.performanceMultiplier.safeParse(
     Number(values["performance-multiplier"]),
   );
@@ -152,7 +143,7 @@ function parseBenchOptions(args: readonly string[]): BenchOptions {
       sameStore: values["same-store"],
       beside: values.beside === undefined ? undefined : resolveCheckout(values.beside),
       openbao: findOpenBao("--openbao", values.openbao, false),
-      config: { performanceMultiplier: multiplier.data },
+      config: { performanceMultiplier: multiplier.data, ...(jobResources && { jobResources }) },
     };
   throw new Error(
     `--performance-multiplier ${JSON.stringify(values["performance-multiplier"])}: expected 1 to 10\n${USAGE}`,
@@ -237,10 +228,22 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
     log(`${keys} keys by the other version: outage ${(otherResult.outageMs / 1000).toFixed(1)} s`);
     other.push(otherResult);
   }
+  const estimateSeconds = await readEstimate(kube);
   const rollbackMs = await measureRollback(kube, join(runDir, "back"), stack!);
-  const row = { keys, entries: program[0]!.entries, hand, program, other, rollbackMs };
+  const row = { keys, entries: program[0]!.entries, hand, program, other, rollbackMs, estimateSeconds };
   writeFileSync(join(runDir, "bench.json"), JSON.stringify(row), { mode: 0o600 });
   return row;
+}
+
+/** Returns the estimate that the program gave before the last cutover, when only stage backup had measured the store. */
+async function readEstimate(kube: KubeClient): Promise<number> {
+  const journal = (await readJournal(kube, SOURCE_NAMESPACE)).filter(({ step }) => step !== "trial-cutover");
+  const { hookDelay, cpuLimit } = statefulSetView(
+    await kube.get(`${statefulSetsPath(SOURCE_NAMESPACE)}/openbao`),
+  );
+  const store = measuredStore(journal)!;
+  log(`the trial's times: ${JSON.stringify(store.times)}`);
+  return expectedOutageSeconds(store, { hook: hookDelay, cpuLimit });
 }
 
 /**
@@ -268,7 +271,7 @@ async function measureRollback(kube: KubeClient, runDir: string, stack: PulumiSt
 async function reinstallSource(
   kube: KubeClient,
   keys: number,
-  { openbao, beside }: BenchOptions,
+  { openbao, beside, config }: BenchOptions,
 ): Promise<void> {
   await removeSource({ kube });
   await installSource({
@@ -277,7 +280,9 @@ async function reinstallSource(
     kube,
     openbao: openbao.version,
     forReleased: beside !== undefined,
-    values: QUICK_START,
+    values: {
+      server: { postStart: QUICK_HOOK, ...(config.jobResources && { resources: config.jobResources }) },
+    },
   });
 }
 
@@ -329,6 +334,7 @@ async function measureProgram(
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
   const carryFacts = journal.find(isEntryOf("carry", "done"))?.observed ?? {};
   const outage = longestOutage(loadLog);
+  log(`the run by step: ${describeLongSteps(journal)}`);
   log(`the outage by step: ${describeOutageBySteps(journal, outage)}`);
   // Scan for leaks only after the run. The continuous watches of the cluster tests would distort the
   // measurement.

@@ -1,4 +1,3 @@
-import { expectedOutageSeconds } from "../../components/run/expectedOutage";
 import { lastDone, type JournalEntry } from "../../components/cluster/journal";
 import type { Outage } from "../load/loadLog";
 
@@ -15,6 +14,8 @@ export interface BenchRow {
   readonly other?: readonly Measured[];
   /** Outage of a rollback that keeps all writes made on Raft (rollback mode keep-writes), in milliseconds. */
   readonly rollbackMs: number;
+  /** The program's own estimate of the outage. */
+  readonly estimateSeconds: number;
 }
 
 export interface Measured {
@@ -32,7 +33,7 @@ const GOAL_ENTRIES_PER_SECOND = 3_000;
  * migration.
  */
 export function outageGoal(keys: number): number {
-  return keys < 100_000 ? 0.22 : 0.2;
+  return keys < 100_000 ? 0.22 : 0.3;
 }
 
 /**
@@ -57,7 +58,7 @@ export function benchTable(rows: readonly BenchRow[]): string {
       seconds(row.hand.outageMs),
       formatRate(row, row.hand),
       formatOutages(row.program),
-      expectedOutageSeconds(row.entries),
+      row.estimateSeconds,
       formatRate(row, program),
       (program.outageMs / row.hand.outageMs).toFixed(2),
       outageGoal(row.keys),
@@ -125,5 +126,17 @@ export function describeOutageBySteps(journal: readonly JournalEntry[], outage: 
   const rest = outage.lengthMs - parts.reduce((sum, { ms }) => sum + ms, 0);
   return [...parts, { step: "the rest", ms: rest }]
     .map(({ step, ms }) => `${step} ${(ms / 1000).toFixed(1)} s`)
+    .join(", ");
+}
+
+/** Lists the steps that took at least two seconds, from their first action to their end. */
+export function describeLongSteps(journal: readonly JournalEntry[]): string {
+  return journal
+    .filter(({ beat }) => beat === "done")
+    .flatMap(({ step, time }) => {
+      const begun = journal.find((one) => one.step === step && one.beat === "act")?.time ?? time;
+      const ms = Date.parse(time) - Date.parse(begun);
+      return ms < 2000 ? [] : `${step} ${seconds(ms)} s`;
+    })
     .join(", ");
 }

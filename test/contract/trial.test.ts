@@ -65,7 +65,8 @@ describe("the trial with the real OpenBao", () => {
     });
     assert.equal(code, 0, lines.join("\n"));
     assert.deepEqual(found, SECRETS);
-    assert.ok(Number(result["copied"]) > 0);
+    for (const fact of ["copied", "copyMs", "startCpuMs"]) assert.ok(Number(result[fact]) > 0, fact);
+    assert.equal(typeof result["diskMs"], "number");
 
     const script = new JobScript("carry.sh", {}, repaired > 0 ? { TABLES: "repaired" } : {});
     const carried = script.carriesCopyOf(join(folder, "data"), options.bao);

@@ -92,6 +92,7 @@ export async function runTrial(
         "serve.sh",
         "fromRaft.sh",
         "tryConfig.sh",
+        "timedCopy.sh",
       ],
     }),
     quiet: quiet.join("\n"),

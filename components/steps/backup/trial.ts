@@ -35,6 +35,7 @@ import { pulumi as pulumiCommand, rollback } from "../../config/commands";
 import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
 import { windowFor } from "../../openbao/inventory/readWindow";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
+import type { TrialTimes } from "../../run/expectedOutage";
 import { NOTE } from "../../run/stepEvents";
 import { differsFromLiveServer, warnOfRestart, writeRestartNames } from "./liveDifferences";
 import { readRelease } from "../../release/releaseReader";
@@ -43,7 +44,7 @@ import { storeFacts } from "../../run/storeFacts";
 import { planConfigTrial, type ConfigTrial } from "../../server/configTrial";
 import { renderedText, rendersRaft } from "../../server/renderedConfig";
 
-interface TrialFacts extends OnNode, TestedStore, TrialComparison {
+interface TrialFacts extends OnNode, TestedStore, TrialComparison, TrialTimes {
   entries: number;
   /** How many mount tables had to be repaired. */
   repaired: number;

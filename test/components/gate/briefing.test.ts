@@ -76,6 +76,29 @@ describe("what stage says before its question", () => {
     );
   });
 
+  const TIMES = { copyMs: 20_000, diskMs: 6000, startCpuMs: 1000 };
+  for (const [cpu, seconds] of [
+    [undefined, 30],
+    ["4", 30],
+    ["100m", 39],
+  ] as const)
+    it(`estimates the outage from the trial's times, with the CPU limit ${cpu}`, async () => {
+      const fixture = withJournal(standaloneFixture(), [...UNTIL_BACKUP, ["trial", "done", TIMES]]);
+      const containers = [{ name: "openbao", resources: { limits: { cpu } } }];
+      fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
+      const text = await briefed(fixture, { stage: "cutover" });
+      assert.ok(text.includes(`Outage about ${seconds} s on your node`), text);
+    });
+
+  it("says that attaching a CSI volume can add to the outage", async () => {
+    const csi = { driver: "driver.longhorn.io" };
+    const fixture = beforeCutover().patch("/api/v1/persistentvolumes/pv-data-0", { spec: { csi } });
+    assert.match(
+      await briefed(fixture, { stage: "cutover" }),
+      /Not counted attaching the CSI volume again can add/,
+    );
+  });
+
   it("says that this machine must stay connected if the server's pod cannot copy the data", async () => {
     const [rolling, forbidden] = [beforeCutover(), beforeCutover()];
     rolling.kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } });

@@ -1,5 +1,5 @@
 import { lastDone } from "../../../cluster/journal";
-import { describeExpectedOutage, expectedOutageSeconds } from "../../../run/expectedOutage";
+import { describeExpectedOutage, expectedOutageSeconds, measuredStore } from "../../../run/expectedOutage";
 import {
   fail,
   failIfAny,
@@ -205,19 +205,18 @@ export const backupChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     observe:
-      "the number of entries in the file storage, as step file-copy counted them, the time that the server's init containers took, and the sleeps of its postStart hook",
+      "the times of the trial migration, the server's CPU limit, the time that its init containers took, and the sleeps of its postStart hook",
     judge: (state) => {
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       if (!state.path.fromFileStorage)
         return notApplicable("the outage is only estimated for a migration that copies file storage");
       return judgeObserved(state.journal, expected, (entries) => {
-        const copy = lastDone(entries, "file-copy");
-        const count = Number(copy?.observed.entries);
-        if (!(count > 0)) return notApplicable("stage backup has not counted the entries yet");
+        const store = measuredStore(entries);
+        if (store === undefined) return notApplicable("stage backup has not counted the entries yet");
         const delays = startDelays(state);
-        const seconds = expectedOutageSeconds(count, delays);
-        const found = `an outage of ${describeExpectedOutage(count, delays)} for ${count} entries, on a local disk`;
+        const seconds = expectedOutageSeconds(store, delays);
+        const found = `an outage of ${describeExpectedOutage(store, delays)} for ${store.entries} entries`;
         return seconds <= OUTAGE_SECONDS ? pass(found, expected) : fail(found, expected);
       });
     },

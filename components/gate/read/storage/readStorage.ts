@@ -52,12 +52,14 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
 export interface VolumeView {
   readonly name: string;
   readonly reclaimPolicy: string;
+  readonly isCsi?: true;
   readonly openEbs?: OpenEbsVolume;
 }
 
 export function volumeView(object: unknown, openEbs?: OpenEbsVolume): VolumeView {
   return {
     ...(openEbs && { openEbs }),
+    ...(textAt(object, "spec", "csi", "driver") !== undefined && { isCsi: true }),
     name: nameOf(object),
     reclaimPolicy: textAt(object, "spec", "persistentVolumeReclaimPolicy") ?? "",
   };

@@ -103,7 +103,7 @@ export const backupHazards: readonly PlantedHazard[] = [
     title: "a store whose copy keeps clients from writing for minutes (F23)",
     plant: ({ kube }) =>
       kube.put(JOURNAL, journalOf(["file-copy", "done", { entries: 1_000_000, bytes: 9 }])),
-    found: /about 255 s for 1000000 entries/,
+    found: /about 255 s on a local disk for 1000000 entries/,
   },
   {
     check: "velero-readable",
