@@ -11,6 +11,8 @@
 # 6. Log the result after "@facts", and start a server a third time, on the same copy as file storage. This is the
 #    control, with which the program compares the migrated copy. The program then deletes the Job.
 #
+# With ONLY_CONTROL=yes it skips 2 to 5, and leaves the marker files of the last trial as they are.
+#
 # The server must not affect anything outside the pod. It listens on loopback, and its storage lacks the
 # leases of secrets engines (which it would revoke at real databases), the audit devices, and the data of all
 # mounts except those that /job/quiet lists.
@@ -70,15 +72,28 @@ frozen_at=$(date +%s)
 copy_as links || copy_as files || finish "$EXIT_NO_SPACE" "$not_copied"
 remove_unfinished_writes "$KEEP/trial"
 
-# --- 2. Migrate the copy to Raft ---
 build_isolated_view "$COPY"
+
+# Logs the result $1, runs a server on the copy as file storage, and ends the script.
+serve_control() {
+  interruptible cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
+    finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/control.log")\"}"
+  # All work on the data volume ends here, because the program may delete the Job at any moment from now on.
+  rm -rf "$KEEP/trial"
+  echo "@facts $1"
+  serve 3
+  finish "$EXIT_OK" "$1"
+}
+[ "${ONLY_CONTROL:-}" != yes ] || serve_control "{\"frozenAt\":$frozen_at}"
+
+# --- 2. Migrate the copy to Raft ---
 started=$(date +%s)
 copy_to_raft
 copied_at=$(date +%s)
 
 # --- 3. Start a server twice on the migrated copy ---
 serve 1
-start_cpu_ms=$server_cpu_ms
+start_cpu_ms=${server_cpu_ms:-0}
 report_server_log
 serve 2
 report_server_log
@@ -127,10 +142,4 @@ hash_and_remove_copies
 facts="{$facts,\"copyMs\":$copy_ms,\"diskMs\":$disk_ms,\"startCpuMs\":$start_cpu_ms}"
 
 # --- 6. Start a server on the copy as file storage ---
-interruptible cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
-  finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/control.log")\"}"
-# All work on the data volume ends here, because the program may delete the Job at any moment from now on.
-rm -rf "$KEEP/trial"
-echo "@facts $facts"
-serve 3
-finish "$EXIT_OK" "$facts"
+serve_control "$facts"

@@ -72,13 +72,27 @@ export async function runTrialMigration<T>(
   return { facts: { ...facts, repaired, opener: recordedMethod, store, terms, version }, ...read };
 }
 
+/** Starts only the control, in order to read the present content without burdening the real server. It needs the unseal key. */
+export async function readControl<T>(
+  ctx: StepContext,
+  options: Omit<TrialOptions<T>, "needsControl">,
+): Promise<{ readonly facts: Facts<"trial">; readonly found: T }> {
+  const { job, ...copy } = await planCopy(ctx, options);
+  const env = { ...job.env, ONLY_CONTROL: "yes" };
+  return runTestServer(ctx, { ...copy, job: { ...job, env } }, async ({ pod, bao, waitForLogLine }) => {
+    await waitForLogLine("@start 3", ctx.input.copyTimeoutSeconds);
+    await unsealTestServer(ctx, pod, () => provenKey(ctx), copy.port);
+    return options.read(bao, await ctx.token());
+  });
+}
+
 /** Waits for other work, and meanwhile polls the test server, because the Job stops a server that gets no requests. */
 async function keepingAlive<T>({ bao }: RunningCopy, work: Promise<T>): Promise<T> {
   const timer = setInterval(() => void sealStatusIfUp(bao).catch(() => undefined), KEEP_ALIVE_MS);
   return work.finally(() => clearInterval(timer));
 }
 
-async function planCopy<T>(ctx: StepContext, options: TrialOptions<T>): Promise<Copy> {
+async function planCopy<T>(ctx: StepContext, options: Omit<TrialOptions<T>, "needsControl">): Promise<Copy> {
   const { input } = ctx;
   const { release } = input;
   const [{ source, trial, ...pod }, entries, copied] = await Promise.all([

@@ -31,6 +31,12 @@ export interface InventoryOptions {
    * values with. Such an inventory must not be saved. @default false
    */
   readonly addedByName?: boolean;
+  /**
+   * An earlier inventory of the same store. A version of a KV v2 secret never changes, so its digest is taken from there.
+   * The result can only be the baseline of a later comparison, because it does not show that those versions are readable.
+   * @default every version is read
+   */
+  readonly versionsFrom?: Inventory | undefined;
   /** Called with the number of entries read so far, after every 100 entries and at the end. */
   readonly progress?: (done: number) => void;
   readonly pacing?: Pacing;
@@ -54,7 +60,20 @@ export async function takeInventory(
   const probes = options.before && probesOf(options.before);
   // Digests can only be compared within one format, and an earlier release may have stored the earlier inventory.
   const format = options.before === undefined ? 2 : options.before.format;
-  const walk = new InventoryWalk(reader, digester, collector, tasks, probes, valuesToRead(options), format);
+  const { versionsFrom } = options;
+  const known = new Map(
+    versionsFrom?.keyId === digester.keyId() ? versionsFrom.entries.map((one) => [one.name, one]) : [],
+  );
+  const walk = new InventoryWalk(
+    reader,
+    digester,
+    collector,
+    tasks,
+    probes,
+    valuesToRead(options),
+    format,
+    known,
+  );
   tasks.push(() => readNamespace(walk));
   await tasks.drain(reader.window);
   const inventory: Inventory = { ...(format && { format }), ...collector.inventory() };

@@ -32,18 +32,26 @@ export class InventoryWalk {
     readonly probesBefore: ReadonlyMap<string, TransitProbe> | undefined,
     readonly values: ValuesToRead,
     readonly format: Inventory["format"],
+    /** The entries of `versionsFrom`, by name. */
+    private readonly known: ReadonlyMap<string, EntryNote>,
     /** The namespace's path with a trailing slash, or "" for the root namespace. */
     readonly namespace = "",
   ) {}
 
   into(namespace: string): InventoryWalk {
     const path = namespace === "" || namespace.endsWith("/") ? namespace : `${namespace}/`;
-    const { reader, digester, collector, tasks, probesBefore, values, format } = this;
-    return new InventoryWalk(reader, digester, collector, tasks, probesBefore, values, format, path);
+    const { reader, digester, collector, tasks, probesBefore, values, format, known } = this;
+    return new InventoryWalk(reader, digester, collector, tasks, probesBefore, values, format, known, path);
   }
 
   readsValueOf(secret: Place): boolean {
     return typeof this.values === "string" ? this.values === "all" : this.values.has(this.nameOf(secret));
+  }
+
+  /** Returns the known digests of a KV v2 secret. A secret that was deleted and created again has another creation time. */
+  knownDigests(secret: Place, created: unknown): readonly string[] {
+    const entry = this.known.get(this.nameOf(secret));
+    return entry?.created !== undefined && entry.created === created ? entry.digests : [];
   }
 
   later(task: Task): void {

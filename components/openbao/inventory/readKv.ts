@@ -112,8 +112,11 @@ async function readVersions(
     .filter((n) => /^\d+$/.test(n))
     .sort((a, b) => Number(a) - Number(b));
   const digests = [`c:${walk.digestAt(place, "c", without(metadata, DERIVED_FIELDS))}`];
+  const known = new Map(walk.knownDigests(place, created).map((one) => [one.split(":l:")[0], one]));
   for (const n of numbers) {
-    const digest = await versionDigest(walk, place, n, objectIn(versions, n));
+    const flags = objectIn(versions, n);
+    const isUnchanged = known.has(n) && flags["destroyed"] !== true && !flags["deletion_time"];
+    const digest = isUnchanged ? known.get(n) : await versionDigest(walk, place, n, flags);
     if (digest === undefined && tries > 1) return readVersions(walk, place, {}, tries - 1, updated);
     // A secret that changes faster than it can be read is not damaged, so only its name is recorded.
     if (digest === undefined && (updated !== lastUpdate || walk.isRecent(updated)))

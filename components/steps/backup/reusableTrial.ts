@@ -3,9 +3,9 @@
 // A trial counts only while the root key, the keyring, the mount tables of all namespaces, the OpenBao
 // version, the unseal method, the server's config and its pod template are unchanged. Step key-proof-cutover
 // has just read the first four from the store. The rest depends on who unseals:
-// - Key holders would have to unseal a new copy twice, so their trial counts at any age and size.
+// - Key holders would have to unseal a new copy twice, so their trial counts at any age.
 // - With auto-unseal a trial never counts, because only a trial shows that the seal's key is still there.
-// - If this program has the key, a trial counts for an hour, and only on a small store.
+// - If this program has the key, a trial counts for an hour.
 import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
 import { sourceStorage } from "../../openbao/config/serverConfig";
 import { Digester } from "../../openbao/inventory/digester";
@@ -19,7 +19,7 @@ const TRIALS = ["trial", "trial-cutover"] as const;
 const SAME = ["store", "mounts", "version"] as const;
 const MAX_AGE_MS = 3_600_000;
 /**
- * The limits of a small store. Without a trial the secrets are read from the live server, which keeps each of
+ * The limits of a small store. Without a trial its secrets are read from the live server, which keeps each of
  * them in its cache. A large store could make that server run out of memory.
  */
 const MAX_ENTRIES = 10_000;
@@ -61,11 +61,7 @@ export async function reusableTrial(
     return hasChanged ? undefined : tried;
   }
   const isSameSetup = setup !== undefined && tried.setup === setup;
-  return tried.opener === undefined &&
-    isSameSetup &&
-    last.time < proof.time &&
-    isRecent(last) &&
-    isSmall(entries)
+  return tried.opener === undefined && isSameSetup && last.time < proof.time && isRecent(last)
     ? tried
     : undefined;
 }
@@ -88,7 +84,7 @@ function isRecent({ time }: Pick<JournalEntry, "time">): boolean {
   return Math.abs(Date.now() - Date.parse(time)) < MAX_AGE_MS;
 }
 
-function isSmall(entries: readonly JournalEntry[]): boolean {
+export function isSmall(entries: readonly JournalEntry[]): boolean {
   const listed =
     entries.findLast(isEntryOf(["inventory-backup", "inventory-cutover"], "done"))?.observed.entries ??
     Infinity;

@@ -6,10 +6,15 @@
 // on that copy, and showed the same content as the same copy on file storage. Key holders only have to unseal that
 // control if the migrated copy differs from the live server. The inventory has digests of the secrets that were read
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the
-// digests come from the live server instead.
+// digests come from the live server instead, or for a large store from a new control.
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
 import { damagedItems, describeDifferences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
-import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory";
+import {
+  compareInventory,
+  differenceNames,
+  type CompareOptions,
+  type Difference,
+} from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { takeInventory, isSecret, withoutSelfMade } from "../../openbao/inventory/inventory";
 import { inventoryKey, loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
@@ -23,13 +28,13 @@ import {
   type Observation,
 } from "../../run/step";
 import { nodeAtStop } from "../../server/serverPods";
-import { runTrialMigration } from "../../server/trialRun";
+import { readControl, runTrialMigration, type TrialOptions } from "../../server/trialRun";
 import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict";
 import { takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
-import { reusableTrial, setupDigest } from "./reusableTrial";
+import { isSmall, reusableTrial, setupDigest } from "./reusableTrial";
 import { amount } from "../../cluster/text";
 import { pulumi as pulumiCommand, rollback } from "../../config/commands";
 import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
@@ -98,7 +103,10 @@ export const trial: Step<"trial", Facts<"trial">> = {
       [],
       NOTE,
     );
-    if (isRunning) await readSecrets(ctx);
+    // A control would cost the key holders an unseal round.
+    const usesControl = isRunning && earlier.opener === undefined && !isSmall(await ctx.journal.entries());
+    const fromControl = usesControl ? await readSecretsFromControl(ctx) : {};
+    if (isRunning && !usesControl) await readSecrets(ctx);
     // The counts are left out, because this step has compared nothing.
     const {
       compared: _c,
@@ -109,7 +117,7 @@ export const trial: Step<"trial", Facts<"trial">> = {
       changedByRestart: _r,
       ...kept
     } = earlier;
-    return { ...kept, reused: true };
+    return { ...kept, ...fromControl, reused: true };
   },
 
   verify: verifiedByAct,
@@ -138,31 +146,67 @@ async function readSecrets(ctx: StepContext): Promise<void> {
   await saveInventory(ctx.kube, ctx.input.namespace, label, withValues(before, read));
 }
 
+/** Like `readSecrets`, but reads a copy on file storage, and there only what may have changed since the last trial. */
+async function readSecretsFromControl(ctx: StepContext): Promise<Facts<"trial">> {
+  const { kube, input } = ctx;
+  const { before, label } = await loadLiveInventory(ctx);
+  const { options, allowed } = await planReading(
+    ctx,
+    before,
+    await loadInventory(kube, input.namespace, "backup"),
+  );
+  const { facts, found } = await readControl(ctx, options);
+  const changedByRestart = await warnOfRestart(ctx, before, found, allowed);
+  const values = withoutRecentCreationTimes(found, facts.frozenAt ?? 0);
+  await saveInventory(kube, input.namespace, label, withValues(before, values));
+  return { changedByRestart };
+}
+
+interface Reading {
+  readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read">;
+  /** The differences between a copy and the live server that are no fault. */
+  readonly allowed: CompareOptions;
+  /** The mounts whose data a copy lacks. */
+  readonly omitted: readonly string[];
+}
+
+/** Decides what a copy of the running server contains, and how it is read. */
+async function planReading(ctx: StepContext, before: Inventory, versionsFrom?: Inventory): Promise<Reading> {
+  const { kube, input } = ctx;
+  const [token, hmacKey, { pod0 }] = await Promise.all([
+    ctx.token(),
+    inventoryKey(kube, input.namespace),
+    readServerState(ctx),
+  ]);
+  const mounts = await mountsOfCopy(ctx.bao(`${input.release}-0`), token);
+  return {
+    options: {
+      quiet: mounts.quiet,
+      node: pod0?.spec?.nodeName,
+      read: async (bao) =>
+        takeInventory(bao, token, {
+          hmacKey,
+          before,
+          versionsFrom,
+          window: await windowFor(kube, input.namespace, bao.where),
+        }),
+    },
+    allowed: { volatile: [...input.volatile, ...mounts.asleep, ...NOT_ON_COPIES], accepted: input.accepted },
+    omitted: mounts.described,
+  };
+}
+
 /** Runs the trial migration while the live server is running, and judges the migrated copy. */
 async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
-  const [token, hmacKey, { pod0 }, raftConfig] = await Promise.all([
-    ctx.token(),
-    inventoryKey(kube, input.namespace),
-    readServerState(ctx),
+  const [{ options, allowed, omitted }, raftConfig] = await Promise.all([
+    planReading(ctx, before),
     expectedRaftConfig(ctx),
   ]);
-  const mounts = await mountsOfCopy(ctx.bao(`${input.release}-0`), token);
-  const allowed = {
-    volatile: [...input.volatile, ...mounts.asleep, ...NOT_ON_COPIES],
-    accepted: input.accepted,
-  };
   const { facts, migrated, control } = await runTrialMigration<Inventory>(ctx, {
-    quiet: mounts.quiet,
+    ...options,
     raftConfig,
-    node: pod0?.spec?.nodeName,
-    read: async (bao) =>
-      takeInventory(bao, token, {
-        hmacKey,
-        before,
-        window: await windowFor(kube, input.namespace, bao.where),
-      }),
     needsControl: async (copy, unsealMethod) =>
       unsealMethod !== "people" || differsFromLiveServer(ctx, before, copy, allowed),
   });
@@ -176,7 +220,7 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     byNameOnly,
     excused: excused.length,
     entriesNotCompared: notCompared.entries.length,
-    ...mountsNotCompared([...notCompared.mounts, ...mounts.described]),
+    ...mountsNotCompared([...notCompared.mounts, ...omitted]),
   };
   concludeComparison(ctx, counts, { basis: ON_TRIAL_COPY, judge: () => refuseChanged(damaged) });
   const changedByRestart = control && (await warnOfRestart(ctx, before, control, allowed));

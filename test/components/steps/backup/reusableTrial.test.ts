@@ -40,6 +40,7 @@ async function counts(given: Case): Promise<boolean> {
 describe("the last trial (F23)", () => {
   const COUNTS: Record<string, Case> = {
     "on the same small store within an hour": { minutesLater: 59 },
+    "on a large store within an hour": { entries: 10_001, bytes: 33 * 1024 ** 2 },
     "with key holders at any age and size": { ...PEOPLE, minutesLater: 6000, entries: 100_000 },
     "with key holders if an earlier release ran it": {
       ...PEOPLE,
@@ -58,8 +59,6 @@ describe("the last trial (F23)", () => {
     "auto-unseal": { trial: { opener: "itself" }, proof: { opener: "itself" } },
     "an earlier release's entry": { trial: { store: undefined, version: undefined, setup: undefined } },
     "more than an hour": { minutesLater: 61 },
-    "many entries": { entries: 10_001 },
-    "many bytes": { bytes: 33 * 1024 ** 2 },
   };
   for (const [when, given] of Object.entries(COUNTS))
     it(`counts ${when}`, async () => assert.equal(await counts(given), true));

@@ -164,6 +164,28 @@ describe("the trial of stage cutover", () => {
     const whole = await takeInventory(new ModelOpenBao(live), "token", { hmacKey });
     assert.equal((await loadInventory(kube, "openbao", "cutover"))?.digest, whole.digest);
   });
+
+  for (const [what, entries, bytes] of [
+    ["entries", 10_001, 1],
+    ["bytes", 1, 33 * 1024 ** 2],
+  ] as const)
+    it(`reads a store with many ${what} from a control, and not from the live server`, async () => {
+      const { fixture, kube, raft: firstStart, before, jobs, ends, run } = await listed();
+      const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
+      await fixture.done("key-proof", proof);
+      await fixture.done("trial", { ...(await run()), mounts: "m" });
+      await saveInventory(kube, "openbao", "cutover", before);
+      await fixture.done("file-copy", { bytes });
+      await fixture.done("inventory-cutover", { entries });
+      await fixture.done("key-proof-cutover", { ...proof, mounts: "m" });
+      ends.log = () => "@facts {}\n@start 3\n@result 0 {}";
+      firstStart.kv1["top"] = { n: "written after stage backup" };
+      assert.equal((await run({ step: "trial-cutover" })).reused, true);
+      assert.match(JSON.stringify(jobs[1]?.spec?.template.spec), /"ONLY_CONTROL","value":"yes"/);
+      const hmacKey = await inventoryKey(kube, "openbao");
+      const whole = await takeInventory(new ModelOpenBao(firstStart), "token", { hmacKey });
+      assert.equal((await loadInventory(kube, "openbao", "cutover"))?.digest, whole.digest);
+    });
 });
 
 describe("a trial under a memory limit (F59)", () => {
