@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
-import { OUR_LABELS } from "../../components/cluster/fieldOwners";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { raftLayer } from "../../components/release/values/raftLayer";
 import { valuesRecord } from "../../components/release/values/originalValues";
@@ -79,13 +78,7 @@ const further: Readonly<Record<string, Make>> = {
     await fixture.done("resume");
     return fixture.done("compare-verify", { lost: 0, regressed: 0 });
   },
-  /** Landed, with a Job left. */
-  finishedJob: (fixture) => {
-    if (fixture.context.input.step !== "ending") return fixture;
-    const status = { conditions: [{ type: "Complete", status: "True" }] };
-    fixture.kube.put(`${JOBS}/left`, { metadata: { name: "left", labels: OUR_LABELS }, status });
-    return fixture.done("resume");
-  },
+  beforeEnding: (fixture) => (fixture.context.input.step === "ending" ? fixture.done("resume") : fixture),
   /** Landed, with a pod that has copied the data. */
   copiedInPod: (fixture) => {
     if (fixture.context.input.step !== "hand-back") return fixture;

@@ -20,6 +20,7 @@ const ELSEWHERE = [
   "talos-firewall",
 ];
 const ONLY_LOOK = [
+  "ending",
   "ask-replicas",
   "compare-cutover",
   "compare-restarted",
