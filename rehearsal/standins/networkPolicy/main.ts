@@ -15,6 +15,7 @@ import { ApiServer } from "./apiServer";
 import { EarlyAddresses } from "./earlyAddresses";
 import { Enforcer } from "./enforcer";
 import { FollowedList } from "./followedList";
+import { LatePods } from "./latePods";
 import { requiredEnv } from "./requiredEnv";
 import { rulesetFor } from "./rulesetFor";
 import { runFollower } from "./runFollower";
@@ -52,12 +53,13 @@ async function main(): Promise<void> {
   const namespaces = new FollowedList<V1Namespace>(api, "/api/v1/namespaces");
   const policies = new FollowedList<V1NetworkPolicy>(api, "/apis/networking.k8s.io/v1/networkpolicies");
   const early = new EarlyAddresses(process.env["REHEARSAL_CNI_RESULTS"] ?? "/var/lib/cni/results");
+  const late = new LatePods();
 
   const enforceOn = async (enforcer: Enforcer): Promise<boolean> => {
     const began = Date.now();
     const ruleset = rulesetFor(
       enforcer.node,
-      withAddresses(pods.items(), early.byUid()),
+      withAddresses(late.filterDue(pods.items(), namespaces.items()), early.byUid()),
       namespaces.items(),
       policies.items(),
     );
@@ -78,7 +80,7 @@ async function main(): Promise<void> {
     }
   };
   await runFollower({
-    sources: [pods, namespaces, policies, early],
+    sources: [pods, namespaces, policies, early, late],
     readyFile: requiredEnv("REHEARSAL_READY_FILE"),
     reconcile: async () => (await Promise.all(enforcers.map(enforceOn))).every(Boolean),
   });
