@@ -235,6 +235,11 @@ function isClusterPort(port: unknown): boolean {
   return numberAt(port, "containerPort") === 8201 && (textAt(port, "protocol") ?? "TCP") === "TCP";
 }
 
+/** Returns the server's SELinux level. The container's seLinuxOptions replace those of its pod as a whole. */
+export function seLinuxLevelOf({ pod, container }: StatefulSetView["securityContext"]): string | undefined {
+  return textAt(container["seLinuxOptions"] ?? pod["seLinuxOptions"], "level") || undefined;
+}
+
 function securityContextOf(owner: unknown): Record<string, unknown> {
   const context = at(owner, "securityContext");
   return isMap(context) ? structuredClone(context) : {};
@@ -299,6 +304,7 @@ export interface PodView {
   /** For how many seconds the pod's init containers ran, without those of the copy. */
   readonly initSeconds: number;
   readonly image: string;
+  readonly seLinuxLevel?: string | undefined;
   /** The names of the pod's volumes that are not deleted with it. */
   readonly lastingVolumes: readonly string[];
   readonly setsNodeId: boolean;
@@ -337,6 +343,10 @@ export function podView(object: unknown, release: string): PodView | undefined {
     ...(copy !== undefined && { copy }),
     initSeconds: initSeconds(object),
     image: textAt(server, "image") ?? "",
+    seLinuxLevel: seLinuxLevelOf({
+      pod: securityContextOf(at(object, "spec")),
+      container: securityContextOf(server),
+    }),
     lastingVolumes: listAt(object, "spec", "volumes")
       .filter((volume) => (at(volume, "emptyDir") ?? at(volume, "ephemeral")) === undefined)
       .map((volume) => textAt(volume, "name") ?? ""),

@@ -34,11 +34,12 @@ export function wholeSecurityContext(
   config: MigrationConfig,
   state: ClusterState | undefined,
   added: Readonly<Record<string, unknown>>,
+  part: "pod" | "container" = "pod",
 ): RemedyPart[] {
   const why = "A security context in the Helm values replaces the chart's default, so";
   const present = state && valueOr(state.statefulSet, undefined)?.securityContext;
   if (present === undefined) return [`${why} repeat every field that the StatefulSet has now.`];
-  const securityContext = { ...present, pod: merged(present.pod, added) };
+  const securityContext = { ...present, [part]: merged(present[part], added) };
   // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
   const text = stringify({ statefulSet: { securityContext } }, { version: "1.1", lineWidth: 0 });
   return [

@@ -22,11 +22,15 @@ export const CONTAINER_SECURITY: V1SecurityContext = {
  */
 export function podSecurity(template?: V1PodSpec, server?: V1Container): V1PodSecurityContext {
   const { runAsUser, runAsGroup } = fileOwner(template, server);
-  const { runAsNonRoot = true } = { ...template?.securityContext, ...server?.securityContext };
+  const { runAsNonRoot = true, seLinuxOptions } = {
+    ...template?.securityContext,
+    ...server?.securityContext,
+  };
   return {
     ...template?.securityContext,
     ...(runAsUser !== undefined && { runAsUser }),
     ...(runAsGroup !== undefined && { runAsGroup }),
+    ...(seLinuxOptions !== undefined && { seLinuxOptions }),
     runAsNonRoot: runAsUser === undefined ? runAsNonRoot : runAsUser !== 0,
     seccompProfile: { type: "RuntimeDefault" },
   };

@@ -1,55 +1,115 @@
-import { fail, notApplicable, pass, judgeExisting, shortList, type Check } from "../check";
+import { fail, notApplicable, pass, judgeExisting, shortList, type Check, type Judgement } from "../check";
 import { valueOr } from "../../read/observed";
 import { waive } from "../../waivers";
 import { applyValues, restartServer } from "../remedyParts";
 import { wholeSecurityContext } from "../../valuesRemedy";
-import { textAt } from "../../../cluster/fields";
+import { fittingNodes } from "../../../cluster/nodeFit";
+import { seLinuxLevelOf } from "../../../cluster/readWorkload";
+import type { MigrationConfig } from "../../../config/configSchema";
+import type { RemedyPart } from "../../../config/remedy";
+import { isDataMigrated, migrationHasBegun, pod0 } from "../../progress";
+import type { ClusterState } from "../../read/clusterState";
 
 /**
  * Matches operating systems on which SELinux may be enforcing. OpenShift's are excluded, because it gives all pods of
  * a namespace the same SELinux level. Fedora CoreOS is not, because other distributions run on it, too.
  */
 const SELINUX: readonly RegExp[] = [
-  /(?:Red Hat|CentOS)(?!.*CoreOS)|Fedora|Rocky|AlmaLinux|Oracle Linux|Euler|Amazon Linux|Bottlerocket/i,
+  /(?:Red Hat|CentOS)(?!.*CoreOS)|Fedora|Rocky|AlmaLinux|Oracle Linux|Euler|Amazon Linux/i,
   // SUSE's transactional systems have long used SELinux, and the others do from version 16 on.
   /(?:SUSE|\bSLE?\b).*Micro|Tumbleweed|Slowroll|(?:Leap|SUSE Linux Enterprise Server|SLES) (?:1[6-9]|[23]\d)\b/i,
 ];
 
-const LEVEL = "s0:c123,c456";
+/** Bottlerocket always enforces SELinux. EKS Auto Mode runs it, too. */
+const ALWAYS_ENFORCING: readonly RegExp[] = [/Bottlerocket/i];
+
+/** The container runtime gives each pod two random categories, so no other pod gets a level with three. */
+const LEVEL = "s0:c123,c456,c789";
+
+const SHARED = {
+  hazard: {
+    ids: ["F22", "F36"],
+    loss: "a Job that mounts the server's volume gets a different SELinux level. The container runtime then relabels the volume, and the running server can no longer open its files",
+  },
+  waivable: true,
+};
 
 /** Checks that SELinux will not lock the running server out of a volume that a Job also mounts. */
 export const seLinuxChecks: readonly Check[] = [
   // See Kubernetes, Configure a Security Context: relabelling of volumes.
   {
+    ...SHARED,
     id: "selinux-level",
     stage: "backup",
-    hazard: {
-      ids: ["F22", "F36"],
-      loss: "a Job that mounts the server's volume gets a different SELinux level. The container runtime then relabels the volume, and the running server can no longer open its files",
-    },
     severity: "warn",
-    waivable: true,
-    observe: "the nodes' operating systems, and seLinuxOptions.level in the StatefulSet's template",
-    judge: ({ nodes, statefulSet, namespace }) => {
-      const expected = "one seLinuxOptions.level for the server and the Jobs on its volumes";
-      return judgeExisting(statefulSet, "the StatefulSet", expected, ({ securityContext }) => {
-        const seLinuxLevel = textAt(securityContext.pod, "seLinuxOptions", "level");
-        if (seLinuxLevel !== undefined) return pass(`level ${seLinuxLevel}`, expected);
-        if (valueOr(namespace, undefined)?.assignsSeLinuxLevel === true)
-          return notApplicable("OpenShift gives all pods of the namespace the same level");
-        const systems = new Set(valueOr(nodes, []).map(({ osImage }) => osImage));
-        const enforcing = [...systems].filter((one) => SELINUX.some((pattern) => pattern.test(one)));
-        if (enforcing.length === 0) return notApplicable("no node is known to enforce SELinux");
-        return fail(`the pods have no seLinuxOptions.level, and nodes run ${shortList(enforcing)}`, expected);
-      });
-    },
+    observe: "seLinuxOptions.level of the server's pod and its template, if its nodes may enforce SELinux",
+    judge: (state, config) => judgeLevel(state, config, SELINUX),
     remedy: (config, now, state) => [
-      `Set server.statefulSet.securityContext.pod.seLinuxOptions.level, for example to ${LEVEL}.`,
-      ...wholeSecurityContext(config, state, { seLinuxOptions: { level: LEVEL } }),
-      applyValues(config),
-      ...restartServer(config, state),
+      ...shareLevel(config, state),
       "If SELinux is disabled or permissive on the nodes, waive this check instead:",
       waive("selinux-level", "SELinux is not enforcing", config, now),
     ],
   },
+  // See bottlerocket#2417.
+  {
+    ...SHARED,
+    id: "selinux-enforced",
+    stage: "every",
+    severity: "block",
+    observe: "seLinuxOptions.level of the server's pod and its template, if its nodes run Bottlerocket",
+    judge: (state, config) =>
+      migrationHasBegun(state) || (state.path.fromFileStorage && isDataMigrated(state))
+        ? notApplicable("the cutover has begun")
+        : judgeLevel(state, config, ALWAYS_ENFORCING),
+    remedy: (config, now, state) => [
+      ...shareLevel(config, state),
+      "If the server's volumes are of a kind that is never relabelled, such as NFS, waive this check instead:",
+      waive("selinux-enforced", "The volumes are not relabelled", config, now),
+    ],
+  },
 ];
+
+/** The Jobs get the level of the template, which the running pod has only if it was created from that template. */
+function judgeLevel(
+  state: ClusterState,
+  { replicas }: MigrationConfig,
+  systems: readonly RegExp[],
+): Judgement {
+  const expected = "one seLinuxOptions.level for the server and the Jobs on its volumes";
+  return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) => {
+    if (valueOr(state.namespace, undefined)?.assignsSeLinuxLevel === true)
+      return notApplicable("OpenShift gives all pods of the namespace the same level");
+    const pod = pod0(state);
+    const enforcing = valueOr(state.nodes, []).filter(({ osImage }) =>
+      systems.some((one) => one.test(osImage)),
+    );
+    const own = enforcing.filter(({ name }) => name === pod?.node);
+    // Jobs also mount the volumes of the followers.
+    const used = [...own, ...(replicas > 1 || pod === undefined ? fittingNodes(set, enforcing) : [])];
+    if (used.length === 0) return notApplicable("no node of the servers runs such a system");
+    const where = `nodes run ${shortList([...new Set(used.map(({ osImage }) => osImage))])}`;
+    const level = seLinuxLevelOf(set.securityContext);
+    if (level === undefined) return fail(`the pods have no seLinuxOptions.level, and ${where}`, expected);
+    return own.length > 0 && pod?.seLinuxLevel !== level
+      ? fail(
+          `the running pod lacks the seLinuxOptions.level ${level} of its template, and ${where}`,
+          expected,
+        )
+      : pass(`level ${level}`, expected);
+  });
+}
+
+function shareLevel(config: MigrationConfig, state: ClusterState | undefined): RemedyPart[] {
+  const present = state && valueOr(state.statefulSet, undefined)?.securityContext;
+  if (present !== undefined && seLinuxLevelOf(present) !== undefined)
+    return ["Keep the level in the Helm values.", ...restartServer(config, state)];
+  const part = present?.container["seLinuxOptions"] === undefined ? "pod" : "container";
+  return [
+    part === "pod"
+      ? `Set server.statefulSet.securityContext.pod.seLinuxOptions.level, for example to ${LEVEL}.`
+      : `Add a level to the seLinuxOptions of the server's container, for example ${LEVEL}.`,
+    ...wholeSecurityContext(config, state, { seLinuxOptions: { level: LEVEL } }, part),
+    applyValues(config),
+    ...restartServer(config, state),
+  ];
+}

@@ -84,6 +84,7 @@ export const baseHazards: readonly PlantedHazard[] = [
       "probe-pods-admitted",
       "raft-leftovers",
       "restart-controller",
+      "selinux-enforced",
       "selinux-level",
       "shared-claims",
       "source-unsealed",

@@ -1,6 +1,15 @@
 import assert from "node:assert/strict";
-import { NS, standaloneFixture } from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gateRow";
+import { podSecurity } from "../../../../../components/jobs/podSecurity";
+import { template } from "../planted/hazardParts";
+import {
+  configOf,
+  NS,
+  raftFixtureAfter,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
+import { gateFindings, gateRow } from "../../../../support/gateRow";
 
 async function outcomeOn(osImage: string, annotations: object = {}): Promise<string> {
   const fixture = standaloneFixture().patch(NS, { metadata: { annotations } });
@@ -33,4 +42,46 @@ describe("check selinux-level (F22)", () => {
 
   it("does not apply where OpenShift assigns the level, whatever the nodes run", async () =>
     assert.equal(await outcomeOn("Fedora CoreOS 39", { "openshift.io/sa.scc.mcs": "s0:c26,c5" }), "NONE"));
+});
+
+// See bottlerocket#2417, and its packages/selinux-policy/mcs.cil: a process needs all categories of a file.
+describe("check selinux-enforced (F22)", () => {
+  const securityContext = { seLinuxOptions: { level: "s0:c1,c2,c3" } };
+  const onBottlerocket = (node = 0, fixture = standaloneFixture()) =>
+    fixture.patch(`/api/v1/nodes/node-${node}`, {
+      status: { nodeInfo: { osImage: "Bottlerocket OS 1.16.1" } },
+    });
+  const outcome = async (fixture: GateFixture, values = {}) =>
+    (await gateRow(fixture, "selinux-enforced", { stage: "backup", ...values })).outcome;
+
+  it("stops the run until the running pod has the level, too", async () => {
+    const fixture = onBottlerocket();
+    assert.equal(await outcome(fixture), "FAIL");
+    assert.equal(await outcome(fixture.patch(STATEFUL_SET, template({ securityContext }))), "FAIL");
+    assert.match(await gateFindings(fixture), /the running pod lacks[^]*delete pod openbao-0/);
+    assert.equal(await outcome(fixture.patch(`${NS}/pods/openbao-0`, { spec: { securityContext } })), "PASS");
+  });
+
+  it("accepts a level of the server's container, which the Jobs then get", async () => {
+    const server = { name: "openbao", securityContext };
+    const spec = { containers: [server], securityContext: { seLinuxOptions: { level: "s0:c9" } } };
+    const fixture = onBottlerocket()
+      .patch(STATEFUL_SET, template({ containers: [server] }))
+      .patch(`${NS}/pods/openbao-0`, { spec });
+    assert.equal(await outcome(fixture), "PASS");
+    assert.deepEqual(podSecurity(spec, server).seLinuxOptions, securityContext.seLinuxOptions);
+  });
+
+  it("counts another node only if a follower can run there", async () => {
+    assert.equal(await outcome(onBottlerocket(1)), "FAIL");
+    assert.equal(await outcome(onBottlerocket(1), { replicas: 1 }), "NONE");
+    const spec = { taints: [{ key: "gpu", effect: "NoSchedule" }] };
+    assert.equal(await outcome(onBottlerocket(1).patch("/api/v1/nodes/node-1", { spec })), "NONE");
+  });
+
+  it("blocks neither a migration that is past its cutover, nor a rollback", async () => {
+    assert.equal(await outcome(onBottlerocket(0, raftFixtureAfter("replicas")), { stage: "verify" }), "NONE");
+    const { report } = await onBottlerocket().gate(configOf({ rollback: true }));
+    assert.ok(!report.rows.some(({ check }) => check.id === "selinux-enforced"));
+  });
 });
