@@ -18,6 +18,7 @@ import { shareSettings } from "./components/stages/shareSettings";
 import { readLiveConfig } from "./components/stages/liveConfig";
 import {
   policiesDigest,
+  policyForms,
   restrictedDirections,
   unusualLabels,
 } from "./components/stages/restrictedDirections";
@@ -74,6 +75,7 @@ async function plan() {
   stages.add("network", NetworkStage, {
     config,
     restricted: restrictedDirections(state),
+    forms: policyForms(state),
     ...policiesDigest(state),
     ...unusualLabels(state, config.release),
   });

@@ -51,7 +51,14 @@ export class RaftNetworkPolicy extends ComponentResource {
  * policies are Cilium's.
  */
 export class RaftCiliumPolicy extends ComponentResource {
-  constructor(name: string, args: RaftPolicyArgs, opts?: ComponentResourceOptions);
+  constructor(
+    name: string,
+    args: RaftPolicyArgs & {
+      /** Leaves out the field enableDefaultDeny, which Cilium 1.15 and older do not have. @default false */
+      readonly oldCilium?: boolean;
+    },
+    opts?: ComponentResourceOptions,
+  );
 }
 
 export interface OpenBaoAlertsArgs {

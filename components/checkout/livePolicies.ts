@@ -6,6 +6,7 @@ import { statefulSetsPath } from "../cluster/paths";
 import {
   ciliumPolicyObject,
   type Direction,
+  formOf,
   networkPolicyObject,
   POLICY_NAME,
   type PolicyTarget,
@@ -35,8 +36,12 @@ export async function livePolicies(
     kube.find<Policy>(at("cilium.io/v2", "ciliumnetworkpolicies")),
   ]);
   return [
-    ...requireUnchanged(own, (spec) => networkPolicyObject(place, (spec.policyTypes ?? []) as Direction[])),
-    ...requireUnchanged(cilium, (spec) => ciliumPolicyObject(place, directionsOf(spec))),
+    ...requireUnchanged(own, (spec) =>
+      networkPolicyObject({ ...place, ...formOf(spec) }, (spec.policyTypes ?? []) as Direction[]),
+    ),
+    ...requireUnchanged(cilium, (spec) =>
+      ciliumPolicyObject({ ...place, ...formOf(spec) }, directionsOf(spec)),
+    ),
   ];
 }
 

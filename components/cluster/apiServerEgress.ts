@@ -1,7 +1,7 @@
 // What a network policy must allow so that a server reaches the Kubernetes API server and DNS.
 import { kubectl } from "../config/commands";
 import { snippetOf, type RemedyPart } from "../config/remedy";
-import { listAt, numberAt } from "./fields";
+import { at, listAt, numberAt, textsAt } from "./fields";
 import type { KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import type { Policy } from "./networkPolicies";
@@ -10,14 +10,20 @@ import { clean } from "./text";
 
 export type Destination = "the API server" | "DNS";
 
-/**
- * Returns the port on which the API server listens. Policies see that port, because they apply after the Service's
- * port 443 was translated. Returns undefined if it cannot be read, because the permission is optional.
- */
-export async function readApiServerPort(kube: KubeReader): Promise<number | undefined> {
+/** Where the API server listens. Policies see this, because they apply after the Service's address was translated. */
+export interface ApiEndpoints {
+  readonly apiPort?: number | undefined;
+  readonly apiAddresses?: readonly string[];
+}
+
+/** The result has no port and no address if they cannot be read, because the permission is optional. */
+export async function readApiEndpoints(kube: KubeReader): Promise<ApiEndpoints> {
   const path = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
   const slice = await kube.find<KubeObject>(path).catch(() => undefined);
-  return numberAt(listAt(slice, "ports")[0], "port");
+  return {
+    apiPort: numberAt(slice, "ports", 0, "port"),
+    apiAddresses: listAt(slice, "endpoints").flatMap((one) => textsAt(one, "addresses")),
+  };
 }
 
 /**
@@ -61,9 +67,10 @@ export function allowEgress(
 
 /** The advice for a user who would rather delete a policy than extend it, once this program's policy exists. */
 export function deleteBoth(ours: readonly Policy[]): RemedyPart[] {
-  if (ours.length === 0) return [];
+  const isolating = ours.filter(({ specs }) => at(specs, 0, "enableDefaultDeny") === undefined);
+  if (isolating.length === 0) return [];
   return [
     `If you delete your policies instead, delete ${POLICY_NAME}, too, because it would then restrict the server alone:`,
-    ...ours.map(({ kind }) => kubectl(["delete", kind.toLowerCase(), POLICY_NAME])),
+    ...isolating.map(({ kind }) => kubectl(["delete", kind.toLowerCase(), POLICY_NAME])),
   ];
 }

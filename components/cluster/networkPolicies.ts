@@ -10,6 +10,9 @@ export const DIRECTIONS: readonly Direction[] = ["ingress", "egress"];
 /** Label of every probe pod, whose role is its value, and of the temporary policies for those pods. */
 export const PROBE_LABEL = "openbao-raft-migration/probe";
 
+const POD_NAME = "statefulset.kubernetes.io/pod-name";
+const POD_INDEX = "apps.kubernetes.io/pod-index";
+
 type Labels = Readonly<Record<string, string>>;
 
 export interface Policy {
@@ -36,7 +39,10 @@ export function policiesPath(kind: Policy["kind"], namespace: string): string {
     : "/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies";
 }
 
-/** Lists the policies of a kind, except those for the probe pods. Returns undefined if the kind is not installed. */
+/**
+ * Lists the policies of a kind, except those for the probe pods and those that Cilium rejects. Returns undefined if the
+ * kind is not installed.
+ */
 export async function listPolicies(
   kube: KubeReader,
   kind: Policy["kind"],
@@ -47,11 +53,47 @@ export async function listPolicies(
   if (answer === undefined) return undefined;
   return itemsOf(path, answer)
     .filter((object) => at(object, "metadata", "labels", PROBE_LABEL) === undefined)
-    .map((object) => ({
-      kind,
-      name: nameOf(object),
-      specs: [at(object, "spec"), ...listAt(object, "specs")].filter((spec) => spec !== undefined),
-    }));
+    .filter((object) => kind === "NetworkPolicy" || !isRejected(kind, object))
+    .map((object) => ({ kind, name: nameOf(object), specs: specsOf(object) }));
+}
+
+function specsOf(object: unknown): unknown[] {
+  return [at(object, "spec"), ...listAt(object, "specs")].filter((spec) => spec !== undefined);
+}
+
+/** The ways in which a Cilium rule can name its peers, each after "from" or "to". */
+export const CILIUM_PEERS = [
+  "Endpoints",
+  "Entities",
+  "CIDR",
+  "CIDRSet",
+  "FQDNs",
+  "Services",
+  "Groups",
+  "Nodes",
+];
+
+/**
+ * Returns true if Cilium rejects the whole policy. Its operator says so in the condition Valid. Older versions write no
+ * condition, so the common mistakes that the API server lets through are recognised, too (pkg/policy/api, Sanitize).
+ */
+function isRejected(kind: Policy["kind"], object: unknown): boolean {
+  const valid = listAt(object, "status", "conditions").find((one) => textAt(one, "type") === "Valid");
+  if (valid !== undefined) return textAt(valid, "status") === "False";
+  const combinesPeers = (rule: unknown): boolean =>
+    ["from", "to"].some(
+      (side) => CILIUM_PEERS.filter((key) => listAt(rule, side + key).length > 0).length > 1,
+    );
+  return specsOf(object).some(
+    (spec) =>
+      (kind === "CiliumNetworkPolicy" && at(spec, "nodeSelector") !== undefined) ||
+      DIRECTIONS.some((direction) => listAt(spec, direction).some(combinesPeers)),
+  );
+}
+
+/** Cilium enforces a spec only in a direction in which it has a rule, whatever its enableDefaultDeny says. */
+function hasCiliumRules(spec: unknown, direction: Direction): boolean {
+  return listAt(spec, direction).length + listAt(spec, `${direction}Deny`).length > 0;
 }
 
 /** Returns the identity of a pod that has exactly the labels of the StatefulSet's template. */
@@ -80,10 +122,7 @@ export function serverIdentities(template: PodIdentity, replicas: number): [PodI
   const roles = [{}, ...["true", "false"].map((active) => ({ ...unsealed, "openbao-active": active }))];
   const server = (ordinal: number, role: Labels): PodIdentity => {
     const name = `${template.name}-${ordinal}`;
-    const own = {
-      "statefulset.kubernetes.io/pod-name": name,
-      "apps.kubernetes.io/pod-index": String(ordinal),
-    };
+    const own = { [POD_NAME]: name, [POD_INDEX]: String(ordinal) };
     return { ...template, name, labels: { ...template.labels, ...own, ...role } };
   };
   const all = Array.from({ length: replicas }, (_, ordinal) => roles.map((role) => server(ordinal, role)));
@@ -95,14 +134,16 @@ export function specsFor({ kind, specs }: Policy, pod: PodIdentity): unknown[] {
   return specs.filter((spec) =>
     kind === "NetworkPolicy"
       ? selectorMatchesLabels(at(spec, "podSelector") ?? {}, pod.labels)
-      : endpointMatches(at(spec, "endpointSelector"), pod),
+      : DIRECTIONS.some((one) => hasCiliumRules(spec, one)) &&
+        endpointMatches(at(spec, "endpointSelector"), pod),
   );
 }
 
 /** Returns true if a Cilium selector matches the pod. Cilium derives further labels, and may name their source. */
 export function endpointMatches(selector: unknown, pod: PodIdentity): boolean {
   const labels = [
-    ...Object.entries(pod.labels),
+    // Cilium leaves these two labels out of a pod's identity (pkg/labelsfilter).
+    ...Object.entries(pod.labels).filter(([key]) => key !== POD_NAME && key !== POD_INDEX),
     ...Object.entries(pod.namespaceLabels).map(([key, value]) => [
       `io.cilium.k8s.namespace.labels.${key}`,
       value,
@@ -119,13 +160,9 @@ export function endpointMatches(selector: unknown, pod: PodIdentity): boolean {
 /** Returns true if the policy isolates the pod in this direction, so that only what a rule allows gets through. */
 export function isolates(policy: Policy, pod: PodIdentity, direction: Direction): boolean {
   return specsFor(policy, pod).some((spec) => {
-    const hasRules = listAt(spec, direction).length > 0;
-    // As in Cilium (pkg/policy/api, Sanitize), enableDefaultDeny takes precedence.
     if (policy.kind !== "NetworkPolicy")
-      return (
-        booleanAt(spec, "enableDefaultDeny", direction) ??
-        (hasRules || listAt(spec, `${direction}Deny`).length > 0)
-      );
+      return hasCiliumRules(spec, direction) && booleanAt(spec, "enableDefaultDeny", direction) !== false;
+    const hasRules = listAt(spec, direction).length > 0;
     const types = textsAt(spec, "policyTypes").map((type) => type.toLowerCase());
     return types.length === 0 ? direction === "ingress" || hasRules : types.includes(direction);
   });

@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from "node:util";
 import { OUR_LABELS } from "./fieldOwners";
+import { at, listAt } from "./fields";
 
 export const RAFT_PORTS = [8200, 8201] as const;
 /**
@@ -9,11 +11,38 @@ export const POLICY_NAME = "openbao-raft";
 
 export type Direction = "Ingress" | "Egress";
 
+/** Istio's ambient mode tunnels all traffic between pods through this port, which is the one that policies see. */
+export const AMBIENT_PORT = 15008;
+
 /** A node joins over the API port and replicates over the cluster port, so both are needed (hazard H4). */
-const PORTS = RAFT_PORTS.map((port) => ({ protocol: "TCP", port }));
+export function peerPorts(isAmbient = false): number[] {
+  return [...RAFT_PORTS, ...(isAmbient ? [AMBIENT_PORT] : [])];
+}
+
+/** How the policy is adapted to a cluster. Each field is false by default. */
+export interface PolicyForm {
+  /** Selects only the servers, and no other pod with their name and instance. */
+  readonly serversOnly?: boolean;
+  /** Also opens the port of Istio's ambient mode. */
+  readonly ambient?: boolean;
+  /** Leaves out the field enableDefaultDeny, which Cilium 1.15 and older do not have. */
+  readonly oldCilium?: boolean;
+}
+
+/** Returns the form in which an existing policy was created. */
+export function formOf(spec: unknown): PolicyForm {
+  const selector = at(spec, "podSelector") ?? at(spec, "endpointSelector");
+  const rule = at(spec, "ingress", 0) ?? at(spec, "egress", 0);
+  const ports = listAt(at(rule, "toPorts", 0) ?? rule, "ports");
+  return {
+    serversOnly: isDeepStrictEqual(at(selector, "matchExpressions"), SERVERS_ONLY.matchExpressions),
+    ambient: ports.some((one) => Number(at(one, "port")) === AMBIENT_PORT),
+    oldCilium: at(spec, "endpointSelector") !== undefined && at(spec, "enableDefaultDeny") === undefined,
+  };
+}
 
 /** Identifies the server pods that a network policy applies to. */
-export interface PolicyTarget {
+export interface PolicyTarget extends PolicyForm {
   readonly namespace: string;
   /** Name of the StatefulSet. */
   readonly release: string;
@@ -57,7 +86,7 @@ export function networkPolicyObject(place: PolicyTarget, directions: readonly Di
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
     metadata: metadata(place),
-    spec: raftPolicySpec(place.release, directions, place.podLabels),
+    spec: raftPolicySpec(place.release, directions, place),
   };
 }
 
@@ -67,7 +96,7 @@ export function ciliumPolicyObject(place: PolicyTarget, directions: readonly Dir
     apiVersion: "cilium.io/v2",
     kind: "CiliumNetworkPolicy",
     metadata: metadata(place),
-    spec: ciliumPolicySpec(place.release, directions, place.podLabels),
+    spec: ciliumPolicySpec(place.release, directions, place),
   };
 }
 
@@ -77,26 +106,40 @@ export function ciliumPolicyObject(place: PolicyTarget, directions: readonly Dir
  */
 const NO_AGENT = { matchExpressions: [{ key: "component", operator: "NotIn", values: ["snapshot-agent"] }] };
 
-/** Returns the spec of the NetworkPolicy. Its selector also matches the network probe pods. */
-export function raftPolicySpec(release: string, directions: readonly Direction[], podLabels?: Labels) {
+const SERVERS_ONLY = { matchExpressions: [{ key: "component", operator: "In", values: ["server"] }] };
+
+type SpecOptions = Omit<PolicyTarget, "namespace" | "release">;
+
+/** Returns the spec of the NetworkPolicy. Its peers include the network probe pods. */
+export function raftPolicySpec(
+  release: string,
+  directions: readonly Direction[],
+  { podLabels, serversOnly, ambient }: SpecOptions = {},
+) {
   const server = { matchLabels: serverLabels(release, podLabels) };
+  const ports = peerPorts(ambient).map((port) => ({ protocol: "TCP", port }));
   return {
-    podSelector: { ...server, ...NO_AGENT },
+    podSelector: { ...server, ...(serversOnly ? SERVERS_ONLY : NO_AGENT) },
     policyTypes: [...directions],
-    ...(directions.includes("Ingress") && { ingress: [{ from: [{ podSelector: server }], ports: PORTS }] }),
-    ...(directions.includes("Egress") && { egress: [{ to: [{ podSelector: server }], ports: PORTS }] }),
+    ...(directions.includes("Ingress") && { ingress: [{ from: [{ podSelector: server }], ports }] }),
+    ...(directions.includes("Egress") && { egress: [{ to: [{ podSelector: server }], ports }] }),
   };
 }
 
 /**
  * Returns the spec of the CiliumNetworkPolicy. Cilium expects ports as strings, and its selectors only match
- * pods in the policy's namespace.
+ * pods in the policy's namespace. With enableDefaultDeny switched off, the policy can only allow.
  */
-export function ciliumPolicySpec(release: string, directions: readonly Direction[], podLabels?: Labels) {
+export function ciliumPolicySpec(
+  release: string,
+  directions: readonly Direction[],
+  { podLabels, serversOnly, ambient, oldCilium }: SpecOptions = {},
+) {
   const server = { matchLabels: serverLabels(release, podLabels) };
-  const toPorts = [{ ports: RAFT_PORTS.map((port) => ({ port: String(port), protocol: "TCP" })) }];
+  const toPorts = [{ ports: peerPorts(ambient).map((port) => ({ port: String(port), protocol: "TCP" })) }];
   return {
-    endpointSelector: { ...server, ...NO_AGENT },
+    endpointSelector: { ...server, ...(serversOnly ? SERVERS_ONLY : NO_AGENT) },
+    ...(!oldCilium && { enableDefaultDeny: { ingress: false, egress: false } }),
     ...(directions.includes("Ingress") && { ingress: [{ fromEndpoints: [server], toPorts }] }),
     ...(directions.includes("Egress") && { egress: [{ toEndpoints: [server], toPorts }] }),
   };

@@ -26,10 +26,8 @@ export function openRaftPorts(state: ClusterState): {
 
 function closedBy(policies: readonly PolicyView[]): string[] {
   return PAIRS.filter(({ direction, port }) => {
-    const isolating = policies.filter((policy) => policy.isolates.includes(direction));
-    return (
-      isolating.length > 0 && !isolating.some((policy) => policy.allows.includes(`${direction} ${port}`))
-    );
+    const isIsolated = policies.some((policy) => policy.isolates.includes(direction));
+    return isIsolated && !policies.some((policy) => policy.allows.includes(`${direction} ${port}`));
   }).map(({ direction, port }) => `${direction} ${port} (${policies[0]!.kind})`);
 }
 

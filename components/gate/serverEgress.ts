@@ -3,7 +3,6 @@ import type { Destination } from "../cluster/apiServerEgress";
 import { at, listAt, textsAt } from "../cluster/fields";
 import {
   allowRules,
-  denyRules,
   endpointMatches,
   isolates,
   type PodIdentity,
@@ -28,7 +27,7 @@ const USUAL_DNS: PodIdentity = {
 const DNS_PORTS = [53, 1053, 5353, 8053];
 
 /**
- * Says whether the policies let a pod reach a destination. Their rules add up, also across kinds, as they do in Cilium.
+ * Says whether the allow rules let a pod reach a destination. They add up, also across kinds, as they do in Cilium.
  * @param apiPort the port on which the API server listens, if it is known
  */
 export function allowsEgress(
@@ -47,16 +46,15 @@ export function allowsEgress(
     }),
   );
   const isAllowed = answers.includes("yes") || !policies.some((one) => isolates(one, pod, "egress"));
-  const mayBeDenied = policies.some((one) => denyRules(one, pod, "egress").length > 0);
-  return answer(isAllowed && !mayBeDenied, isAllowed || answers.includes("perhaps"));
+  return answer(isAllowed, answers.includes("perhaps"));
 }
 
-function answer(isCertain: boolean, isPossible: boolean): Allowed {
+export function answer(isCertain: boolean, isPossible: boolean): Allowed {
   if (isCertain) return "yes";
   return isPossible ? "perhaps" : "no";
 }
 
-function coversDnsPort(policy: Policy, rule: unknown): Allowed {
+export function coversDnsPort(policy: Policy, rule: unknown): Allowed {
   const ports = portsOf(policy, rule, "UDP");
   return answer(
     ports.some((one) => covers(one, 53)),
@@ -64,7 +62,7 @@ function coversDnsPort(policy: Policy, rule: unknown): Allowed {
   );
 }
 
-function coversDnsPods(policy: Policy, rule: unknown): Allowed {
+export function coversDnsPods(policy: Policy, rule: unknown): Allowed {
   if (hasAnyPeer(policy, rule, "to")) return "yes";
   if (policy.kind !== "NetworkPolicy")
     return answer(
@@ -81,7 +79,7 @@ function coversDnsPods(policy: Policy, rule: unknown): Allowed {
   );
 }
 
-function coversApiPort(policy: Policy, rule: unknown, apiPort: number | undefined): Allowed {
+export function coversApiPort(policy: Policy, rule: unknown, apiPort: number | undefined): Allowed {
   const ports = portsOf(policy, rule, "TCP");
   const hasName = ports.some(({ name }) => name !== undefined);
   if (apiPort !== undefined)
@@ -119,6 +117,6 @@ function leavesNamespace({ kind }: Policy, selector: unknown): boolean {
   );
 }
 
-function hasEntity(rule: unknown, ...entities: readonly string[]): boolean {
+export function hasEntity(rule: unknown, ...entities: readonly string[]): boolean {
   return textsAt(rule, "toEntities").some((entity) => entities.includes(entity));
 }

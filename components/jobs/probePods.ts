@@ -5,7 +5,7 @@ import { serverContainer } from "../cluster/serverContainer";
 import { CONTAINER_SECURITY, podSecurity } from "./podSecurity";
 import { meshMetadata, OUTSIDE_MESH, bypassProxyFor, type MeshMetadata } from "./serviceMesh";
 import { OUR_LABELS } from "../cluster/fieldOwners";
-import { PROBE_LABEL } from "../cluster/networkPolicies";
+import { PROBE_LABEL, type Direction } from "../cluster/networkPolicies";
 import type { StepInput } from "../run/stepInput";
 
 export type Resources = StepInput["jobResources"];
@@ -17,13 +17,19 @@ export type Resources = StepInput["jobResources"];
 export const PROBE_PORTS = [8200, 8201] as const;
 
 /**
+ * Further ports of a probe server, which no policy of the user is likely to name. kube-router, as used by k3s, lets a
+ * new pod's traffic pass for some seconds. Once such a port is closed, the policies of its direction are in force.
+ */
+export const CANARY_PORTS: Readonly<Record<Direction, number>> = { ingress: 18210, egress: 18220 };
+
+/**
  * Name of the container of a probe pod, which tests network connections. A probe is finished when this
  * container ends, because a proxy that a service mesh adds keeps running.
  */
 export const PROBE_CONTAINER = "probe";
 
 /**
- * Config of a probe server: an empty in-memory store, and a listener without TLS on each of the two ports,
+ * Config of a probe server: an empty in-memory store, and a listener without TLS on each of its ports,
  * which answers "not initialised". The addresses have no host part, because a node may lack IPv6.
  */
 const SERVER_CONFIG = `storage "inmem" {}
@@ -36,6 +42,14 @@ listener "tcp" {
   tls_disable = true
   cluster_address = "127.0.0.1:18201"
 }
+listener "tcp" {
+  address = ":${CANARY_PORTS.ingress}"
+  tls_disable = true
+}
+listener "tcp" {
+  address = ":${CANARY_PORTS.egress}"
+  tls_disable = true
+}
 `;
 
 const SERVER_SCRIPT = `printf '%s' "$PROBE_CONFIG" > /scratch/config.hcl; exec bao server -config=/scratch/config.hcl`;
@@ -44,6 +58,9 @@ const SERVER_SCRIPT = `printf '%s' "$PROBE_CONFIG" > /scratch/config.hcl; exec b
  * Seconds that a probe client retries while its network comes up. kube-router, as used by k3s, rejects pod
  * addresses that are not in its rules yet, and a service mesh's proxy starts in parallel with the container.
  * All targets share this time, and each target is tried at least once.
+ *
+ * Before that, the client waits at most as long for the canary ports to close. It then goes on, because they stay open
+ * if a policy allows all ports, or if the CNI enforces no policies.
  */
 const NETWORK_SECONDS = 20;
 
@@ -66,6 +83,14 @@ api_answers() {
   case "$said" in *"Code: "[1-5][0-9][0-9]*) return 0 ;; *) return 1 ;; esac
 }
 reason() { printf '%s' "$said" | tr -c ' -~' ' ' | tail -c 300; }
+is_closed() (
+  export BAO_CLIENT_TIMEOUT=2s BAO_MAX_RETRIES=0
+  ! answers "$@"
+)
+for address in $PROBE_CANARIES; do
+  if in_time is_closed -address="http://$address"; then echo "enforced $address"; fi
+done
+end=$(($(date +%s) + PROBE_SECONDS))
 for address in $PROBE_TARGETS; do
   if in_time answers -address="http://$address"; then echo "open $address"; else echo "blocked $address"; fi
 done
@@ -85,6 +110,8 @@ echo complete`;
 
 interface ProbeTargets {
   readonly targets: readonly string[];
+  /** The addresses that are closed once the policies are in force. */
+  readonly canaries?: readonly string[];
   readonly server?: NamedServer | undefined;
   /** True if DNS must be tested even without `server`. */
   readonly needsDns?: boolean;
@@ -142,19 +169,21 @@ export function probeClient(
   statefulSet: V1StatefulSet,
   ordinal: number,
   node: string,
-  { targets, server, needsDns }: ProbeTargets,
+  { targets, canaries = [], server, needsDns }: ProbeTargets,
   resources?: Resources,
 ): V1Pod {
   return probePod(statefulSet, `openbao-raft-probe-client-${ordinal}`, node, {
     role: "client",
     resources,
     script: CLIENT_SCRIPT,
+    awaitsStatus: canaries.length > 0,
     mesh: bypassProxyFor(
       meshMetadata(statefulSet.spec?.template),
-      targets.map((target) => target.replace(/^\[|\]?:\d+$/g, "")),
+      [...targets, ...canaries].map((target) => target.replace(/^\[|\]?:\d+$/g, "")),
     ),
     environment: {
       PROBE_TARGETS: targets.join(" "),
+      PROBE_CANARIES: canaries.join(" "),
       PROBE_NAME: server?.url ?? "",
       PROBE_SERVER_NAME: server?.tls?.serverName ?? "",
       PROBE_API_NAME: server === undefined && needsDns === true ? "kubernetes.default.svc" : "",
@@ -191,6 +220,11 @@ interface Probe {
   readonly script: string;
   readonly resources: Resources;
   readonly mesh: MeshMetadata;
+  /**
+   * Adds an init container that ends at once. The kubelet then reports the pod's address, which kube-router waits for,
+   * before it starts the script. On a busy node, that report could otherwise come after the script's time limit.
+   */
+  readonly awaitsStatus?: boolean;
   readonly environment: Readonly<Record<string, string>>;
   /** Volumes to mount, each of which contains one CA certificate. */
   readonly certificates?: readonly { readonly path: string; readonly volume: Omit<V1Volume, "name"> }[];
@@ -211,6 +245,12 @@ function probePod(statefulSet: V1StatefulSet, name: string, node: string, probe:
   const env: V1EnvVar[] = Object.entries(probe.environment).map(([key, value]) => ({ name: key, value }));
   const folder = (path: string) => path.slice(1);
   const account = template?.spec?.serviceAccountName;
+  const common = {
+    image: server?.image ?? "",
+    imagePullPolicy: server?.imagePullPolicy ?? "IfNotPresent",
+    ...(probe.resources && { resources: probe.resources }),
+    securityContext: CONTAINER_SECURITY,
+  };
   return {
     apiVersion: "v1",
     kind: "Pod",
@@ -233,21 +273,21 @@ function probePod(statefulSet: V1StatefulSet, name: string, node: string, probe:
       securityContext: podSecurity(template?.spec, server),
       ...(template?.spec?.tolerations && { tolerations: template.spec.tolerations }),
       ...(template?.spec?.imagePullSecrets && { imagePullSecrets: template.spec.imagePullSecrets }),
+      ...(probe.awaitsStatus && {
+        initContainers: [{ name: "report-address", ...common, command: ["/bin/sh", "-c", ":"] }],
+      }),
       containers: [
         {
           name: PROBE_CONTAINER,
-          image: server?.image ?? "",
-          imagePullPolicy: server?.imagePullPolicy ?? "IfNotPresent",
+          ...common,
           command: ["/bin/sh", "-ec", script],
           env,
-          ...(probe.resources && { resources: probe.resources }),
           ...(role === "server" && {
             readinessProbe: {
               httpGet: { path: "/v1/sys/health?uninitcode=200", port: PROBE_PORTS[1] },
               periodSeconds: 1,
             },
           }),
-          securityContext: CONTAINER_SECURITY,
           volumeMounts: [
             { name: "work", mountPath: "/scratch" },
             ...certificates.map(({ path }) => ({ name: folder(path), mountPath: path, readOnly: true })),

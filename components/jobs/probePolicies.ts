@@ -13,8 +13,9 @@ import {
   type PodIdentity,
   type Policy,
 } from "../cluster/networkPolicies";
-import { POLICY_NAME } from "../cluster/raftPolicyObjects";
-import { PROBE_PORTS, probeLabels } from "./probePods";
+import { peerPorts, POLICY_NAME } from "../cluster/raftPolicyObjects";
+import { CANARY_PORTS, probeLabels } from "./probePods";
+import { isAmbient } from "./serviceMesh";
 
 type Servers = readonly [PodIdentity, ...PodIdentity[]];
 
@@ -44,13 +45,39 @@ export function probePolicies(policies: readonly Policy[], servers: Servers, pro
     // The policy openbao-raft does not cover this direction, and a rule that admits servers by their labels does
     // not admit a probe. Check policies-per-pod evaluates such rules.
     const peers = { [direction === "ingress" ? "from" : "to"]: [{ podSelector: PROBES }] };
-    const raftOnly = { ...peers, ports: PROBE_PORTS.map((port) => ({ protocol: "TCP", port })) };
+    const raftOnly = {
+      ...peers,
+      ports: peerPorts(isAmbient(probe)).map((port) => ({ protocol: "TCP", port })),
+    };
     const rule = policies.some((one) => isolates(one, servers[0], direction)) ? raftOnly : {};
     const policyTypes = [direction === "ingress" ? "Ingress" : "Egress"];
     const spec = { podSelector: PROBES, policyTypes, [direction]: [rule] };
     return [{ kind: "NetworkPolicy", name: direction, specs: [spec] }];
   });
   return [...copies, ...exceptions];
+}
+
+/**
+ * Returns the directions in which the probes must wait for the policies, and the policy that this needs. Cilium's own
+ * policies do not count, because Cilium applies them before a pod starts.
+ */
+export function planCanaries(
+  policies: readonly Policy[],
+  server: PodIdentity,
+): { awaited: Direction[]; added: Policy[] } {
+  const awaited = DIRECTIONS.filter((direction) =>
+    policies.some((one) => one.kind === "NetworkPolicy" && isolates(one, server, direction)),
+  );
+  if (awaited.length < DIRECTIONS.length) return { awaited, added: [] };
+  // Each canary port is opened in the other direction, so that only its own can close it. The ingress rule names no
+  // peer, because the CNI does not yet know the client as one.
+  const spec = {
+    podSelector: PROBES,
+    policyTypes: ["Ingress", "Egress"],
+    ingress: [{ ports: [{ protocol: "TCP", port: CANARY_PORTS.egress }] }],
+    egress: [{ to: [{ podSelector: PROBES }], ports: [{ protocol: "TCP", port: CANARY_PORTS.ingress }] }],
+  };
+  return { awaited, added: [{ kind: "NetworkPolicy", name: "canaries", specs: [spec] }] };
 }
 
 /** Returns true if one of the user's policies isolates every server, so that stage network opens the Raft ports. */

@@ -1,4 +1,5 @@
 import type { V1ObjectMeta, V1PodTemplateSpec } from "@kubernetes/client-node";
+import type { PodIdentity } from "../cluster/networkPolicies";
 
 export type MeshMetadata = Required<Pick<V1ObjectMeta, "labels" | "annotations">>;
 
@@ -45,6 +46,12 @@ export function bypassProxyFor(
     labels,
     annotations: { ...annotations, [key]: [annotations[key], ...ranges].filter(Boolean).join(",") },
   };
+}
+
+/** Returns true if the pod is in Istio's ambient mode. The pod's label takes precedence over its namespace's. */
+export function isAmbient({ labels, namespaceLabels }: PodIdentity): boolean {
+  const key = "istio.io/dataplane-mode";
+  return (labels[key] ?? namespaceLabels[key]) === "ambient";
 }
 
 function pickMeshKeys(metadata: Readonly<Record<string, string>> = {}): Record<string, string> {

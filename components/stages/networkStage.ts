@@ -1,12 +1,13 @@
 import * as pulumi from "@pulumi/pulumi";
 import { RaftCiliumPolicy } from "./resources/raftCiliumPolicy";
 import { RaftNetworkPolicy } from "./resources/raftNetworkPolicy";
-import type { RestrictedDirections } from "./restrictedDirections";
+import type { PolicyForms, RestrictedDirections } from "./restrictedDirections";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface NetworkStageArgs extends StageArgs {
   /** Directions in which the server's pods are restricted by the user's own policies. */
   readonly restricted: RestrictedDirections;
+  readonly forms?: PolicyForms;
   /**
    * The labels of the server's pods. Set only if they differ from the labels that the official chart uses for
    * this release name.
@@ -28,8 +29,16 @@ export class NetworkStage extends MigrationStage {
     const pods = { namespace, release, ...podLabels };
     const { kubernetes, cilium } = args.restricted;
     const policies = [
-      new RaftNetworkPolicy(`${name}-policy`, { ...pods, directions: kubernetes }, { parent: this }),
-      new RaftCiliumPolicy(`${name}-cilium`, { ...pods, directions: cilium }, { parent: this }),
+      new RaftNetworkPolicy(
+        `${name}-policy`,
+        { ...pods, ...args.forms?.kubernetes, directions: kubernetes },
+        { parent: this },
+      ),
+      new RaftCiliumPolicy(
+        `${name}-cilium`,
+        { ...pods, ...args.forms?.cilium, directions: cilium },
+        { parent: this },
+      ),
     ];
     this.stepsBefore("network-probe");
     const { policiesDigest } = args;

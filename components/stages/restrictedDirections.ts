@@ -1,10 +1,19 @@
 import { isDeepStrictEqual } from "node:util";
+import { at, labelsAt, listAt } from "../cluster/fields";
+import { migrationHasBegun } from "../gate/progress";
+import { isAmbient } from "../jobs/serviceMesh";
 import { specsFor } from "../cluster/networkPolicies";
 import { digest } from "../gate/approval/previewedState";
 import { policiesOf } from "../gate/raftPorts";
 import { valueOr } from "../gate/read/observed";
 import type { PolicyView } from "../gate/read/raft/readPolicies";
-import { type Direction, POLICY_NAME, serverLabels } from "../cluster/raftPolicyObjects";
+import {
+  type Direction,
+  formOf,
+  POLICY_NAME,
+  type PolicyForm,
+  serverLabels,
+} from "../cluster/raftPolicyObjects";
 import type { ClusterState } from "../gate/read/clusterState";
 
 /**
@@ -27,6 +36,47 @@ export function restrictedDirections(state: ClusterState): RestrictedDirections 
     kubernetes: isolatedBy(valueOr(state.policies, [])),
     cilium: isolatedBy(valueOr(state.ciliumPolicies, undefined) ?? []),
   };
+}
+
+export type PolicyForms = Readonly<Record<keyof RestrictedDirections, PolicyForm>>;
+
+/** Returns the form in which each policy openbao-raft isolates no pod that the user's policies leave open. */
+export function policyForms(state: ClusterState): PolicyForms {
+  const subjects = valueOr(state.policySubjects, undefined);
+  const formAmong = (policies: readonly PolicyView[], isOldCilium?: boolean): PolicyForm => {
+    const live = formOf(policies.find(({ name }) => name === POLICY_NAME)?.specs[0]);
+    // From the cutover on, Raft depends on the policy and Git may have it, so it stays as it is.
+    const isFixed = migrationHasBegun(state) && policies.some(({ name }) => name === POLICY_NAME);
+    if (isFixed || subjects === undefined) return live;
+    const [server] = subjects.servers;
+    const coversRelease = isDeepStrictEqual(
+      isolatedBy(policies),
+      isolatedBy(policies.filter(selectsWholeRelease)),
+    );
+    return {
+      serversOnly: !coversRelease && server.labels["component"] === "server",
+      ambient: isAmbient(server),
+      oldCilium: isOldCilium ?? live.oldCilium === true,
+    };
+  };
+  // A field that is false is left out, because it would show as a change in existing stacks.
+  const trim = (form: PolicyForm): PolicyForm =>
+    Object.fromEntries(Object.entries(form).filter(([, is]) => is));
+  return {
+    kubernetes: trim(formAmong(valueOr(state.policies, []))),
+    cilium: trim(formAmong(valueOr(state.ciliumPolicies, undefined) ?? [], subjects?.isOldCilium)),
+  };
+}
+
+/** Returns true if the policy cannot tell the servers from other pods with their name and instance. */
+function selectsWholeRelease({ specs }: PolicyView): boolean {
+  return specs
+    .map((spec) => at(spec, "podSelector") ?? at(spec, "endpointSelector"))
+    .every(
+      (selector) =>
+        listAt(selector, "matchExpressions").length === 0 &&
+        Object.keys(labelsAt(selector, "matchLabels")).every((key) => Object.hasOwn(serverLabels(""), key)),
+    );
 }
 
 /**

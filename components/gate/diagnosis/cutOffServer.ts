@@ -50,7 +50,7 @@ function finding(cause: string, line: string, remedy: readonly RemedyPart[]): Fi
 }
 
 const ALLOW_PEERS: readonly RemedyPart[] = [
-  "Allow the TCP ports 8200 and 8201 between the servers, in both directions, in the network policies and in the nodes' firewalls. The servers then continue without a restart. This shows the policies:",
+  "Allow the TCP ports 8200 and 8201 between the servers, in both directions, in the network policies and in the nodes' firewalls. Istio's ambient mode also needs port 15008. The servers then continue without a restart. This shows the policies:",
   kubectl(["get", "networkpolicy"]),
 ];
 

@@ -1,10 +1,10 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { ciliumPolicyObject, type Direction } from "../../cluster/raftPolicyObjects";
+import { ciliumPolicyObject, type Direction, type PolicyForm } from "../../cluster/raftPolicyObjects";
 
 const TYPE = "openbao-migration:components:RaftCiliumPolicy";
 
-export interface RaftCiliumPolicyArgs {
+export interface RaftCiliumPolicyArgs extends PolicyForm {
   /** Namespace of the server. */
   readonly namespace: string;
   /** Name of the StatefulSet. */
@@ -15,8 +15,7 @@ export interface RaftCiliumPolicyArgs {
    */
   readonly podLabels?: Readonly<Record<string, string>>;
   /**
-   * The directions in which the user's Cilium policies restrict the server's pods. Any rule makes its
-   * direction default-deny, so an unrestricted direction gets no rule (F46). If the list is empty, no policy
+   * The directions in which the user's Cilium policies restrict the server's pods. If the list is empty, no policy
    * is created, and Cilium's CRDs are not needed.
    */
   readonly directions: readonly Direction[];

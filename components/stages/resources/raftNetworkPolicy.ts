@@ -1,10 +1,10 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { networkPolicyObject, type Direction } from "../../cluster/raftPolicyObjects";
+import { networkPolicyObject, type Direction, type PolicyForm } from "../../cluster/raftPolicyObjects";
 
 const TYPE = "openbao-migration:components:RaftNetworkPolicy";
 
-export interface RaftNetworkPolicyArgs {
+export interface RaftNetworkPolicyArgs extends PolicyForm {
   /** Namespace of the server. */
   readonly namespace: string;
   /** Name of the StatefulSet. */

@@ -2,10 +2,11 @@
 // only the restricted directions.
 // After: probe pods under the server's network policies have reached each other across the nodes on ports 8200 and 8201,
 // the running server by its DNS name, and the API server. With one Raft node, only the API server is tested.
+// Under NetworkPolicies, they have first waited until those were in force, for at most 20 seconds.
 // The probe pods and their temporary policies are removed. The step runs again if a policy for the server changes.
 import type { V1Node } from "@kubernetes/client-node";
-import { allowEgress, deleteBoth, readApiServerPort, type Destination } from "../../cluster/apiServerEgress";
-import { POLICY_NAME } from "../../cluster/raftPolicyObjects";
+import { allowEgress, deleteBoth, readApiEndpoints, type Destination } from "../../cluster/apiServerEgress";
+import { AMBIENT_PORT, POLICY_NAME } from "../../cluster/raftPolicyObjects";
 import { kubectl, pulumi } from "../../config/commands";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { factsWhileDown } from "../../server/stoppedServer";
@@ -39,6 +40,7 @@ declare module "../../cluster/stepFacts" {
         ready: number;
         ports: readonly number[];
         connections: number;
+        enforced: number;
         nodes: readonly string[];
         named: readonly string[];
         api: readonly string[];
@@ -112,16 +114,16 @@ export const networkProbe: Step<"network-probe", ProbeAccess> = {
   async verify(ctx, access): Promise<Facts<"network-probe">> {
     try {
       const result = await readProbe(ctx);
-      const { open: connections, nodes, named, api } = result;
+      const { open: connections, enforced, nodes, named, api } = result;
       if (access.testsEgress) {
-        throwAll([...describePorts(result), ...(await describeEgress(ctx, result, access))], ". ");
-        return { connections, nodes, named, api };
+        throwAll([...describePorts(result, access), ...(await describeEgress(ctx, result, access))], ". ");
+        return { connections, enforced, nodes, named, api };
       }
-      throwAll(describePorts(result), ". ");
+      throwAll(describePorts(result, access), ". ");
       ctx.log(
         "the connections to the API server and DNS are not tested, because the probe pods cannot be given the server's network policies. Check server-egress decides from those policies instead",
       );
-      return { connections, nodes, named: [], api: [] };
+      return { connections, enforced, nodes, named: [], api: [] };
     } finally {
       await removeProbes(ctx);
     }
@@ -129,9 +131,14 @@ export const networkProbe: Step<"network-probe", ProbeAccess> = {
 };
 
 /** Returns the refusals for probes that did not finish, and for ports that are closed between the nodes. */
-function describePorts({ blocked, unfinished }: ProbeResult): Refused[] {
+function describePorts({ blocked, unfinished }: ProbeResult, { isAmbient }: ProbeAccess): Refused[] {
   const ports = `the network blocks ports that Raft needs between the servers: ${blocked.join("; ")}. Ports ${PROBE_PORTS.join(" and ")} must be open from every node to every node`;
   const allow = [
+    ...(isAmbient
+      ? [
+          `Istio's ambient mode carries these connections over TCP port ${AMBIENT_PORT}, which must be open, too. An AuthorizationPolicy for the servers must admit their own ServiceAccount.`,
+        ]
+      : []),
     `Allow both ports between the server's pods, for ingress and egress, in every policy and firewall between the nodes. If somebody has changed or deleted the policy ${POLICY_NAME}, let Pulumi notice that, so that the next run restores it:`,
     pulumi("refresh"),
   ];
@@ -154,7 +161,7 @@ async function describeEgress(
   if (unnamed.length > 0) closed.push("DNS");
   if (closed.length === 0) return [];
   const remedy = [
-    ...allowEgress(closed, restricting, await readApiServerPort(kube)),
+    ...allowEgress(closed, restricting, (await readApiEndpoints(kube)).apiPort),
     ...(restricting.length > 0 ? deleteBoth(ours) : []),
   ];
   const endpoints = [

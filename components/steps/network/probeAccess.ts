@@ -10,16 +10,19 @@ import {
   PROBE_LABEL,
   serverIdentities,
   templateIdentity,
+  type Direction,
   type Policy,
 } from "../../cluster/networkPolicies";
 import { POLICY_NAME } from "../../cluster/raftPolicyObjects";
 import {
+  planCanaries,
   probeIdentity,
   probePolicies,
   probePolicyObject,
   restrictsAll,
   testedServers,
 } from "../../jobs/probePolicies";
+import { isAmbient } from "../../jobs/serviceMesh";
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
 
@@ -27,6 +30,10 @@ import { until } from "../../run/until";
 export interface ProbeAccess {
   /** The temporary policies that the probe pods need. */
   readonly added: readonly Policy[];
+  /** The directions in which the probes wait until the policies are in force. */
+  readonly awaited: readonly Direction[];
+  /** True if the servers are in Istio's ambient mode. */
+  readonly isAmbient: boolean;
   /** False if the probes' results for DNS and the API server do not hold for the first server. */
   readonly testsEgress: boolean;
   /** False if a policy for the first server alone may keep the probes from connecting to it. */
@@ -52,8 +59,11 @@ export async function readProbeAccess(
   const servers = serverIdentities({ ...template, name: input.release }, input.replicas);
   const probe = probeIdentity(template);
   const own = policies.filter(({ name }) => name !== POLICY_NAME);
+  const canaries = planCanaries(policies, servers[0]);
   return {
-    added: probePolicies(policies, servers, probe),
+    added: [...probePolicies(policies, servers, probe), ...canaries.added],
+    awaited: canaries.awaited,
+    isAmbient: isAmbient(servers[0]),
     // The probes are on the pod network, where policies apply that a server on the host network is exempt from.
     testsEgress:
       set.spec?.template.spec?.hostNetwork === true

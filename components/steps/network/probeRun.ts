@@ -4,6 +4,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { PROBE_LABEL } from "../../cluster/networkPolicies";
 import { clean } from "../../cluster/text";
 import {
+  CANARY_PORTS,
   probeClient,
   PROBE_CONTAINER,
   PROBE_PORTS,
@@ -26,6 +27,8 @@ import { addProbePolicies, type ProbeAccess } from "./probeAccess";
 export interface ProbeResult {
   /** The number of successful connections between probe pods. */
   open: number;
+  /** The number of canary ports that were seen closed, each of which shows that policies were in force. */
+  enforced: number;
   nodes: string[];
   /** The connections that failed, each as "NODE -> NODE port N". */
   blocked: string[];
@@ -50,14 +53,13 @@ export interface ProbeResult {
 export async function startProbes(
   ctx: StepContext,
   probes: readonly ProbePod[],
-  { added, reachesServer }: Pick<ProbeAccess, "added" | "reachesServer"> = { added: [], reachesServer: true },
+  { added = [], awaited = [], reachesServer = true }: Partial<ProbeAccess> = {},
 ): Promise<void> {
   const pods = podsPath(ctx.input.namespace);
   const [first] = await createAll(
     ctx,
     probes.map(({ pod }) => pod),
   );
-  // The CNI applies the policies while the listening pods start, so they are in force for the clients' first attempt.
   await addProbePolicies(ctx, added, { name: first?.metadata?.name ?? "", uid: first?.metadata?.uid ?? "" });
   const running = await Promise.all(
     probes.map((probe) =>
@@ -81,14 +83,16 @@ export async function startProbes(
   await createAll(
     ctx,
     probes.map((probe, i) => {
-      const targets = addresses
-        .filter((_, other) => other !== i)
-        .flatMap((a) => PROBE_PORTS.map((p) => `${a}:${p}`));
+      const others = addresses.filter((_, other) => other !== i);
+      const targets = others.flatMap((a) => PROBE_PORTS.map((p) => `${a}:${p}`));
+      // The client's egress is tested within its node, where no firewall can close the port instead.
+      const hosts = { ingress: others, egress: addresses.slice(i, i + 1) };
+      const canaries = awaited.flatMap((one) => hosts[one].map((host) => `${host}:${CANARY_PORTS[one]}`));
       return probeClient(
         statefulSet,
         i,
         probe.node,
-        { targets, server, needsDns },
+        { targets, canaries, server, needsDns },
         probe.pod.spec?.containers[0]?.resources,
       );
     }),
@@ -163,6 +167,7 @@ export async function readProbe(ctx: StepContext): Promise<ProbeResult> {
   const nodeOf = new Map(all.map((pod) => [bracketed(pod.status?.podIP ?? ""), pod.spec?.nodeName ?? "?"]));
   const result: ProbeResult = {
     open: 0,
+    enforced: 0,
     nodes: [],
     blocked: [],
     named: [],
@@ -198,6 +203,7 @@ function addFindings(
     const cut = address.lastIndexOf(":");
     const why = `${from} -> ${address}: ${clean(causeOf(words.join(" ")), 300)}`;
     if (verdict === "open") result.open++;
+    if (verdict === "enforced") result.enforced++;
     if (verdict === "blocked") {
       const to = nodeOf.get(address.slice(0, cut)) ?? "?";
       result.blocked.push(`${from} -> ${to} port ${clean(address.slice(cut + 1), 20)}`);

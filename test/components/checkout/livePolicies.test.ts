@@ -25,6 +25,17 @@ describe("the policies that run (hazard F69)", () => {
     assert.deepEqual(await livePolicies(new FakeKube(), place), []);
   });
 
+  it("are landed in the form in which this or an earlier release has created them", async () => {
+    for (const form of [{ oldCilium: true }, { serversOnly: true }, { ambient: true }])
+      for (const [path, build] of [
+        [NETPOL, networkPolicyObject],
+        [CNP, ciliumPolicyObject],
+      ] as const) {
+        const wanted = build({ ...place, ...form }, both);
+        assert.deepEqual(await live(path, wanted.spec), [wanted]);
+      }
+  });
+
   it("are refused when somebody changed one: Git would take that back", async () => {
     const { spec } = networkPolicyObject(place, both);
     await assert.rejects(

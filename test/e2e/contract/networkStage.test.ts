@@ -14,6 +14,7 @@ import { runHelm } from "../../../components/release/helm/runHelm";
 import { until } from "../../../components/run/until";
 import { networkProbe } from "../../../components/steps/network/networkProbe";
 import { runPhases } from "../../../components/steps/runStep";
+import { DELAY_ANNOTATION } from "../../../rehearsal/standins/networkPolicy/latePods";
 import { cacheDir } from "../../../rehearsal/tools/cache";
 import { toolPath } from "../../../rehearsal/tools/tools";
 import { configOf } from "../../support/fixtures/gateFixture";
@@ -51,6 +52,8 @@ interface Case {
   readonly policies: readonly object[];
   /** The directions of the policy openbao-raft. */
   readonly ours: readonly Direction[];
+  /** How many seconds after its start the policies apply to a pod. */
+  readonly delay?: number;
   /** Helm values below `server`. */
   readonly server?: object;
   /** The outcome and the finding of each check. */
@@ -62,11 +65,12 @@ interface Case {
 const CASES: Readonly<Record<string, Case>> = {
   correct: {
     title: "passes a default deny with allow rules that select by component",
+    delay: 3,
     replicas: 3,
     policies: [{ podSelector: {}, ...DENY }, egress(SERVERS, dnsIn("kube-system"), API)],
     ours: ["Ingress", "Egress"],
     gate: { "server-egress": /^NONE: stage network tests/, "policies-per-pod": /^PASS/ },
-    step: /^done: 4 connections, 2 named, 2 api$/,
+    step: /^done: 4 connections, 2 named, 2 api, 4 enforced$/,
   },
   first: {
     title: "passes a policy for the first server alone, next to one that restricts only the probes",
@@ -77,10 +81,21 @@ const CASES: Readonly<Record<string, Case>> = {
     ],
     ours: [],
     gate: { "server-egress": /^NONE: stage network tests/, "policies-per-pod": /^PASS/ },
-    step: /^done: 4 connections, 2 named, 2 api$/,
+    step: /^done: 4 connections, 2 named, 2 api, 2 enforced$/,
   },
+  unenforced: {
+    title: "passes if the CNI enforces no policies",
+    delay: 3600,
+    replicas: 1,
+    policies: [egress(SERVERS, API)],
+    ours: ["Egress"],
+    gate: {},
+    step: /^done: 0 connections, 0 named, 1 api/,
+  },
+  // kube-router 2.1.0, pkg/controllers/netpol/pod.go: a pod's rules are written after its status has an address.
   address: {
-    title: "refuses an ipBlock with the address of the Service, with a readable cause",
+    title: "refuses an ipBlock with the address of the Service, although it is enforced late, as on k3s",
+    delay: 3,
     replicas: 1,
     policies: [egress(SERVERS, { ...API, to: [{ ipBlock: { cidr: "SERVICE/32" } }] })],
     ours: ["Egress"],
@@ -145,8 +160,9 @@ describe("the verdicts of stage network", function () {
 
   for (const [id, { title }] of Object.entries(CASES)) it(title, () => runs.get(id));
 
-  async function install(namespace: string, { server, policies, ours }: Case): Promise<void> {
-    await kube.create<KubeObject>("/api/v1/namespaces", { metadata: { name: namespace } });
+  async function install(namespace: string, { server, policies, ours, delay = 0 }: Case): Promise<void> {
+    const annotations = { [DELAY_ANNOTATION]: String(delay) };
+    await kube.create<KubeObject>("/api/v1/namespaces", { metadata: { name: namespace, annotations } });
     const off = { enabled: false };
     const light = { authDelegator: off, dataStorage: off, readinessProbe: off, preStopSleepSeconds: 0 };
     const values = {
@@ -207,12 +223,13 @@ describe("the verdicts of stage network", function () {
     const journal = new Journal(kube, namespace, "tester");
     const result = await runPhases(networkProbe, { ...context, kube, journal, bao }).then(
       ({ result, observed }) => {
-        const { connections, named, api } = observed as {
+        const { connections, enforced, named, api } = observed as {
+          enforced: number;
           connections: number;
           named: string[];
           api: string[];
         };
-        return `${result}: ${connections} connections, ${named.length} named, ${api.length} api`;
+        return `${result}: ${connections} connections, ${named.length} named, ${api.length} api, ${enforced} enforced`;
       },
       (error: Error) => error.message,
     );

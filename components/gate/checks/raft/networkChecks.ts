@@ -196,32 +196,6 @@ export const networkChecks: readonly Check[] = [
     remedy:
       "Use the official chart, which sets these labels. Or open the ports 8200 and 8201 between the pods with a policy of your own.",
   },
-  // See docs.cilium.io, deny policies.
-  {
-    id: "cilium-deny",
-    stage: "network",
-    hazard: {
-      ids: ["F44", "F46"],
-      loss: "a Cilium deny rule overrides the allow rule that the program adds",
-    },
-    severity: "block",
-    waivable: true,
-    followersOnly: true,
-    observe:
-      "the deny rules of Cilium policies that select the server's pods, except empty rules, which deny nothing",
-    judge: ({ ciliumPolicies }) => {
-      const expected = "no ingressDeny or egressDeny that names peers or ports, on the server's pods";
-      return judgeObserved(ciliumPolicies, expected, (policies) => {
-        if (policies === undefined) return notApplicable("the cluster has no Cilium policies");
-        return failIfAny(
-          policies.filter((policy) => policy.denies).map((policy) => `${policy.kind} ${policy.name}`),
-          "none",
-          expected,
-        );
-      });
-    },
-    remedy: "Exempt the server's pods from the deny rule.",
-  },
   // See github.com/devantler-tech/platform#1985 (allow-openbao).
   {
     id: "cilium-isolates",

@@ -1,14 +1,22 @@
 import { allowEgress, deleteBoth, type Destination } from "../../../cluster/apiServerEgress";
-import { denyRules, DIRECTIONS, isolates, specsFor, type Policy } from "../../../cluster/networkPolicies";
-import { POLICY_NAME, RAFT_PORTS } from "../../../cluster/raftPolicyObjects";
+import {
+  denyRules,
+  DIRECTIONS,
+  isolates,
+  type PodIdentity,
+  type Policy,
+} from "../../../cluster/networkPolicies";
+import { peerPorts, POLICY_NAME } from "../../../cluster/raftPolicyObjects";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { restrictsAll, testedServers } from "../../../jobs/probePolicies";
+import { isAmbient } from "../../../jobs/serviceMesh";
+import { deniedPeerPorts, deniesEgress } from "../../ciliumDenials";
 import { isPastOldServer, isPastStage } from "../../progress";
 import { policiesOf } from "../../raftPorts";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { allowsPeer, type PolicySubjects } from "../../read/raft/readPolicies";
-import { allowsEgress } from "../../serverEgress";
+import { allowsEgress, type Allowed } from "../../serverEgress";
 import { waive } from "../../waivers";
 import { withFollowersDue } from "../../withFollowersDue";
 import {
@@ -21,7 +29,6 @@ import {
   type Check,
   type Judgement,
 } from "../check";
-import type { RemedyPart } from "../../../config/remedy";
 
 /**
  * Evaluates the network policies against the labels that each server will really have. These checks name a certain
@@ -40,20 +47,41 @@ export const policyChecks: readonly Check[] = [
     waivable: true,
     observe:
       "whether the NetworkPolicies and Cilium policies that select each server allow its egress to the API server and, with followers, to DNS",
-    judge: (state, config) => {
-      const destinations: Destination[] =
-        config.replicas === 1 ? ["the API server"] : ["the API server", "DNS"];
+    judge: withRaftStartDue((state, config) => {
+      const destinations = destinationsOf(config);
       const expected = `network policies that let every server reach ${destinations.join(" and ")}`;
-      const judge = withPolicies(expected, (policies, subjects) =>
+      return withPolicies(expected, (policies, subjects) =>
         judgeEgress(policies, subjects, { destinations, expected, state, config }),
-      );
-      // A server that is on Raft already is restarted by the cutover, too.
-      const isRestartDue = !isPastOldServer(state) && !isPastStage(state, "replicas");
-      if (!isRestartDue && config.replicas === 1) return notApplicable("the server is past its cutover");
-      return (isRestartDue ? judge : withFollowersDue(judge))(state, config);
-    },
+      )(state, config);
+    }),
     remedy:
       "In a network policy of your own that selects the server's pods, allow egress to the port on which the API server listens, and to DNS. The finding prints the rules.",
+  },
+  // See docs.cilium.io, deny policies.
+  {
+    id: "cilium-deny",
+    stage: "every",
+    hazard: {
+      ids: ["F44", "F46"],
+      loss: "a Cilium deny rule overrides every allow rule, so a server on Raft hangs at its start, or no follower joins",
+    },
+    severity: "block",
+    waivable: true,
+    observe: "the peers and ports of the deny rules in the Cilium policies that select the server's pods",
+    judge: withRaftStartDue((state, config) => {
+      const expected = "no deny rule that matches Raft's traffic, DNS or the API server";
+      return judgeObserved(state.ciliumPolicies, expected, (policies = []) =>
+        judgeObserved(state.policySubjects, expected, (subjects) => {
+          const found = policies.flatMap((policy) => describeDenials(policy, subjects, config));
+          return found.length > 0 ? fail(shortList(found), expected) : notApplicable(`there is ${expected}`);
+        }),
+      );
+    }),
+    remedy: (config, now) => [
+      "Exempt the server's pods from the deny rule, or take these connections out of it.",
+      "By default, Cilium does not match a node by its address. If the rule names addresses, and the API server runs on your nodes, waive this check:",
+      waive("cilium-deny", "The deny rule does not match these connections", config, now),
+    ],
   },
   // See kubernetes.io, StatefulSets: Pod Name Label.
   {
@@ -64,33 +92,36 @@ export const policyChecks: readonly Check[] = [
     waivable: true,
     followersOnly: true,
     observe:
-      "whether policies that select only some of the servers, for example by the pod's name, allow ports 8200 and 8201, and deny rules that the probe pods cannot test",
+      "whether policies that select only some of the servers, for example by the pod's name, allow ports 8200 and 8201",
     judge: withFollowersDue((state, config) => {
       const expected = "ports 8200 and 8201 open between all servers";
       return withPolicies(expected, (policies, subjects) => {
         const closed = closedPerPod(policies, subjects);
-        if (closed.length > 0) return fail(shortList(closed), expected);
-        const denying = untestedDenials(policies, subjects);
-        return denying.length > 0
-          ? unclear(`the probe pods cannot test the deny rules of ${titles(denying)}`, expected, [
-              "Exempt the server's pods from these deny rules.",
-              ...waiveOpenPorts(config, state.takenAt),
-            ])
+        return closed.length > 0
+          ? fail(shortList(closed), expected)
           : pass("no policy closes a port for single servers", expected);
       })(state, config);
     }),
     remedy: (config, now) => [
       "Let the policy select all servers, by the labels of the StatefulSet's selector. Stage network then opens the ports between them.",
-      ...waiveOpenPorts(config, now),
+      "If you know that the ports are open, waive this check:",
+      waive("policies-per-pod", "The ports are open between all servers", config, now),
     ],
   },
 ];
 
-function waiveOpenPorts(config: MigrationConfig, now: string): RemedyPart[] {
-  return [
-    "If you know that the ports are open, waive this check:",
-    waive("policies-per-pod", "The ports are open between all servers", config, now),
-  ];
+function destinationsOf({ replicas }: MigrationConfig): Destination[] {
+  return replicas === 1 ? ["the API server"] : ["the API server", "DNS"];
+}
+
+/** Applies a check as long as the migration still has to start a server on Raft, except in the outage. */
+function withRaftStartDue(judge: Check["judge"]): Check["judge"] {
+  return (state, config) => {
+    // A server that is on Raft already is restarted by the cutover, too.
+    const isRestartDue = !isPastOldServer(state) && !isPastStage(state, "replicas");
+    if (!isRestartDue && config.replicas === 1) return notApplicable("the server is past its cutover");
+    return (isRestartDue ? judge : withFollowersDue(judge))(state, config);
+  };
 }
 
 /** Gives `judge` the user's own policies. The policy openbao-raft only covers what they restrict already. */
@@ -119,13 +150,18 @@ interface EgressQuestion {
 
 function judgeEgress(
   policies: readonly Policy[],
-  { servers, probe, apiPort }: PolicySubjects,
+  subjects: PolicySubjects,
   { destinations, expected, state, config }: EgressQuestion,
 ): Judgement {
+  const { servers, probe, apiPort } = subjects;
+  const allows = (pod: PodIdentity, to: Destination): Allowed => {
+    const allowed = allowsEgress(policies, pod, to, apiPort);
+    // Check cilium-deny reports the deny rules that are known to match.
+    const mayBeDenied = policies.some((policy) => deniesEgress(policy, pod, to, subjects) === "perhaps");
+    return allowed === "yes" && mayBeDenied ? "perhaps" : allowed;
+  };
   const tested = testedServers(policies, servers, probe);
-  const answers = servers.flatMap((pod) =>
-    destinations.map((to) => ({ pod, to, allowed: allowsEgress(policies, pod, to, apiPort) })),
-  );
+  const answers = servers.flatMap((pod) => destinations.map((to) => ({ pod, to, allowed: allows(pod, to) })));
   const blocked = answers.filter(({ allowed }) => allowed === "no");
   const uncertain = answers.filter(({ allowed }) => allowed === "perhaps");
   const found = blocked.length > 0 ? blocked : uncertain.filter(({ pod }) => !tested.includes(pod));
@@ -162,7 +198,7 @@ function closedPerPod(policies: readonly Policy[], { servers }: PolicySubjects):
     servers.flatMap((pod) => {
       const restricting = policies.filter((policy) => isolates(policy, pod, direction));
       const peers = servers.filter(({ name }) => name !== pod.name);
-      const ports = RAFT_PORTS.filter((port) =>
+      const ports = peerPorts(isAmbient(pod)).filter((port) =>
         peers.some((peer) => !policies.some((policy) => allowsPeer(policy, pod, direction, peer, port))),
       );
       return restricting.length === 0 || ports.length === 0
@@ -173,13 +209,15 @@ function closedPerPod(policies: readonly Policy[], { servers }: PolicySubjects):
   return [...new Set(closed)];
 }
 
-/** Returns the policies with a deny rule for a server that neither apply to the probe pods nor are copied for them. */
-function untestedDenials(policies: readonly Policy[], { servers, probe }: PolicySubjects): Policy[] {
-  return policies.filter((policy) => {
-    const isCopied = policy.kind === "CiliumNetworkPolicy" && specsFor(policy, servers[0]).length > 0;
-    const denies = servers.some((pod) => DIRECTIONS.some((one) => denyRules(policy, pod, one).length > 0));
-    return denies && !isCopied && specsFor(policy, probe).length === 0;
-  });
+function describeDenials(policy: Policy, subjects: PolicySubjects, config: MigrationConfig): string[] {
+  const ports = deniedPeerPorts(policy, subjects);
+  const denied = [
+    ...(ports.length > 0 ? [`port ${ports.join(" and ")} between the servers`] : []),
+    ...destinationsOf(config).filter((to) =>
+      subjects.servers.some((pod) => deniesEgress(policy, pod, to, subjects) === "yes"),
+    ),
+  ];
+  return denied.map((what) => `${titles([policy])} has a deny rule for ${what}`);
 }
 
 function titles(policies: readonly Policy[]): string {

@@ -1,5 +1,4 @@
-import { POLICY_NAME, raftPolicySpec } from "../../../cluster/raftPolicyObjects";
-import { selectorMatchesLabels } from "../../../cluster/selector";
+import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { migrationHasBegun, isPastStage } from "../../progress";
@@ -37,28 +36,6 @@ export const unsealerChecks: readonly Check[] = [
       "the addresses in workloads, hooks and sidecars that unseal the server, in every namespace that you may read",
     judge: judgeUnsealers,
     remedy: (config, _now, state) => unsealerRemedy(config, state),
-  },
-  // See kubernetes.io, Network Policies: a pod that any policy selects is isolated.
-  {
-    id: "unsealer-egress",
-    stage: "every",
-    hazard: {
-      ids: ["F46"],
-      loss: `the policy ${POLICY_NAME} cuts the unsealer off from DNS, so a server that restarts stays sealed`,
-    },
-    severity: "block",
-    waivable: true,
-    followersOnly: true,
-    observe: "the labels of the unsealers' pods, if your network policies restrict the server's egress",
-    judge: (state, config) =>
-      isPastPolicy(state)
-        ? notApplicable("the migration has begun, so check unsealers reports this")
-        : failIfAny(
-            isolatedUnsealers(state, config),
-            "none",
-            `no unsealer whose egress only the policy ${POLICY_NAME} restricts`,
-          ),
-    remedy: ALLOW_EGRESS,
   },
   {
     id: "initialisers",
@@ -131,7 +108,7 @@ function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement
   return judgeObserved(state.unsealers, expected, ({ unread: skipped, isIncomplete }) => {
     const all = ofThisServer(state).filter((one) => one.unseals);
     const wrong = all.filter((one) => !reachesAll(one, all, config.replicas));
-    const isolated = isPastPolicy(state) ? isolatedUnsealers(state, config) : [];
+    const isolated = migrationHasBegun(state) ? isolatedUnsealers(state, config) : [];
     const gaps = `the search left out ${shortList(skipped)}`;
     const note = skipped.length === 0 ? "" : `; ${gaps}`;
     if (wrong.length + isolated.length > 0)
@@ -178,32 +155,21 @@ function initJobs({ unsealers }: ClusterState, { namespace }: MigrationConfig): 
     .filter((job) => job.state === "active" && job.initialises);
 }
 
-function isPastPolicy(state: ClusterState): boolean {
-  return migrationHasBegun(state) || policiesOf(state).some(({ name }) => name === POLICY_NAME);
-}
-
 /**
- * Describes the unsealers whose egress only this program's policy restricts. That policy takes no ingress away
- * from the servers, because it covers only the directions that the user's policies restrict already.
+ * Describes the unsealers whose egress only this program's policy restricts. That happens if an earlier release has
+ * created the policy, or if the user's policies have changed since the cutover.
  */
 function isolatedUnsealers(state: ClusterState, config: MigrationConfig): string[] {
   const policies = policiesOf(state);
   const server = valueOr(state.policySubjects, undefined)?.servers[0];
   if (config.replicas === 1 || server === undefined) return [];
-  if (!policies.some((one) => one.isolates.includes("egress"))) return [];
-  const { podSelector } = raftPolicySpec(
-    config.release,
-    [],
-    valueOr(state.statefulSet, undefined)?.podLabels,
-  );
-  const ofUser = policies.filter(({ name }) => name !== POLICY_NAME);
   return ofThisServer(state)
     .filter((one) => one.unseals && one.part === undefined && one.namespace === config.namespace)
-    .filter(({ podLabels }) => selectorMatchesLabels(podSelector, podLabels))
-    .filter(
-      ({ podLabels }) =>
-        !ofUser.some((one) => isolates(one, { ...server, serviceAccount: "", labels: podLabels }, "egress")),
-    )
+    .filter(({ podLabels }) => {
+      const pod = { ...server, serviceAccount: "", labels: podLabels };
+      const isolating = policies.filter((one) => isolates(one, pod, "egress"));
+      return isolating.length > 0 && isolating.every(({ name }) => name === POLICY_NAME);
+    })
     .map((one) => `the policy ${POLICY_NAME} also selects the unsealer ${titleOf(one, config)}`);
 }
 

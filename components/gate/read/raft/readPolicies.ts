@@ -1,10 +1,12 @@
 import { at, labelsAt, listAt, numberAt, textAt, textsAt } from "../../../cluster/fields";
 import { selectorMatchesLabels } from "../../../cluster/selector";
-import { RAFT_PORTS } from "../../../cluster/raftPolicyObjects";
-import { readApiServerPort } from "../../../cluster/apiServerEgress";
+import { ciliumPolicyObject, POLICY_NAME, RAFT_PORTS } from "../../../cluster/raftPolicyObjects";
+import { dryRun } from "../../../cluster/dryRun";
+import type { KubeReader } from "../../../cluster/kubeClient";
+import { readApiEndpoints, type ApiEndpoints } from "../../../cluster/apiServerEgress";
 import {
   allowRules,
-  denyRules,
+  CILIUM_PEERS,
   DIRECTIONS,
   endpointMatches,
   isolates,
@@ -25,16 +27,14 @@ export interface PolicyView extends Policy {
   readonly isolates: readonly Direction[];
   /** The traffic that the policy allows between all server pods, as entries such as "ingress 8201". */
   readonly allows: readonly string[];
-  /** True if the policy has a deny rule for a server, which overrides every allow rule. */
-  readonly denies: boolean;
 }
 
-/** The pods and the port against which the policies are evaluated. */
-export interface PolicySubjects {
+/** The pods and addresses against which the policies are evaluated. */
+export interface PolicySubjects extends ApiEndpoints {
   readonly servers: readonly [PodIdentity, ...PodIdentity[]];
   readonly probe: PodIdentity;
-  /** The port on which the API server listens, if it could be read. */
-  readonly apiPort?: number | undefined;
+  /** True if Cilium's policies have no field enableDefaultDeny. It is only read if one of them isolates the servers. */
+  readonly isOldCilium?: boolean | undefined;
 }
 
 /**
@@ -58,32 +58,54 @@ export function readPolicies(
     const { servers } = await pods;
     return policies.map((policy) => policyView(policy, servers));
   };
+  const ciliumPolicies = reader.read("the CiliumNetworkPolicies", async (kube) => {
+    const [own, wide = []] = await Promise.all([
+      listPolicies(kube, "CiliumNetworkPolicy", namespace),
+      listPolicies(kube, "CiliumClusterwideNetworkPolicy", namespace),
+    ]);
+    return own && views([...own, ...wide]);
+  });
+  const isOldCilium = ciliumPolicies.then(async (found) =>
+    valueOr(found, undefined)?.some((policy) => policy.isolates.length > 0)
+      ? valueOr(
+          await reader.read("Cilium's fields", (kube) => dropsSwitch(kube, namespace, release)),
+          undefined,
+        )
+      : undefined,
+  );
   return {
     policies: reader.read("the NetworkPolicies", async (kube) =>
       views(await listPolicies(kube, "NetworkPolicy", namespace)),
     ),
-    ciliumPolicies: reader.read("the CiliumNetworkPolicies", async (kube) => {
-      const [own, wide = []] = await Promise.all([
-        listPolicies(kube, "CiliumNetworkPolicy", namespace),
-        listPolicies(kube, "CiliumClusterwideNetworkPolicy", namespace),
-      ]);
-      return own && views([...own, ...wide]);
-    }),
+    ciliumPolicies,
     policySubjects: reader
-      .read("the API server's port", readApiServerPort)
-      .then(async (port) => known<PolicySubjects>({ ...(await pods), apiPort: valueOr(port, undefined) })),
+      .read("the API server's endpoints", readApiEndpoints)
+      .then(async (api) =>
+        known<PolicySubjects>({ ...(await pods), ...valueOr(api, {}), isOldCilium: await isOldCilium }),
+      ),
   };
+}
+
+/** Returns true if the API server drops enableDefaultDeny in a dry run. The Roles do not allow reading the CRD. */
+async function dropsSwitch(
+  kube: KubeReader,
+  namespace: string,
+  release: string,
+): Promise<boolean | undefined> {
+  const policy = ciliumPolicyObject({ namespace, release }, ["Ingress"]);
+  const metadata = { ...policy.metadata, name: `${POLICY_NAME}-dry-run` };
+  const { stored } = await dryRun(kube, namespace, { object: { ...policy, metadata } });
+  return stored && at(stored, "spec", "enableDefaultDeny") === undefined;
 }
 
 function policyView(policy: Policy, servers: readonly PodIdentity[]): PolicyView {
   const isolated = DIRECTIONS.filter((direction) => servers.every((pod) => isolates(policy, pod, direction)));
-  const allows = isolated.flatMap((direction) =>
+  const allows = DIRECTIONS.flatMap((direction) =>
     RAFT_PORTS.filter((port) =>
       servers.every((pod) => servers.every((peer) => allowsPeer(policy, pod, direction, peer, port))),
     ).map((port) => `${direction} ${port}`),
   );
-  const denies = servers.some((pod) => DIRECTIONS.some((one) => denyRules(policy, pod, one).length > 0));
-  return { ...policy, specs: withShortTexts(policy.specs), isolates: isolated, allows, denies };
+  return { ...policy, specs: withShortTexts(policy.specs), isolates: isolated, allows };
 }
 
 /** The state keeps the specs, so their texts get the same limit as every other text that is read from the cluster. */
@@ -102,18 +124,32 @@ export function allowsPeer(
   peer: PodIdentity,
   port: number,
 ): boolean {
+  return allowRules(policy, pod, direction).some(
+    (rule) => coversServerPort(policy, rule, port) && namesPeer(policy, rule, direction, peer),
+  );
+}
+
+/** The names that the chart gives to the server's ports. */
+const PORT_NAMES: Readonly<Record<number, readonly string[]>> = {
+  8200: ["http", "https"],
+  8201: ["https-internal"],
+};
+
+export function coversServerPort(policy: Policy, rule: unknown, port: number): boolean {
+  return portsOf(policy, rule, "TCP").some(
+    (one) => covers(one, port) || PORT_NAMES[port]?.includes(one.name ?? ""),
+  );
+}
+
+/** Returns true if the peers of a rule include this server. */
+export function namesPeer(policy: Policy, rule: unknown, direction: Direction, peer: PodIdentity): boolean {
   const side = direction === "ingress" ? "from" : "to";
-  const names = port === 8200 ? ["http", "https"] : ["https-internal"];
-  return allowRules(policy, pod, direction).some((rule) => {
-    const ports = portsOf(policy, rule, "TCP");
-    if (!ports.some((one) => covers(one, port) || names.includes(one.name ?? ""))) return false;
-    if (hasAnyPeer(policy, rule, side)) return true;
-    if (policy.kind === "NetworkPolicy") return listAt(rule, side).some((one) => peerMatches(one, peer));
-    return (
-      textsAt(rule, `${side}Entities`).some((entity) => entity === "all" || entity === "cluster") ||
-      listAt(rule, `${side}Endpoints`).some((selector) => endpointMatches(selector, peer))
-    );
-  });
+  if (hasAnyPeer(policy, rule, side)) return true;
+  if (policy.kind === "NetworkPolicy") return listAt(rule, side).some((one) => peerMatches(one, peer));
+  return (
+    textsAt(rule, `${side}Entities`).some((entity) => entity === "all" || entity === "cluster") ||
+    listAt(rule, `${side}Endpoints`).some((selector) => endpointMatches(selector, peer))
+  );
 }
 
 /** Returns true if the selectors of a NetworkPolicy's peer match the pod. */
@@ -124,8 +160,6 @@ export function peerMatches(peer: unknown, pod: PodIdentity): boolean {
     selectorMatchesLabels(at(peer, "podSelector") ?? {}, pod.labels)
   );
 }
-
-const CILIUM_PEERS = ["Endpoints", "Entities", "CIDR", "CIDRSet", "FQDNs", "Services", "Groups", "Nodes"];
 
 /**
  * Returns true if a rule names no peer, and so allows all. As in Cilium (pkg/policy, mergeIngress), that needs ports in

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { ciliumPolicySpec } from "../../../../components/cluster/raftPolicyObjects";
 import { restrictedDirections } from "../../../../components/stages/restrictedDirections";
 import { openRaftPorts } from "../../../../components/gate/raftPorts";
-import { valueOr } from "../../../../components/gate/read/observed";
 import { RaftCiliumPolicy } from "../../../../components/stages/resources/raftCiliumPolicy";
 import { RaftNetworkPolicy } from "../../../../components/stages/resources/raftNetworkPolicy";
 import { standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
@@ -44,14 +43,21 @@ describe("the CiliumNetworkPolicy of stage network", () => {
     ];
     assert.deepEqual(ciliumPolicySpec("bao", ["Ingress", "Egress"]), {
       endpointSelector: { ...peer, ...notTheAgent },
+      enableDefaultDeny: { ingress: false, egress: false },
       ingress: [{ fromEndpoints: [peer], toPorts }],
       egress: [{ toEndpoints: [peer], toPorts }],
     });
   });
 
-  it("has no section for a direction that is free: one rule would make it default-deny (F46)", () => {
-    assert.deepEqual(Object.keys(ciliumPolicySpec("bao", ["Ingress"])), ["endpointSelector", "ingress"]);
-    assert.deepEqual(Object.keys(ciliumPolicySpec("bao", ["Egress"])), ["endpointSelector", "egress"]);
+  it("has no section for a direction that is free: in Cilium 1.15, one rule would make it default-deny (F46)", () => {
+    assert.deepEqual(Object.keys(ciliumPolicySpec("bao", ["Ingress"], { oldCilium: true })), [
+      "endpointSelector",
+      "ingress",
+    ]);
+    assert.deepEqual(Object.keys(ciliumPolicySpec("bao", ["Egress"], { oldCilium: true })), [
+      "endpointSelector",
+      "egress",
+    ]);
   });
 
   it("opens what Cilium policies restrict, beside the NetworkPolicies", async () => {
@@ -70,16 +76,9 @@ describe("the CiliumNetworkPolicy of stage network", () => {
 
   it("opens what empty deny rules restrict: they switch default-deny on, and deny nobody (F44)", async () => {
     const fixture = withPolicy({ endpointSelector: {}, ingressDeny: [{}], egressDeny: [{}] });
-    const denies = async () =>
-      (valueOr((await fixture.readState()).ciliumPolicies, undefined) ?? []).map((policy) => policy.denies);
     assert.deepEqual(await opened(fixture), ["Ingress", "Egress"]);
-    assert.deepEqual(await denies(), [false]);
     fixture.kube.put(`${CNP}/openbao-raft`, { spec: ciliumPolicySpec("openbao", ["Ingress", "Egress"]) });
     assert.deepEqual(openRaftPorts(await fixture.readState()).closed.filter(ofCilium), []);
-    fixture.kube.put(`${CNP}/allow-openbao`, {
-      spec: { endpointSelector: {}, egressDeny: [{}, { toEntities: ["world"] }] },
-    });
-    assert.deepEqual((await denies()).sort(), [false, true]);
   });
 
   for (const [title, spec] of [
@@ -92,11 +91,9 @@ describe("the CiliumNetworkPolicy of stage network", () => {
     });
   }
 
-  it("opens a direction that enableDefaultDeny closes without a rule", async () => {
-    assert.deepEqual(await opened(withPolicy(deny({ egress: true }, { ingress: client }))), [
-      "Ingress",
-      "Egress",
-    ]);
+  // See Cilium 1.18.4, pkg/policy/repository.go, computePolicyEnforcementAndRules.
+  it("leaves a direction alone that has enableDefaultDeny but no rule", async () => {
+    assert.deepEqual(await opened(withPolicy(deny({ egress: true }, { ingress: client }))), ["Ingress"]);
   });
 
   it("is read back by the gate as open", async () => {

@@ -240,6 +240,15 @@ Code: 403. Raw Message:
     assert.equal(run(late, client(), "10.96.0.1", 20)[0], "open 10.0.0.1:8200");
   });
 
+  it("tests only once the policies are in force, and goes on if they never are (I10)", () => {
+    const pod = probeClient(SET, 0, "node-0", { targets: [], canaries: ["10.0.0.1:18220"] });
+    assert.deepEqual([pod.spec?.initContainers?.length, client().spec?.initContainers], [1, undefined]);
+    const late = `*:18220) [ -e ${dir}/late ] || { : > ${dir}/late; exit 2; };;\n*) exit 2;;`;
+    const rest = ["api-open https://10.96.0.1:443", "complete"];
+    assert.deepEqual(run(late, pod, "10.96.0.1", 20), ["enforced 10.0.0.1:18220", ...rest]);
+    assert.deepEqual(run("*) exit 2;;", pod), rest);
+  });
+
   it("says why the name or the API server does not answer (F49, I10)", () => {
     const bao = `*openbao-0*) printf 'dial tcp:\\nlookup openbao-0: no such host' >&2; exit 1;;
 *https*) echo 'dial tcp [fd00::1]:443: i/o timeout' >&2; exit 1;;
@@ -272,6 +281,8 @@ Code: 403. Raw Message:
 describe("what the probe found", () => {
   const TESTED: ProbeAccess = {
     added: [],
+    awaited: [],
+    isAmbient: false,
     testsEgress: true,
     reachesServer: true,
     restricting: [],
@@ -294,7 +305,13 @@ describe("what the probe found", () => {
 
   it("is told with the nodes from which name and API server answered", async () => {
     const found = await verify(logged(ALL_OPEN));
-    assert.deepEqual(found, { connections: 2, nodes: ["node-0"], named: ["node-0"], api: ["node-0"] });
+    assert.deepEqual(found, {
+      connections: 2,
+      enforced: 0,
+      nodes: ["node-0"],
+      named: ["node-0"],
+      api: ["node-0"],
+    });
   });
 
   it("refuses all that does not answer, at once (F44, F49, I10)", async () => {
@@ -305,6 +322,11 @@ describe("what the probe found", () => {
       /node-0 -> https:\/\/[\d.]+:443: context deadline exceeded.*\[I10\]/,
     ])
       assert.match(error.message, part);
+  });
+
+  it("names port 15008 in Istio's ambient mode (F44)", async () => {
+    const error = await rejection(verify(logged(ALL_CLOSED), { isAmbient: true }));
+    assert.match(remedyText(remedyOf(error), PLACE), /15008/);
   });
 
   it("refuses a log that lacks any one result", async () => {

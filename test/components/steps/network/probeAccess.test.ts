@@ -24,6 +24,13 @@ describe("the network access of the probe pods (I10)", () => {
     assert.deepEqual([added, testsEgress], [[], true]);
   });
 
+  it("is awaited only in the directions in which a policy isolates the server", async () => {
+    const awaited = async (podSelector: object) =>
+      (await accessWith(POLICIES, { podSelector, ...RULES })).awaited;
+    assert.deepEqual(await awaited(SERVERS), ["egress"]);
+    assert.deepEqual(await awaited({ matchLabels: { app: "shop" } }), []);
+  });
+
   it("comes from a copy that selects only the probes, and that Kubernetes deletes with a probe pod", async () => {
     const { fixture, added, testsEgress } = await accessWith(POLICIES, { podSelector: SERVERS, ...RULES });
     await addProbePolicies(fixture.context, added, OWNER);

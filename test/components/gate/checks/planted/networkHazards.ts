@@ -98,15 +98,6 @@ export const networkHazards: readonly PlantedHazard[] = [
     found: /^no app\.kubernetes\.io\/name$/,
   },
   {
-    check: "cilium-deny",
-    title: "a deny rule of Cilium (F44)",
-    plant: ({ kube }) =>
-      kube.put(`${CNP}/x`, {
-        spec: { endpointSelector: {}, ingressDeny: [{ toPorts: [{ ports: [{ port: "8201" }] }] }] },
-      }),
-    found: /CiliumNetworkPolicy x/,
-  },
-  {
     check: "cilium-isolates",
     title: "a stranger of our name with 8201 but not 8200 (H4)",
     plant: (fixture) =>

@@ -13,6 +13,15 @@ export const policyHazards: readonly PlantedHazard[] = [
       /^no rule lets openbao-0, openbao-1, openbao-2 reach the API server\. .* NetworkPolicy default-deny$/,
   },
   {
+    check: "cilium-deny",
+    title: "a deny rule of Cilium (F44)",
+    plant: ({ kube }) =>
+      kube.put("/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies/x", {
+        spec: { endpointSelector: {}, ingressDeny: [{ toPorts: [{ ports: [{ port: "8201" }] }] }] },
+      }),
+    found: /CiliumNetworkPolicy x/,
+  },
+  {
     check: "policies-per-pod",
     title: "a policy that isolates only the first server (F46)",
     plant: ({ kube }) =>

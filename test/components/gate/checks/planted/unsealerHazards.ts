@@ -51,12 +51,6 @@ export const unsealerHazards: readonly PlantedHazard[] = [
     found: /^CronJob opener unseals through the Service openbao$/,
   },
   {
-    check: "unsealer-egress",
-    title: "an unsealer that the policy for Raft would isolate (F46)",
-    plant: plantLabelledUnsealer,
-    found: /Deployment opener$/,
-  },
-  {
     check: "initialisers",
     title: "a finished Job that initialises through the Service (I3)",
     plant: ({ kube }) =>

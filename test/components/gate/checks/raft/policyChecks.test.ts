@@ -165,15 +165,11 @@ describe("check server-egress (I10, F49)", () => {
       });
     }
 
-    it("leaves a deny rule to the probe only if the policy can be copied", async () => {
-      const spec = { egress: [dns, api], egressDeny: [{ toCIDR: ["192.0.2.0/24"] }] };
+    it("leaves a deny rule that may match to the probe only if the policy can be copied", async () => {
+      const spec = { egress: [dns, api], egressDeny: [{ toEntities: ["world"] }] };
       assert.match(await verdict(withCilium(CILIUM, spec)), /^NONE/);
       assert.match(await verdict(withCilium(CLUSTER_WIDE, spec)), /^UNKNOWN/);
-      assert.match(await verdict(withCilium(CLUSTER_WIDE, spec), {}, "policies-per-pod"), /^UNKNOWN/);
-      assert.match(
-        await gateFindings(withCilium(CLUSTER_WIDE, spec)),
-        /Exempt the server's pods from these deny rules/,
-      );
+      assert.match(await gateFindings(withCilium(CLUSTER_WIDE, spec)), /A rule in egressDeny overrides this/);
     });
 
     it("knows the labels that Cilium derives from the ServiceAccount", async () => {

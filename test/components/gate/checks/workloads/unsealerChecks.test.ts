@@ -282,18 +282,19 @@ describe("check initialisers", () => {
   });
 });
 
-describe("check unsealer-egress", () => {
-  it("passes once a policy of the user selects the unsealer", async () => {
-    const spec = { podSelector: { matchLabels: { component: "opener" } }, egress: [{}] };
-    const fixture = withObjects({ [`${POLICIES}/opener`]: { spec } });
+describe("an unsealer with the server's name and instance", () => {
+  it("is no obstacle before the cutover, because the policy openbao-raft will not select it", async () => {
+    const fixture = standaloneFixture();
     plantLabelledUnsealer(fixture);
-    assert.equal((await judge(fixture, "unsealer-egress")).line, "PASS none");
+    assert.match((await judge(fixture)).line, /^PASS/);
   });
 
-  it("becomes a warning once the policy exists", async () => {
-    const fixture = withObjects({ [`${POLICIES}/openbao-raft`]: { spec: {} } });
+  it("gets a warning while only the policy of an earlier release selects it", async () => {
+    const fixture = raftFixture();
     plantLabelledUnsealer(fixture);
-    assert.match((await judge(fixture, "unsealer-egress")).line, /^NONE/);
     assert.match((await judge(fixture)).line, /^WARN the policy openbao-raft also selects/);
+    const spec = { podSelector: { matchLabels: { component: "opener" } }, egress: [{}] };
+    fixture.kube.put(`${POLICIES}/opener`, { spec });
+    assert.match((await judge(fixture)).line, /^PASS/);
   });
 });
