@@ -282,6 +282,7 @@ export interface PodView {
   readonly uid: string;
   readonly ordinal: number;
   readonly revision: string;
+  readonly createdAt: number;
   readonly node: string;
   readonly phase: string;
   readonly ready: boolean;
@@ -333,6 +334,7 @@ export function podView(object: unknown, release: string): PodView | undefined {
     uid: textAt(object, "metadata", "uid") ?? "",
     ordinal,
     revision: revisionOf(object) ?? "",
+    createdAt: creationTime(object),
     node: textAt(object, "spec", "nodeName") ?? "",
     phase: textAt(object, "status", "phase") ?? "",
     ...readinessOf(object, status),
@@ -354,6 +356,11 @@ export function podView(object: unknown, release: string): PodView | undefined {
     token: serverToken(at(object, "spec")),
     labels,
   };
+}
+
+/** Returns when the pod was created, in milliseconds since 1970. */
+export function creationTime(pod: unknown): number {
+  return new Date((pod as V1Pod).metadata?.creationTimestamp ?? 0).getTime();
 }
 
 function initSeconds(pod: unknown): number {

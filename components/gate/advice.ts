@@ -9,7 +9,7 @@ import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from ".
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "./diagnosis/remedies";
 import { repeatsForMoreNodes } from "../run/growth";
-import { isOutdated } from "./diagnosis/replacePod";
+import { diagnosePod } from "./diagnosis/podDiagnosis";
 import { valueOr } from "./read/observed";
 import type { StatusFacts } from "./read/readStatusFacts";
 import { unsealMethodIn } from "./seal";
@@ -17,6 +17,7 @@ import { describeKeyFile } from "../openbao/keys/keyFile";
 import { mergeInstructions } from "../run/awaitedMerge";
 import { isFirstClaimReplaced } from "./replacedVolume";
 import { hasLanded, isBackOnFileStorage } from "./progress";
+import { allowsRestart } from "./unfinished";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
 export interface Advice {
@@ -30,6 +31,7 @@ interface StatusForAdvice {
   readonly diagnosis: Diagnosis;
   /** Present while a run holds the Lease. */
   readonly run?: object;
+  readonly unfinished?: readonly string[];
 }
 
 /**
@@ -120,7 +122,10 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
       commands: [own("stage", config.stage)],
     };
   if (run !== undefined)
-    return { text: "Wait for that run to finish. To check the status again:", commands: [own("status")] };
+    return {
+      text: "Wait for that run to finish. If it has died, its Lease expires within a minute. To check the status again:",
+      commands: [own("status")],
+    };
   const rolledBack = isRolledBack(journal, config);
   const { underWay, cancellable } = rollbackState(journal);
   if (
@@ -148,7 +153,15 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
   if (isBackOnFileStorage(facts)) return afterRollbackByHand(facts, diagnosis);
   if (rolledBack) return afterRollback(config);
   const due = stages.find(({ state }) => state !== "passed");
-  if (due === undefined) return afterMigration(facts);
+  // A stage that has begun, or that adds nodes, restores the Service and restarts the pods itself.
+  const isIdle =
+    (due?.state ?? "to do") === "to do" && !repeatsForMoreNodes("verify", journal, config.replicas);
+  if (seen.unfinished !== undefined && isIdle && allowsRestart(facts) && diagnosis.served === true)
+    return {
+      text: "To finish the rollout, which replaces only outdated pods, one at a time:",
+      commands: [own("restart")],
+    };
+  if (due === undefined) return afterMigration(facts, config);
   const merge = mergeAdvice(journal, config, seen);
   if (merge !== undefined) return merge.repeat;
   // One multi-stage run runs all stages that can still be rolled back.
@@ -162,15 +175,19 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
   };
 }
 
-function afterMigration(facts: StatusFacts): Advice {
-  const set = valueOr(facts.statefulSet, undefined);
-  // An admission webhook may rewrite the image of every pod, so another image alone does not show an upgrade.
-  const waiting = valueOr(facts.pods, []).filter((pod) => pod.image !== set?.image && isOutdated(facts, pod));
-  if (waiting.length === 0 || set?.updateStrategy !== "OnDelete")
+function afterMigration(facts: StatusFacts, config: MigrationConfig): Advice {
+  const length = valueOr(facts.statefulSet, undefined)?.replicas ?? 0;
+  const down = Array.from({ length }, (_, ordinal) => `${config.release}-${ordinal}`).filter(
+    (pod) => diagnosePod(facts, config, pod) !== undefined,
+  );
+  if (down.length === 0)
     return { text: "The migration is complete. To write its report:", commands: [own("report")] };
+  // The pending manual action already says how to unseal.
+  if (serversToUnseal(facts, config).length > 0)
+    return { text: "To check the servers again:", commands: [own("status")] };
   return {
-    text: `The image ${clean(set.image)} has not reached ${waiting.map(({ name }) => name).join(", ")} yet. To roll it out, one pod at a time:`,
-    commands: [own("restart")],
+    text: `Not every server is working. This command waits for ${down.join(", ")}, and then unseals or shows what is wrong:`,
+    commands: [own("unseal")],
   };
 }
 

@@ -27,6 +27,7 @@ import { isHeld } from "./read/cluster/readLease";
 import type { StatusFacts } from "./read/readStatusFacts";
 import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../run/phase";
 import { phaseIn } from "./progress";
+import { unfinishedChanges } from "./unfinished";
 
 /** The Pulumi stack, and the Kubernetes context that the stack's config or the kubeconfig selects. */
 export interface Target {
@@ -82,6 +83,8 @@ export interface Status extends Target {
   readonly staleReads?: StaleReads;
   /** The run that holds the Lease. */
   readonly run?: { readonly holder: string; readonly step?: string };
+  /** What an interrupted run has left, and the changes that have not reached every pod. Absent during a run. */
+  readonly unfinished?: readonly string[];
   /** The manual action that the migration is waiting for, such as unsealing a server. */
   readonly waitsFor?: Advice;
   /**
@@ -116,7 +119,15 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   const { served, cause, since } = diagnosis;
   const isHindered = served !== true || missingActiveLabel(facts, `${config.release}-0`) !== undefined;
   const clients = { served, ...(isHindered && { why: cause }), ...(since !== undefined && { since }) };
-  const seen = { servers, stages, clients, diagnosis, ...(run && { run }) };
+  const unfinished = run === undefined ? unfinishedChanges(facts, config) : [];
+  const seen = {
+    servers,
+    stages,
+    clients,
+    diagnosis,
+    ...(run && { run }),
+    ...(unfinished.length > 0 && { unfinished }),
+  };
   const waitsFor = pendingManualAction(facts, config, seen);
   const wayBack = facts.journal.known && !needsRepair(diagnosis) ? rollbackAdvice(facts, config) : undefined;
   const availability = availabilityOf(facts, config, diagnosis);

@@ -82,6 +82,7 @@ export function statusLines(status: Status, paint = PLAIN, withNext = true): str
     ...staleReadsLines(status.staleReads, place),
     "",
     ...(run === undefined ? [] : prose(`A run by ${run.holder} is in progress${at}.`)),
+    ...(status.unfinished ?? []).flatMap((sentence) => prose(sentence)),
     ...diagnosisLines({ ...diagnosis, remedy }, place),
     ...advice.filter((one) => !isRepeated(one)).flatMap((one) => adviceLines(one, place)),
     ...deadRunLines(status, place),

@@ -17,7 +17,7 @@ import { serverPods } from "./serverPods";
  * The annotation which records that this program, and not the Service's owner, added the active label to the
  * Service's selector.
  */
-const LEADER_ONLY_ANNOTATION = "openbao-raft-migration/leader-only";
+export const LEADER_ONLY_ANNOTATION = "openbao-raft-migration/leader-only";
 const ENDPOINTS_SECONDS = 30;
 /**
  * How long to allow for kube-proxy to apply a change, which it does not report. By default, it syncs at most

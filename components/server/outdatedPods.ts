@@ -1,5 +1,6 @@
 import { revisionOf } from "../cluster/copyContainer";
 import type { KubeObject } from "../cluster/kubeObject";
+import { creationTime } from "../cluster/readWorkload";
 import type { ServerAccess } from "../run/step";
 import { serverPods, readStatefulSet } from "./serverPods";
 
@@ -15,14 +16,17 @@ export async function outdatedPods(ctx: ServerAccess): Promise<string[]> {
     readStatefulSet(ctx),
     ctx.kube.find<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`),
   ]);
-  // The API server sets all of these times, so the clocks of other machines do not matter.
-  const writes = (config?.metadata?.managedFields ?? []).filter(({ fieldsV1 = {} }) => "f:data" in fieldsV1);
-  const changedAt = Math.max(0, ...writes.map(({ time }) => new Date(time ?? 0).getTime()));
+  const changedAt = configChangedAt(config);
   return pods
-    .filter(
-      ({ metadata }) =>
-        revisionOf({ metadata }) !== set.status?.updateRevision ||
-        new Date(metadata?.creationTimestamp ?? 0).getTime() < changedAt,
-    )
+    .filter((pod) => revisionOf(pod) !== set.status?.updateRevision || creationTime(pod) < changedAt)
     .map(({ metadata }) => metadata?.name ?? "");
+}
+
+/**
+ * Returns when a writer of the ConfigMap's data last changed it, in milliseconds since 1970. The API server sets that
+ * time, like the creation time of a pod, so the clocks of other machines do not matter.
+ */
+export function configChangedAt(config: KubeObject | undefined): number {
+  const writes = (config?.metadata?.managedFields ?? []).filter(({ fieldsV1 = {} }) => "f:data" in fieldsV1);
+  return Math.max(0, ...writes.map(({ time }) => new Date(time ?? 0).getTime()));
 }

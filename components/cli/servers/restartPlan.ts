@@ -1,5 +1,5 @@
 // Decides whether the outdated pods may be replaced, and whether a snapshot is due first.
-import { isEntryOf, isForward, type JournalEntry } from "../../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import type { PodView } from "../../cluster/readWorkload";
 import { clean } from "../../cluster/text";
 import { docsPath, own } from "../../config/commands";
@@ -10,12 +10,12 @@ import { isOutdated, mayReplace } from "../../gate/diagnosis/replacePod";
 import { tagOf, versionIn } from "../../openbao/imageTag";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { sealOf, unsealMethodIn } from "../../gate/seal";
+import { unsealMethodIn } from "../../gate/seal";
 import { Refused } from "../../run/step";
 import { SNAPSHOT_STEP } from "../commandContext";
 import type { SnapshotRequest } from "../snapshotCommand";
 import { CONTINUE_RUN, leaderIn, refusalFor, requireOperable, sealStatusIn } from "./unsealPlan";
-import { phaseOf } from "../../run/phase";
+import { allowsRestart } from "../../gate/unfinished";
 
 const UNSAFE_CHANGE = "F111";
 
@@ -37,12 +37,7 @@ export interface RestartPlan {
 /** @throws Refused while a migration or a rollback decides when the pods restart */
 export function requireMigrated(facts: StatusFacts, config: MigrationConfig): void {
   requireOperable(facts, config);
-  const journal = valueOr(facts.journal, []);
-  // Users may delete the journal after the migration.
-  const isOver = journal.some(isForward)
-    ? phaseOf(journal).name === "landed"
-    : (sealOf(facts)?.storageType ?? valueOr(facts.renderedStorage, undefined)) === "raft";
-  if (!isOver)
+  if (!allowsRestart(facts))
     throw new Refused("this command needs a migration that has passed stage land", "F72", CONTINUE_RUN);
 }
 

@@ -15,7 +15,7 @@ import { ifForbidden } from "../ifForbidden";
  * An annotation on the Service, with the API paths of the Applications whose self-heal this program has
  * switched off. It is not on the pause Secret, because servers are also restarted after stage land.
  */
-const SELF_HEAL_ANNOTATION = "openbao-raft-migration/self-heal-off";
+export const SELF_HEAL_ANNOTATION = "openbao-raft-migration/self-heal-off";
 
 /** @param service the API path of the Service */
 export async function pauseSelfHeal(ctx: StepContext, service: string): Promise<void> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { MIGRATION_STAGES } from "../../../components/config/configSchema";
 import { askedSource } from "../../support/fixtures/externalFixture";
-import { LEASE, NOW, standaloneFixture, type GateFixture } from "../../support/fixtures/gateFixture";
+import { LEASE, NOW, NS, standaloneFixture, type GateFixture } from "../../support/fixtures/gateFixture";
 import {
   landed,
   landedWith,
@@ -11,7 +11,7 @@ import {
   withJournal,
 } from "../../support/fixtures/movedStates";
 import { shown } from "../../support/fixtures/updatedServers";
-import { OperatedCluster } from "../cli/servers/operatedCluster";
+import { OperatedCluster, podPath } from "../cli/servers/operatedCluster";
 
 const statusOf = async (fixture: GateFixture, values = {}) =>
   (await shown(fixture, { delivery: "external", stage: "cutover", ...values })).text;
@@ -54,9 +54,9 @@ describe("the status while the user's Helm values are awaited", () => {
 });
 
 describe("the status after the migration", () => {
-  const afterApplying = (tag: string) => {
+  const afterApplying = (tag: string) => after(new OperatedCluster().apply(tag));
+  const after = ({ fixture }: OperatedCluster) => {
     const passed = MIGRATION_STAGES.map((stage) => [`passed-${stage}`, "done"] as const);
-    const { fixture } = new OperatedCluster().apply(tag);
     return statusOf(withJournal(fixture, passed), { delivery: "flux", stage: "land" });
   };
 
@@ -64,8 +64,39 @@ describe("the status after the migration", () => {
     assert.match(await afterApplying("2.7.3"), /2\.7\.3 has not reached openbao-0, openbao-1.*run restart/);
   });
 
-  it("advises the report if the image has not changed", async () => {
-    assert.match(await afterApplying("2.4.0"), /run report/);
+  it("advises restart if only the pod template has changed", async () => {
+    assert.match(await afterApplying("2.4.0"), /pod template has not reached openbao-0, .*run restart/);
+  });
+
+  it("advises the report if every pod is current", async () => {
+    assert.match(await after(new OperatedCluster()), /run report/);
+  });
+
+  it("names the pods that are older than the server config", async () => {
+    const cluster = new OperatedCluster();
+    const managedFields = [{ manager: "helm", time: "2026-11-02T00:00:00Z", fieldsV1: { "f:data": {} } }];
+    cluster.fixture.patch(`${NS}/configmaps/openbao-config`, { metadata: { managedFields } });
+    for (const n of [0, 1, 2])
+      cluster.fixture.patch(podPath(n), { metadata: { creationTimestamp: `2026-11-0${n + 1}T00:00:00Z` } });
+    assert.match(await after(cluster), /ConfigMap has not reached openbao-0 yet.*run restart/);
+  });
+
+  for (const mark of ["leader-only", "self-heal-off"])
+    it(`advises restart for a Service that is left with ${mark}, unless a run is at work`, async () => {
+      const cluster = new OperatedCluster();
+      const annotations = { [`openbao-raft-migration/${mark}`]: "true" };
+      cluster.fixture.kube.put(`${NS}/services/openbao`, { metadata: { annotations } });
+      const advice = /An interrupted run.*run restart/;
+      assert.match(await statusOf(cluster.journal().fixture), advice);
+      assert.match(await after(cluster), advice);
+      running(cluster.fixture);
+      assert.doesNotMatch(await after(cluster), /An interrupted run|run restart/);
+    });
+
+  it("advises unseal if the last pod that was replaced is not back yet", async () => {
+    const cluster = new OperatedCluster();
+    cluster.fixture.kube.drop(podPath(2));
+    assert.match(await after(cluster), /waits for openbao-2.*run unseal/);
   });
 });
 

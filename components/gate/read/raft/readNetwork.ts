@@ -6,6 +6,8 @@ export interface ServiceView {
   readonly selector: Readonly<Record<string, string>>;
   readonly headless: boolean;
   readonly publishesNotReady: boolean;
+  /** The names of its annotations. */
+  readonly annotations: readonly string[];
 }
 
 export function serviceView(object: unknown): ServiceView {
@@ -14,6 +16,7 @@ export function serviceView(object: unknown): ServiceView {
     selector: labelsAt(object, "spec", "selector"),
     headless: textAt(object, "spec", "clusterIP") === "None",
     publishesNotReady: booleanAt(object, "spec", "publishNotReadyAddresses") === true,
+    annotations: Object.keys(labelsAt(object, "metadata", "annotations")),
   };
 }
 

@@ -12,6 +12,7 @@ import { lacksFileStorage } from "../../../openbao/lacksFileStorage";
 import { renderedConfig, renderedStorage } from "../../../release/liveRelease";
 import { repeatedElections } from "../../../server/elections";
 import { readElectionFacts } from "../../../server/explainElections";
+import { configChangedAt } from "../../../server/outdatedPods";
 import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble";
 import { tagOf } from "../../../openbao/imageTag";
 import { known, valueOr, mapObserved, type Observed } from "../observed";
@@ -37,6 +38,8 @@ export interface NextPodView {
   readonly standbyReads?: StandbyReadsSetting;
   /** True if the config in the ConfigMap is JSON, and not HCL. */
   readonly isJson?: boolean;
+  /** A pod that was created before this time, in milliseconds since 1970, may have another config. */
+  readonly configChangedAt?: number;
 }
 
 interface Sources {
@@ -50,7 +53,7 @@ interface Sources {
 export function readSymptoms(reader: Reader, { set, configMap, pods, servers, journal }: Sources) {
   return {
     nextPod: mapObserved(configMap, "the server's ConfigMap", async (map) =>
-      map === undefined ? {} : nextPodView(renderedConfig(map), valueOr(await set, undefined)),
+      map === undefined ? {} : nextPodView(map, valueOr(await set, undefined)),
     ),
     elections: servers.then((answers) => readElections(reader, answers)),
     peerLogs: Promise.all([pods, servers]).then(([seen, answers]) =>
@@ -134,7 +137,8 @@ async function readTroubles(
   });
 }
 
-function nextPodView(text: string, set: KubeObject | undefined): NextPodView {
+function nextPodView(map: KubeObject, set: KubeObject | undefined): NextPodView {
+  const text = renderedConfig(map);
   const path = ifUnderstood(() => sourceStorage(text).path);
   const place = set && path !== undefined ? ifUnderstood(() => storePlace(set, path)) : undefined;
   const tls = ifUnderstood(() => listenerTls(text));
@@ -145,6 +149,7 @@ function nextPodView(text: string, set: KubeObject | undefined): NextPodView {
     ...(tls && { hasTls: tls.enabled }),
     ...(tls?.certFile !== undefined && { certFile: clean(tls.certFile) }),
     ...(seal !== undefined && { autoUnseal: clean(seal) }),
+    configChangedAt: configChangedAt(map),
     standbyReads: standbyReadsSetting(text),
     ...(text.startsWith("{") && { isJson: true }),
   };
