@@ -1,5 +1,6 @@
 // The one way in which steps and commands change Kubernetes or OpenBao. Each write first checks the Lease, so a run that
 // another has taken over stops at its next write (F9). During a pause, that check includes the pause (F53).
+import { once } from "node:events";
 import { type KubeClient, KubeError } from "../cluster/kubeClient";
 import { changesNothing, type Query } from "../cluster/kubeTransport";
 import { type OwnedLease, LeaseHeld } from "../cluster/lease";
@@ -31,6 +32,27 @@ export function underLease(ctx: StepContext, lease: OwnedLease = ctx.lease): Ste
       : client;
   };
   return { ...ctx, lease, bao, kube: checkedKube(ctx.kube, check) };
+}
+
+/**
+ * Runs `work` until `signal` is aborted. From then on its writes are refused, and it is no longer waited for.
+ * @throws the signal's reason, once every patch that was under way has its answer, so that the caller can undo it
+ */
+export async function untilAborted<T>(
+  ctx: StepContext,
+  signal: AbortSignal,
+  work: (ctx: StepContext) => Promise<T>,
+): Promise<T> {
+  signal.throwIfAborted();
+  const { holder, value } = ctx.lease;
+  const assertHeld: Check = () => ctx.lease.assertHeld().then(() => signal.throwIfAborted());
+  const guarded = underLease(ctx, { holder, value, assertHeld });
+  const patches: Promise<unknown>[] = [];
+  const track = <R>(patch: Promise<R>): Promise<R> => (patches.push(patch), patch);
+  const send = guarded.kube.mergePatch.bind(guarded.kube);
+  guarded.kube.mergePatch = (path, body, query) => track(send(path, body, query));
+  const aborted = once(signal, "abort").then(() => Promise.reject(signal.reason as Error));
+  return Promise.race([work(guarded), aborted]).finally(() => Promise.allSettled(patches));
 }
 
 /**

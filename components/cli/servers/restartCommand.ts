@@ -1,7 +1,7 @@
 import { LeaseHeld } from "../../cluster/lease";
 import { ignoreOutput } from "../../cluster/gitIgnore";
 import { amount, clean } from "../../cluster/text";
-import { docsPath, own } from "../../config/commands";
+import { docsPath } from "../../config/commands";
 import { askToSet, remedyText } from "../../config/remedy";
 import { staleReadsAfterRestart } from "../../gate/availability/staleReads";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
@@ -15,7 +15,7 @@ import { keyPlace } from "../../openbao/keys/keySource";
 import type { UnsealMethod } from "../../openbao/keys/unsealMethod";
 import { Refused, type StepContext } from "../../run/step";
 import { advanceRaftLog } from "../../server/catchUp";
-import { endLeaderOnly } from "../../server/leaderOnly";
+import { endLeaderOnly, isLeaderOnly } from "../../server/leaderOnly";
 import { outdatedPods } from "../../server/outdatedPods";
 import { rollingRestart, untilSettled } from "../../server/restartInTurn";
 import { podUids, readStatefulSet, serverPods } from "../../server/serverPods";
@@ -27,7 +27,8 @@ import { EXIT } from "../../steps/runStep";
 import { runOnCluster, type CommandContext } from "../commandContext";
 import { saveAndRecordSnapshot } from "../snapshotCommand";
 import { stackConfig, stackName } from "../stackFile";
-import { askUser, INTERRUPTED, parseArguments, type Command } from "../terminal";
+import { askUser, parseArguments, type Command } from "../terminal";
+import { abortable, withSignals } from "./interruption";
 import { planRestart, refuseUnsafeChange, requireMigrated, type RestartPlan } from "./restartPlan";
 import { pendingServers } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
@@ -49,6 +50,8 @@ export interface RestartIo {
   /** Returns the user's answer, or undefined if nobody answers. */
   ask(question: string): Promise<string | undefined>;
   readonly saveSnapshot: typeof saveAndRecordSnapshot;
+  /** Stops the restart, which then only restores the Service. */
+  readonly signal?: AbortSignal;
 }
 
 export const restartCommand: Command = {
@@ -58,22 +61,19 @@ export const restartCommand: Command = {
     const stack = stackName(positionals, USAGE);
     const config = stackConfig(process.cwd(), stack, [...UNSEAL_KEYS, "tokenFile"]);
     const words = { title: "Restart of", failure: "The restart has stopped" };
-    return runOnCluster({ stack, config, step: "restart-command", ...words }, (command) => {
-      process.once("SIGINT", () => {
-        command.log(
-          "\nThe restart was interrupted. A server may be sealed, and the Service may select only the leader, until you continue with:",
-          [own("restart")],
-        );
-        process.exit(INTERRUPTED);
-      });
-      return restart(command, {
-        ask: (question) => (values.yes ? Promise.resolve("yes") : askUser(question, { hidden: false })),
-        saveSnapshot(ctx, request) {
-          for (const warning of ignoreOutput(request.file)) ctx.log(warning);
-          return saveAndRecordSnapshot(ctx, request);
-        },
-      });
-    });
+    return runOnCluster({ stack, config, step: "restart-command", ...words }, (command) =>
+      withSignals(command.log, (signal) =>
+        restart(command, {
+          signal,
+          ask: (question) =>
+            values.yes ? Promise.resolve("yes") : askUser(question, { hidden: false, signal }),
+          saveSnapshot(ctx, request) {
+            for (const warning of ignoreOutput(request.file)) ctx.log(warning);
+            return saveAndRecordSnapshot(ctx, request);
+          },
+        }),
+      ),
+    );
   },
 };
 
@@ -81,13 +81,20 @@ export const restartCommand: Command = {
 export async function restart(command: CommandContext, io: RestartIo): Promise<number> {
   const facts = await command.readFacts();
   requireMigrated(facts, command.config);
+  const stoppable = io.signal === undefined ? command : abortable(command, io.signal);
   // A Service that a killed run has left narrowed is restored last, because the servers may have mixed versions.
-  const code = await confirmAndRestart(command, facts, io).catch(async (error: unknown) => {
-    if (!(error instanceof LeaseHeld)) await command.withLease(endLeaderOnly).catch(() => undefined);
+  const code = await confirmAndRestart(stoppable, facts, io).catch(async (error: unknown) => {
+    if (!(error instanceof LeaseHeld)) await command.withLease(restoreService).catch(() => undefined);
     throw error;
   });
-  await command.withLease(endLeaderOnly);
+  await command.withLease(restoreService);
   return code;
+}
+
+async function restoreService(ctx: StepContext): Promise<void> {
+  const wasNarrowed = await isLeaderOnly(ctx);
+  await endLeaderOnly(ctx);
+  if (wasNarrowed) ctx.log(`Service ${ctx.input.release} has its original selector again.`);
 }
 
 async function confirmAndRestart(

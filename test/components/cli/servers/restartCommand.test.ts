@@ -99,6 +99,16 @@ describe("the command restart", () => {
     assert.equal(isNarrowed(), false);
   });
 
+  for (const last of ["delete 1", "key 2", "step-down 0"])
+    it(`restores the Service, and changes no further server, after a signal at "${last}"`, async () => {
+      const cluster = new OperatedCluster().apply("2.4.0");
+      const isNarrowed = narrow(cluster);
+      const interruption = new AbortController();
+      cluster.onEvent = (event) => event === last && interruption.abort();
+      await assert.rejects(run(cluster, { signal: interruption.signal }), { name: "AbortError" });
+      assert.deepEqual([isNarrowed(), cluster.events.at(-1)], [false, last]);
+    });
+
   it("only restores a narrowed Service if no pod is outdated", async () => {
     const cluster = new OperatedCluster();
     const isNarrowed = narrow(cluster);
