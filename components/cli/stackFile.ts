@@ -1,11 +1,11 @@
 // Reads a stack's config directly from its YAML file, which needs neither a Pulumi run nor the passphrase.
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
-import { parse } from "yaml";
+import { parse, YAMLParseError } from "yaml";
 import { at, isMap } from "../cluster/fields";
 import { clean } from "../cluster/text";
 import { readTextFile } from "../cluster/textFile";
-import { configSchema, type MigrationConfig } from "../config/configSchema";
+import { configKey, configSchema, type MigrationConfig } from "../config/configSchema";
 import { configValues, parseConfig, plainConfig } from "../config/readConfig";
 import { PLACE_KEYS, readableConfig, topKey } from "../config/readableConfig";
 import { own, pulumi, stackCommandLine } from "../config/commands";
@@ -39,22 +39,47 @@ export function stackValues(folder: string, stack: string): Record<string, unkno
       `There is no ${basename(file)} in ${folder}. Change to your project's folder, or create a project:\n  ${init}`,
     );
   }
-  let config: unknown;
+  let document: unknown;
   try {
-    config = at(parse(readTextFile(file)), "config");
+    // Pulumi also takes a single CR for the end of a line, and resolves merge keys.
+    document = parse(readTextFile(file).replace(/\r\n?/g, "\n"), { merge: true });
   } catch (cause) {
     // The parser's message is not shown, because it quotes the file's content.
+    const line = cause instanceof YAMLParseError ? cause.linePos?.[0].line : undefined;
     throw new Error(
-      `${file} cannot be read as YAML. This command shows where the error is:\n  ${stackCommandLine(pulumi("config"), stack)}`,
+      `${file} cannot be read as YAML${line === undefined ? "" : ` at line ${line}`}. Correct or restore it. This command says more:\n  ${stackCommandLine(pulumi("config"), stack)}`,
       {
         cause,
       },
     );
   }
-  const texts = Object.entries(isMap(config) ? config : {}).map(
-    ([key, value]) => [key, typeof value === "object" ? JSON.stringify(value ?? {}) : String(value)] as const,
-  );
+  const outside = Object.keys(isMap(document) ? document : {}).find((key) => key.includes(configKey("")));
+  if (outside !== undefined)
+    throw new Error(
+      `${basename(file)} has the key ${clean(outside)} outside of "config:". Indent it with spaces.`,
+    );
+  const config = at(document, "config");
+  const texts = Object.entries(isMap(config) ? config : {}).map(([key, value]): [string, string] => [
+    // Pulumi takes a key without a prefix for one of the project.
+    key.includes(":") ? key : configKey(key),
+    typeof value === "object" ? JSON.stringify(value ?? {}) : String(value),
+  ]);
   return plainConfig(Object.fromEntries(texts));
+}
+
+/** @throws Error if the defaults would name the server only because the file is empty, or a key is misspelt */
+function requireNamedServer(values: Readonly<Record<string, unknown>>, file: string, stack: string): void {
+  const keys = Object.keys(values);
+  if (keys.length === 0)
+    throw new Error(
+      `${file} names no server, because it sets no key such as ${configKey("namespace")} under "config:". Restore the file, or run this in an empty folder:\n  ${stackCommandLine(own("init"), stack.split("/").at(-1) ?? stack)}`,
+    );
+  const unknown = keys.find((key) => !Object.hasOwn(configSchema.shape, topKey(configKey(key))));
+  const unset = ["namespace", "release"].find((key) => !keys.includes(key));
+  if (unknown !== undefined && unset !== undefined)
+    throw new Error(
+      `${file} has the unknown key ${clean(configKey(unknown))}, and does not set ${configKey(unset)}. Correct or remove the unknown key.`,
+    );
 }
 
 /**
@@ -80,6 +105,7 @@ export function stackConfig(
     ? undefined
     : result.findings.find(({ key }) => [...PLACE_KEYS, ...malformed].includes(topKey(key)));
   const file = basename(stackFile(folder, stack));
+  requireNamedServer(values, file, stack);
   if (encrypted !== undefined)
     throw new Error(
       `${file} stores the key ${encrypted} as an encrypted secret, which only Pulumi can read. Set it again without --secret.`,

@@ -18,7 +18,7 @@ import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
 import { observe } from "../../gate/read/observed";
 import { placeOf } from "../../gate/status";
 import { adviceLines, clientsSentence, diagnosisLines, prose, warningLines } from "../../gate/statusText";
-import { stackConfig, stackFile, stackName } from "../stackFile";
+import { stackConfig, stackFile, stackName, stackValues } from "../stackFile";
 import { askUser, DIALOGUE, Interrupted, parseArguments, print, type Command } from "../terminal";
 import { discover, type Discovered } from "./discover";
 import { createStack, logIn, takenStacks } from "./createStack";
@@ -140,6 +140,7 @@ export const initCommand: Command = {
 
 /** @throws Error if the folder's stack is for this very server, which needs no second one */
 function assertOtherServer(found: Discovered, folder: string, stack: string): void {
+  if (Object.keys(stackValues(folder, stack)).length === 0) return;
   const { context = found.context, namespace, release } = stackConfig(folder, stack);
   if (context === found.context && namespace === found.namespace && release === found.release)
     throw new Error(

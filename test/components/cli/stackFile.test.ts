@@ -21,3 +21,28 @@ describe("the config keys that a command needs", () => {
     assert.equal(read("unseal: people").unseal, "people");
   });
 });
+
+describe("the server that a stack's file names", () => {
+  const folder = tempFolder("stack-file");
+  const read = (text: string) => {
+    writeFileSync(stackFile(folder, "prod"), text);
+    return stackConfig(folder, "prod").namespace;
+  };
+  const START = "config:\n  openbao-migration:stage: land\n";
+
+  for (const [form, text] of Object.entries({
+    "CR as the line end": "# prod\rconfig:\r  openbao-migration:namespace: vault\r",
+    "a key without the prefix": `${START}  namespace: vault\n`,
+    "a merge key": `${START}  <<: { "openbao-migration:namespace": vault }\n`,
+  }))
+    it(`is read with ${form}`, () => assert.equal(read(text), "vault"));
+
+  for (const [text, message] of [
+    ["", /names no server/],
+    ["encryptionsalt: x\nconfig:\n", /names no server/],
+    ["config:\n  other-project:namespace: vault\n", /names no server/],
+    [`${START}openbao-migration:namespace: vault\n`, /outside of "config:"/],
+    [`${START}  openbao-migration:namspace: vault\n`, /unknown key openbao-migration:namspace/],
+  ] as const)
+    it(`is not the default one for ${JSON.stringify(text)}`, () => assert.throws(() => read(text), message));
+});
