@@ -1,9 +1,10 @@
 // Proves that a kubeconfig leads to the namespace that a stack was made for. Names do not prove it, because k3s, for
 // example, calls every context "default". Sending a key or token and changing the cluster both require the result.
 import { readJournal } from "../cluster/journal";
-import type { KubeReader } from "../cluster/kubeClient";
+import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import { clean } from "../cluster/text";
 import { kubectl, setConfig } from "../config/commands";
+import { configKey } from "../config/configSchema";
 import type { RemedyPart } from "../config/remedy";
 import { readKeyFile } from "../openbao/keys/keyFile";
 import { unlessNoKey } from "../openbao/keys/keySecret";
@@ -17,6 +18,8 @@ export interface Expectation extends TrustedServer {
   readonly namespaceUid?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly tokenFile?: string | undefined;
+  /** True if people would be sent to the server with their key shares. */
+  readonly directsKeyHolders?: boolean;
 }
 
 /** The class is not exported, and has a private field, so only `proveTarget` can make a value of this type. */
@@ -37,16 +40,32 @@ class ProvenTarget {
 
 export type { ProvenTarget };
 
-/** @throws Refused if this is another namespace, or if nothing shows that it is the right one */
+/** The namespace is another one, the stack has no record of its own, or the user may not read the namespace. */
+export class UnprovenTarget extends Refused {
+  constructor(
+    readonly kind: "other" | "unrecorded" | "forbidden",
+    readonly found: string,
+    remedy: readonly RemedyPart[],
+  ) {
+    super(`${found}. No key or token was sent`, "F66", remedy);
+  }
+}
+
+/** @throws UnprovenTarget if this is another namespace, or if nothing shows that it is the right one */
 export async function proveTarget(kube: KubeReader, expected: Expectation): Promise<ProvenTarget> {
   const { namespace, release, tls, namespaceUid } = expected;
   const uid = await readNamespaceUid(kube, namespace);
   if (namespaceUid !== undefined && uid !== namespaceUid)
-    throw refusal(describeOtherNamespace(namespace, uid, namespaceUid), uid);
+    throw new UnprovenTarget(
+      "other",
+      describeOtherNamespace(namespace, uid, namespaceUid),
+      otherNamespaceRemedy(uid),
+    );
   if (namespaceUid === undefined && !(await knowsCredentials(kube, expected)))
-    throw refusal(
+    throw new UnprovenTarget(
+      "unrecorded",
       `neither the stack's config nor Pulumi's state shows that it was made for this namespace "${namespace}"`,
-      uid,
+      otherNamespaceRemedy(uid),
     );
   return new ProvenTarget(kube, { namespace, release, tls });
 }
@@ -54,7 +73,7 @@ export async function proveTarget(kube: KubeReader, expected: Expectation): Prom
 /** The API server gives each namespace a new uid, so no other cluster has the same one. */
 export async function readNamespaceUid(kube: KubeReader, namespace: string): Promise<string> {
   const uid = (await kube.find(`/api/v1/namespaces/${namespace}`))?.metadata?.uid;
-  if (uid === undefined) throw new Error(`this cluster has no namespace ${namespace}`);
+  if (uid === undefined) throw new KubeError(`this cluster has no namespace ${namespace}`, 404, "NotFound");
   return uid;
 }
 
@@ -64,7 +83,7 @@ export async function readNamespaceUid(kube: KubeReader, namespace: string): Pro
  */
 async function knowsCredentials(kube: KubeReader, expected: Expectation): Promise<boolean> {
   const { keyFile, tokenFile } = expected;
-  if (keyFile === undefined) return tokenFile === undefined;
+  if (keyFile === undefined) return tokenFile === undefined && expected.directsKeyHolders !== true;
   const key = unlessNoKey(() => readKeyFile(keyFile).unsealKey);
   return (await readJournal(kube, expected.namespace)).some(({ observed }) =>
     isProvenKey(observed as object, key),
@@ -79,11 +98,9 @@ export function otherNamespaceRemedy(uid: string): RemedyPart[] {
   return [
     "Your kubeconfig may lead to another cluster. Check KUBECONFIG, the config key context, and whether these are the right nodes:",
     kubectl(["get", "nodes", "-o", "wide"], "cluster"),
-    "Only if this is your OpenBao, for example after a restore onto a new cluster, point the stack at it:",
+    'Only if this is your OpenBao, for example after a restore onto a new cluster, set this key under "config:" in the stack\'s config file:',
+    { snippet: [`${configKey("namespaceUid")}: ${JSON.stringify(clean(uid))}`] },
+    "If Pulumi can reach its backend, this command does the same:",
     setConfig({ namespaceUid: uid }),
   ];
-}
-
-function refusal(why: string, uid: string): Refused {
-  return new Refused(`${why}. No key or token was sent`, "F66", otherNamespaceRemedy(uid));
 }

@@ -3,7 +3,7 @@ import { isDeadLocalProcess, runIdentity } from "../cluster/lease";
 import { clean } from "../cluster/text";
 import type { Place } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
-import { remedyOf } from "../config/remedy";
+import { remedyOf, type RemedyPart } from "../config/remedy";
 import { contextOf, located, withLiveAccess } from "../gate/read/liveAccess";
 import { readStatusFacts, type StatusFacts } from "../gate/read/readStatusFacts";
 import { hasExpired } from "../gate/waivers";
@@ -15,7 +15,7 @@ import { messageText } from "../run/stepOutput";
 import { exitCodeOf, withContexts } from "../steps/runStep";
 import { screenLines } from "./stage/progress";
 import { Interrupted, print, printError } from "./terminal";
-import { proveStackTarget } from "./stackTarget";
+import { expectationOf, proveStackTarget } from "./stackTarget";
 
 /** The step id under which a command's snapshot appears in the journal. */
 export const SNAPSHOT_STEP = "snapshot-command";
@@ -36,6 +36,8 @@ interface Invocation {
   readonly title: string;
   /** The words in front of an error's message. */
   readonly failure: string;
+  /** Returns what the user can do without this command. It follows the error's own remedy. */
+  readonly wayOut?: (error: unknown, config: MigrationConfig) => readonly RemedyPart[];
 }
 
 /**
@@ -43,7 +45,7 @@ interface Invocation {
  * @returns the exit code
  */
 export function runOnCluster(
-  { stack, config: configured, step, title, failure }: Invocation,
+  { stack, config: configured, step, title, failure, wayOut }: Invocation,
   work: (command: CommandContext) => Promise<number>,
 ): Promise<number> {
   return withLiveAccess(configured, async (access) => {
@@ -58,7 +60,7 @@ export function runOnCluster(
     const input = readStepInput({ [STEP_INPUT]: JSON.stringify(written) });
     print(`${title} ${clean(place.context)} / ${config.namespace} / ${config.release}`);
     try {
-      const target = await proveStackTarget(kube, stack, config);
+      const target = await proveStackTarget(kube, await expectationOf(stack, config));
       return await work({
         config,
         log,
@@ -70,7 +72,10 @@ export function runOnCluster(
       });
     } catch (error) {
       if (error instanceof Interrupted) throw error;
-      screenLog(place, printError)(`${failure}: ${(error as Error).message}`, remedyOf(error));
+      screenLog(place, printError)(`${failure}: ${(error as Error).message}`, [
+        ...remedyOf(error),
+        ...(wayOut?.(error, config) ?? []),
+      ]);
       return exitCodeOf(error);
     }
   });

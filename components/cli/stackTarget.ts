@@ -1,16 +1,35 @@
-import { proveTarget, type ProvenTarget } from "../access/provenTarget";
-import type { KubeReader } from "../cluster/kubeClient";
+// Proves for a command that the kubeconfig leads to the stack's namespace.
+import { proveTarget, UnprovenTarget, type Expectation, type ProvenTarget } from "../access/provenTarget";
+import { KubeError, type KubeReader } from "../cluster/kubeClient";
+import { kubectl } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
+import { ifForbidden } from "../release/ifForbidden";
 import { lastNamespaceUid } from "./askPulumi";
 
-/** Proves the target for a command. Pulumi is asked only if the config has no key namespaceUid. */
-export async function proveStackTarget(
-  kube: KubeReader,
-  stack: string,
-  config: MigrationConfig,
-): Promise<ProvenTarget> {
-  return proveTarget(kube, {
-    ...config,
-    namespaceUid: config.namespaceUid ?? (await lastNamespaceUid(stack)),
+const ROLE = "openbao-read-namespace";
+
+/** Returns what the stack knows about its server. Pulumi is asked only if the config has no key namespaceUid. */
+export async function expectationOf(stack: string, config: MigrationConfig): Promise<Expectation> {
+  return { ...config, namespaceUid: config.namespaceUid ?? (await lastNamespaceUid(stack)) };
+}
+
+/** @throws UnprovenTarget, also if the user may not read the namespace */
+export function proveStackTarget(kube: KubeReader, expected: Expectation): Promise<ProvenTarget> {
+  const { namespace } = expected;
+  return proveTarget(kube, expected).catch(async (error: unknown) => {
+    if (!(error instanceof KubeError) || error.status !== 403) throw error;
+    // The forbidden request may also have been the one for the journal.
+    if (await kube.find(`/api/v1/namespaces/${namespace}`).catch(ifForbidden(false))) throw error;
+    throw new UnprovenTarget(
+      "forbidden",
+      `this Kubernetes user may not get the namespace "${namespace}", whose uid shows whether this is the stack's cluster`,
+      [
+        "Use a kubeconfig with that permission, or look up your user name:",
+        kubectl(["auth", "whoami"], "cluster"),
+        "With that name in place of USER, an administrator can grant the permission:",
+        kubectl(["create", "role", ROLE, "--verb=get", "--resource=namespaces"]),
+        kubectl(["create", "rolebinding", ROLE, `--role=${ROLE}`, "--user=USER"]),
+      ],
+    );
   });
 }

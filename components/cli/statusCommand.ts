@@ -4,13 +4,18 @@ import { clientServices, isUnprotected } from "../gate/availability/clientServic
 import { protectClients } from "../gate/availability/protectClients";
 import type { ClusterAccess } from "../gate/read/clusterState";
 import { contextOf, withLiveAccess } from "../gate/read/liveAccess";
-import { readStatusFacts } from "../gate/read/readStatusFacts";
+import { readStatusFacts, statusTimeoutMs } from "../gate/read/readStatusFacts";
 import { statusJson, statusOf, type Status } from "../gate/status";
 import { statusLines } from "../gate/statusText";
 import { rehearsalAdvice } from "./rehearsalAdvice";
 import { stackConfig, stackName } from "./stackFile";
 import { paintFor, parseArguments, print, type Command } from "./terminal";
 import { phaseIn } from "../gate/progress";
+import { UnprovenTarget } from "../access/provenTarget";
+import { docsPath, own } from "../config/commands";
+import { remedyOf } from "../config/remedy";
+import { observe } from "../gate/read/observed";
+import { expectationOf, proveStackTarget } from "./stackTarget";
 
 const STATUS_EXIT = { served: 0, unknown: 1, notServed: 12 } as const;
 
@@ -39,9 +44,53 @@ export const statusCommand: Command = {
  */
 export async function liveStatus(folder: string, stack: string, afterUpdate = false): Promise<Status> {
   const config = stackConfig(folder, stack);
-  const status = await withLiveAccess(config, (access) => readStatus(config, access, stack, afterUpdate));
+  const status = await withLiveAccess(config, (access) =>
+    readStackStatus(config, access, stack, afterUpdate),
+  );
   const rehearsal = rehearsalAdvice(folder, config, status);
   return { ...status, ...(rehearsal && { rehearsal }) };
+}
+
+/** Proves the target, and reads its status. The status of another cluster would send key holders there. */
+export async function readStackStatus(
+  config: MigrationConfig,
+  access: ClusterAccess,
+  stack: string,
+  afterUpdate = false,
+): Promise<Status> {
+  const { kube } = access;
+  const read = (): Promise<Status> => readStatus(config, access, stack, afterUpdate);
+  const unread = (why: string): Promise<Status> =>
+    readStatus({ ...config, context: contextOf(config, access) }, { ...access, kube: undefined, why }, stack);
+  if (kube === undefined) return read();
+  const directsKeyHolders = config.unseal === "people" || config.harden?.shares !== undefined;
+  const expected = { ...(await expectationOf(stack, config)), tokenFile: undefined, directsKeyHolders };
+  const proof = await observe("the API server", statusTimeoutMs(config), () =>
+    proveStackTarget(kube, expected).catch((error: unknown) => {
+      if (error instanceof UnprovenTarget) return error;
+      throw error;
+    }),
+  );
+  if (!proof.known) return unread(proof.why);
+  if (!(proof.value instanceof UnprovenTarget)) return read();
+  // Somebody who only watches may lack the permission or the backend for the proof, and still sees the servers.
+  return withoutProof(await (proof.value.kind === "other" ? unread(proof.value.found) : read()), proof.value);
+}
+
+/** Replaces the advice that people would follow by hand. This program's own commands prove their target themselves. */
+function withoutProof(status: Status, refusal: UnprovenTarget): Status {
+  const { waitsFor, duties: _duties, diagnosis, ...rest } = status;
+  const needsPeople = diagnosis.remedy.length > 0 || waitsFor !== undefined || refusal.kind === "other";
+  // A stack cannot have a record of its namespace before its first update.
+  const isNew = refusal.kind === "unrecorded" && status.stages.every(({ state }) => state === "to do");
+  if (isNew && !needsPeople) return status;
+  const doubt = `This may be another cluster: ${refusal.found}. See ${docsPath("troubleshooting.md#the-stack-was-made-for-another-namespace")}.`;
+  const evidence = refusal.kind === "other" ? [] : [...diagnosis.evidence, doubt];
+  return {
+    ...rest,
+    diagnosis: { ...diagnosis, evidence, remedy: needsPeople ? remedyOf(refusal) : [] },
+    ...(needsPeople && { next: { text: "Then the status shows what to do:", commands: [own("status")] } }),
+  };
 }
 
 /**

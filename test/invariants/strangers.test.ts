@@ -130,6 +130,34 @@ describe("a key or token goes to no stranger", () => {
     assert.match(screen, /^(?!.*operator unseal).*was made for the one with the uid elsewhere/);
   });
 
+  const forbidNamespace = () => cluster.fixture.kube.fail("get", new RegExp(`^${NS}$`), 403);
+
+  for (const [record, namespaceUid, lastUid, exitCode, advice] of [
+    ["the state names this namespace", undefined, "here", 12, /operator unseal/],
+    ["the state names another", undefined, "elsewhere", 1, /^(?!.*operator unseal).*uid elsewhere/],
+    ["nothing names one", undefined, undefined, 12, /^(?!.*operator unseal).*namespaceUid: "here"/],
+    ["it may not read the namespace", "here", undefined, 12, /^(?!.*operator unseal).*create role /],
+  ] as const)
+    it(`status directs key holders only with a proof: ${record}`, async () => {
+      cluster.setSealed(0, true);
+      if (namespaceUid !== undefined) forbidNamespace();
+      const values = { namespaceUid, keyFile: undefined, unseal: "people" };
+      const { code, screen } = await run(() => statusCommand.run(["prod"]), values, lastUid);
+      assert.match(screen, advice);
+      assert.equal(code, exitCode);
+    });
+
+  it("unseal has a way out that needs no backend", async () => {
+    assert.match((await run(COMMANDS.unseal)).screen, /config file: openbao-migration:namespaceUid: "here"/);
+  });
+
+  it("unseal has a way out for a user who may not read the namespace", async () => {
+    forbidNamespace();
+    const { code, screen } = await run(COMMANDS.unseal, { namespaceUid: "here" });
+    assert.deepEqual([code, told()], [10, []]);
+    assert.match(screen, /create role .*--resource=namespaces.*config view.*operator unseal/);
+  });
+
   for (const [namespaceUid, lastUid, outcome, pods] of [
     ["elsewhere", undefined, "FAIL", []],
     [undefined, "elsewhere", "FAIL", []],

@@ -10,7 +10,7 @@ import { targetLine } from "../../gate/statusText";
 import { cacheSetting } from "../../openbao/config/cacheSetting";
 import { serverConfig } from "../../server/renderedConfig";
 import { stackConfig, stackName } from "../stackFile";
-import { readStatus } from "../statusCommand";
+import { readStackStatus } from "../statusCommand";
 import { parseArguments, print, type Command } from "../terminal";
 import { renderHtml, renderMarkdown } from "./document";
 import { buildMigrationReport, type Leftover } from "./migrationReport";
@@ -39,7 +39,7 @@ export const reportCommand: Command = {
 export async function writeReport(folder: string, stack: string, out: string): Promise<string> {
   const config = stackConfig(folder, stack);
   const report = await withLiveAccess(config, async (access) => {
-    const status = await readStatus(config, access, stack);
+    const status = await readStackStatus(config, access, stack);
     const { kube } = access;
     if (kube === undefined || status.stages.length === 0)
       throw new Error(

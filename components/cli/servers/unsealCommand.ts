@@ -1,11 +1,16 @@
-import { EXIT } from "../../steps/runStep";
+import { EXIT, exitCodeOf } from "../../steps/runStep";
 import { runOnCluster, type CommandContext } from "../commandContext";
 import { stackConfig, stackName } from "../stackFile";
 import { parseArguments, type Command } from "../terminal";
 import { pendingServers, requireOperable } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
 import { phaseIn } from "../../gate/progress";
-import { own } from "../../config/commands";
+import { docsPath, kubectl, own } from "../../config/commands";
+import { UnprovenTarget } from "../../access/provenTarget";
+import { LeaseHeld } from "../../cluster/lease";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart } from "../../config/remedy";
+import { unsealCommand as unsealByHand } from "../../gate/diagnosis/remedies";
 
 const USAGE = `npm run unseal -- STACK
   (with the installed package: npx openbao-raft-migration unseal STACK)
@@ -20,9 +25,26 @@ export const unsealCommand: Command = {
     const stack = stackName(parseArguments(args, {}, USAGE).positionals, USAGE);
     const config = { ...stackConfig(process.cwd(), stack, UNSEAL_KEYS), tokenFile: undefined };
     const words = { title: "Unsealing", failure: "The unsealing has stopped" };
-    return runOnCluster({ stack, config, step: "unseal-command", ...words }, unseal);
+    return runOnCluster({ stack, config, step: "unseal-command", ...words, wayOut }, unseal);
   },
 };
+
+/**
+ * Explains how to unseal by hand if only this program is hindered, for example by a missing permission. A refusal or a
+ * timeout has its own remedy, and may be about a server that must not get a key.
+ */
+function wayOut(error: unknown, config: MigrationConfig): RemedyPart[] {
+  if (error instanceof LeaseHeld) return ["The status shows what that run is waiting for:", own("status")];
+  const isHindered =
+    error instanceof UnprovenTarget ? error.kind === "forbidden" : exitCodeOf(error) === EXIT.unexpected;
+  if (!isHindered) return [];
+  return [
+    `You can also unseal by hand (${docsPath("day-after.md#a-pod-has-restarted")}). First check that the server in this output is your cluster:`,
+    kubectl(["config", "view", "--minify"], "cluster"),
+    "Only if it is, and no cutover or rollback is unfinished, type this once for each key share. Do the same for the other sealed pods:",
+    unsealByHand(`${config.release}-0`, config),
+  ];
+}
 
 /** @returns the exit code */
 export async function unseal(command: CommandContext): Promise<number> {

@@ -19,10 +19,6 @@ import { readEach } from "./server/readServers";
 import { readSymptoms } from "./server/readSymptoms";
 import { claimView } from "./storage/readStorage";
 import { readUnsealers } from "./workloads/readUnsealers";
-import { describeOtherNamespace, readNamespaceUid } from "../../access/provenTarget";
-import type { KubeReader } from "../../cluster/kubeClient";
-import { docsPath } from "../../config/commands";
-import { ifForbidden } from "../../release/ifForbidden";
 import { readJournalOf } from "../../run/releaseJournal";
 
 export type StatusFacts = Pick<
@@ -47,10 +43,12 @@ export type StatusFacts = Pick<
 >;
 
 /**
- * The fraction of the read timeout that `init` and `status` use. They give up sooner than the preflight gate,
- * because a user is waiting and no change depends on their result.
+ * Returns the read timeout of `init` and `status`. They give up sooner than the preflight gate, because a user is
+ * waiting and no change depends on their result.
  */
-const SHARE_OF_READ_TIMEOUT = 1 / 3;
+export function statusTimeoutMs({ readTimeoutSeconds }: MigrationConfig): number {
+  return Math.ceil((readTimeoutSeconds * 1000) / 3);
+}
 
 /**
  * Reads the facts for the diagnosis and the status. It needs no OpenBao token and writes nothing. The only
@@ -70,13 +68,11 @@ export async function readStatusFacts(
   readonly findUnsealers: () => Promise<ClusterState["unsealers"]>;
 }> {
   const takenAt = (live.now ?? new Date()).toISOString();
-  const groupTimeoutMs = Math.ceil(asked.readTimeoutSeconds * 1000 * SHARE_OF_READ_TIMEOUT);
-  const limited = { groupTimeoutMs, ...live };
+  const limited = { groupTimeoutMs: statusTimeoutMs(asked), ...live };
   // The API server is tested first, so that an unreachable server costs one timeout and not one for each
   // read.
-  const api = await readerWith(asked, limited).read("the API server", (kube) => otherNamespace(kube, asked));
-  const why = api.known ? api.value : api.why;
-  const access: ClusterAccess = why === undefined ? limited : { ...live, kube: undefined, why };
+  const api = await readerWith(asked, limited).read("the API server", (kube) => kube.get("/version"));
+  const access: ClusterAccess = api.known ? limited : { ...live, kube: undefined, why: api.why };
   const config = await located(asked, access);
   const { namespace, release } = config;
   const reader = readerWith(config, access);
@@ -136,16 +132,4 @@ export async function readStatusFacts(
     application: await application,
   };
   return { facts, config, findUnsealers: () => readUnsealers(reader, set) };
-}
-
-/** The status of another cluster's server would tell key holders to type their key shares there. */
-async function otherNamespace(
-  kube: KubeReader,
-  { namespace, namespaceUid }: MigrationConfig,
-): Promise<string | undefined> {
-  if (namespaceUid === undefined) return void (await kube.get("/version"));
-  // Somebody who only watches the migration may lack the permission to read the namespace.
-  const uid = await readNamespaceUid(kube, namespace).catch(ifForbidden(namespaceUid));
-  if (uid === namespaceUid) return undefined;
-  return `${describeOtherNamespace(namespace, uid, namespaceUid)}. See ${docsPath("troubleshooting.md#the-stack-was-made-for-another-namespace")}`;
 }
