@@ -1,11 +1,13 @@
-import { mkdirSync } from "node:fs";
-import { delimiter, dirname } from "node:path";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
 import { readJournal } from "../components/cluster/journal";
 import { kubeClient, loadKubeConfig } from "../components/cluster/kubeClient";
 import { backendEnv } from "./options/backend";
 import { SOURCE_NAMESPACE } from "./objects/namespaces";
 import { cacheDir } from "./tools/cache";
-import { sourceParts } from "./source/sourceParts";
+import type { OpenBaoBuild } from "./cluster/openBaoBuild";
+import { sourceParts, type SourceParts } from "./source/sourceParts";
 import { down, kubeconfigPath, up } from "./cluster/cluster";
 import { rehearseReseed } from "./scenarios/reseed";
 import { endOnSignal, whatIsLeft, haltIfInterrupted } from "./scenarios/interrupt";
@@ -44,6 +46,20 @@ function log(line: string): void {
   console.log(`[${((Date.now() - started) / 1000).toFixed(0).padStart(4)} s] ${line}`);
 }
 
+/** @throws Error if this machine lacks a tool or a build of OpenBao that the rehearsal cannot install */
+function requireParts(
+  options: RehearsalOptions,
+  runDir: string,
+  onKind: boolean,
+  like: Likeness | undefined,
+): { parts: SourceParts; builds: OpenBaoBuild[]; binaries: string[] } {
+  const parts = sourceParts(options, runDir, like?.values);
+  const builds = [parts.openbao, ...(parts.madeBy === undefined ? [] : [parts.madeBy])];
+  const binaries = binariesFor(options, builds);
+  throwIfMissing(machineLacks(binaries, onKind));
+  return { parts, builds, binaries };
+}
+
 /**
  * Runs a rehearsal: prepares the tools and a cluster, migrates a real OpenBao with generated content stage by
  * stage, and writes a report.
@@ -58,11 +74,9 @@ async function rehearse(
   const { backend } = options;
   // Validate the backend settings now, before time is spent on building the tools.
   backendEnv(runDir, backend);
-  let parts = sourceParts(options, runDir, like?.values);
+  const { builds, binaries, ...found } = requireParts(options, runDir, kind !== undefined, like);
+  let { parts } = found;
   const flux = options.flux ? realControllers() : [];
-  const builds = [parts.openbao, ...(parts.madeBy === undefined ? [] : [parts.madeBy])];
-  const binaries = binariesFor(options, builds);
-  throwIfMissing(machineLacks(binaries, kind !== undefined));
   // Refuse production's cluster before any cluster is started or changed, and before its credentials are
   // written to the run's folder.
   if (like !== undefined) await refuseProductionCluster(like, options.context, kind);
@@ -196,13 +210,34 @@ async function stopStandIns(options: RehearsalOptions): Promise<void> {
   if (options.flux) await stopFluxControllers();
 }
 
-runCommand(async (typed) => {
-  if (typed.includes("--help")) return console.log(USAGE);
-  const like = await readLikeness(typed, log);
+function optionsFor(
+  typed: readonly string[],
+  like: Likeness | undefined,
+): { options: RehearsalOptions; onKind: boolean } {
   // If an option is given twice, the later one wins, so the user's options override the derived ones.
   const args = [...(like?.derived.words ?? []), ...typed];
   const onKind = usesKind(parseOptions(args), log);
-  const options = parseOptions(onKind ? [...args, "--context", KIND_CONTEXT] : args);
+  return { options: parseOptions(onKind ? [...args, "--context", KIND_CONTEXT] : args), onKind };
+}
+
+/** Implements --check, which leaves no file behind. */
+async function checkMachine(typed: readonly string[]): Promise<void> {
+  const scratch = mkdtempSync(join(tmpdir(), "openbao-rehearsal-"));
+  try {
+    const like = await readLikeness(typed, () => undefined, process.cwd(), scratch);
+    const { options, onKind } = optionsFor(typed, like);
+    requireParts(options, scratch, onKind, like);
+    console.log("This machine has what the rehearsal needs to start.");
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+runCommand(async (typed) => {
+  if (typed.includes("--help")) return console.log(USAGE);
+  if (typed.includes("--check")) return checkMachine(typed.filter((word) => word !== "--check"));
+  const like = await readLikeness(typed, log);
+  const { options, onKind } = optionsFor(typed, like);
   const runDir = cacheDir("runs", new Date().toISOString().replace(/[:.]/g, "-"));
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
   log(`run folder: ${runDir}`);

@@ -2,10 +2,14 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import { own, stackCommandLine } from "../config/commands";
 import { PROJECT_ROOT } from "../config/projectRoot";
+import { screenLines } from "./stage/progress";
 import { INTERRUPTED, Interrupted } from "./terminal";
 
 const ANSWER_MS = 15_000;
+const CHECK_MS = 120_000;
+const EXECUTABLE = join(PROJECT_ROOT, "package", "cli.cjs");
 
 /** A rehearsal creates its cluster with kind and a running Docker, or builds one as root on Debian. */
 export type RehearsalCluster = "kind" | "built";
@@ -20,15 +24,24 @@ function works(program: string, argument: string): boolean {
   return spawnSync(program, [argument], { stdio: "ignore", timeout: ANSWER_MS }).status === 0;
 }
 
+/** Asks the rehearsal what it lacks for this stack. Returns undefined if it names nothing, or gives no answer in time. */
+export function rehearsalObstacle(stack: string, executable: string = EXECUTABLE): string[] | undefined {
+  const args = [executable, "rehearse", "--like", stack, "--check"];
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: CHECK_MS });
+  if (status === 0 || status === null) return undefined;
+  return [
+    ...screenLines(stderr.trim()),
+    "To rehearse first, answer n below. This command takes the rehearsal's options:",
+    `  ${stackCommandLine(own("rehearse"), stack)}`,
+  ];
+}
+
 /**
  * Runs `rehearse --like STACK` on this terminal. The rehearsal limits its own waits.
  * @returns true if it has passed
  * @throws Interrupted after Ctrl-C, once the rehearsal has cleaned up
  */
-export async function rehearseLike(
-  stack: string,
-  executable: string = join(PROJECT_ROOT, "package", "cli.cjs"),
-): Promise<boolean> {
+export async function rehearseLike(stack: string, executable: string = EXECUTABLE): Promise<boolean> {
   const child = spawn(process.execPath, [executable, "rehearse", "--like", stack], { stdio: "inherit" });
   let isInterrupted = false;
   const interrupt = (signal: NodeJS.Signals): void => {

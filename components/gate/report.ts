@@ -166,7 +166,7 @@ function verdictLine(report: GateReport): string {
     return `Nothing stops ${report.goal === undefined ? subject : `stages ${report.stage} to ${report.goal}`}.`;
   // With errors in the config, the stage may be a guess.
   const before = report.config.length === 0 ? ` before ${subject}` : "";
-  return `Stopped${before}: ${amount(problemCount(report), "problem")}. Nothing was changed.`;
+  return `Stopped${before}: ${amount(problemCount(report), "problem")}. The checks changed nothing.`;
 }
 
 function stageLines({ rows, blind, status }: GateReport): string[] {

@@ -35,12 +35,14 @@ type Log = (line: string) => void;
 /**
  * Reads the production server that the rehearsal is to imitate, which belongs to the Pulumi stack that
  * `--like` names. Returns undefined without that option.
+ * @param output the folder for the derived Helm values and the evidence
  * @throws Error if the options conflict, or if the server cannot be read or imitated
  */
 export async function readLikeness(
   args: readonly string[],
   log: Log,
   folder = process.cwd(),
+  output = folder,
 ): Promise<Likeness | undefined> {
   const { values } = parseArgs({ args: [...args], options: { like: { type: "string" } }, strict: false });
   if (values.like === undefined) return undefined;
@@ -63,7 +65,7 @@ export async function readLikeness(
       );
     },
   );
-  return new Likeness(stack, production, folder, log);
+  return new Likeness(stack, production, output, log);
 }
 
 /** The setup of a rehearsal that imitates the OpenBao server of a production Pulumi stack. */

@@ -4,6 +4,7 @@ export const USAGE = `npm run rehearse -- [options]
   A rehearsal installs a test OpenBao with generated content, called the source, and migrates it on a throw-away cluster.
   --like STACK    read the server of that Pulumi stack, make the source resemble it, and save the evidence that the
                   stack requires before it migrates; this sets most of the options below
+  --check         only check that this machine has the tools and the OpenBao for these options, and start nothing
   --keys N        number of KV secrets in the source (default 1000, at most 200000)
   --seed S        the same seed generates the same content (default 1)
   --namespaces N  number of OpenBao namespaces besides the root; the second is nested in the first (default 2, at most 20)

@@ -17,7 +17,11 @@ export async function finishRun(
   const paths = await writeReport(report, runDir);
   // If a stage failed, nothing else was checked, and the failure screen shows the cause.
   if (report.failure === undefined) {
-    for (const claim of report.claims) log(`${resultOf(claim)}: ${claim.claim} (${claim.seen})`);
+    const missed = report.claims.filter(({ holds }) => !holds);
+    log(
+      `${report.claims.length - missed.length} of ${report.claims.length} checks hold; the report lists them`,
+    );
+    for (const claim of missed) log(`${resultOf(claim)}: ${claim.claim} (${claim.seen})`);
     for (const { what, seen, aim } of report.measures ?? []) log(`measured: ${what} ${seen} (aim: ${aim})`);
     for (const line of report.notChecked ?? []) log(`not checked: ${line}`);
   }

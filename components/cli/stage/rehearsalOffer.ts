@@ -23,6 +23,11 @@ export async function offerRehearsal(whyDue: string, io: StageIo): Promise<boole
     show("This machine cannot rehearse the migration, which needs Docker and kind.");
     return false;
   }
+  const obstacle = io.rehearsalObstacle();
+  if (obstacle !== undefined) {
+    io.show(["", "A rehearsal is due, but it cannot start:", ...obstacle].join("\n"));
+    return false;
+  }
   const text = `A rehearsal is due: ${clean(whyDue, 500)}. It migrates a server like yours on a throw-away cluster on this machine, and only reads your real one. ${COSTS[cluster]}`;
   await io.discardTypedAhead();
   if (!(await askDecision({ text, question: "Rehearse now?" }, io))) return false;

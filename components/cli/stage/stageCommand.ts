@@ -9,7 +9,7 @@ import { isRolledBack } from "../../run/rollbackState";
 import { lastScreen } from "./lastScreen";
 import { writeReport } from "../report/reportCommand";
 import { stackConfig, stackValues } from "../stackFile";
-import { liveStatus } from "../statusCommand";
+import { liveStatus, readStatus } from "../statusCommand";
 import { askUser, discardTypedAhead, paintFor, print, printError, type Command } from "../terminal";
 import { PulumiLog, runOnScreen, runPulumi, type PulumiHooks, type PulumiResult } from "./loggedPulumi";
 import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
@@ -30,7 +30,7 @@ import { phaseOf } from "../../run/phase";
 import { copyStatusOf } from "../../cluster/copyContainer";
 import type { V1Pod } from "@kubernetes/client-node";
 import { podsPath } from "../../cluster/paths";
-import { rehearsalCluster, rehearseLike } from "../localRehearsal";
+import { rehearsalCluster, rehearsalObstacle, rehearseLike } from "../localRehearsal";
 import { applyDecision } from "../decide";
 import { readJournalOf } from "../../run/releaseJournal";
 import { stepsForConfig } from "../../run/plan";
@@ -125,6 +125,7 @@ export function createStageIo(
     ask: (question) => askUser(question, { hidden: false, signal: terminal.closed }),
     discardTypedAhead,
     rehearsalCluster,
+    rehearsalObstacle: () => rehearsalObstacle(stack),
     rehearse: () => rehearseLike(stack),
     applyDecision: (decision) => applyDecision(decision, folder, stack),
     askHidden: (question) => askUser(question, { hidden: true, signal: terminal.closed }),
@@ -177,7 +178,12 @@ export function createStageIo(
       if (phaseOf(currentEntries(history)).outage?.of !== "cutover") return false;
       const hasTimedOut = history.slice(-1).some(isEntryOf("carry", "failed"));
       if (!hasTimedOut && (await isCopying(folder, stack))) return "copying";
-      return (await liveStatus(folder, stack, true)).clients.served !== true;
+      // Clients are waiting, and the rollback's gate proves the target.
+      const config = stackConfig(folder, stack);
+      return (
+        (await withLiveAccess(config, (access) => readStatus(config, access, stack, true))).clients.served !==
+        true
+      );
     },
     canUndoAlone() {
       const config = stackConfig(folder, stack);

@@ -69,6 +69,8 @@ export interface StageIo {
   canUndoAlone(): boolean;
   /** Returns the cluster that a rehearsal would create on this machine, or undefined if it can create none. */
   rehearsalCluster(): RehearsalCluster | undefined;
+  /** Returns the lines that say why a rehearsal of this stack would fail at its start, or undefined if it can start. */
+  rehearsalObstacle(): readonly string[] | undefined;
   /** Rehearses the stack's migration, and returns true if that has passed. */
   rehearse(): Promise<boolean>;
   /** Carries out a decision that the user has answered with yes. */
@@ -188,6 +190,8 @@ export interface Run extends Pick<StageArguments, "stack" | "yes" | "json" | "ve
   readonly goal?: Stage;
   /** True if the multi-stage run has already run a stage. @default false */
   readonly followsUpdate?: boolean;
+  /** True if an answer to a question of the preview has already taken effect. @default false */
+  readonly followsDecision?: boolean;
   readonly passphrase: Env;
   /**
    * Config keys that the preview treats as set. They are written to the stack's file only after the user
@@ -276,7 +280,8 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
     const code = await io.pulumi([...previewArgs, ...draftFlags], env);
     const plan = readPlan(boundPlanFile);
     if (json && plan !== undefined) io.print(JSON.stringify(plan.report));
-    if (await review.decide?.(plan?.screen?.decisions ?? [])) return await previewAndUpdate(run, io, review);
+    if (await review.decide?.(plan?.screen?.decisions ?? []))
+      return await previewAndUpdate({ ...run, followsDecision: true }, io, review);
     const findings = plan?.screen === undefined ? [] : review.findings(plan.screen);
     if (!json && !run.verbose && findings.length > 0) io.show(findings.join("\n"));
     if (plan === undefined || code !== 0) {
@@ -284,7 +289,7 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
       if (plan?.screen !== undefined && plan.screen.question === undefined)
         return { code: STAGE_EXIT.refused };
       io.showErrors();
-      const result = run.followsUpdate === true ? `Stage ${run.name} was not started` : "Nothing was done";
+      const result = followsChange(run) ? `Stage ${run.name} was not started` : "Nothing was done";
       io.show(`${result}: the preview ended with exit code ${code}.`);
       return {
         code: plan === undefined ? STAGE_EXIT.failed : STAGE_EXIT.refused,
@@ -327,7 +332,7 @@ export async function askForApproval(run: Run, { screen, stage }: BoundPlan, io:
   if (run.followsUpdate === true) await io.discardTypedAhead();
   const answer = run.yes ? "yes" : await io.ask(`${question} Type yes: `);
   if (answer?.trim() === "yes") return true;
-  if (run.followsUpdate === true) io.show(`Stage ${stage} was not started.`);
+  if (followsChange(run)) io.show(`Stage ${stage} was not started.`);
   else
     io.show(
       answer === undefined && !io.hasTerminal
@@ -335,6 +340,10 @@ export async function askForApproval(run: Run, { screen, stage }: BoundPlan, io:
         : "Nothing was done.",
     );
   return false;
+}
+
+function followsChange({ followsUpdate, followsDecision }: Run): boolean {
+  return followsUpdate === true || followsDecision === true;
 }
 
 function updateArgs(stack: string, settings: Settings): string[] {

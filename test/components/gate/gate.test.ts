@@ -193,7 +193,7 @@ describe("gate", () => {
     const [text, all] = [formatReport(report), formatReport(report, true)];
     assert.match(
       text,
-      /^Stopped before stage replicas: 1 problem\. Nothing was changed\.\n\nFix these first:\n- /,
+      /^Stopped before stage replicas: 1 problem\. The checks changed nothing\.\n\nFix these first:\n- /,
     );
     assert.match(text, /\nChecks that passed:\n  all stages +(\d+) of \1\n  network +(\d+) of \2\n/);
     assert.match(text, /\n  replicas +9 of 10\n/);

@@ -44,6 +44,7 @@ export class FakePulumi implements StageIo {
   isRolledBack = () => Promise.resolve(this.takenBack);
   isDownInCutover = () => Promise.resolve(this.down);
   canUndoAlone = () => true;
+  rehearsalObstacle: StageIo["rehearsalObstacle"] = () => undefined;
   rehearsalCluster: StageIo["rehearsalCluster"] = () => undefined;
   rehearse = () => Promise.resolve(false);
   readonly decided: Decision["id"][] = [];

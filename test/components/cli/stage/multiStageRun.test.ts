@@ -267,6 +267,20 @@ describe("the decisions of a multi-stage run", () => {
       );
     });
 
+  it("offer no rehearsal that could not start", async () => {
+    Object.assign(io, { open: ["no-rehearsal"], rehearsalCluster: () => "built" });
+    io.rehearsalObstacle = () => ["no bao 2.6.2"];
+    await runMultiStage({ ...VERIFY, stage: "network" }, io);
+    assert.deepEqual(io.questions, [WAIVER, START]);
+    assert.match(io.text(), /cannot start:\nno bao 2.6.2/);
+  });
+
+  it("are not denied after a no to the run", async () => {
+    Object.assign(io, { open: ["retain-volume"], answers: ["y", "no"] });
+    await runMultiStage(VERIFY, io);
+    assert.match(io.text(), /Stage network was not started.\nOnly your answers/);
+  });
+
   it("leave the finding if the cluster refuses the change", async () => {
     io.applyDecision = () => Promise.reject(new Error("forbidden"));
     assert.equal(await runMultiStage(VERIFY, io), 10);
