@@ -54,8 +54,8 @@ export class RaftCiliumPolicy extends ComponentResource {
   constructor(
     name: string,
     args: RaftPolicyArgs & {
-      /** Leaves out the field enableDefaultDeny, which Cilium 1.15 and older do not have. @default false */
-      readonly oldCilium?: boolean;
+      /** Switches enableDefaultDeny off, so that the policy never isolates a pod. It needs Cilium 1.16. @default false */
+      readonly onlyAllows?: boolean;
     },
     opts?: ComponentResourceOptions,
   );

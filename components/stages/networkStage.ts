@@ -36,7 +36,12 @@ export class NetworkStage extends MigrationStage {
       ),
       new RaftCiliumPolicy(
         `${name}-cilium`,
-        { ...pods, ...args.forms?.cilium, directions: cilium },
+        {
+          ...pods,
+          ...args.forms?.cilium,
+          onlyAllows: args.forms?.cilium?.oldCilium !== true,
+          directions: cilium,
+        },
         { parent: this },
       ),
     ];

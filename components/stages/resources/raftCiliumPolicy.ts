@@ -4,7 +4,7 @@ import { ciliumPolicyObject, type Direction, type PolicyForm } from "../../clust
 
 const TYPE = "openbao-migration:components:RaftCiliumPolicy";
 
-export interface RaftCiliumPolicyArgs extends PolicyForm {
+export interface RaftCiliumPolicyArgs extends Omit<PolicyForm, "oldCilium"> {
   /** Namespace of the server. */
   readonly namespace: string;
   /** Name of the StatefulSet. */
@@ -19,6 +19,11 @@ export interface RaftCiliumPolicyArgs extends PolicyForm {
    * is created, and Cilium's CRDs are not needed.
    */
   readonly directions: readonly Direction[];
+  /**
+   * Switches enableDefaultDeny off, as stage network does wherever Cilium has that field. It is off by default, because
+   * users' own programs may run against Cilium 1.15 or older. @default false
+   */
+  readonly onlyAllows?: boolean;
 }
 
 /**
@@ -31,7 +36,7 @@ export class RaftCiliumPolicy extends pulumi.ComponentResource {
     if (args.directions.length > 0) {
       new k8s.apiextensions.CustomResource(
         name,
-        { ...ciliumPolicyObject(args, args.directions) },
+        { ...ciliumPolicyObject({ ...args, oldCilium: args.onlyAllows !== true }, args.directions) },
         // The policy is kept when Pulumi deletes this resource, because running Raft nodes need the ports.
         { parent: this, retainOnDelete: true },
       );

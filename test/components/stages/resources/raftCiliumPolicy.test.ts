@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { ciliumPolicySpec } from "../../../../components/cluster/raftPolicyObjects";
 import { restrictedDirections } from "../../../../components/stages/restrictedDirections";
 import { openRaftPorts } from "../../../../components/gate/raftPorts";
+import { NetworkStage } from "../../../../components/stages/networkStage";
+import { configOf } from "../../../support/fixtures/gateFixture";
 import { RaftCiliumPolicy } from "../../../../components/stages/resources/raftCiliumPolicy";
 import { RaftNetworkPolicy } from "../../../../components/stages/resources/raftNetworkPolicy";
 import { standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
@@ -146,6 +148,24 @@ describe("resources in other projects' kinds", () => {
     assert.deepEqual(
       [policy?.inputs.metadata?.name, policy?.inputs.metadata?.namespace],
       ["openbao-raft", "vault"],
+    );
+  });
+
+  it("has Cilium's switch only on request, so that an existing program still works with Cilium 1.15", async () => {
+    for (const onlyAllows of [undefined, true]) {
+      const [policy] = await clusterObjects(
+        () => new RaftCiliumPolicy("x", { ...where, onlyAllows, directions: ["Ingress"] }),
+      );
+      assert.equal(JSON.stringify(policy?.inputs).includes("enableDefaultDeny"), onlyAllows === true);
+    }
+  });
+
+  it("has Cilium's switch in stage network", async () => {
+    const restricted = { kubernetes: [], cilium: ["Ingress" as const] };
+    const objects = await clusterObjects(() => new NetworkStage("x", { config: configOf({}), restricted }));
+    assert.match(
+      JSON.stringify(objects),
+      /"enableDefaultDeny":\{"(?:in|e)gress":false,"(?:in|e)gress":false\}/,
     );
   });
 
