@@ -27,14 +27,15 @@ walk_storage_twice() {
   find_in_storage -type f | sort
 }
 
-# Copies $VIEW to a Raft store in $WORK/raft. It sets $copied to the number of entries, and starts $copy_ms anew.
+# Copies $VIEW to a Raft store in $WORK/raft, with the log $1.
+# It sets $copied to the number of entries, and starts $copy_ms anew.
 # shellcheck disable=SC2034 # trial.sh reads $copied.
 copy_to_raft() {
   copy_ms=0
   mkdir -p "$WORK/raft" "$WORK/back"
-  timed_beside walk_storage_twice run_migrate /job/forth.hcl "$WORK/forth.log" ||
-    finish "$EXIT_COPY_FAILED" "{\"problem\":\"migrate-failed\",\"why\":\"$(classify_failure "$WORK/forth.log")\"}"
-  copied=$(grep -c 'copied key' "$WORK/forth.log" || true)
+  timed_beside walk_storage_twice run_migrate /job/forth.hcl "$1" ||
+    finish "$EXIT_COPY_FAILED" "{\"problem\":\"migrate-failed\",\"why\":\"$(classify_failure "$1")\"}"
+  copied=$(grep -c 'copied key' "$1" || true)
   store_bytes=$(stat -c %s "$WORK/raft/vault.db" "$WORK/raft/raft/raft.db" | awk '{ n += $1 } END { printf "%.0f", n }')
 }
 

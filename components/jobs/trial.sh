@@ -88,7 +88,7 @@ serve_control() {
 
 # --- 2. Migrate the copy to Raft ---
 started=$(date +%s)
-copy_to_raft
+copy_to_raft "$WORK/forth.log"
 copied_at=$(date +%s)
 
 # --- 3. Start a server twice on the migrated copy ---
@@ -131,7 +131,7 @@ if [ "$total" -gt "$((copied * 5 / 4))" ]; then
   rm -rf "$WORK/raft" "$WORK/back"
   mv "$VIEW" "$WORK/isolated"
   build_view "$COPY"
-  copy_to_raft
+  copy_to_raft "$WORK/timing.log"
   copy_to_files
   rm -rf "$VIEW"
   mv "$WORK/isolated" "$VIEW"
