@@ -48,8 +48,8 @@ export interface OutageDelays {
 }
 
 /**
- * Estimates for how many seconds clients cannot write during the cutover of a file storage. docs/performance.md compares
- * the estimate with what `npm run bench` has measured.
+ * Estimates for how many seconds clients cannot write during the cutover of a file storage. docs/performance.md explains
+ * the estimate, and `npm run bench` compares it with a measured outage.
  */
 export function expectedOutageSeconds(
   { entries, times }: MeasuredStore,
