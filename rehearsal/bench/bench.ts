@@ -35,6 +35,7 @@ import {
   type Measured,
 } from "./benchTable";
 import { migrateByHand, readServerConfig } from "./handMove";
+import { watchPeakMemory } from "./peakMemory";
 import { prepareRepeat } from "./repeatOutage";
 import { rehearseIn, totalSeconds, wholeMigrationTable, type TimedMigration } from "./wholeMigration";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
@@ -324,11 +325,13 @@ async function measureProgram(
   migrate: () => Promise<unknown>,
 ): Promise<Measured & { readonly entries: number }> {
   const load = await startLoad(runDir, { kube, ...LOAD_OPTIONS });
+  const endMemoryWatch = watchPeakMemory();
   let loadLog: LoadLog;
   try {
     await migrate();
     await waitForWrite(load);
   } finally {
+    log(`the peak memory of each server process: ${endMemoryWatch().join(" MiB, ")} MiB`);
     loadLog = await load.stop();
   }
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
