@@ -31,7 +31,7 @@ export async function withIsolatedGit<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-function replaceEnv(env: NodeJS.ProcessEnv): void {
+export function replaceEnv(env: NodeJS.ProcessEnv): void {
   for (const name of Object.keys(process.env)) if (!(name in env)) delete process.env[name];
   Object.assign(process.env, env);
 }

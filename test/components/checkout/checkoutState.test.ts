@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { execFileSync } from "node:child_process";
 import { type LandPlan, land } from "../../../components/checkout/landing";
 import { HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles";
 import { LandingCheckout } from "../../support/fixtures/landingCheckout";
@@ -35,7 +34,7 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
         git("switch", "--quiet", "main");
         writeFileSync(release(), read(HELM_RELEASE_FILE).replace("openbao", "third"));
         commitAll();
-        assert.throws(() => execFileSync("git", ["-C", checkout, "merge", "other"], { stdio: "ignore" }));
+        assert.throws(() => git("merge", "other"));
       },
       /an unfinished merge.*Finish or abort the merge[^]*\n {2}git -C \S+ status/,
     ],
