@@ -60,6 +60,7 @@ describe("inventory, for any content", () => {
         assert.equal(canonicalJson(turned), canonicalJson(record));
         assert.equal(canonicalJson(JSON.parse(canonicalJson(record))), canonicalJson(record));
       }),
+      propertyRuns(100),
     ));
 
   it("survives nesting that would end a recursive program", () => {

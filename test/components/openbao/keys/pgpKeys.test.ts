@@ -6,6 +6,7 @@ import { readPgpKeys } from "../../../../components/openbao/keys/pgpKeys";
 import { pgpFile } from "../../../../components/openbao/keys/pgpPackets";
 import { PGP } from "../../../support/pgp";
 import { tempFolder } from "../../../support/tempFolder";
+import { propertyRuns } from "../../../support/propertyRuns";
 
 const NOW = new Date("2027-01-01");
 
@@ -91,7 +92,11 @@ describe("the PGP keys of people who get a key share", () => {
         bytes[at] = byte;
         pgpFile(bytes.subarray(0, length));
       }),
+      propertyRuns(100),
     );
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void pgpFile(Buffer.from(bytes))));
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void pgpFile(Buffer.from(bytes))),
+      propertyRuns(100),
+    );
   });
 });

@@ -5,6 +5,7 @@ import { keyFingerprint, proveKey, storeDigest } from "../../../../components/op
 import { combineShares } from "../../../../components/openbao/keys/shamir";
 import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
 import { sealedStore } from "../../../support/fixtures/sealedStore";
+import { propertyRuns } from "../../../support/propertyRuns";
 
 function refusal(shares: string[], entries: Parameters<typeof proveKey>[1]) {
   const proof = proveKey(shares, entries);
@@ -51,6 +52,7 @@ describe("the key proof (hazard F24)", () => {
         other[bit >> 3]! ^= 1 << (bit & 7);
         return refusal([other.toString("hex")], entries).reason === "wrong-key";
       }),
+      propertyRuns(100),
     );
   });
 
@@ -75,7 +77,7 @@ describe("the key proof (hazard F24)", () => {
         const unread = at >= storedKeys.length - 2 && at < storedKeys.length + 4;
         return unread || !proveKey([key], damaged).proven;
       }),
-      { numRuns: 500 },
+      propertyRuns(500),
     );
   });
 
@@ -102,7 +104,7 @@ describe("the key proof (hazard F24)", () => {
           );
         },
       ),
-      { numRuns: 2000 },
+      propertyRuns(2000),
     );
   });
 });
