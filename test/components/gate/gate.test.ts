@@ -22,6 +22,7 @@ import {
   UNSEAL_KEY,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
+import { simulateTime } from "../../support/simulatedTime";
 
 const ok = (config: MigrationConfig): ConfigResult => ({ ok: true, config });
 
@@ -80,48 +81,52 @@ describe("gate", () => {
     }
   });
 
-  it("takes a slow look for no skew of clocks (F60)", async () => {
-    const fixture = standaloneFixture();
-    let asked = 0;
-    fixture.kube.answer("create", /configmaps$/, () => {
-      asked = Date.now();
-      return { metadata: {} };
+  describe("with an API server that does not answer", () => {
+    simulateTime();
+
+    it("takes a slow look for no skew of clocks (F60)", async () => {
+      const fixture = standaloneFixture();
+      let asked = 0;
+      fixture.kube.answer("create", /configmaps$/, () => {
+        asked = Date.now();
+        return { metadata: {} };
+      });
+      const kube = Object.create(fixture.kube) as typeof fixture.kube;
+      kube.find = () => new Promise<never>(() => undefined);
+      const { now: _now, ...access } = fixture.access;
+      const state = await readClusterState(configOf(), { ...access, kube, groupTimeoutMs: 50 });
+      assert.ok(Date.parse(state.takenAt) <= asked, `${state.takenAt}, asked ${asked}`);
     });
-    const kube = Object.create(fixture.kube) as typeof fixture.kube;
-    kube.find = () => new Promise<never>(() => undefined);
-    const { now: _now, ...access } = fixture.access;
-    const state = await readClusterState(configOf(), { ...access, kube, groupTimeoutMs: 50 });
-    assert.ok(Date.parse(state.takenAt) <= asked, `${state.takenAt}, asked ${asked}`);
-  });
 
-  it("ends within its bound when nothing answers", async () => {
-    const fixture = standaloneFixture();
-    const { access } = fixture;
-    const never = new Promise<never>(() => undefined);
-    const kube = Object.create(fixture.kube) as typeof fixture.kube;
-    for (const verb of ["get", "find", "list", "create"] as const) kube[verb] = () => never;
-    const started = Date.now();
-    const gate = await runGate(ok(configOf()), { ...access, kube, groupTimeoutMs: 50 });
-    assert.ok(Date.now() - started < 1000);
-    assert.equal(blocks(gate.report), true);
-    assert.match(formatReport(gate.report), /no\s+answer\s+within\s+50\s+ms/);
-  });
+    it("ends within its bound when nothing answers", async () => {
+      const fixture = standaloneFixture();
+      const { access } = fixture;
+      const never = new Promise<never>(() => undefined);
+      const kube = Object.create(fixture.kube) as typeof fixture.kube;
+      for (const verb of ["get", "find", "list", "create"] as const) kube[verb] = () => never;
+      const started = Date.now();
+      const gate = await runGate(ok(configOf()), { ...access, kube, groupTimeoutMs: 50 });
+      assert.ok(Date.now() - started < 1000);
+      assert.equal(blocks(gate.report), true);
+      assert.match(formatReport(gate.report), /no\s+answer\s+within\s+50\s+ms/);
+    });
 
-  it("ends as a whole within its bound, whatever waits for what, and says so (F11)", async () => {
-    const fixture = standaloneFixture();
-    const kube = Object.create(fixture.kube) as typeof fixture.kube;
-    for (const verb of ["get", "find", "list", "create"] as const)
-      kube[verb] = () => new Promise<never>(() => undefined);
-    const look = { ...fixture.access, kube, groupTimeoutMs: 400, lookTimeoutMs: 60 };
-    const state = await readClusterState(configOf(), look);
-    assert.ok(state.tookMs < 400, `${state.tookMs} ms`);
-    assert.deepEqual(state.servers, {});
-    const { report } = evaluate({ ok: true, config: configOf() }, configOf(), state);
-    const row = report.rows.find((one) => one.check.id === "api-reachable")!;
-    assert.deepEqual(
-      [row.outcome, row.judgement.found],
-      ["UNKNOWN", "no answer within the overall timeout of 60 ms for reading the cluster"],
-    );
+    it("ends as a whole within its bound, whatever waits for what, and says so (F11)", async () => {
+      const fixture = standaloneFixture();
+      const kube = Object.create(fixture.kube) as typeof fixture.kube;
+      for (const verb of ["get", "find", "list", "create"] as const)
+        kube[verb] = () => new Promise<never>(() => undefined);
+      const look = { ...fixture.access, kube, groupTimeoutMs: 400, lookTimeoutMs: 60 };
+      const state = await readClusterState(configOf(), look);
+      assert.ok(state.tookMs < 400, `${state.tookMs} ms`);
+      assert.deepEqual(state.servers, {});
+      const { report } = evaluate({ ok: true, config: configOf() }, configOf(), state);
+      const row = report.rows.find((one) => one.check.id === "api-reachable")!;
+      assert.deepEqual(
+        [row.outcome, row.judgement.found],
+        ["UNKNOWN", "no answer within the overall timeout of 60 ms for reading the cluster"],
+      );
+    });
   });
 
   it("says one cause once when there is no kubeconfig, beside the faults of the config", async () => {

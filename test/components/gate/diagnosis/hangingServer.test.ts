@@ -8,6 +8,7 @@ import { silent } from "../../../support/fixtures/sickServers";
 import { refuses, rejection } from "../../../support/refuses";
 import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster";
 import { firstServerCheck, LOGS, screenOf, threeVoters, withLog } from "./realLogs";
+import { simulateTime } from "../../../support/simulatedTime";
 
 const STARTED = "2026-11-24T08:00:00Z";
 const LATER = "2026-11-24T08:30:00Z";
@@ -28,6 +29,8 @@ function unreadySince(lastTransitionTime: string): object {
 }
 
 describe("a server that hangs", () => {
+  simulateTime();
+
   for (const n of [0, 1, 2])
     it(`is named by status and unseal, with the commands that free its clients: openbao-${n}`, async () => {
       const cluster = hang(threeVoters(), n);
@@ -115,6 +118,7 @@ describe("a server that hangs", () => {
 });
 
 describe("a server that cannot reach the API server", () => {
+  simulateTime();
   const CAUSE = /openbao-\d hangs, because it cannot reach the Kubernetes API server/;
 
   it("is named during the cutover, and neither its CPU nor its disk is blamed", async () => {
