@@ -4,7 +4,7 @@
 # that decryption verifies. The script appends its arguments and environment to the file "calls" beside it,
 # and simulates the failure that the file "fault" names.
 here=${0%/*}
-cat "/proc/$$/cmdline" "$here/mark" "/proc/$$/environ" "$here/mark" >>"$here/calls"
+{ printf '%s\0' sh "$0" "$@" && cat "$here/mark" && env -0 && cat "$here/mark"; } >>"$here/calls"
 fault=
 [ -f "$here/fault" ] && read -r fault <"$here/fault"
 verb=encrypt

@@ -10,7 +10,8 @@ import { tempFolder } from "../../../support/tempFolder";
 /** Writes output until it is interrupted or nobody watches, and notes which of the two has happened. */
 const PULUMI = `#!/bin/sh
 trap 'echo interrupted > ended; exit 1' INT
-for n in $(seq 400); do
+n=0
+while [ $((n += 1)) -le 400 ]; do
   echo working
   [ -f "$${WATCHER_FILE}" ] || { echo unwatched > ended; exit 1; }
   sleep 0.05
