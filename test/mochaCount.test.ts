@@ -1,10 +1,17 @@
 import assert from "node:assert/strict";
-import { countOf, failureLines, failuresOf, totalLine } from "./mochaCount";
+import { countOf, failureLines, failuresOf, skipLines, totalLine } from "./mochaCount";
 
 const FAILED =
   "  ✔ one\n  1) two\n\n\n  1 passing (2s)\n  1 failing\n\n  1) a suite\n       two:\n     Error: why\n";
 
 describe("the count of npm test", () => {
+  it("repeats each reason for skipped tests once", () => {
+    const [linux, root] = ["Linux", "root"].map(
+      (what) => `Some tests were skipped, because they need ${what}.`,
+    );
+    assert.deepEqual(skipLines(`${root}\n  ..${linux}\n  1 passing\n${root}\n`), [linux, root]);
+  });
+
   it("is mocha's own", () => {
     assert.deepEqual(countOf(FAILED, 1), { passed: 1, failed: 1, skipped: 0 });
     assert.deepEqual(countOf("  12 passing (2s)\n", 0), { passed: 12, failed: 0, skipped: 0 });

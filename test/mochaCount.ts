@@ -42,3 +42,8 @@ export function failureLines(output: string): string[] {
     [title.replace(/\s*\n\s*/g, ": "), cause.replace(/\s+/g, " ").trim().slice(0, CAUSE_LENGTH)].join(" => "),
   );
 }
+
+/** Returns the lines with which support/needs.ts has explained the skipped tests, each only once. */
+export function skipLines(output: string): string[] {
+  return [...new Set(output.match(/Some tests were skipped, because .*/g))].sort();
+}

@@ -7,8 +7,9 @@ import { COPYING_BAO, JobScript, REAL } from "../support/jobScript";
 import { jobsEnd } from "../support/jobsEnd";
 import { refuses } from "../support/refuses";
 import { StepFixture } from "../support/fixtures/stepContext";
+import { needs } from "../support/needs";
 
-describe("a data volume that is full (hazard F33)", () => {
+needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   let script: JobScript;
 
   describe("or takes no change is told without an entry's name: those of KV v1 are plain", () => {
@@ -44,7 +45,7 @@ describe("a data volume that is full (hazard F33)", () => {
   });
 });
 
-describe("the steps on a full data volume (hazard F33)", () => {
+needs("Linux").describe("the steps on a full data volume (hazard F33)", () => {
   const stopped = (step: string) => new StepFixture(step).release({}, true).stopped();
   for (const [step, fixture, says] of [
     [keyProof, () => new StepFixture("key-proof-cutover"), /The server keeps running\. Enlarge the volume/],

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { COPYING_BAO, JobScript } from "../support/jobScript";
 import { filesOf, keepStates, putState } from "../support/killedJob";
+import { needs } from "../support/needs";
 
 const THIS = { MIGRATION: "this-migration" };
 
@@ -42,21 +43,24 @@ function done(script: JobScript): JobScript {
   return script;
 }
 
-describe("a Job that is killed before and after each change that its script makes to the volume (F2, F16, F17)", () => {
-  for (const { name, script: make, volume } of SCRIPTS)
-    it(`leaves ${name} a volume on which it ends as if it had not been killed`, () => {
-      const first = (volume ?? make)();
-      // The script's marks name the volume by its path, which is the same each time.
-      const script = Object.assign(make(), { data: first.data });
-      const clean = keepStates(script, COPYING_BAO);
-      assert.equal(clean.code, 0, clean.output);
-      assert.ok(clean.states.length > 1, "it changes nothing");
-      const wanted = filesOf(script.data);
-      for (const state of clean.states) {
-        putState(script, state);
-        const again = script.run(COPYING_BAO);
-        assert.equal(again.code, 0, `${state}: ${again.output}`);
-        assert.deepEqual(filesOf(script.data), wanted, state);
-      }
-    });
-});
+needs("Linux").describe(
+  "a Job that is killed before and after each change that its script makes to the volume (F2, F16, F17)",
+  () => {
+    for (const { name, script: make, volume } of SCRIPTS)
+      it(`leaves ${name} a volume on which it ends as if it had not been killed`, () => {
+        const first = (volume ?? make)();
+        // The script's marks name the volume by its path, which is the same each time.
+        const script = Object.assign(make(), { data: first.data });
+        const clean = keepStates(script, COPYING_BAO);
+        assert.equal(clean.code, 0, clean.output);
+        assert.ok(clean.states.length > 1, "it changes nothing");
+        const wanted = filesOf(script.data);
+        for (const state of clean.states) {
+          putState(script, state);
+          const again = script.run(COPYING_BAO);
+          assert.equal(again.code, 0, `${state}: ${again.output}`);
+          assert.deepEqual(filesOf(script.data), wanted, state);
+        }
+      });
+  },
+);

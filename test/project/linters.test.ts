@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { needs } from "../support/needs";
 
 function findFiles(folders: readonly string[], ending: string): string[] {
   return folders.flatMap((folder) =>
@@ -13,37 +14,24 @@ function findFiles(folders: readonly string[], ending: string): string[] {
   );
 }
 
-/** Skips the test if the linter is not on PATH, unless a variable such as REQUIRE_SHELLCHECK is 1, as in CI. */
-function assertPasses(test: Mocha.Context, linter: string, files: readonly string[], install: string): void {
-  test.timeout(300_000);
+function assertPasses(linter: string, files: readonly string[]): void {
   const { error, status, stdout, stderr } = spawnSync(linter, files, { cwd: PROJECT_ROOT, encoding: "utf8" });
-  if (error !== undefined && "code" in error && error.code === "ENOENT") {
-    const missing = `${linter} is not on PATH. Install it, for example with: ${install}`;
-    assert.notEqual(process.env[`REQUIRE_${linter.toUpperCase()}`], "1", missing);
-    console.warn(`A check is skipped, because ${missing}`);
-    test.skip();
-  }
   assert.ifError(error);
   assert.equal(status, 0, stdout + stderr);
 }
 
-describe("the shell scripts", () => {
-  it("pass shellcheck", function () {
+needs("shellcheck").describe("the shell scripts", () => {
+  it("pass shellcheck", () => {
     const scripts = findFiles(["components", "rehearsal", "test"], ".sh");
     assert.ok(scripts.includes("components/jobs/carry.sh"));
-    assertPasses(this, "shellcheck", [".ci/run", ...scripts], "apt-get install shellcheck");
-  });
+    assertPasses("shellcheck", [".ci/run", ...scripts]);
+  }).timeout(300_000);
 });
 
-describe("the GitHub workflows", () => {
-  it("pass actionlint", function () {
+needs("actionlint").describe("the GitHub workflows", () => {
+  it("pass actionlint", () => {
     const workflows = findFiles([".github/workflows"], ".yml");
     assert.ok(workflows.includes(".github/workflows/rehearsal.yml"));
-    assertPasses(
-      this,
-      "actionlint",
-      workflows,
-      "go install github.com/rhysd/actionlint/cmd/actionlint@latest",
-    );
+    assertPasses("actionlint", workflows);
   });
 });

@@ -12,6 +12,7 @@ import { loudEnv, watchLeaks } from "./leakWatch";
 import { FakeKube } from "./fakes/fakeKube";
 import { tempFolder } from "./tempFolder";
 import { listen } from "./cleanUp";
+import { needs } from "./needs";
 
 const KEYS = {
   unseal: "unseal-key-4d1f",
@@ -27,7 +28,7 @@ const KEYS = {
 /** What a run on a cluster always shows. */
 const PROGRAMS = ["pulumi up", "launch.mjs", "bao server"];
 
-describe("the leak scan that every cluster test ends with", () => {
+needs("Linux").describe("the leak scan that every cluster test ends with", () => {
   let dir: string;
   let kube: FakeKube;
   let server: Server;

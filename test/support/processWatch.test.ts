@@ -4,12 +4,13 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { watchProcesses, type ProcessWatch } from "./processWatch";
 import { encodingsOf, textsWith } from "../../rehearsal/claims/leaks/leakScan";
+import { needs } from "./needs";
 
 const SECRET = "canary-in-the-words-9f2c";
 /** A shell with another below it, which has the same words. */
 const PARENT = `exec 3<&0; sh -c 'echo up; read never' child "$@" <&3 & wait`;
 
-describe("the watch over arguments and environments", () => {
+needs("Linux").describe("the watch over arguments and environments", () => {
   let watch: ProcessWatch | undefined;
   afterEach(() => watch?.stop().catch(() => undefined));
 

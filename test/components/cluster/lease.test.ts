@@ -16,6 +16,7 @@ import {
 import { managedBy } from "../../support/fakes/fakeFields";
 import { FakeKube } from "../../support/fakes/fakeKube";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 const LEASES = "/apis/coordination.k8s.io/v1/namespaces/openbao/leases";
 const LEASE = `${LEASES}/${LEASE_NAME}`;
@@ -117,48 +118,55 @@ describe("the Lease (hazards F8, F9, F10)", () => {
     assert.ok(performance.now() - started < 15_000);
   });
 
-  it("is taken over at once from a process of this machine that has ended", async () => {
+  needs("Linux").it("is taken over at once from a process of this machine that has ended", async () => {
     const kube = new FakeKube();
     held(kube, runIdentity().replace(/-\w+$/, "-1"), 0, 60);
     await hold(kube, "ann", async (fence) => assert.equal(fence.value, 8));
   });
 
-  it("is not taken from a living process of this machine on its name alone", () => {
+  needs("Linux").it("is not taken from a living process of this machine on its name alone", () => {
     assert.equal(isDeadLocalProcess(runIdentity()), false);
     assert.equal(isDeadLocalProcess("ann@elsewhere/4194305-1"), false);
     assert.equal(isDeadLocalProcess(`ann@${hostname()}/4194305-unknown`), false);
     assert.equal(isDeadLocalProcess(runIdentity().replace(/-\w+$/, "-1")), true);
   });
 
-  it("is not taken from a living process that /proc hides, as with hidepid (hazard F9)", () => {
-    const proc = tempFolder("proc");
-    for (const folder of ["sys/kernel/random", "self/ns"]) mkdirSync(join(proc, folder), { recursive: true });
-    const boot = "sys/kernel/random/boot_id";
-    writeFileSync(join(proc, boot), readFileSync(join("/proc", boot)));
-    symlinkSync(readlinkSync("/proc/self/ns/pid"), join(proc, "self/ns/pid"));
-    assert.equal(isDeadLocalProcess(runIdentity(), proc), false);
-    assert.equal(
-      isDeadLocalProcess(runIdentity().replace(/\d+-\w+$/, "4194305-1"), proc),
-      true,
-      "none has that pid",
-    );
-  });
+  needs("Linux").it(
+    "is not taken from a living process that /proc hides, as with hidepid (hazard F9)",
+    () => {
+      const proc = tempFolder("proc");
+      for (const folder of ["sys/kernel/random", "self/ns"])
+        mkdirSync(join(proc, folder), { recursive: true });
+      const boot = "sys/kernel/random/boot_id";
+      writeFileSync(join(proc, boot), readFileSync(join("/proc", boot)));
+      symlinkSync(readlinkSync("/proc/self/ns/pid"), join(proc, "self/ns/pid"));
+      assert.equal(isDeadLocalProcess(runIdentity(), proc), false);
+      assert.equal(
+        isDeadLocalProcess(runIdentity().replace(/\d+-\w+$/, "4194305-1"), proc),
+        true,
+        "none has that pid",
+      );
+    },
+  );
 
-  it("is not taken at once from a run in another container of the same host name (hazard F9)", () => {
-    const ended = runIdentity().replace(/-\w+$/, "-1");
-    assert.equal(
-      isDeadLocalProcess(ended.replace(/#\w+/, "#0123456789ab")),
-      false,
-      "another pid namespace, or another boot",
-    );
-    assert.equal(
-      isDeadLocalProcess(ended.replace(/#\w+/, "")),
-      false,
-      "a machine that is told by its host name alone",
-    );
-    assert.equal(isDeadLocalProcess(ended, "/nowhere"), false, "this machine cannot be told apart");
-    assert.equal(isDeadLocalProcess(`ann@${hostname()}/4194305-1`, "/nowhere"), false, "nor can either");
-  });
+  needs("Linux").it(
+    "is not taken at once from a run in another container of the same host name (hazard F9)",
+    () => {
+      const ended = runIdentity().replace(/-\w+$/, "-1");
+      assert.equal(
+        isDeadLocalProcess(ended.replace(/#\w+/, "#0123456789ab")),
+        false,
+        "another pid namespace, or another boot",
+      );
+      assert.equal(
+        isDeadLocalProcess(ended.replace(/#\w+/, "")),
+        false,
+        "a machine that is told by its host name alone",
+      );
+      assert.equal(isDeadLocalProcess(ended, "/nowhere"), false, "this machine cannot be told apart");
+      assert.equal(isDeadLocalProcess(`ann@${hostname()}/4194305-1`, "/nowhere"), false, "nor can either");
+    },
+  );
 
   it("is free as soon as its run has ended on macOS, too, where sysctl names the boot and there is no /proc", () => {
     const { PATH } = process.env;

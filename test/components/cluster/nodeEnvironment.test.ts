@@ -9,6 +9,7 @@ import { configOf } from "../../support/fakes/apiServer";
 import { TestCertificates } from "../../support/fixtures/testCertificates";
 import { tempFolder } from "../../support/tempFolder";
 import { listen } from "../../support/cleanUp";
+import { needs } from "../../support/needs";
 
 describe("what a runner's environment says to Node", () => {
   const guarded = (env: NodeJS.ProcessEnv, then = "") =>
@@ -42,11 +43,13 @@ describe("what a runner's environment says to Node", () => {
     );
   });
 
-  it("leaves no core dump of a process that may hold keys, to a crash handler neither", function () {
-    if (process.platform !== "linux") this.skip();
-    const { stdout } = guarded({}, 'process.stdout.write(fs.readFileSync("/proc/self/limits"))');
-    assert.match(stdout, /Max core file size +1 /);
-  });
+  needs("Linux", "prlimit").it(
+    "leaves no core dump of a process that may hold keys, to a crash handler neither",
+    () => {
+      const { stdout } = guarded({}, 'process.stdout.write(fs.readFileSync("/proc/self/limits"))');
+      assert.match(stdout, /Max core file size +1 /);
+    },
+  );
 
   it("does not switch off the check of the API server's certificate", async () => {
     const folder = tempFolder("kubeconfig");

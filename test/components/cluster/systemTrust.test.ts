@@ -16,6 +16,7 @@ import { configOf } from "../../support/fakes/apiServer";
 import { TestCertificates } from "../../support/fixtures/testCertificates";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 describe("an API server whose CA is not in the kubeconfig", () => {
   keepEnvironment("SSL_CERT_FILE", "SSL_CERT_DIR", "NODE_EXTRA_CA_CERTS");
@@ -81,9 +82,8 @@ describe("an API server whose CA is not in the kubeconfig", () => {
       await assertOutcome(configWith({ proxyUrl: `${scheme}://localhost:${await listen(proxy)}` }));
     });
 
-  it("may have any CA of the system's bundle", function () {
-    const bundle = "/etc/ssl/certs/ca-certificates.crt";
-    if (!existsSync(bundle)) this.skip();
+  const bundle = "/etc/ssl/certs/ca-certificates.crt";
+  needs([bundle, existsSync(bundle)]).it("may have any CA of the system's bundle", () => {
     const trusted = readTrustedCertificates({}).join().replace(/\s/g, "");
     for (const one of readFileSync(bundle, "utf8").match(/BEGIN CERTIFICATE-----[^-]+/g) ?? [])
       assert.ok(trusted.includes(one.replace(/\s/g, "")));

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import assert from "node:assert/strict";
 import { JobScript } from "../../support/jobScript";
 import { breakAuditPath } from "../../faults/inject/volumes";
+import { needs } from "../../support/needs";
 
 /** Modes stop nobody who is root: the script runs as another user then. */
 const NOBODY = process.getuid?.() === 0 ? { uid: 65534 } : {};
@@ -10,7 +11,7 @@ const LOG = "audit.log";
 
 const df = (freeKiB: number) => `echo Filesystem; echo "disk 9 9 ${freeKiB} 99% /audit"`;
 
-describe("the Job on an audit volume", () => {
+needs("Linux").describe("the Job on an audit volume", () => {
   let script: JobScript;
   const run = (tools?: Parameters<JobScript["run"]>[2]) => script.run("exit 1", {}, tools);
   const listed = () => readdirSync(script.data, { recursive: true, encoding: "utf8" }).sort();

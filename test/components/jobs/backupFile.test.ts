@@ -17,6 +17,7 @@ import { executablesOnPath } from "../../../rehearsal/tools/locate";
 import { commandsOf } from "../../support/newUser/documentedCommands";
 import { toolsOf } from "../../support/jobScript";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 /** The names and sizes include those at the limits of a tar header and of a block. */
 const ENTRIES: Readonly<Record<string, string>> = {
@@ -27,7 +28,7 @@ const ENTRIES: Readonly<Record<string, string>> = {
   ...Object.fromEntries([0, 1, 2].map((n) => [`logical/_${"n".repeat(83 + n)}`, `${"x".repeat(510 + n)}\n`])),
 };
 
-describe("the backup file, with only the programs of the UBI image (hazard F82)", () => {
+needs("Linux").describe("the backup file, with only the programs of the UBI image (hazard F82)", () => {
   const top = tempFolder("ubi");
   const [bin, keep] = [join(top, "bin"), join(top, ".openbao-raft-migration")];
   const file = join(top, "openbao-backup.tar.gz");

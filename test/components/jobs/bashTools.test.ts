@@ -7,6 +7,7 @@ import { setAside } from "../../../components/steps/cutover/setAside";
 import { COPYING_BAO, JobScript, toolsOf, type Tools } from "../../support/jobScript";
 import { jobsEnd } from "../../support/jobsEnd";
 import { StepFixture } from "../../support/fixtures/stepContext";
+import { needs } from "../../support/needs";
 
 type Name = ConstructorParameters<typeof JobScript>[0];
 const KEEP = ".openbao-raft-migration";
@@ -35,7 +36,7 @@ function volumeFor(name: Name, files?: Record<string, string>): JobScript {
   return script;
 }
 
-describe("tools that the server's image need not have (hazard I18)", () => {
+needs("Linux").describe("tools that the server's image need not have (hazard I18)", () => {
   for (const [name, code, files] of SCRIPTS) {
     it(`${name} does its work with those that it asks for, and no others`, () => {
       const script = volumeFor(name, files);
@@ -93,7 +94,7 @@ describe("tools that the server's image need not have (hazard I18)", () => {
       ));
 });
 
-describe("a proof of nothing (hazards F18, I18)", () => {
+needs("Linux").describe("a proof of nothing (hazards F18, I18)", () => {
   const failing = (tool: string) => ({ fakes: { [tool]: "exit 1" } });
   const silent = (tool: string) => ({ fakes: { [tool]: "exit 0" } });
 

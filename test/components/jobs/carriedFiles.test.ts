@@ -16,6 +16,7 @@ import {
   BACKUP,
   type Entries,
 } from "../../support/fakeVolume";
+import { needs } from "../../support/needs";
 
 const ONE = "logical/m1/_one";
 
@@ -34,7 +35,7 @@ const WRITES: Readonly<Record<string, (volume: FakeVolume) => void>> = {
   added: (volume) => volume.put("sys/token/id/_new", entry("token")),
 };
 
-describe("a file storage that differs from the manifest of the carry (F18)", () => {
+needs("Linux").describe("a file storage that differs from the manifest of the carry (F18)", () => {
   let volume: FakeVolume;
   let carried: Entries;
   beforeEach(() => {
@@ -184,28 +185,31 @@ describe("a file storage that differs from the manifest of the carry (F18)", () 
   });
 });
 
-describe("a damaged entry with a backslash in its name, which GNU's sha256sum escapes (F18)", () => {
-  const NAME = "logical/m1/_CORP\\nina\\c";
+needs("Linux").describe(
+  "a damaged entry with a backslash in its name, which GNU's sha256sum escapes (F18)",
+  () => {
+    const NAME = "logical/m1/_CORP\\nina\\c";
 
-  for (const [toolset, tools] of [
-    ["GNU's tools", {}],
-    ["the default tools", undefined],
-  ] as const)
-    for (const isFenced of [true, false])
-      it(`is repaired with ${toolset}, ${isFenced ? "with" : "without"} the fence`, () => {
-        const volume = new FakeVolume();
-        volume.put(NAME, entry("user"));
-        const carried = volume.fileEntries();
-        assert.equal(volume.job(CARRY, STORING_BAO, tools).code, 0);
-        if (!isFenced) volume.removeEntry(FENCE_FILE);
-        volume.put(NAME, "");
-        const { code, result, output } = volume.job(KEEP_WRITES, STORING_BAO, tools);
-        assert.deepEqual([code, result["restoredEntries"]], [0, 1], output);
-        assert.deepEqual(volume.fileEntries(), carried);
-      });
-});
+    for (const [toolset, tools] of [
+      ["GNU's tools", {}],
+      ["the default tools", undefined],
+    ] as const)
+      for (const isFenced of [true, false])
+        it(`is repaired with ${toolset}, ${isFenced ? "with" : "without"} the fence`, () => {
+          const volume = new FakeVolume();
+          volume.put(NAME, entry("user"));
+          const carried = volume.fileEntries();
+          assert.equal(volume.job(CARRY, STORING_BAO, tools).code, 0);
+          if (!isFenced) volume.removeEntry(FENCE_FILE);
+          volume.put(NAME, "");
+          const { code, result, output } = volume.job(KEEP_WRITES, STORING_BAO, tools);
+          assert.deepEqual([code, result["restoredEntries"]], [0, 1], output);
+          assert.deepEqual(volume.fileEntries(), carried);
+        });
+  },
+);
 
-describe("entries that a power failure emptied before any carry had read them (F20)", () => {
+needs("Linux").describe("entries that a power failure emptied before any carry had read them (F20)", () => {
   it("are counted by a rollback, which lets the old server start again", () => {
     const volume = new FakeVolume();
     volume.put(ONE, "");

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { CANCELED, COPYING_BAO, df, JobScript } from "../../support/jobScript";
 import { filesOf, keepStates, putState } from "../../support/killedJob";
+import { needs } from "../../support/needs";
 
 const KEEP = ".openbao-raft-migration";
 const ASIDE = `${KEEP}/rolled-back/t1`;
@@ -37,7 +38,7 @@ function served(env: Record<string, string> = { KEEP_WRITES: "yes" }): JobScript
 const outsideOurs = (script: JobScript) =>
   Object.fromEntries(Object.entries(filesOf(script.data)).filter(([path]) => !path.startsWith(KEEP)));
 
-describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
+needs("Linux").describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
   it("leaves Raft's entries as file storage, with joined tables, and others' files where they were", () => {
     const script = served();
     assert.equal(script.succeeds(RAFT).result["kept"], 6);

@@ -2,10 +2,11 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { COPYING_BAO, JobScript, REAL } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
 const NO_BAO = "exit 1";
 
-describe("cleanup.sh", () => {
+needs("Linux").describe("cleanup.sh", () => {
   let carry: JobScript;
   let script: JobScript;
   beforeEach(() => {

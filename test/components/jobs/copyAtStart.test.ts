@@ -12,10 +12,11 @@ import {
   STORING_BAO,
 } from "../../support/fakeVolume";
 import { filesOf } from "../../support/killedJob";
+import { needs } from "../../support/needs";
 
 const WRITE = { "logical/m1/_new": entry("new") };
 
-describe("the init container that copies the data to Raft", () => {
+needs("Linux").describe("the init container that copies the data to Raft", () => {
   let volume: FakeVolume;
   beforeEach(() => {
     volume = new FakeVolume();

@@ -8,6 +8,7 @@ import { checksums, COPY_COMMAND, templateWithCopy } from "../../../components/j
 import { carryJob } from "../../../components/jobs/stepJobs";
 import { fieldDrift } from "../../../components/release/record/fieldDrift";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 const SET: V1StatefulSet = {
   metadata: { name: "openbao" },
@@ -115,7 +116,7 @@ describe("the pod template with the init container that copies the data", () => 
     },
   };
   for (const [when, { change, pod = "openbao-0", copies }] of Object.entries(cases))
-    it(`${copies ? "copies" : "lets the server start without a copy"} ${when}`, () => {
+    needs("Linux").it(`${copies ? "copies" : "lets the server start without a copy"} ${when}`, () => {
       const folder = tempFolder("copy-command");
       const files = { [join(folder, "copyAtStart.sh")]: "echo copies", [join(folder, "config")]: "raft" };
       for (const [path, text] of Object.entries(files)) writeFileSync(path, text);

@@ -3,6 +3,7 @@ import { chownSync, chmodSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim";
 import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
 /** The file storage has a folder "audit", too; the last one lies among the secrets. */
 const FOREIGN: Readonly<Record<string, string>> = {
@@ -33,7 +34,7 @@ const failingGrep = (name: string, error: string): string =>
 const failingFind = (error: string): string =>
   `${REAL}; find "$@"; case $1 in *logical) echo "find: canary: ${error}" >&2; exit 1 ;; esac`;
 
-describe("a data volume that is full (hazard F33)", () => {
+needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   it("is none where a copy of an earlier run lies, whole or half: the volume was large enough for it", () => {
     const script = new JobScript("fileCopy.sh");
     script.put("logical/big/_x", `{"Value":"${"x".repeat(20_000_000)}"}`);
@@ -50,7 +51,7 @@ describe("a data volume that is full (hazard F33)", () => {
   });
 });
 
-describe("an entry with a backslash in its name, which GNU sha256sum escapes", () => {
+needs("Linux").describe("an entry with a backslash in its name, which GNU sha256sum escapes", () => {
   it("is in the backup copy also where the entries of its folder are copied one by one", () => {
     const script = new JobScript("fileCopy.sh");
     script.put("logical/m1/_domain\\user", '{"Value":"eA=="}');
@@ -61,7 +62,7 @@ describe("an entry with a backslash in its name, which GNU sha256sum escapes", (
   });
 });
 
-describe("an entry that cannot be read (hazards I18, F20)", () => {
+needs("Linux").describe("an entry that cannot be read (hazards I18, F20)", () => {
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("fileCopy.sh");
@@ -76,17 +77,19 @@ describe("an entry that cannot be read (hazards I18, F20)", () => {
     ["carry.sh", 28],
     ["rollbackAside.sh", 25],
   ] as const)
-    it(`is told by ${name} from a volume without file storage where the Job may not enter its folder`, function () {
-      // Only root can make a folder of somebody else.
-      if (process.getuid?.() !== 0) return this.skip();
-      const closed = new JobScript(name, { aside: "t1", role: "first", offset: "0" });
-      const folder = join(closed.data, "core");
-      for (const path of [closed.dir, closed.data]) chownSync(path, 65534, 65534);
-      chmodSync(folder, 0o700);
-      const run = closed.run("exit 1", {}, { uid: 65534 });
-      const result = { problem: "closed-folder", folder, owner: 0, readBy: 65534 };
-      assert.deepEqual([run.code, run.result], [code, result], run.output);
-    });
+    // Only root can make a folder of somebody else.
+    needs("root").it(
+      `is told by ${name} from a volume without file storage where the Job may not enter its folder`,
+      () => {
+        const closed = new JobScript(name, { aside: "t1", role: "first", offset: "0" });
+        const folder = join(closed.data, "core");
+        for (const path of [closed.dir, closed.data]) chownSync(path, 65534, 65534);
+        chmodSync(folder, 0o700);
+        const run = closed.run("exit 1", {}, { uid: 65534 });
+        const result = { problem: "closed-folder", folder, owner: 0, readBy: 65534 };
+        assert.deepEqual([run.code, run.result], [code, result], run.output);
+      },
+    );
 
   it("is counted in stage backup, where it costs no outage, and is not named", () => {
     const run = script.run("exit 1", {}, { fakes: { grep: failingGrep(CANARY, "Permission denied") } });
@@ -129,7 +132,7 @@ describe("an entry that cannot be read (hazards I18, F20)", () => {
     });
 });
 
-describe("files on the data volume that are not the file storage's (hazards F18, F20)", () => {
+needs("Linux").describe("files on the data volume that are not the file storage's (hazards F18, F20)", () => {
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("fileCopy.sh");

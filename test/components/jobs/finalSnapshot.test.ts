@@ -2,8 +2,9 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import assert from "node:assert/strict";
 import { JobScript } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
-describe("finalSnapshot.sh", () => {
+needs("Linux").describe("finalSnapshot.sh", () => {
   const KEEP = ".openbao-raft-migration";
 
   for (const [what, mark, copied] of [

@@ -4,12 +4,13 @@ import { join } from "node:path";
 import { FENCE, guardJob } from "../../../components/jobs/stepJobs";
 import { COPYING_BAO, JobScript } from "../../support/jobScript";
 import { keepStates, putState } from "../../support/killedJob";
+import { needs } from "../../support/needs";
 
 const FILES = guardJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, "raft").files!;
 const NO_DATABASE = FILES["guard"]!;
 const KEEP = ".openbao-raft-migration";
 
-describe("guard.sh", () => {
+needs("Linux").describe("guard.sh", () => {
   let script: JobScript;
   const run = (guard: string) => {
     script = new JobScript("guard.sh", FILES, { GUARD: guard });
@@ -47,7 +48,7 @@ describe("guard.sh", () => {
   });
 });
 
-describe("carry.sh behind the guard", () => {
+needs("Linux").describe("carry.sh behind the guard", () => {
   it("leaves no moment without it or the whole store beside a fenced file storage, wherever the Job is killed (F40)", () => {
     const script = new JobScript("carry.sh");
     script.put("vault.db", NO_DATABASE);

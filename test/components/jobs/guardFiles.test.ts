@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { JobScript, toolsOf } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
 const FRESH = ".openbao-raft-migration/fresh";
 
@@ -20,35 +21,38 @@ async function untilLocked(file: string, wanted: boolean): Promise<void> {
   for (let i = 0; i < 100 && isLocked() !== wanted; i++) await delay(50);
 }
 
-describe("a server that was started while the Job's pod waited for a node (hazards F22, F9)", () => {
-  for (const name of ["setOldRaftAside.sh", "wipeFresh.sh"] as const)
-    it(`keeps its store: ${name} moves and removes nothing that is open`, async () => {
-      const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "" });
-      script.put("vault.db", "the live store");
-      if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");
-      const server = await openStore(script);
-      const run = script.run("exit 1");
-      const kept = script.has("vault.db");
-      process.kill(-server.pid!);
-      await once(server, "exit");
-      // Its child has the lock, too, and may end later.
-      await untilLocked(join(script.data, "vault.db"), false);
-      assert.deepEqual([run.result, kept], [{ problem: "server-runs" }, true], run.output);
-      assert.equal(script.run("exit 1").code, 0);
-      assert.equal(script.has("vault.db"), false);
-    });
+needs("Linux").describe(
+  "a server that was started while the Job's pod waited for a node (hazards F22, F9)",
+  () => {
+    for (const name of ["setOldRaftAside.sh", "wipeFresh.sh"] as const)
+      it(`keeps its store: ${name} moves and removes nothing that is open`, async () => {
+        const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "" });
+        script.put("vault.db", "the live store");
+        if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");
+        const server = await openStore(script);
+        const run = script.run("exit 1");
+        const kept = script.has("vault.db");
+        process.kill(-server.pid!);
+        await once(server, "exit");
+        // Its child has the lock, too, and may end later.
+        await untilLocked(join(script.data, "vault.db"), false);
+        assert.deepEqual([run.result, kept], [{ problem: "server-runs" }, true], run.output);
+        assert.equal(script.run("exit 1").code, 0);
+        assert.equal(script.has("vault.db"), false);
+      });
 
-  for (const name of ["setOldRaftAside.sh", "wipeFresh.sh"] as const)
-    it(`is not supposed on NFS, which locks no file that is only read: ${name}`, () => {
-      const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "" });
-      script.put("vault.db", "the old store");
-      if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");
-      const flock = "grep -q '^flags:.*2$' /proc/$$/fdinfo/9";
-      assert.equal(script.run("exit 1", {}, { fakes: { flock } }).code, 0);
-    });
-});
+    for (const name of ["setOldRaftAside.sh", "wipeFresh.sh"] as const)
+      it(`is not supposed on NFS, which locks no file that is only read: ${name}`, () => {
+        const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "" });
+        script.put("vault.db", "the old store");
+        if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");
+        const flock = "grep -q '^flags:.*2$' /proc/$$/fdinfo/9";
+        assert.equal(script.run("exit 1", {}, { fakes: { flock } }).code, 0);
+      });
+  },
+);
 
-describe("the tools of the Jobs that work while the server is down (hazard I18)", () => {
+needs("Linux").describe("the tools of the Jobs that work while the server is down (hazard I18)", () => {
   for (const name of ["finalSnapshot.sh", "wipeFresh.sh"] as const)
     it(`are all asked for by setOldRaftAside.sh, which looks before the stop: ${name}`, () => {
       const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "t1" });

@@ -4,8 +4,9 @@ import { createHash } from "node:crypto";
 import { basename, join } from "node:path";
 import { JobScript, df } from "../../support/jobScript";
 import { type SealedStore, fileOf, sealedStore } from "../../support/fixtures/sealedStore";
+import { needs } from "../../support/needs";
 
-describe("a data volume that is full (hazard F33)", () => {
+needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   it("is found before the stop: file-copy measured it days ago", () => {
     const script = new JobScript("keyProof.sh", { offset: "0" });
     const [, times, over, margin] = /used \* (\d+) \/ (\d+) \+ (\d+)/
@@ -24,7 +25,7 @@ describe("a data volume that is full (hazard F33)", () => {
   });
 });
 
-describe("keyProof.sh", () => {
+needs("Linux").describe("keyProof.sh", () => {
   let script: JobScript;
   beforeEach(() => (script = new JobScript("keyProof.sh")));
 

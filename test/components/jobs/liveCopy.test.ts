@@ -16,6 +16,7 @@ import {
 } from "../../support/fakeVolume";
 import { REAL } from "../../support/jobScript";
 import { refuses } from "../../support/refuses";
+import { needs } from "../../support/needs";
 
 const TRIAL: Job = {
   script: "trial.sh",
@@ -28,7 +29,7 @@ const withInodes = (counts: string) => ({
   df: `[ "$1" = -Pi ] || ${REAL} exec df "$@"\necho Filesystem; echo "disk ${counts} - /data"`,
 });
 
-describe("work on the volume of a running server (F33)", () => {
+needs("Linux").describe("work on the volume of a running server (F33)", () => {
   let volume: FakeVolume;
   beforeEach(() => (volume = new FakeVolume()));
   const run = (job: Job, fakes: Readonly<Record<string, string>>) => volume.job(job, STORING_BAO, { fakes });

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { damagedFilesRemedy } from "../../../components/jobs/fileDamage";
 import { BACKUP, CARRY, entry, FakeVolume, KEEP, STORING_BAO, type Job } from "../../support/fakeVolume";
 import { CANCELED, toolsOf, type Tools } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
 const KEY_PROOF: Job = { script: "keyProof.sh", files: { offset: "0" } };
 const LEASES = "sys/expire/id/database/creds/canary";
@@ -51,7 +52,7 @@ for (let n = 0; ; n++) {
   if (n === 0) fs.writeSync(1, "ready");
 }`;
 
-describe("reading every entry before the stop (F20)", () => {
+needs("Linux").describe("reading every entry before the stop (F20)", () => {
   let volume: FakeVolume;
   beforeEach(() => {
     volume = new FakeVolume();
@@ -100,8 +101,7 @@ describe("reading every entry before the stop (F20)", () => {
     });
 
   for (const prefix of ["env", "busybox"])
-    it(`passes once the remedy has been followed, with the tools of ${prefix}`, function () {
-      if (spawnSync(prefix, ["true"]).status !== 0) return this.skip();
+    needs(prefix).it(`passes once the remedy has been followed, with the tools of ${prefix}`, () => {
       volume.write({ ...MALFORMED, "logical/m1/_empty": "", "lost+found/#12/_recovered": "" });
       const [list = [], move = []] = damagedFilesRemedy("bao").flatMap((part) =>
         typeof part === "object" && "args" in part ? [part.args.slice(3)] : [],
@@ -120,7 +120,7 @@ describe("reading every entry before the stop (F20)", () => {
     });
 });
 
-describe("a file that the copy to Raft is the first to read (F20)", () => {
+needs("Linux").describe("a file that the copy to Raft is the first to read (F20)", () => {
   for (const bao of [CANCELED, "echo 'error reading entry: invalid character' >&2"])
     it(`is named as the cause if it is malformed: ${bao}`, () => {
       const volume = new FakeVolume();

@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { CARRY, entry, FakeVolume } from "../../support/fakeVolume";
+import { needs } from "../../support/needs";
 
-describe("rate limit quotas", () => {
+needs("Linux").describe("rate limit quotas", () => {
   const QUOTAS = {
     "sys/quotas/rate-limit/_global": entry("quota"),
     "namespaces/n1/sys/quotas/rate-limit/_team": entry("quota"),

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { guardJob } from "../../../components/jobs/stepJobs";
 import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
 import { COPYING_BAO, JobScript } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
 const KEEP = ".openbao-raft-migration";
 /** Stands in for a database of Raft that was never initialised: it has only the names of its buckets. */
@@ -19,7 +20,7 @@ const SCRIPTS = {
 };
 
 for (const [name, make] of Object.entries(SCRIPTS))
-  describe(`${name} on a volume on which a server has started empty`, () => {
+  needs("Linux").describe(`${name} on a volume on which a server has started empty`, () => {
     const withRaft = (store: string, log: string) => {
       const script = make();
       Object.entries({ "vault.db": store, "raft/raft.db": log, "node-id": "id" }).forEach(([path, text]) =>

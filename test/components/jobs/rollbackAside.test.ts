@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { COPYING_BAO, JobScript, REAL } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
 const INCOMING = ".openbao-raft-migration/incoming";
 const NO_BAO = "exit 1";
 const ASIDE = ".openbao-raft-migration/rolled-back/t1";
 
-describe("rollbackAside.sh on the volume of openbao-0", () => {
+needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
   let carry: JobScript;
   let script: JobScript;
   let others: JobScript[] = [];
@@ -173,7 +174,7 @@ describe("rollbackAside.sh on the volume of openbao-0", () => {
   });
 });
 
-describe("rollbackAside.sh on a follower's volume", () => {
+needs("Linux").describe("rollbackAside.sh on a follower's volume", () => {
   it("puts old Raft state aside, so that the node starts empty (hazard I33)", () => {
     const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "follower" });
     rmSync(script.data, { recursive: true });
@@ -186,7 +187,7 @@ describe("rollbackAside.sh on a follower's volume", () => {
   });
 });
 
-describe("a data volume that is full (hazard F33)", () => {
+needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   it("does not stop the way back: what a killed carry has left there goes first", () => {
     const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "first" });
     script.put(`${INCOMING}/vault.db`, "half");

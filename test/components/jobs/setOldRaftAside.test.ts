@@ -9,13 +9,14 @@ import { EmptyStoreFixture } from "../../support/fixtures/emptyStoreFixture";
 import { podOfJob } from "../../support/jobsEnd";
 import { JobScript } from "../../support/jobScript";
 import { refuses } from "../../support/refuses";
+import { needs } from "../../support/needs";
 
 const OLD = ".openbao-raft-migration/old-raft";
 const FRESH = ".openbao-raft-migration/fresh";
 const NO_BAO = "exit 1";
 const THIS = { MIGRATION: "this-migration" };
 
-describe("setOldRaftAside.sh", () => {
+needs("Linux").describe("setOldRaftAside.sh", () => {
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("setOldRaftAside.sh", {}, THIS);
@@ -90,7 +91,7 @@ describe("setOldRaftAside.sh", () => {
   });
 });
 
-describe("wipeFresh.sh", () => {
+needs("Linux").describe("wipeFresh.sh", () => {
   let script: JobScript;
   beforeEach(() => {
     script = wiping("");
@@ -171,7 +172,7 @@ describe("wipeFresh.sh", () => {
   });
 });
 
-describe("the mark on the volume is of one migration (F68)", () => {
+needs("Linux").describe("the mark on the volume is of one migration (F68)", () => {
   let empty: EmptyStoreFixture;
   beforeEach(async () => (empty = await new EmptyStoreFixture("restore").ready()));
 

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { JobScript } from "../../support/jobScript";
+import { needs } from "../../support/needs";
 
 const FILES = { "config-0.hcl": "", "dry-start.json": "{}" };
 
-describe("tryConfig.sh", () => {
+needs("Linux").describe("tryConfig.sh", () => {
   it("finds the error between log lines, which OpenBao 2.6 prints first and 2.4 last", () => {
     const log = `echo '2026-01-01T00:00:00.000Z [INFO] proxy environment: http_proxy=""'`;
     const run = new JobScript("configTrial.sh").run(`${log}; echo 'Error: no file.'; ${log}; exit 1`, FILES);

@@ -5,12 +5,13 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { dirname, join } from "node:path";
 import { archiveProblem } from "../../../components/openbao/backupArchive";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 const NAMES = ["core/_keyring", "logical/1/_grüße und", `logical/1/${"x".repeat(200)}/_y`];
 const MANIFEST = NAMES.map((name) => `${sha256(name)}  ${name}\n`).join("");
 
-describe("a backup file is compared with the copy's manifest (hazard I18)", () => {
+needs("tar").describe("a backup file is compared with the copy's manifest (hazard I18)", () => {
   const top = tempFolder("archive");
 
   function packed(change: (backup: string) => void = () => undefined): string {

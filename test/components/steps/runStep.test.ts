@@ -15,6 +15,7 @@ import { configOf } from "../../support/fakes/apiServer";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { tempFolder } from "../../support/tempFolder";
 import { listen } from "../../support/cleanUp";
+import { needs } from "../../support/needs";
 
 /** Steps as Pulumi starts them: processes, each run's below a parent of its own. */
 describe("a step of a second run", () => {
@@ -82,7 +83,7 @@ describe("a step of a second run", () => {
     );
   });
 
-  it("waits for no Lease of one that was interrupted (F3)", async () => {
+  needs("Linux").it("waits for no Lease of one that was interrupted (F3)", async () => {
     // What the first one still asked for may be read after its end.
     const atWork = (before?: string) =>
       new Promise<void>((resolve) => {

@@ -5,8 +5,9 @@ import { dirname, join } from "node:path";
 import { namesExceptFence } from "../../../rehearsal/claims/cleanupClaims";
 import { fenceClaim, unmodifiedClaim, sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
-describe("the old file storage at the end of a rehearsal", () => {
+needs("Linux").describe("the old file storage at the end of a rehearsal", () => {
   let folder: string;
   beforeEach(() => {
     folder = tempFolder("file-storage");

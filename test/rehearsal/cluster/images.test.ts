@@ -7,8 +7,9 @@ import type { ImageSpec } from "../../../rehearsal/cluster/imageSpecs";
 import { tarHeader, writeTar, type TarEntry } from "../../../rehearsal/cluster/tar";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
-describe("hand-made images", () => {
+needs("Linux", "tar").describe("hand-made images", () => {
   let folder: string;
   keepEnvironment("XDG_CACHE_HOME");
   beforeEach(async () => {

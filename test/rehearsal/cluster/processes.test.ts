@@ -5,11 +5,12 @@ import {
   parseStartTime,
   processStartTime,
 } from "../../../rehearsal/cluster/processes";
+import { needs } from "../../support/needs";
 
 const stat = (name: string, status: string) =>
   `42 (${name}) ${status} ${Array.from({ length: 18 }, (_, i) => i + 4).join(" ")} 12345 0 0`;
 
-describe("cluster processes", () => {
+needs("Linux").describe("cluster processes", () => {
   it("reads the start time behind a command with spaces and parentheses", async () => {
     assert.equal(parseStartTime(stat("a) b (c", "S")), "12345");
   });

@@ -8,6 +8,7 @@ import { whatIsLeft } from "../../../rehearsal/scenarios/interrupt";
 import { holderOf, isAlive } from "../../../rehearsal/tools/lock";
 import { bundledScript } from "../../support/bundledScript";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 const DYING_MS = 5000;
 
@@ -70,13 +71,13 @@ describe("a rehearsal that is interrupted in a stage", () => {
   // A step and a plugin have process groups of their own, so that the group's signal does not reach them.
   const deaf = `trap '' INT; setsid sh -c 'echo $PPID $$ > pids; exec sleep 60'; sleep 60`;
 
-  it("leaves no step behind when pulumi does not end in its time", async () => {
+  needs("Linux", "setsid").it("leaves no step behind when pulumi does not end in its time", async () => {
     const { code, alive } = await interrupted("SIGINT", deaf, { graceMs: 200 });
     assert.deepEqual([code, alive], [130, 0]);
     assert.ok(existsSync(join(dir, "stopped")));
   });
 
-  it("waits no longer when it is asked a second time", async () => {
+  needs("Linux", "setsid").it("waits no longer when it is asked a second time", async () => {
     const { code, alive } = await interrupted("SIGINT", deaf, { again: true });
     assert.deepEqual([code, alive], [130, 0]);
   });

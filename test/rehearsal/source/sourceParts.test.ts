@@ -9,6 +9,7 @@ import { chartFor } from "../../../rehearsal/source/sourceChart";
 import { writeStaticProgram } from "./staticProgram";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 describe("the OpenBao and the chart that a rehearsal is given", () => {
   keepEnvironment("PATH");
@@ -26,15 +27,15 @@ describe("the OpenBao and the chart that a rehearsal is given", () => {
     return file;
   };
 
-  it("ask a binary for its version", function () {
-    if (process.arch !== "x64") this.skip();
+  const onX64 = needs("Linux", ["an x86-64 processor", process.arch === "x64"]);
+
+  onX64.it("ask a binary for its version", () => {
     const binary = bao("2.6.2");
     assert.deepEqual(find(binary), { version: "2.6.2", binary });
     assert.deepEqual(find("v2.6.2"), { version: "2.6.2", binary });
   });
 
-  it("refuse a version that is not there, with what is, and what to do", function () {
-    if (process.arch !== "x64") this.skip();
+  onX64.it("refuse a version that is not there, with what is, and what to do", () => {
     const binary = bao("2.5.0-beta20251125");
     assert.throws(() => find("2.5.0"), {
       message: new RegExp(

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 
 import { join } from "node:path";
 import { commandPlugin, ensureTools, lackingTools, toolPath } from "../../../rehearsal/tools/tools";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 const MICROMAMBA = `while [ "$1" != --prefix ]; do shift; done
 mkdir -p "$2/bin"; echo '#!/bin/sh' > "$2/bin/helm"; chmod +x "$2/bin/helm"`;
@@ -51,7 +52,7 @@ describe("tools that another program fetches", () => {
     assert.match(toolPath("helm"), /tools\/helm-3\.19\.0\/helm$/);
   });
 
-  it("builds it where micromamba fails, and keeps that build", async () => {
+  needs("Linux").it("builds it where micromamba fails, and keeps that build", async () => {
     program("micromamba", "echo no such package; exit 1");
     program("go", GO);
     await ensureTools(log, ["helm"]);

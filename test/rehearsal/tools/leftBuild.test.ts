@@ -6,8 +6,9 @@ import { join } from "node:path";
 import { endLeftBuild, noteBuild } from "../../../rehearsal/tools/leftBuild";
 import { holderOf } from "../../../rehearsal/tools/lock";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
-describe("a build that a killed run left", () => {
+needs("Linux").describe("a build that a killed run left", () => {
   let dir: string;
   let note: string;
   const started: ChildProcess[] = [];

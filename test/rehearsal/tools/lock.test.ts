@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { Writable } from "node:stream";
 import { takeLock, thisProcess } from "../../../rehearsal/tools/lock";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 describe("the lock of the tools build", () => {
   let dir: string;
@@ -45,13 +46,13 @@ describe("the lock of the tools build", () => {
     assert.equal(existsSync(path), false);
   });
 
-  it("takes over when the holder's process id belongs to a later process", async () => {
+  needs("Linux").it("takes over when the holder's process id belongs to a later process", async () => {
     writeFileSync(path, JSON.stringify({ ...thisProcess(), startTime: "1" }));
     (await takeLock(path))();
     assert.equal(existsSync(path), false);
   });
 
-  it("takes over from a zombie, which nobody may ever collect", async () => {
+  needs("Linux").it("takes over from a zombie, which nobody may ever collect", async () => {
     // The child ends when `exec` has put a program in the shell's place that knows of no child and waits for none.
     const parent = spawn("/bin/sh", ["-c", "cat <&3 >/dev/null & echo $!; exec sleep 30"], {
       stdio: ["ignore", "pipe", "ignore", "pipe"],

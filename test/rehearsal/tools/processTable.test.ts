@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { commandOf, descendants } from "../../../rehearsal/tools/processTable";
+import { needs } from "../../support/needs";
 
 for (const [how, proc] of [
   ["/proc", "/proc"],
   ["ps, where there is no /proc", "/nowhere"],
 ])
-  describe(`the processes of this machine by ${how}`, () => {
-    it("has a child's command and its children, and neither once it has ended", async function () {
-      if (proc !== "/proc" && spawnSync("ps").error !== undefined) return this.skip();
+  needs(proc === "/proc" ? "Linux" : "ps").describe(`the processes of this machine by ${how}`, () => {
+    it("has a child's command and its children, and neither once it has ended", async () => {
       const child = spawn("/bin/sh", ["-c", "exec 3<&0; cat <&3 & echo $!; wait", "marked-child"]);
       const [printed] = (await once(child.stdout, "data")) as [Buffer];
       try {

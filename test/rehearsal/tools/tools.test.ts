@@ -7,6 +7,7 @@ import { holderOf, isAlive } from "../../../rehearsal/tools/lock";
 import { ensureTools, toolPath } from "../../../rehearsal/tools/tools";
 import { bundledScript } from "../../support/bundledScript";
 import { tempFolder } from "../../support/tempFolder";
+import { needs } from "../../support/needs";
 
 // Stands for the real go: notes how it was called, and builds when the file "hold" is not there.
 const FAKE_GO = `#!/bin/sh
@@ -21,7 +22,7 @@ printf '#!/bin/sh\\necho CoreDNS-1.13.1\\n' > "$2"
 chmod +x "$2"
 `;
 
-describe("making a missing tool", () => {
+needs("Linux").describe("making a missing tool", () => {
   const before = { ...process.env };
   let dir: string;
   let bin: string;

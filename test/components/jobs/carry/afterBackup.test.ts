@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { cpSync, existsSync, readFileSync, rmSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { needs } from "../../../support/needs";
 
 const KEEP = ".openbao-raft-migration";
 
@@ -10,7 +11,7 @@ const noted = `PATH=/usr/bin:/bin
 [ "$(pwd)" != $DATA ] || printf '%s\\n' "$@" >> $WORK/hashed
 sha256sum "$@"`;
 
-describe("carry.sh after stage backup", () => {
+needs("Linux").describe("carry.sh after stage backup", () => {
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("carry.sh");

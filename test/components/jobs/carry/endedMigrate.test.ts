@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { needs } from "../../../support/needs";
 
 /** A migrate that has its lock, and is ended when it has copied `percent` of the entries. */
 function endedAt(percent: number, end: string): string {
@@ -13,7 +14,7 @@ echo half > $WORK/raft/raft/raft.db
 ${end}`;
 }
 
-describe("carry.sh when its migrate is ended in the middle", () => {
+needs("Linux").describe("carry.sh when its migrate is ended in the middle", () => {
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("carry.sh");

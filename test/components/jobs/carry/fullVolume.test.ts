@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { JobScript, COPYING_BAO, REAL, df } from "../../../support/jobScript";
+import { needs } from "../../../support/needs";
 
 const INCOMING = ".openbao-raft-migration/incoming";
 
@@ -7,7 +8,7 @@ const INCOMING = ".openbao-raft-migration/incoming";
 const HALF_CP = `case "$*" in *incoming/raft*) mkdir -p "$DATA/${INCOMING}/raft"; echo half > "$DATA/${INCOMING}/raft/raft.db"; exit 1 ;; esac
 ${REAL} exec cp "$@"`;
 
-describe("a data volume that is full (hazard F33)", () => {
+needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   for (const [what, fakes] of [
     ["in the middle of the Raft store", { cp: HALF_CP }],
     ["right after it, with no room for the marks", { df: df(1000) }],

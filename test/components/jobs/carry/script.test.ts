@@ -6,11 +6,12 @@ import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
 import { FENCE } from "../../../../components/jobs/stepJobs";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../../../components/run/entrySize";
 import { CANCELED, COPYING_BAO, JobScript, REAL } from "../../../support/jobScript";
+import { needs } from "../../../support/needs";
 
 /** Waits until the file storage is hashed. */
 const HASHED = "for _ in $(seq 100); do [ -f $WORK/source.manifest ] && break; sleep 0.05; done";
 
-describe("carry.sh", () => {
+needs("Linux").describe("carry.sh", () => {
   let script: JobScript;
   beforeEach(() => (script = new JobScript("carry.sh")));
 
@@ -284,7 +285,7 @@ describe("carry.sh", () => {
   });
 });
 
-describe("fileCopy.sh", () => {
+needs("Linux").describe("fileCopy.sh", () => {
   let script: JobScript;
   beforeEach(() => (script = new JobScript("fileCopy.sh")));
 

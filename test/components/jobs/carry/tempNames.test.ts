@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { join } from "node:path";
 import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { needs } from "../../../support/needs";
 
 const WHOLE = '{"Value":"b25l"}\n';
 const ENTRIES = [
@@ -21,7 +22,7 @@ const LEFTOVERS = {
 };
 
 for (const name of ["fileCopy.sh", "keyProof.sh", "carry.sh"] as const)
-  describe(`names that end in .temp, in ${name} (hazard F20)`, () => {
+  needs("Linux").describe(`names that end in .temp, in ${name} (hazard F20)`, () => {
     function run(files: Record<string, string>) {
       const script = new JobScript(name, { offset: "0" });
       for (const [path, text] of Object.entries(files)) {

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { needs } from "../../../support/needs";
 
 const KEEP = ".openbao-raft-migration";
 
@@ -25,7 +26,7 @@ function tried(witnesses: readonly string[] = []): JobScript {
   return script;
 }
 
-describe("carry.sh with Raft's TLS keyring of the trial", () => {
+needs("Linux").describe("carry.sh with Raft's TLS keyring of the trial", () => {
   it("puts it into the Raft store, and not into the file storage or its manifest", () => {
     const script = tried();
     const { entries, copied, tables, keyrings } = script.succeeds(COPYING_BAO).result;
