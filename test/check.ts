@@ -1,6 +1,6 @@
 // npm run check: what has to be green before each commit. Format, lint and types keep what they found in
 // node_modules/.cache, so that a second run looks at changed files only, and each property is tried on a tenth of its
-// cases; `npm test` and CI look at all of them.
+// cases. `npm test` and CI lint and type all files, and try all cases.
 import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { quickStartEnv } from "./quickStart";
@@ -28,21 +28,7 @@ const LOOKS: readonly Part[] = [
     ],
   },
   { name: "types", command: [TSC, "--noEmit", "--incremental", "--tsBuildInfoFile", cache("tsc")] },
-  {
-    name: "format",
-    command: [
-      bin("prettier"),
-      "--check",
-      // The command line has no formatting options, so Prettier need not parse it again for each file.
-      "--config-precedence=prefer-file",
-      "--cache",
-      "--cache-strategy",
-      "content",
-      "--cache-location",
-      cache("prettier"),
-      ".",
-    ],
-  },
+  { name: "format", command: ["npm", "run", "-s", "format"] },
 ];
 const TESTS: Part = { name: "unit, property, script and git tests", command: [bin("mocha")] };
 
