@@ -2,10 +2,11 @@
 import { once } from "node:events";
 import { down, up } from "../rehearsal/cluster/cluster";
 import { ensureTools } from "../rehearsal/tools/tools";
-import { countOf, failureLines, failuresOf, hasSummary, totalLine } from "./mochaCount";
-import { ON_A_CLUSTER, UNIT_TESTS, WITHOUT_CLUSTER, type Part } from "./parts";
+import { clusterRefusal, readMachine } from "./clusterNeeds";
+import { countOf, failureLines, failuresOf, hasSummary, skipLines, totalLine } from "./mochaCount";
+import { ON_A_CLUSTER, STATIC_CHECKS, UNIT_TESTS, WITHOUT_CLUSTER, type Part } from "./parts";
 import { runCommand, type Outcome } from "./runCommand";
-import { runsIn, SCOPE, SCOPES } from "./scopes";
+import { leftOutLines, runsIn, SCOPE, SCOPES } from "./scopes";
 
 /** `.ci/run` names the second by which the tests must end. Whatever has not passed by then has failed. */
 const deadlineMs = Number(process.env["CI_DEADLINE"]) * 1000;
@@ -56,14 +57,28 @@ async function setUp(): Promise<void> {
   await up(console.log);
 }
 
+/** Runs the parts that need only Node and Git. */
+async function runQuickParts(isWanted: (part: Part) => boolean): Promise<void> {
+  const hasUnitTests = isWanted(UNIT_TESTS);
+  const runStaticChecks = async (): Promise<void> => {
+    for (const part of STATIC_CHECKS.filter(isWanted)) await runPart(part, !hasUnitTests);
+  };
+  await Promise.all([hasUnitTests && runPart(UNIT_TESTS, true), runStaticChecks()]);
+}
+
 /**
  * Runs two parts at a time. The first lane has the cluster, and the second the parts that need none. A lane that has
  * ended its own parts helps the other. For that, the second needs `hasSecondCluster`, and builds a cluster for each row.
  */
 async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boolean): Promise<void> {
-  if (isWanted(UNIT_TESTS)) await runPart(UNIT_TESTS, true);
   const [beside, waiting] = [WITHOUT_CLUSTER.filter(isWanted), ON_A_CLUSTER.filter(isWanted)];
   const needsCluster = waiting.length > 0;
+  const refusal = needsCluster ? clusterRefusal(readMachine(), process.argv.slice(2)) : undefined;
+  if (refusal !== undefined) {
+    console.error(refusal);
+    process.exit(1);
+  }
+  await runQuickParts(isWanted);
   if (needsCluster && !(await runHere("the tools and the cluster", setUp, deadlineMs))) return;
   const take = (fits: (part: Part) => boolean): Part | undefined => {
     const at = waiting.findIndex(fits);
@@ -84,13 +99,15 @@ async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boo
     await runHere("the cluster's removal", () => down(console.log), deadlineMs + REMOVAL_MS);
 }
 
-function report(): void {
+function report(leftOut: readonly string[]): void {
   const failures = results.filter(({ count }) => count.failed > 0);
   for (const { name, output } of failures) console.log(`\n=== failed: ${name}\n${failuresOf(output)}`);
   console.log();
   for (const { name, count, minutes } of results)
     console.log(`${name} (${minutes.toFixed(1)} minutes): ${totalLine([count])}`);
   for (const line of failures.flatMap(({ output }) => failureLines(output))) console.log(`FAILED ${line}`);
+  const notRun = [...skipLines(results.map(({ output }) => output).join("\n")), ...leftOut];
+  if (notRun.length > 0) console.log(`\n${notRun.join("\n")}`);
   // Work that did not end in time must neither keep this process alive nor print after the last line.
   process.stdout.write(`\n${totalLine(results.map(({ count }) => count))}\n`, () =>
     process.exit(failures.length === 0 ? 0 : 1),
@@ -98,16 +115,17 @@ function report(): void {
 }
 
 const [option = "", ...named] = process.argv.slice(2);
-const names = [UNIT_TESTS, ...WITHOUT_CLUSTER, ...ON_A_CLUSTER].map(({ name }) => name);
+const names = [UNIT_TESTS, ...STATIC_CHECKS, ...WITHOUT_CLUSTER, ...ON_A_CLUSTER].map(({ name }) => name);
+const scope = SCOPES.find((one) => one === option);
 if (option === "--only" && named.length > 0 && named.every((name) => names.includes(name)))
-  void runParts(({ name }) => named.includes(name), false).then(report);
-else if (named.length === 0 && SCOPES.some((scope) => scope === option)) {
-  process.env[SCOPE] = option;
-  void runParts(({ from }) => runsIn(from), option === "--all").then(report);
+  void runParts(({ name }) => named.includes(name), false).then(() => report([]));
+else if (named.length === 0 && scope !== undefined) {
+  process.env[SCOPE] = scope;
+  void runParts(({ from }) => runsIn(from), scope === "--all").then(() => report(leftOutLines(scope)));
 } else {
   const found = process.argv.slice(2).join(" ");
   console.error(
-    `npm test: ${found}: expected nothing, --long, --all, or --only with any of: ${names.join(", ")}`,
+    `npm test: ${found}: expected nothing, ${SCOPES.slice(1).join(", ")}, or --only with any of: ${names.join(", ")}`,
   );
   process.exitCode = 2;
 }

@@ -11,6 +11,9 @@ export interface Part {
   readonly isMovable?: boolean;
 }
 
+/** If this variable is 1, as in CI, a unit test that would be skipped fails. */
+const NO_SKIPS = "NO_SKIPS";
+
 /** The Jobs' scripts sync their whole file system, which takes long on a disk that a cluster is writing to. */
 const IN_MEMORY = ["--require", "./test/support/tempInMemory.cjs"];
 
@@ -19,16 +22,21 @@ function mocha(files: string, ...options: string[]): readonly string[] {
   return ["node_modules/.bin/mocha", "--exit", ...options, ...load, "--timeout", "3600000", files];
 }
 
-/** These use every core, so nothing runs beside them. */
-export const UNIT_TESTS: Part = { name: "unit", from: "", command: ["node_modules/.bin/mocha"] };
+export const UNIT_TESTS: Part = {
+  name: "unit",
+  from: "",
+  command: ["node_modules/.bin/mocha", ...(process.env[NO_SKIPS] === "1" ? ["--forbid-pending"] : [])],
+};
+
+/** These run beside the unit tests, one after another. */
+export const STATIC_CHECKS: readonly Part[] = ["typecheck", "lint", "format"].map((name): Part => ({
+  name,
+  from: "",
+  command: ["npm", "run", "-s", name],
+}));
 
 /** These need no cluster, and use the time in which a migration waits. */
 export const WITHOUT_CLUSTER: readonly Part[] = [
-  ...["format", "lint", "typecheck"].map((name): Part => ({
-    name,
-    from: "",
-    command: ["npm", "run", "-s", name],
-  })),
   { name: "tool-contracts", from: "--long", command: mocha("test/contract/*.test.ts", ...IN_MEMORY) },
   {
     name: "file-or-raft",
@@ -40,7 +48,7 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
 ];
 
 export const ON_A_CLUSTER: readonly Part[] = [
-  { name: "cluster", from: "", command: mocha("test/e2e/cluster.test.ts") },
+  { name: "cluster", from: "--cluster", command: mocha("test/e2e/cluster.test.ts") },
   { name: "cluster-contracts", from: "--long", command: mocha("test/e2e/contract/*.test.ts") },
   ...SCENARIOS.map(({ name, from, downloads }) => ({
     name,

@@ -1,5 +1,5 @@
 /** The options of `npm test`. Each runs the tests of those before it, too. CI takes `--long`. */
-export const SCOPES = ["", "--long", "--all"] as const;
+export const SCOPES = ["", "--cluster", "--long", "--all"] as const;
 export type Scope = (typeof SCOPES)[number];
 
 /** The environment variables with which test/all.ts tells a mocha process what to run. */
@@ -8,4 +8,20 @@ export const [SCENARIO, SCOPE] = ["SCENARIO", "SCENARIO_SCOPE"];
 /** Returns true if a run of this scope includes the tests that begin with scope `from`. */
 export function runsIn(from: Scope, scope = process.env[SCOPE] ?? "--all"): boolean {
   return SCOPES.indexOf(from) <= SCOPES.findIndex((one) => one === scope);
+}
+
+const ADDED_BY: Readonly<Record<Exclude<Scope, "">, string>> = {
+  "--cluster": "a whole migration on a real cluster",
+  "--long": "also a rollback, the installed package, and the contract and mutation tests",
+  "--all": "also every other scenario",
+};
+
+/** Returns the lines that tell what a run of this scope has left out, and which option runs that. */
+export function leftOutLines(scope: Scope): string[] {
+  const wider = Object.entries(ADDED_BY).filter(([option]) => !runsIn(option as Scope, scope));
+  if (wider.length === 0) return [];
+  return [
+    `This run has left out the tests of these options${scope === "" ? ", which need root on Debian, and Go" : ""}:`,
+    ...wider.map(([option, added]) => `  npm test -- ${option.padEnd(9)}  ${added}`),
+  ];
 }

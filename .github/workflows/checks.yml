@@ -29,12 +29,10 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           package-manager-cache: false
-      # The runner's image has Go and shellcheck.
+      # The runner's image has Go and shellcheck. The tests would skip a linter that is missing.
       - name: Install actionlint
         run: |
+          shellcheck --version
           GOBIN="$RUNNER_TEMP/bin" go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
           echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
-      - run: npm run check
-        env:
-          REQUIRE_SHELLCHECK: "1"
-          REQUIRE_ACTIONLINT: "1"
+      - run: npm test

@@ -55,7 +55,7 @@ const SYNCED = "the Application is Synced and has its original sync policy";
 export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
   {
     name: "flux-killed",
-    from: "",
+    from: "--cluster",
     options: "--keys 200 --namespaces 3 --kill",
     stageByStage: true,
     env: { [LIGHT_LOAD]: "0" },
@@ -82,7 +82,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       'no line of a run that passed says "error"',
     ],
     afterwards: [
-      ["", reportTests],
+      ["--cluster", reportTests],
       ["--all", restartTests],
       ["--all", productionStackTests],
     ],
