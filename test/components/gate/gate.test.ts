@@ -248,7 +248,10 @@ describe("gate", () => {
     const fixture = standaloneFixture();
     fixture.servers["openbao-0"]!.up = false;
     const { report } = await gateOf(fixture);
-    await assert.rejects(assertGate(report), (error) => pulumi.RunError.isInstance(error));
+    const logged = mock.method(pulumi.log, "error", () => Promise.resolve());
+    await assert
+      .rejects(assertGate(report), (error) => pulumi.RunError.isInstance(error))
+      .finally(() => logged.mock.restore());
     const text = formatReport(report) + reportJson(report);
     assert.ok(!text.includes(UNSEAL_KEY) && !text.includes(ROOT_TOKEN));
   });

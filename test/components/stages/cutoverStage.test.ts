@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { mock } from "node:test";
+import * as pulumi from "@pulumi/pulumi";
 import { CutoverStage } from "../../../components/stages/cutoverStage";
 import { readLiveConfig } from "../../../components/stages/liveConfig";
 import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
@@ -24,10 +25,15 @@ describe("the Helm values of stage cutover", () => {
 
   it("end the program if they cannot be read again, because Pulumi would wait forever", async () => {
     const exit = mock.method(process, "exit", () => undefined);
+    const logged = mock.method(pulumi.log, "error", () => Promise.resolve());
     const live = { raftConfig: "outdated", rereadRaftConfig: () => Promise.reject(new Error("no answer")) };
     const seen = await recordResources(false, () => {
       new CutoverStage("cutover", { config: configOf({ stage: "cutover" }), ...live, applied: false });
-    }).finally(() => exit.mock.restore());
+    }).finally(() => mock.restoreAll());
+    assert.match(
+      String(logged.mock.calls[0]?.arguments[0]),
+      /could not be read: no answer\. Nothing is lost/,
+    );
     assert.equal(exit.mock.callCount(), 1);
     assert.doesNotMatch(JSON.stringify(seen), /outdated/);
   });
