@@ -16,7 +16,7 @@ import { unsealMethodIn } from "./seal";
 import { describeKeyFile } from "../openbao/keys/keyFile";
 import { mergeInstructions } from "../run/awaitedMerge";
 import { isFirstClaimReplaced } from "./replacedVolume";
-import { hasLanded, isBackOnFileStorage } from "./progress";
+import { hasLanded, isBackOnFileStorage, replicasWereAdded } from "./progress";
 import { allowsRestart } from "./unfinished";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
@@ -47,24 +47,30 @@ export function pendingManualAction(
   const request = openRequest(journal);
   if (request !== undefined && (request.asked !== "token" || seen.diagnosis.served === true))
     return { text: describeRequest(request, seen.run !== undefined), commands: [] };
+  const sealed = serversToUnseal(facts, config);
   const merge = mergeAdvice(journal, config, seen);
-  if (merge !== undefined) return merge.push;
+  if (merge !== undefined && sealed.length === 0) return merge.push;
   if (["old-values", "second-store"].includes(seen.diagnosis.state)) return undefined;
   // Once the migration is permanent (stage land), raising the replica count in the Helm values starts a new
   // follower's pod before any run has begun.
   const addsNodes =
     seen.diagnosis.served !== false && repeatsForMoreNodes("replicas", journal, config.replicas);
+  // Once all nodes have been added, the gate stops a run while a server is sealed, so no step would unseal it.
+  const needsUnsealedServers = (stage: Stage) =>
+    seen.run === undefined &&
+    (stage === "replicas" ? replicasWereAdded(facts, config.replicas) : ["verify", "land"].includes(stage));
   const isUnderWay =
     addsNodes ||
     rollbackState(journal).underWay ||
-    seen.stages.some(({ state }) => state !== "passed" && state !== "to do");
+    seen.stages.some(
+      ({ stage, state }) => state !== "passed" && state !== "to do" && !needsUnsealedServers(stage),
+    );
   // Without key holders, nobody has to act: the next run unseals the servers with the key from the key
   // Secret.
   if (isUnderWay && unsealMethodIn(facts, config) !== "people") return undefined;
   // Key holders should unseal a follower only when the follower's step asks for it. Unsealing it earlier
   // could cost the cluster its quorum.
   if (seen.diagnosis.served !== false && isUnderWay && seen.run === undefined) return undefined;
-  const sealed = serversToUnseal(facts, config);
   const [first] = sealed;
   if (first !== undefined && !isUnderWay && seen.run === undefined)
     return { text: `To unseal ${sealed.map(({ pod }) => pod).join(", ")}:`, commands: [own("unseal")] };
