@@ -1,57 +1,74 @@
-// A cutover or a rollback fails or dies at any call, and then a pod may restart. Typing what `status` prints must make
-// OpenBao available within three commands, with every acknowledged write, and must then finish the run.
+// A stage or a rollback fails or dies at any call, and then a pod may restart. Typing what `status` prints must get the
+// clients of the main Service served within three commands, with every acknowledged write, and must then finish the run.
 import fc from "fast-check";
 import assert from "node:assert/strict";
+import { SCOPE } from "../scopes";
 import { propertyRuns } from "../support/propertyRuns";
 import { FAULTS } from "../support/simulation/faultyProcess";
-import { assertNoDeadEnd, callsOf, RESTARTS, RUNS, type Run } from "../support/simulation/interruptedRun";
-import { SETUPS } from "../support/simulation/simulatedCluster";
+import {
+  assertNoDeadEnd,
+  callsOf,
+  RESTARTS,
+  RUNS,
+  type Interruption,
+  type Run,
+} from "../support/simulation/interruptedRun";
+import { SETUPS, type Setup } from "../support/simulation/simulatedCluster";
 
-const keyOf = <T extends object>(table: T) => fc.constantFrom(...(Object.keys(table) as (keyof T)[]));
+const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
 const IS_WRITE = /: (create|mergePatch|replace|remove|helm|request PUT)/;
+const IS_ALL = process.env[SCOPE] === "--all";
+const MOMENTS = IS_ALL ? 5 : 1;
+const { seed, numRuns: unsealMethods } = propertyRuns(SETUPS.unseal.length);
 
-describe("no state of a cutover or a rollback is a dead end", function () {
+const moment = fc.record({
+  kind: fc.constantFrom(...FAULTS),
+  position: fc.nat(),
+  // Most calls are reads, between which the cluster stays the same.
+  isAtWrite: fc.boolean(),
+  restart: fc.constantFrom(...keysOf(RESTARTS)),
+  goesBack: fc.boolean(),
+});
+
+/** Returns each delivery with each way of unsealing. The kinds of StatefulSet take turns, except with `--all`. */
+function setups(): Setup[] {
+  return SETUPS.delivery.flatMap((delivery, row) => {
+    // Delivery external refuses the strategy RollingUpdate.
+    const kinds = SETUPS.statefulSet.filter((one) => delivery !== "external" || one !== "RollingUpdate");
+    return Array.from({ length: unsealMethods }, (_, column) => {
+      const unseal = SETUPS.unseal[(row + column) % SETUPS.unseal.length]!;
+      const chosen = IS_ALL ? kinds : [kinds[Math.abs(seed + row + column) % kinds.length]!];
+      return chosen.map((statefulSet) => ({ delivery, unseal, statefulSet }));
+    }).flat();
+  });
+}
+
+describe("no state of a stage or a rollback is a dead end", function () {
   this.timeout(300_000);
 
-  for (const [index, delivery] of SETUPS.delivery.entries())
-    it(`with delivery ${delivery}`, async () => {
-      const run = fc.record({
-        run: fc.oneof(fc.constant("cutover"), keyOf(RUNS)),
-        delivery: fc.constant(delivery),
-        unseal: fc.constantFrom(...SETUPS.unseal),
-        // Delivery external refuses the strategy RollingUpdate.
-        statefulSet: fc.constantFrom(
-          ...SETUPS.statefulSet.filter((one) => delivery !== "external" || one !== "RollingUpdate"),
-        ),
-      });
-      const interruption = fc.record({
-        kind: fc.constantFrom(...FAULTS),
-        position: fc.nat(),
-        // Most calls are reads, between which the cluster stays the same.
-        isAtWrite: fc.boolean(),
-        restart: keyOf(RESTARTS),
-        goesBack: fc.boolean(),
-      });
-      const property = fc.asyncProperty(
-        run,
-        fc.array(interruption, { minLength: 3, maxLength: 3 }),
-        async (run, interruptions) => {
-          const calls = await callsOf(run);
-          for (const { kind, position, isAtWrite, ...afterwards } of interruptions) {
-            const eligible = calls.flatMap((name, at) => (!isAtWrite || IS_WRITE.test(name) ? at : []));
-            await assertNoDeadEnd({
-              ...run,
-              ...afterwards,
-              fault: { kind, call: eligible[position % eligible.length]! },
-            });
-          }
-        },
-      );
-      const { seed, numRuns } = propertyRuns(4);
-      await fc.assert(property, { seed: 4 * seed + index, numRuns, unbiased: true, endOnFailure: true });
+  const runs = setups().flatMap((setup) => keysOf(RUNS).map((run): Run => ({ run, ...setup })));
+  const moments = fc.sample(moment, { seed, numRuns: runs.length * MOMENTS, unbiased: true });
+
+  for (const [index, run] of runs.entries())
+    it(`${run.run}: ${run.delivery}, ${run.unseal}, ${run.statefulSet}`, async () => {
+      const calls = await callsOf(run);
+      for (const { kind, position, isAtWrite, ...afterwards } of moments.slice(
+        index * MOMENTS,
+        (index + 1) * MOMENTS,
+      )) {
+        const eligible = calls.flatMap((name, at) => (!isAtWrite || IS_WRITE.test(name) ? at : []));
+        const fault = { kind, call: eligible[position % eligible.length]! };
+        await assertNoDeadEnd({ ...run, ...afterwards, fault });
+      }
     });
 
-  for (const [state, run, call, restart] of [
+  const NAMED: readonly (readonly [
+    state: string,
+    Run["run"],
+    RegExp,
+    Interruption["restart"],
+    Partial<Setup>?,
+  ])[] = [
     ["the old server is sealed before its stop", "cutover", /^stop: create .*jobs$/, "the pod"],
     ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: /, "the pod"],
     ["a follower is sealed", "rollback of three nodes", /^rollback-trial: /, "all pods"],
@@ -63,9 +80,26 @@ describe("no state of a cutover or a rollback is a dead end", function () {
       "the pod",
     ],
     ["the guard keeps the server down", "rollback before the stop", /^rollback-values: /, "the pod"],
-  ] as const)
-    it(`if ${state} in a ${run}`, async () => {
-      const setup: Run = { run, delivery: "flux", unseal: "key holders", statefulSet: "OnDelete" };
+    [
+      "the Service has to reach file storage again",
+      "rollback with a narrowed Service",
+      /^rollback-begin: /,
+      "none",
+    ],
+    ["a follower is sealed", "verify", /^services: /, "all pods"],
+    ["a follower is sealed", "land", /^resume: /, "all pods"],
+    ["a follower is sealed", "replicas", /^passed-replicas: /, "all pods"],
+    [
+      "a follower is sealed while the merge is awaited",
+      "land",
+      /^resume: .*raft\/configuration/,
+      "all pods",
+      { delivery: "argocd" },
+    ],
+  ];
+  for (const [state, run, call, restart, other] of NAMED)
+    it(`if ${state} in run "${run}"`, async () => {
+      const setup: Run = { run, delivery: "flux", unseal: "key holders", statefulSet: "OnDelete", ...other };
       const at = (await callsOf(setup)).findIndex((name) => call.test(name));
       assert.ok(at >= 0, `no call matches ${call}`);
       await assertNoDeadEnd({ ...setup, restart, fault: { kind: "dies", call: at } });

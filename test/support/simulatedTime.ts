@@ -19,16 +19,19 @@ export function simulateTime(): void {
   afterEach(() => restore());
 }
 
-/** Gives one piece of work such a clock. Timers that it leaves behind never fire. */
-export function withSimulatedTime<T>(work: () => Promise<T>): Promise<T> {
-  const restore = install();
+/**
+ * Gives one piece of work such a clock. Timers that it leaves behind never fire.
+ * @param startDate what `Date.now()` returns at first. The default is the real time.
+ */
+export function withSimulatedTime<T>(work: () => Promise<T>, startDate?: number): Promise<T> {
+  const restore = install(startDate);
   return work().finally(restore);
 }
 
-function install(): () => void {
+function install(startDate = Date.now()): () => void {
   const pending = new Set<Timer>();
   // The clock starts at a whole number, because the difference of two fractions can be rounded below a duration.
-  const [startedAt, startDate] = [Math.ceil(performance.now()), Date.now()];
+  const startedAt = Math.ceil(performance.now());
   let elapsed = 0;
   let jump: NodeJS.Immediate | undefined;
 

@@ -51,7 +51,11 @@ export class FakeArgoCd {
   private seconds = 0;
   private readonly standalone: string | undefined;
 
-  constructor(private readonly kube: FakeKube) {
+  /** @param onSync gets the values of each sync, and can apply further objects of the chart */
+  constructor(
+    private readonly kube: FakeKube,
+    private readonly onSync?: (values: Values) => void,
+  ) {
     this.standalone = textAt(kube.peek(CONFIG_MAP), "data", HCL);
     kube.put(APPLICATION, helmApplication());
     kube.onWrite(({ path }) => path === APPLICATION && this.reconcile());
@@ -103,7 +107,9 @@ export class FakeArgoCd {
         (at(sync, "source", "helm", "values") as string | undefined) ?? "{}",
       );
       const committed = this.commits[Number(textAt(sync, "revision")?.replace("commit-", ""))]!;
-      const { config, replicas, env } = this.render(merged(committed, record(at(inline, "openbao"))));
+      const values = merged(committed, record(at(inline, "openbao")));
+      const { config, replicas, env } = this.render(values);
+      this.onSync?.(values);
       this.kube.patch(CONFIG_MAP, { data: { [HCL]: config } });
       const [server] = listAt(this.kube.peek(STATEFUL_SET), "spec", "template", "spec", "containers");
       const template = { spec: { containers: [{ ...record(server), env }] } };

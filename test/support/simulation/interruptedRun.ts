@@ -6,28 +6,57 @@ import { mock } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import zlib from "node:zlib";
 import { readJournal } from "../../../components/cluster/journal";
+import { STAGES, type Stage } from "../../../components/config/configSchema";
 import { statusLines } from "../../../components/gate/statusText";
-import { ROOT_TOKEN, UNSEAL_KEY } from "../fixtures/gateFixture";
+import { NOW, ROOT_TOKEN, UNSEAL_KEY } from "../fixtures/gateFixture";
 import { initOutput, keyFileWith } from "../fixtures/keyFiles";
 import { withSimulatedTime } from "../simulatedTime";
+import { restoreCheckpoint, saveCheckpoint, type Checkpoint } from "./checkpoint";
 import type { Fault } from "./faultyProcess";
 import type { ServerPods } from "./serverPods";
 import { SimulatedCluster, type Setup } from "./simulatedCluster";
 import { SimulatedUser } from "./simulatedUser";
 
-const CUTOVER = "npm run stage -- prod cutover";
 const ROLLBACK = "npm run rollback -- prod";
+const stageCommand = (stage: Stage) => `npm run stage -- prod ${stage}`;
 
-/** The stage that has passed before each run, the run's command, and the call at which a cutover has died before it. */
+interface RunPlan {
+  /** The stage that has passed before the run. */
+  readonly after: "backup" | "cutover" | "replicas" | "verify";
+  /** The call at which the next stage has died before the run. */
+  readonly diedAt?: RegExp;
+  /** The command of a rollback. Without it, the run is the next stage. */
+  readonly rollback?: string;
+}
+
 export const RUNS = {
-  cutover: ["backup", CUTOVER],
-  "rollback of one node": ["cutover", ROLLBACK],
-  "rollback of three nodes": ["replicas", ROLLBACK],
-  "discarding rollback of one node": ["cutover", `${ROLLBACK} --discard-writes`],
-  "discarding rollback of three nodes": ["replicas", `${ROLLBACK} --discard-writes`],
-  "rollback before the Raft values": ["backup", ROLLBACK, /^stop: find .*copy-scripts/],
-  "rollback before the stop": ["backup", ROLLBACK, /^stop: (remove .*pods\/|mergePatch .*scale)/],
-} as const;
+  cutover: { after: "backup" },
+  replicas: { after: "cutover" },
+  verify: { after: "replicas" },
+  land: { after: "verify" },
+  "rollback of one node": { after: "cutover", rollback: ROLLBACK },
+  "rollback of three nodes": { after: "replicas", rollback: ROLLBACK },
+  "discarding rollback of one node": { after: "cutover", rollback: `${ROLLBACK} --discard-writes` },
+  "discarding rollback of three nodes": { after: "replicas", rollback: `${ROLLBACK} --discard-writes` },
+  "rollback before the Raft values": {
+    after: "backup",
+    rollback: ROLLBACK,
+    diedAt: /^stop: find .*copy-scripts/,
+  },
+  "rollback before the stop": {
+    after: "backup",
+    rollback: ROLLBACK,
+    diedAt: /^stop: (remove .*pods\/|mergePatch .*scale)/,
+  },
+  "rollback with a narrowed Service": {
+    after: "replicas",
+    rollback: ROLLBACK,
+    diedAt: /^failover-drill: list .*endpointslices/,
+  },
+} as const satisfies Record<string, RunPlan>;
+
+const nextStage = ({ after }: RunPlan) => STAGES[STAGES.indexOf(after) + 1]!;
+const commandOf = (plan: RunPlan) => plan.rollback ?? stageCommand(nextStage(plan));
 
 /** Pods, Jobs and controllers have come to rest after this much simulated time. */
 const settle = () => delay(20_000);
@@ -47,31 +76,53 @@ export interface Run extends Setup {
 export interface Interruption extends Run {
   readonly fault: Fault & { readonly call: number };
   readonly restart: keyof typeof RESTARTS;
-  /** True if the user takes the rollback that `status` offers after an interrupted cutover. */
+  /** True if the user takes the rollback that `status` offers after an interrupted stage. */
   readonly goesBack?: boolean;
 }
 
 const MOST_COMMANDS = 3;
-const knownCalls = new Map<string, Promise<string[]>>();
 let keyFile: string | undefined;
 
+/** What a run that nothing interrupts has done, and the state in which it has left the simulation. */
+interface Outcome {
+  readonly calls: readonly string[];
+  readonly checkpoint: Checkpoint;
+  readonly time: number;
+}
+
+const outcomes = new Map<string, Promise<Outcome>>();
+
 /** Returns the calls of a run that nothing interrupts. */
-export function callsOf({ run, delivery, unseal, statefulSet }: Run): Promise<string[]> {
-  const key = [run, delivery, unseal, statefulSet].join();
-  const calls =
-    knownCalls.get(key) ??
-    simulate({ run, delivery, unseal, statefulSet }, async (user) => {
-      assert.ok(await user.type(RUNS[run][1]), "The run has failed without a fault.");
-      return user.process.calls;
+export async function callsOf(run: Run): Promise<readonly string[]> {
+  return (await outcomeOf(run, run.run)).calls;
+}
+
+/** Each run is simulated only once without a fault. The runs that follow a stage start from its checkpoint. */
+function outcomeOf({ delivery, unseal, statefulSet }: Setup, run: Run["run"] | "backup"): Promise<Outcome> {
+  const setup = { delivery, unseal, statefulSet };
+  const key = JSON.stringify([setup, run]);
+  const plan: RunPlan | undefined = run === "backup" ? undefined : RUNS[run];
+  const outcome =
+    outcomes.get(key) ??
+    simulate(setup, plan, async (user, cluster) => {
+      if (plan === undefined) await user.up({ stage: "backup" });
+      else assert.ok(await user.type(commandOf(plan)), `The run "${run}" has failed without a fault.`);
+      await settle();
+      const why = cluster.services.whyNotServed();
+      assert.ok(why === undefined, `After the run "${run}", ${why}.`);
+      cluster.kube.writes.length = cluster.kube.reads.length = 0;
+      const checkpoint = saveCheckpoint([user, ...cluster.parts()]);
+      return { calls: user.process.calls, checkpoint, time: Date.now() };
     });
-  knownCalls.set(key, calls);
-  return calls;
+  outcomes.set(key, outcome);
+  return outcome;
 }
 
 export function assertNoDeadEnd(interruption: Interruption): Promise<void> {
   const { run, fault, restart } = interruption;
-  return simulate(interruption, async (user, { servers, pods, kube }) => {
-    await user.type(RUNS[run][1], fault);
+  const plan: RunPlan = RUNS[run];
+  return simulate(interruption, plan, async (user, { servers, services, pods, kube }) => {
+    await user.type(commandOf(plan), fault);
     assert.ok(user.process.calls.length > fault.call, "The run has ended before its fault.");
     user.transcript.push(
       `(The run ${fault.kind} at ${user.process.calls[fault.call]}. Restart: ${restart}.)`,
@@ -79,52 +130,65 @@ export function assertNoDeadEnd(interruption: Interruption): Promise<void> {
     await RESTARTS[restart](pods);
     await settle();
     const goesBack =
-      run === "cutover" && interruption.goesBack === true && (await user.status()).wayBack !== undefined;
+      plan.rollback === undefined &&
+      interruption.goesBack === true &&
+      Boolean((await user.status()).wayBack?.commands.length);
     if (goesBack) await user.type(ROLLBACK);
-    const lastStep = run === "cutover" && !goesBack ? "passed-cutover" : "rollback-flux";
-    const isFinished = async () =>
-      (await readJournal(kube, "openbao")).some(
-        ({ step, beat }) => step === lastStep && /done|found/.test(beat),
-      );
-    const isAvailable = async () => servers.active() !== undefined;
-    // Advice that ends the outage must not lead to a loss later, so the user also finishes the run.
-    for (const [goal, isReached] of Object.entries({ available: isAvailable, finished: isFinished })) {
-      await followStatus(user, goal, isReached, MOST_COMMANDS - Number(goesBack));
+    const lastStep = plan.rollback === undefined && !goesBack ? `passed-${nextStage(plan)}` : "rollback-flux";
+    const whyNotAvailable = async () => services.whyNotServed();
+    const whyNotFinished = async () => {
+      const entries = await readJournal(kube, "openbao");
+      const isFinished = entries.some(({ step, beat }) => step === lastStep && /done|found/.test(beat));
+      return isFinished ? services.whyNotServed() : `step ${lastStep} is not done`;
+    };
+    const assertNoLoss = () => {
       const kept = new Set(servers.active()?.store?.writes);
       const mayBeLost = run.startsWith("discarding") ? "raft" : undefined;
       const lost = servers.acknowledged.filter((storage, write) => !kept.has(write) && storage !== mayBeLost);
       assert.ok(lost.length === 0, `OpenBao lacks ${lost.length} acknowledged writes.`);
-    }
+    };
+    const most = MOST_COMMANDS - Number(goesBack);
+    await followStatus(user, whyNotAvailable, most);
+    assertNoLoss();
+    // The gate refuses a rollback while Raft has no leader, and asks the user to make OpenBao available first.
+    if (goesBack && user.config["rollback"] === undefined) await user.type(ROLLBACK);
+    // Advice that ends the outage must not lead to a loss later, so the user also finishes the run.
+    await followStatus(user, whyNotFinished, most);
+    assertNoLoss();
   });
 }
 
-/** Types the first command on the screen that changes something, until the goal is reached. */
-async function followStatus(
-  user: SimulatedUser,
-  goal: string,
-  isReached: () => Promise<boolean>,
-  most: number,
-) {
-  for (let typed = 0; await settle().then(async () => !(await isReached())); typed++) {
+/** Types the first command on the screen that changes something, until `whyNot` finds nothing wrong. */
+async function followStatus(user: SimulatedUser, whyNot: () => Promise<string | undefined>, most: number) {
+  for (let typed = 0; ; typed++) {
+    await settle();
+    const why = await whyNot();
+    if (why === undefined) return;
     const screen = statusLines(await user.status());
     user.transcript.push("$ status", ...screen);
     const command = screen.find((line) =>
       /^ {2}(npm|kubectl|helm|pulumi) (?!.*\b(status|logs|describe|get) )/.test(line),
     );
-    assert.ok(command !== undefined, `The goal "${goal}" is not reached, and the status has no command.`);
-    assert.ok(typed < most, `The goal "${goal}" is not reached after ${typed} commands.`);
+    assert.ok(command !== undefined, `The status has no command, although ${why}.`);
+    assert.ok(typed < most, `After ${typed} commands, ${why}.`);
     await user.type(command.trim());
   }
 }
 
-function simulate<T>(run: Run, work: (user: SimulatedUser, cluster: SimulatedCluster) => Promise<T>) {
+/** Calls `work` in the state that comes before the run. Without a run, the migration has not begun. */
+async function simulate<T>(
+  setup: Setup,
+  plan: RunPlan | undefined,
+  work: (user: SimulatedUser, cluster: SimulatedCluster) => Promise<T>,
+): Promise<T> {
+  const before = plan && (await outcomeOf(setup, plan.after));
   return withSimulatedTime(async () => {
     keyFile ??= keyFileWith(initOutput([UNSEAL_KEY], ROOT_TOKEN));
-    const cluster = new SimulatedCluster(run);
+    const cluster = new SimulatedCluster(setup);
     const user = new SimulatedUser(cluster, {
-      ...{ delivery: run.delivery, rehearsal: { throwAway: true }, podTimeoutSeconds: 60 },
-      ...(run.unseal === "key file" && { keyFile }),
-      ...(run.unseal === "key holders" && { unseal: "people" }),
+      ...{ delivery: setup.delivery, rehearsal: { throwAway: true }, podTimeoutSeconds: 60 },
+      ...(setup.unseal === "key file" && { keyFile }),
+      ...(setup.unseal === "key holders" && { unseal: "people" }),
     });
     const { spawn } = childProcess;
     mock.method(zlib, "createGunzip", () => new PassThrough());
@@ -133,17 +197,18 @@ function simulate<T>(run: Run, work: (user: SimulatedUser, cluster: SimulatedClu
     );
     try {
       await settle();
-      cluster.servers.unseal("openbao-0");
-      const [stage, , call] = RUNS[run.run];
-      await user.up({ stage });
-      if (call !== undefined) assert.ok(!(await user.type(CUTOVER, { kind: "dies", call })));
+      if (before === undefined) cluster.servers.unseal("openbao-0");
+      else restoreCheckpoint([user, ...cluster.parts()], before.checkpoint);
+      if (plan !== undefined) user.lastStage = nextStage(plan);
+      if (plan?.diedAt !== undefined)
+        assert.ok(!(await user.type(stageCommand(nextStage(plan)), { kind: "dies", call: plan.diedAt })));
       return await work(user, cluster);
     } catch (cause) {
-      throw new Error([(cause as Error).message, JSON.stringify(run), ...user.transcript].join("\n"), {
+      throw new Error([(cause as Error).message, JSON.stringify(setup), ...user.transcript].join("\n"), {
         cause,
       });
     } finally {
       mock.reset();
     }
-  });
+  }, before?.time ?? NOW.getTime());
 }

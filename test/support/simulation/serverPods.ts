@@ -8,7 +8,7 @@ import { FENCE_TEXT } from "../../../components/jobs/stepJobs";
 import { isPodReady } from "../../../components/server/endpoints";
 import { CONFIG_KEY } from "../../../components/server/renderedConfig";
 import { COPYING, ended } from "../fakes/copyingPods";
-import { addPod, NS, STATEFUL_SET, type GateFixture } from "../fixtures/gateFixture";
+import { addPod, NS, STATEFUL_SET, usage, type GateFixture } from "../fixtures/gateFixture";
 import type { Server, Servers } from "./servers";
 import type { Volume } from "./volume";
 
@@ -32,8 +32,16 @@ export class ServerPods {
       this.kube.patch(`${NS}/pods/${pod}`, { status: { conditions: [{ type: "Ready", status: "True" }] } });
       this.reconcile();
     };
+    servers.onChange = () => this.labelActivePod();
     this.kube = fixture.kube.drop(pathOf(0));
     this.kube.answer("text", /openbao-\d\/log$/, (path) => this.logs.get(path) ?? "");
+    this.kube.answer("get", /node-\d\/proxy\/stats\/summary$/, (path) => ({
+      pods: [
+        {
+          volume: ["data", "audit"].map((name) => usage(`${name}-openbao-${/node-(\d)/.exec(path)![1]}`, 8)),
+        },
+      ],
+    }));
     for (const n of [0, 1, 2])
       this.kube.answer("remove", pathOf(n), (_path, _query, body) => {
         const uid = this.pod(n)?.metadata?.uid;
@@ -81,6 +89,16 @@ export class ServerPods {
 
   private pod(n: number): V1Pod | undefined {
     return this.kube.peek<V1Pod>(pathOf(n));
+  }
+
+  /** Only a server on Raft labels its own pod, and the label outlasts its process. */
+  private labelActivePod(): void {
+    for (const n of [0, 1, 2]) {
+      const server = this.servers.running.get(`openbao-${n}`);
+      if (server?.storage !== "raft") continue;
+      const labels = { "openbao-active": String(server === this.servers.active()) };
+      this.kube.patch(pathOf(n), { metadata: { labels } });
+    }
   }
 
   private after(n: number, ms: number, change: () => void): void {

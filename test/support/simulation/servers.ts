@@ -26,6 +26,8 @@ export class Servers {
   /** The storage that has acknowledged each of the client's writes. */
   readonly acknowledged: Server["storage"][] = [];
   onUnsealed: (pod: string) => void = () => undefined;
+  /** Is called when another server may have become the active one. */
+  onChange: () => void = () => undefined;
   private readonly members = new Set(["openbao-0"]);
   private readonly nonVoters = new Set<string>();
   private readonly content = new ModelOpenBao(modelContent());
@@ -37,12 +39,14 @@ export class Servers {
     this.running.set(pod, { ...server, sealed: true });
     if (pod === "openbao-0") Object.assign(server.store ?? {}, { isOpen: true, wasOpened: true });
     if (this.hasAutoUnseal) this.unseal(pod);
+    this.onChange();
   }
 
   stop(pod: string): void {
     this.write();
     if (pod === "openbao-0") Object.assign(this.running.get(pod)?.store ?? {}, { isOpen: false });
     this.running.delete(pod);
+    this.onChange();
   }
 
   unseal(pod: string): void {
@@ -51,6 +55,7 @@ export class Servers {
     server.sealed = false;
     if (server.storage === "raft" && !server.onSealed) this.members.add(pod);
     if (!server.onSealed) this.onUnsealed(pod);
+    this.onChange();
     this.write();
   }
 
@@ -63,6 +68,11 @@ export class Servers {
     if (2 * present.length <= voters.length) return undefined;
     if (!present.includes(this.leader)) this.leader = present[0]!;
     return this.running.get(this.leader);
+  }
+
+  /** Returns true if this server answers a client's request, or forwards it to the active one. */
+  isServing(pod: string): boolean {
+    return this.isUnsealed(pod) && this.members.has(pod) && this.active() !== undefined;
   }
 
   write(): void {
@@ -86,6 +96,13 @@ export class Servers {
     return this.running.get(pod)?.sealed === false;
   }
 
+  private stepDown(): void {
+    const isSuccessor = (pod: string) =>
+      pod !== this.leader && this.isUnsealed(pod) && !this.nonVoters.has(pod);
+    this.leader = [...this.members].find(isSuccessor) ?? this.leader;
+    this.onChange();
+  }
+
   private async answer(pod: string, method: string, path: string, call?: OpenBaoCall): Promise<OpenBaoReply> {
     const server = this.running.get(pod);
     const ofNode = (asked = path) => this.node(pod, server).request(method, asked, call);
@@ -96,7 +113,7 @@ export class Servers {
     if (server.sealed || (!isServed && path !== "/v1/sys/leader"))
       return { status: 503, body: { errors: [] } };
     if (path === "/v1/sys/seal") server.onSealed?.();
-    if (path === "/v1/sys/step-down") this.leader = "";
+    if (path === "/v1/sys/step-down") this.stepDown();
     if (path.endsWith("/remove-peer")) this.members.delete((call?.body as { server_id: string }).server_id);
     if (ABOUT_NODE.test(path)) return ofNode();
     return method === "PUT" ? { status: 204, body: {} } : this.content.request(method, path, call);

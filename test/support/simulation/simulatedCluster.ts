@@ -12,6 +12,7 @@ import { releaseSecret, revisionPath } from "../fixtures/helmRelease";
 import { runJobs } from "./jobs";
 import { CONFIG_MAP, ServerPods } from "./serverPods";
 import { Servers } from "./servers";
+import { Services } from "./services";
 import { Volume } from "./volume";
 import { hasNodeId } from "../../../components/server/serverState";
 import { LABELS } from "../fixtures/workloadObjects";
@@ -25,13 +26,8 @@ export const SETUPS = {
 
 export type Setup = { readonly [Key in keyof typeof SETUPS]: (typeof SETUPS)[Key][number] };
 
-const HA_OBJECTS = {
-  "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao": {
-    maxUnavailable: 1,
-    selector: { matchLabels: LABELS },
-  },
-  [`${NS}/services/openbao-active`]: { selector: { ...LABELS, "openbao-active": "true" } },
-};
+const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
+const DEFAULT_PROBE = { exec: { command: ["/bin/sh", "-ec", "bao status -tls-skip-verify"] } };
 const MOUNTS = [
   { name: "data", mountPath: "/openbao/data" },
   { name: "token", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" },
@@ -43,19 +39,24 @@ export class SimulatedCluster {
   readonly volume = new Volume();
   readonly servers: Servers;
   readonly pods: ServerPods;
-  readonly oldValues = at(this.kube.peek(RELEASE), "spec", "values") as Record<string, unknown>;
-  values = this.oldValues;
+  readonly services: Services;
+  readonly argoCd: FakeArgoCd | undefined;
+  readonly oldValues: Record<string, unknown>;
+  values: Record<string, unknown> = {};
   private revision = 0;
 
-  constructor(readonly setup: Setup) {
+  constructor(private readonly setup: Setup) {
     const { kube, volume } = this;
     this.servers = new Servers(setup.unseal === "auto-unseal");
     // With the chart's default probe, a sealed server is not ready. One set-up stands for the users of another probe.
-    this.pods = new ServerPods(this.fixture, volume, this.servers, setup.unseal === "key Secret");
+    const isReadyWhileSealed = setup.unseal === "key Secret";
+    if (!isReadyWhileSealed) this.useDefaultProbe();
+    this.oldValues = at(kube.peek(RELEASE), "spec", "values") as Record<string, unknown>;
+    this.pods = new ServerPods(this.fixture, volume, this.servers, isReadyWhileSealed);
+    this.services = new Services(kube, this.servers);
     kube.answer("create", `${NS}/configmaps`, (_path, query) =>
       query["dryRun"] ? { metadata: { creationTimestamp: new Date().toISOString() } } : undefined,
     );
-    kube.answer("get", /endpointslices$/, () => ({ items: [{ endpoints: this.activeEndpoints() }] }));
     runJobs(kube, volume, this.servers);
     if (setup.statefulSet === "RollingUpdate")
       kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } });
@@ -70,16 +71,22 @@ export class SimulatedCluster {
     if (setup.delivery === "flux")
       kube.onWrite(({ path }) => path === RELEASE && setTimeout(() => this.runFlux(), 500));
     else kube.drop(RELEASE);
-    if (setup.delivery === "helm") for (const part of this.helmUpgrade(this.oldValues)) part();
-    if (setup.delivery === "argocd") new FakeArgoCd(kube);
+    if (["helm", "flux"].includes(setup.delivery))
+      for (const part of this.helmUpgrade(this.oldValues)) part();
+    if (setup.delivery === "argocd")
+      this.argoCd = new FakeArgoCd(kube, (values) => this.services.apply(values));
     answerStartTests(kube);
     // This comes after Argo CD, which changes the StatefulSet without a request.
     kube.onWrite(({ path }) => /statefulsets|applications/.test(path) && this.reconcile());
   }
 
+  /** Returns the objects that hold the cluster's state. */
+  parts(): object[] {
+    return [this, this.kube, this.volume, this.servers, this.pods, this.argoCd ?? {}];
+  }
+
   applyChart(values: Record<string, unknown>): void {
-    this.applyConfigMap(values);
-    this.applyStatefulSet(values);
+    for (const request of this.chartRequests(values)) request();
   }
 
   /** Returns the requests of one `helm upgrade`. Helm may die between any two of them. */
@@ -87,10 +94,27 @@ export class SimulatedCluster {
     const revision = this.revision + 1;
     const record = (status: string) => () => {
       this.revision = revision;
-      this.kube.put(revisionPath(revision), releaseSecret({ revision, values, status, ours: revision > 1 }));
+      this.kube.put(
+        revisionPath(revision),
+        releaseSecret({ revision, values, status, ours: revision > 1 && this.setup.delivery === "helm" }),
+      );
     };
-    const objects = [() => this.applyConfigMap(values), () => this.applyStatefulSet(values)];
-    return [record("pending-upgrade"), ...objects, record("deployed")];
+    return [record("pending-upgrade"), ...this.chartRequests(values), record("deployed")];
+  }
+
+  private chartRequests(values: Record<string, unknown>): (() => void)[] {
+    return [
+      () => this.applyConfigMap(values),
+      () => this.services.apply(values),
+      () => this.applyStatefulSet(values),
+    ];
+  }
+
+  private useDefaultProbe(): void {
+    const [server] = this.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template.spec!.containers;
+    const containers = [{ ...server, readinessProbe: DEFAULT_PROBE }];
+    this.kube.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
+    this.fixture.patch(RELEASE, { spec: { values: { server: { readinessProbe: null } } } });
   }
 
   private applyConfigMap(values: object): void {
@@ -111,21 +135,9 @@ export class SimulatedCluster {
 
   private reconcile(): void {
     const isHa = hasNodeId(this.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template);
-    for (const [path, spec] of Object.entries(HA_OBJECTS))
-      if (isHa) this.kube.put(path, { spec });
-      else this.kube.drop(path);
+    if (isHa) this.kube.put(BUDGET, { spec: { maxUnavailable: 1, selector: { matchLabels: LABELS } } });
+    else this.kube.drop(BUDGET);
     this.pods.reconcile();
-  }
-
-  /** Only a server on Raft labels its own pod. */
-  private activeEndpoints(): object[] {
-    const isLabelled = (pod: string) =>
-      at(this.kube.peek(`${NS}/pods/${pod}`), "metadata", "labels", "openbao-active");
-    return [...this.servers.running]
-      .filter(([pod, server]) =>
-        server.storage === "raft" ? server === this.servers.active() : isLabelled(pod),
-      )
-      .map(([name]) => ({ addresses: ["10.0.0.1"], targetRef: { name } }));
   }
 
   private runFlux(): void {
@@ -134,12 +146,21 @@ export class SimulatedCluster {
     if (at(object, "spec", "suspend") === true)
       return void this.kube.patch(RELEASE, { status: { observedGeneration } });
     const values = at(object, "spec", "values") as Record<string, unknown>;
-    if (!isDeepStrictEqual(values, this.values)) this.applyChart(values);
+    if (!isDeepStrictEqual(values, this.values)) for (const part of this.helmUpgrade(values)) part();
     this.kube.patch(RELEASE, {
       status: {
         observedGeneration,
         lastHandledReconcileAt: textAt(object, "metadata", "annotations", "reconcile.fluxcd.io/requestedAt"),
         conditions: [{ type: "Ready", status: "True", reason: "UpgradeSucceeded", observedGeneration }],
+        history: [
+          {
+            name: "openbao",
+            version: this.revision,
+            status: "deployed",
+            chartName: "openbao",
+            chartVersion: "0.29.2",
+          },
+        ],
       },
     });
   }

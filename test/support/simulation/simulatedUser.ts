@@ -5,11 +5,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parse } from "yaml";
 import { underLease } from "../../../components/access/underLease";
 import { repair } from "../../../components/cli/servers/repairCommand";
+import { restart, type RestartIo } from "../../../components/cli/servers/restartCommand";
 import { unseal } from "../../../components/cli/servers/unsealCommand";
 import { planMultiStage } from "../../../components/cli/stage/multiStagePlan";
 import { readStatus } from "../../../components/cli/statusCommand";
 import { at, textAt } from "../../../components/cluster/fields";
-import { Journal, readJournal, isForward } from "../../../components/cluster/journal";
+import { Journal, readJournal } from "../../../components/cluster/journal";
 import { reaches, type Stage } from "../../../components/config/configSchema";
 import { partsOf } from "../../../components/config/remedy";
 import { evaluate } from "../../../components/gate/evaluate";
@@ -18,9 +19,12 @@ import { readClusterState, type ClusterAccess } from "../../../components/gate/r
 import { readStatusFacts } from "../../../components/gate/read/readStatusFacts";
 import { blocks, formatReport } from "../../../components/gate/report";
 import { readKeys, readToken } from "../../../components/openbao/keys/keySource";
+import { record } from "../../../components/openbao/openBaoStatus";
+import { deliveryOf } from "../../../components/release/deliveryOf";
 import { merged } from "../../../components/release/values/mergeValues";
+import { AwaitedMerge } from "../../../components/run/awaitedMerge";
 import { stepInput } from "../../../components/run/inputFromConfig";
-import { stageName } from "../../../components/run/rollbackState";
+import { rollbackAttemptTime, stageName } from "../../../components/run/rollbackState";
 import type { StepContext, Step } from "../../../components/run/step";
 import { readStepInput, STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
 import { loadStep } from "../../../components/steps/loadStep";
@@ -37,14 +41,23 @@ import type { SimulatedCluster } from "./simulatedCluster";
 const declared = new Map<string, Recorded[]>();
 const steps: Record<string, Step> = {};
 
+const CONFIRMS_RESTART: RestartIo = {
+  ask: async () => "yes",
+  saveSnapshot: () => assert.fail("The simulation never changes the image, so no snapshot is needed."),
+};
+
 export class SimulatedUser {
   /** What was typed, and how it ended. */
   readonly transcript: string[] = [];
   process: FaultyProcess;
+  /** The command `stage` ends after this stage, because the stages after the interrupted one have their own runs. */
+  lastStage: Stage = "land";
   /** Pulumi's state: the inputs of each resource that has been created. */
   private readonly state = new Map<string, string>();
   private readonly access: ClusterAccess;
   private runs = 0;
+  /** The Helm values that stage land has printed. */
+  private valuesToKeep: Record<string, unknown> = {};
 
   constructor(
     private readonly cluster: SimulatedCluster,
@@ -61,7 +74,7 @@ export class SimulatedUser {
   }
 
   /**
-   * Types a line as the program prints it. The command `stage` ends after the cutover.
+   * Types a line as the program prints it.
    * @returns true if the command has succeeded
    */
   async type(line: string, fault?: Fault): Promise<boolean> {
@@ -85,6 +98,7 @@ export class SimulatedUser {
     if (verb === "stage") return this.stage(argument as Stage);
     if (verb === "rollback") return this.up({ rollback: argument === "" ? "keep-writes" : true });
     if (verb === "unseal" || verb === "repair") return this.command({ unseal, repair }[verb]);
+    if (verb === "restart") return this.command((command) => restart(command, CONFIRMS_RESTART));
     if (/ bao operator unseal$/.test(line)) return this.cluster.servers.unseal(pod);
     if (/ delete pod /.test(line)) return this.cluster.pods.delete(Number(ordinal));
     if (/ label pod \S+ openbao-active=true/.test(line))
@@ -102,7 +116,13 @@ export class SimulatedUser {
     };
     const plan = planMultiStage({ stack: "prod", stage: goal }, position);
     if ("refusal" in plan) throw new Error(plan.refusal);
-    for (const stage of plan.stages.filter((one) => reaches("cutover", one))) await this.up({ stage }, goal);
+    for (const stage of plan.stages.filter((one) => reaches(this.lastStage, one)))
+      await this.up({ stage }, goal).catch((error: unknown) => {
+        if (!(error instanceof AwaitedMerge)) throw error;
+        this.transcript.push("(The user merges the values, and repeats the command.)");
+        this.cluster.argoCd?.commit(record(this.valuesToKeep["openbao"]));
+        return this.up({ stage }, goal);
+      });
   }
 
   async up(settings: object, goal?: Stage): Promise<void> {
@@ -112,23 +132,17 @@ export class SimulatedUser {
     if (blocks(report)) throw new Error(formatReport({ ...report, seal: [], place: PLACE }, false));
     Object.assign(this.config, settings);
     const history = await readJournal(this.cluster.kube, "openbao");
-    const isRetry = history.some(({ step }) => step === "rollback-stop");
-    const position = config.rollback
-      ? isRetry && history.at(-1)
-      : [stageName("", history), isDataMigrated(seen)];
+    const movedAt = rollbackAttemptTime(history);
+    const position = config.rollback ? movedAt !== undefined : [stageName("", history), isDataMigrated(seen)];
     const key = JSON.stringify([this.config, position]);
     if (!declared.has(key)) {
       const { resources, errors } = await previewProgram(this.config, this.access);
       assert.deepEqual(errors, []);
       declared.set(key, resources);
     }
-    // The time of the last step of the migration is an input of the rollback, and differs between simulations.
-    const inputsOf = ({ inputs }: Recorded) => {
-      const text = JSON.stringify(inputs);
-      return isRetry
-        ? text
-        : text.replace(/(?<=movedAt\W+)\d[^\\]+/, history.findLast(isForward)?.time ?? "");
-    };
+    // This time is an input of the rollback, and differs between the previews that share their resources.
+    const inputsOf = ({ inputs }: Recorded) =>
+      JSON.stringify(inputs).replace(/(?<=movedAt\W+)\d[^\\]+/, movedAt ?? "");
     this.runs++;
     for (const resource of declared.get(key)!.filter(({ type }) => /^(command|kubernetes):/.test(type))) {
       const [inputs, stored] = [inputsOf(resource), this.state.get(resource.urn)];
@@ -191,7 +205,10 @@ export class SimulatedUser {
     const { cluster } = this;
     if (kind?.type === "key-shares") setTimeout(() => cluster.servers.unseal(kind.target), 500);
     const shown = partsOf(remedy).find((part) => typeof part === "object" && "snippet" in part);
-    if (shown === undefined || !message.includes("The chart is applied by")) return;
+    if (shown === undefined) return;
+    if (message.startsWith(deliveryOf(configOf(this.config)).advice.keepValues))
+      this.valuesToKeep = parse(shown.snippet.join("\n")) as never;
+    if (!message.includes("The chart is applied by")) return;
     const values = message.includes("Remove these settings")
       ? cluster.oldValues
       : merged(cluster.values, parse(shown.snippet.join("\n")) as never);
