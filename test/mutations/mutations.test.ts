@@ -52,6 +52,7 @@ describe("positive controls: the suite turns red once a guard is gone", () => {
       "wrong advice",
       "key to a stranger",
       "write without the Lease",
+      "narrowed Service",
     ];
     assert.deepEqual([...new Set(MUTATIONS.map(({ bug }) => bug))], [...upstream, ...others, ...found]);
   });

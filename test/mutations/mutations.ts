@@ -455,4 +455,13 @@ export const MUTATIONS: readonly Mutation[] = [
     test: "test/components/access/underLease.test.ts",
     red: /send no delete/,
   },
+  {
+    bug: "narrowed Service",
+    says: "a rollback leaves the Service narrowed to a label that a server on file storage does not have",
+    guard: "components/server/leaderOnly.ts",
+    find: "if (isNarrowed(service)) await patchSelector(ctx, null);",
+    by: "",
+    test: "test/invariants/deadEnds.test.ts",
+    red: /if the Service has to reach file storage again/,
+  },
 ];
