@@ -67,7 +67,7 @@ describe("no state of a stage or a rollback is a dead end", function () {
     Run["run"],
     RegExp,
     Interruption["restart"],
-    Partial<Setup>?,
+    Partial<Setup & Pick<Interruption, "goesBack">>?,
   ])[] = [
     ["the old server is sealed before its stop", "cutover", /^stop: create .*jobs$/, "the pod"],
     ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: /, "the pod"],
@@ -95,6 +95,13 @@ describe("no state of a stage or a rollback is a dead end", function () {
       /^resume: .*raft\/configuration/,
       "all pods",
       { delivery: "argocd" },
+    ],
+    [
+      "the user rolls back after the merge",
+      "land",
+      /^resume: .*raft\/configuration/,
+      "none",
+      { delivery: "argocd", goesBack: true },
     ],
   ];
   for (const [state, run, call, restart, other] of NAMED)

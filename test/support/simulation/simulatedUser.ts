@@ -25,7 +25,7 @@ import { merged } from "../../../components/release/values/mergeValues";
 import { AwaitedMerge } from "../../../components/run/awaitedMerge";
 import { stepInput } from "../../../components/run/inputFromConfig";
 import { rollbackAttemptTime, stageName } from "../../../components/run/rollbackState";
-import type { StepContext, Step } from "../../../components/run/step";
+import { Refused, type StepContext, type Step } from "../../../components/run/step";
 import { readStepInput, STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
 import { loadStep } from "../../../components/steps/loadStep";
 import { runWithNext } from "../../../components/steps/runStep";
@@ -96,7 +96,7 @@ export class SimulatedUser {
     const [, verb, argument] = /^npm run (\w+) -- prod ?(.*)$/.exec(line) ?? [];
     const [pod = "", ordinal] = /openbao-(\d)/.exec(line) ?? [];
     if (verb === "stage") return this.stage(argument as Stage);
-    if (verb === "rollback") return this.up({ rollback: argument === "" ? "keep-writes" : true });
+    if (verb === "rollback") return this.upWithGit({ rollback: argument === "" ? "keep-writes" : true });
     if (verb === "unseal" || verb === "repair") return this.command({ unseal, repair }[verb]);
     if (verb === "restart") return this.command((command) => restart(command, CONFIRMS_RESTART));
     if (/ bao operator unseal$/.test(line)) return this.cluster.servers.unseal(pod);
@@ -117,12 +117,19 @@ export class SimulatedUser {
     const plan = planMultiStage({ stack: "prod", stage: goal }, position);
     if ("refusal" in plan) throw new Error(plan.refusal);
     for (const stage of plan.stages.filter((one) => reaches(this.lastStage, one)))
-      await this.up({ stage }, goal).catch((error: unknown) => {
-        if (!(error instanceof AwaitedMerge)) throw error;
-        this.transcript.push("(The user merges the values, and repeats the command.)");
-        this.cluster.argoCd?.commit(record(this.valuesToKeep["openbao"]));
-        return this.up({ stage }, goal);
-      });
+      await this.upWithGit({ stage }, goal);
+  }
+
+  /** If the run ends with a request to change the Helm values in Git, does that and repeats the run. */
+  private async upWithGit(settings: object, goal?: Stage): Promise<void> {
+    await this.up(settings, goal).catch((error: unknown) => {
+      const asksForMerge = error instanceof AwaitedMerge;
+      if (!asksForMerge && !(error instanceof Refused && printed(error).includes("revert that commit")))
+        throw error;
+      this.transcript.push(printed(error), "(The user changes Git, and repeats the command.)");
+      this.cluster.argoCd?.commit(asksForMerge ? record(this.valuesToKeep["openbao"]) : {});
+      return this.up(settings, goal);
+    });
   }
 
   async up(settings: object, goal?: Stage): Promise<void> {
