@@ -3,12 +3,16 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { at } from "../../components/cluster/fields";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { TOKEN_PATHS, tokenView } from "../../components/gate/read/server/readOpenBao";
+import type { Inventory } from "../../components/openbao/inventory/entries";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";
 import { unseal } from "../../components/openbao/openBaoStatus";
+
+const OLDER_COMMAND = "token create -orphan -policy=raft-migration -period=72h -field=token";
 
 /** The arguments of each command that a page prints to make the token. */
 function commandsIn(page: string): string[][] {
@@ -56,13 +60,23 @@ describe("the token that the commands in docs/ make, on a real OpenBao (F27)", (
     assert.deepEqual(commandsIn("openbao-policy.hcl"), commandsIn("security.md"));
   });
 
-  it("has what the gate asks for", async () => {
-    const { capabilities, ttlSeconds } = await tokenView(server.bao, token, 10_000);
+  async function assertGateIsSatisfied(one: string): Promise<void> {
+    const { capabilities, ttlSeconds } = await tokenView(server.bao, one, 10_000);
     assert.ok(capabilities.known && ttlSeconds.known);
     const lacks = ([path, wanted]: [string, readonly string[]]) =>
-      wanted.some((one) => !capabilities.value[path]?.includes(one));
+      wanted.some((capability) => !capabilities.value[path]?.includes(capability));
     assert.deepEqual(Object.entries(TOKEN_PATHS).filter(lacks), []);
-  });
+  }
+
+  async function assertInventoryIsWhole(one: string): Promise<Inventory> {
+    const hmacKey = Buffer.alloc(32, 1);
+    const whole = await takeInventory(server.bao, root.token, { hmacKey });
+    const taken = await takeInventory(server.bao, one, { hmacKey });
+    assert.deepEqual({ ...taken, takenAt: "" }, { ...whole, takenAt: "" });
+    return taken;
+  }
+
+  it("has what the gate asks for", () => assertGateIsSatisfied(token));
 
   it("is told from a revoked token, even if it may not query its own capabilities", async () => {
     const bare = bao("token", "create", "-no-default-policy", "-policy=none", "-field=token").trim();
@@ -74,15 +88,21 @@ describe("the token that the commands in docs/ make, on a real OpenBao (F27)", (
   });
 
   it("takes the inventory that a root token takes, with the leases of each namespace", async () => {
-    const hmacKey = Buffer.alloc(32, 1);
-    const whole = await takeInventory(server.bao, root.token, { hmacKey });
-    const taken = await takeInventory(server.bao, token, { hmacKey });
-    assert.deepEqual({ ...taken, takenAt: "" }, { ...whole, takenAt: "" });
+    const taken = await assertInventoryIsWhole(token);
     assert.deepEqual(taken.counts.leases, {
       "auth/token/": 1,
       "auth/userpass/": 1,
       "team/auth/userpass/": 1,
     });
+  });
+
+  // This test comes last, because its token adds a lease.
+  it("also works with the policy default, which the instructions of earlier releases gave it", async () => {
+    const older = bao(...OLDER_COMMAND.split(" ")).trim();
+    const { body } = await server.bao.request("GET", "/v1/auth/token/lookup-self", { token: older });
+    assert.deepEqual(at(body, "data", "policies"), ["default", "raft-migration"]);
+    await assertGateIsSatisfied(older);
+    await assertInventoryIsWhole(older);
   });
 });
 

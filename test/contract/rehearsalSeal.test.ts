@@ -122,9 +122,9 @@ describe("the token that a rehearsal makes by docs/openbao-policy.hcl, on a real
     assert.equal((await raftPeers(one.bao, token)).length, 1);
   });
 
-  it("has the policy default, as the token of a user has", async () => {
+  it("has only the documented policy, and not the policy default, as the token of a user has", async () => {
     const { policies } = await root.call("POST", "auth/token/lookup", { token });
-    assert.deepEqual(policies, ["default", "raft-migration"]);
+    assert.deepEqual(policies, ["raft-migration"]);
   });
 
   it("writes no secret", async () => {
