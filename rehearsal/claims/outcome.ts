@@ -191,12 +191,7 @@ export function outcomeClaims(
     ...(outcome.seals === undefined ? [] : [sealClaim(outcome.seals, seal)]),
     ...(outcome.tls === undefined ? [] : tlsClaims(outcome.tls, configured, replicas)),
     ...comparisonClaims(outcome, load),
-    {
-      claim: "the generated content is all there (checked by the rehearsal itself)",
-      ofContent: true,
-      holds: outcome.contentDifferences.length === 0,
-      seen: outcome.contentDifferences.slice(0, 3).join("; ") || "no difference",
-    },
+    generatedContentClaim(outcome.contentDifferences),
     {
       claim:
         outcome.sourceId === undefined
@@ -221,6 +216,16 @@ export function outcomeClaims(
         "fault" in parsed ? parsed.fault : `run ${parsed.evidence.runId}: ${passed.join(", ") || "no stage"}`,
     },
   ];
+}
+
+/** @param differences the result of `verifySource` */
+export function generatedContentClaim(differences: readonly string[]): Claim {
+  return {
+    claim: "the generated content is all there (checked by the rehearsal itself)",
+    ofContent: true,
+    holds: differences.length === 0,
+    seen: differences.slice(0, 3).join("; ") || "no difference",
+  };
 }
 
 /** Returns the time by which each server had restarted on Raft. Only then can a standby answer reads by itself. */

@@ -5,10 +5,14 @@ import { REHEARSED_PATHS } from "./rehearsedPath";
 
 /** The stages with which a rehearsal can end. Before the cutover, there is nothing to check. */
 export const LAST_STAGES: readonly Stage[] = ["cutover", "replicas", "verify", "land"];
+/** The value of --until with which a rehearsal ends after its rollback, and does not migrate a second time. */
+export const AFTER_ROLLBACK = "rollback";
 
 interface Ending {
   /** @default land */
   readonly until?: Stage;
+  /** @default false */
+  readonly endsRolledBack?: boolean;
 }
 
 interface OtherOptions {
@@ -28,13 +32,18 @@ export function includesStage({ until = "land" }: Ending, stage: Stage): boolean
 
 /** Returns the number of servers that run at the end of the rehearsal. */
 export function finalServers(options: Ending & { readonly replicas: number }): number {
-  return includesStage(options, "replicas") ? options.replicas : 1;
+  return includesStage(options, "replicas") && options.endsRolledBack !== true ? options.replicas : 1;
 }
 
 /** Returns a message for each option that does not work with `--until`. */
 export function untilProblems(options: Ending & OtherOptions): string[] {
-  const { until, kill, way, like, carry, harden, cleanup, flux } = options;
+  const { until, kill, way, like, carry, harden, cleanup, flux, endsRolledBack = false } = options;
+  if (endsRolledBack && way !== "keep-writes")
+    return [
+      "--until rollback without --way keep-writes: a rehearsal can end only after this rollback mode; add --rollback replicas --way keep-writes",
+    ];
   const endsEarly = !includesStage(options, "land");
+  const given = `--until ${endsRolledBack ? AFTER_ROLLBACK : until}`;
   const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
     [kill && way === undefined, "--kill", "that option needs a run for each stage"],
     [endsEarly && like !== undefined, "--like", "production needs the evidence of every stage"],
@@ -49,5 +58,5 @@ export function untilProblems(options: Ending & OtherOptions): string[] {
   ];
   return table
     .filter(([isGiven]) => until !== undefined && isGiven)
-    .map(([, option, why]) => `--until ${until} with ${option}: ${why}; leave one of the two out`);
+    .map(([, option, why]) => `${given} with ${option}: ${why}; leave one of the two out`);
 }

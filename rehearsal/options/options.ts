@@ -22,7 +22,7 @@ import {
 } from "./seal";
 import { HELP_HINT } from "./usage";
 import { roundTripProblem } from "./roundTrip";
-import { LAST_STAGES, untilProblems } from "./lastStage";
+import { AFTER_ROLLBACK, LAST_STAGES, untilProblems } from "./lastStage";
 
 const BEFORE_LAND: readonly Stage[] = STAGES.slice(0, STAGES.indexOf("land"));
 
@@ -97,6 +97,8 @@ export interface RehearsalOptions {
   readonly failures: readonly FailureName[];
   /** The last stage. @default land, and each stage is a command of its own */
   readonly until?: Stage;
+  /** The rehearsal ends after the rollback of its last stage, and does not migrate again. @default false */
+  readonly endsRolledBack?: boolean;
   /** One plain `pulumi up` runs several stages. @default false */
   readonly atOnce?: boolean;
   /** Kill the run once in each stage, and start it again. */
@@ -245,7 +247,8 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     ...(rollbackStage === "harden"
       ? { hardenRollback: true }
       : rollbackStage !== undefined && { rollback: rollbackStage }),
-    ...(until !== undefined && { until: oneOf("until", until, LAST_STAGES) ?? "land", atOnce: true }),
+    ...(until !== undefined &&
+      endingOf(oneOf("until", until, [...LAST_STAGES, AFTER_ROLLBACK]), rollbackStage)),
     ...(way !== undefined && { way: oneOf("way", way, WRITE_KEEPING_MODES) ?? "keep-writes" }),
   };
   if (!/^\d+$/.test(keys) || read.keys < 10 || read.keys > MOST_KEYS)
@@ -277,6 +280,16 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     );
   if (problems.length > 0) throw new Error([...problems, HELP_HINT].join("\n"));
   return read;
+}
+
+function endingOf(
+  until: Stage | typeof AFTER_ROLLBACK = "land",
+  rolledBack: Stage = "land",
+): Pick<RehearsalOptions, "until" | "endsRolledBack" | "atOnce"> {
+  return {
+    ...(until === AFTER_ROLLBACK ? { until: rolledBack, endsRolledBack: true } : { until }),
+    atOnce: true,
+  };
 }
 
 function failuresOf(text: string, problems: string[]): readonly FailureName[] {

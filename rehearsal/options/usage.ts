@@ -45,7 +45,8 @@ export const USAGE = `npm run rehearse -- [options]
   --round-trip MS  add this round trip time (0 to 1000) between the program and the API server, but not for the client;
                   only on the cluster that the rehearsal builds
   --until S       end after stage S (cutover, replicas, verify or land), and save time by running several stages in one
-                  plain pulumi up (default: one stage command with its preview for each stage, up to land)
+                  plain pulumi up (default: one stage command with its preview for each stage, up to land); with --way
+                  keep-writes, S can be rollback: end on file storage, and do not migrate again
   --kill          kill the run once in each stage and start it again
   --rollback S    migrate up to stage S (before land), roll back, and migrate again to the end; or, with --harden,
                   S is harden: begin that stage, roll it back before its point of no return, and run it again

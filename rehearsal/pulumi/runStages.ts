@@ -96,7 +96,7 @@ const KILLED_ALONE = { replicas: "apply-replicas", verify: "restart-nodes" } as 
 /**
  * Runs every stage up to `until` (default: land) with `npm run stage`, and checks that each exports its
  * evidence.
- * - With `rollback`, it first migrates up to that stage and rolls back.
+ * - With `rollback`, it first migrates up to that stage and rolls back. With `endsRolledBack`, it ends there.
  * - With `cleanup`, the cleanup runs last.
  * - With `atOnce`, one plain `pulumi up` replaces the commands of consecutive stages.
  * - With `kill`, each stage starts with a plain `pulumi up` that is killed, and ends with another that must
@@ -118,6 +118,7 @@ export async function runStages(
     /** Called after a rollback in any mode has succeeded. */
     readonly rolledBack?: () => Promise<void>;
     readonly until?: Stage;
+    readonly endsRolledBack?: boolean;
     readonly atOnce?: boolean;
     readonly cleanup?: boolean;
     readonly keyHolders?: Pick<KeyHolders, "withoutOne"> | undefined;
@@ -261,6 +262,7 @@ export function stageOrder({
   until,
   cleanup,
   hardenBy,
+  endsRolledBack = false,
   atOnce = false,
   hasLargeEntry = false,
 }: {
@@ -270,6 +272,7 @@ export function stageOrder({
   readonly hardenBy?: object;
   readonly rollback?: Stage;
   readonly until?: Stage;
+  readonly endsRolledBack?: boolean;
   readonly cleanup?: boolean;
 }): RunStage[] {
   if (hardenBy !== undefined) return ["harden"];
@@ -278,6 +281,7 @@ export function stageOrder({
       (stage) => !atOnce || stage === last || (hasLargeEntry && stage === "backup"),
     );
   const back: RunStage[] = rollback === undefined ? [] : [...upTo(rollback), "rollback"];
+  if (endsRolledBack) return back;
   return [...back, ...upTo(until ?? "land"), ...(cleanup === true ? ["cleanup" as const] : [])];
 }
 

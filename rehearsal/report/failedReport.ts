@@ -117,8 +117,10 @@ export function runFacts(
   startedAt: string,
   who: Pick<UsedParts, "helmController" | "argoCd">,
 ): RunFacts {
+  const target =
+    options.endsRolledBack === true ? "Raft and back" : spellCount(finalServers(options), "Raft node");
   return {
-    title: `OpenBao: ${REHEARSED_PATHS[options.carry].startsFrom} to ${spellCount(finalServers(options), "Raft node")}, rehearsal`,
+    title: `OpenBao: ${REHEARSED_PATHS[options.carry].startsFrom} to ${target}, rehearsal`,
     startedAt,
     keys: options.keys,
     seed: options.seed,

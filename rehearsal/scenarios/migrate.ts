@@ -23,6 +23,7 @@ import { rehearseFailures } from "./serverFailures";
 import { checkCiphertexts } from "./ciphertexts";
 import type { Rehearsal } from "./setUp";
 import { KeepingRollback } from "./rollback";
+import { rolledBackReport } from "./rolledBack";
 import type { RunReport } from "../report/runReport";
 import { claimsAfterMove } from "../claims/claimsAfterMove";
 import { expectsNoFailedRequests, unnoticedClaim } from "../claims/unnoticedClaim";
@@ -39,6 +40,8 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const sourceId = isRestored ? await saveSourceSnapshot(kube, runDir, options) : undefined;
   const { stages, noChange, load, failed, rollbackHooks, undoClaims } = await migrateUnderLoad(run);
   if (failed !== undefined) return await reportFailure(run, failed, load);
+  if (options.endsRolledBack === true)
+    return await rolledBackReport(run, { stages, noChange, load, claims: rollbackHooks?.claims ?? [] });
 
   const outcome = await observeOutcome(kube, loadLogs(runDir), run.content, options, sourceId);
   const decrypted = await checkCiphertexts(run, "after the migration");

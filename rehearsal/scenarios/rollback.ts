@@ -11,6 +11,7 @@ import { findActiveServer, withServers } from "../cluster/servers";
 import { readLoadLog } from "../load/clientLoad";
 import { longestOutage } from "../load/loadLog";
 import { verifyAcknowledged } from "../load/verifyAcknowledged";
+import { spellCount } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { finalServers } from "../options/lastStage";
 import { failureReason } from "../pulumi/errorLines";
@@ -51,7 +52,13 @@ export class KeepingRollback implements RollbackHooks {
   async before(): Promise<void> {
     const { rollback, replicas } = this.run.options;
     const servers = rollback === "cutover" ? 1 : replicas;
-    await this.asRoot(servers, async (root) => {
+    await this.asRoot(servers, async (root, bao, token) => {
+      const voters = (await raftPeers(bao, token)).filter(({ voter }) => voter).length;
+      this.claims.push({
+        claim: `before the rollback, Raft had ${spellCount(servers)}`,
+        holds: voters === servers,
+        seen: spellCount(voters),
+      });
       await root.call("POST", `sys/namespaces/${NAMESPACE}`, {});
       for (const session of [root, root.inNamespace(NAMESPACE)]) {
         await session.call("POST", `sys/mounts/${NEW}`, { type: "kv" });

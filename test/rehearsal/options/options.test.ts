@@ -49,6 +49,17 @@ describe("the rehearsal's options", () => {
     assert.throws(() => order("--until backup"), /expected one of cutover, replicas, verify, land/);
   });
 
+  it("end after a rollback that keeps the writes with --until rollback, and after no other", () => {
+    const parse = (text: string) => parseOptions(`--until rollback ${text}`.split(" "));
+    assert.deepEqual(stageOrder(parse("--rollback replicas --way keep-writes")), ["replicas", "rollback"]);
+    for (const other of ["--keys 20", "--rollback replicas", "--rollback replicas --way one-node"])
+      assert.throws(() => parse(other), /^Error: --until rollback without --way keep-writes/);
+    assert.throws(
+      () => parse("--rollback verify --way keep-writes --cleanup"),
+      /^Error: --until rollback with --cleanup/,
+    );
+  });
+
   it("have one finding for a wrong value, and none for what clashes with its default", () => {
     for (const wrong of [
       ["--way", "sideways"],
