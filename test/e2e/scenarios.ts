@@ -47,6 +47,9 @@ const READS = "every read showed the write that was acknowledged before it";
 const LEDGER =
   "the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted";
 const CIPHERTEXTS = "every ciphertext of the client has survived each change of leader";
+const KEPT_WRITES = "the rollback (keep-writes) kept every acknowledged write";
+const TOO_LONG_NAME =
+  "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only";
 const AFTER_NOT_READY =
   "no request failed that opened a new connection later than 10 s after Kubernetes marked the pod as not ready";
 const SYNCED = "the Application is Synced and has its original sync policy";
@@ -104,6 +107,26 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     downloads: true,
   },
   {
+    name: "rollback-keep-writes",
+    from: "--long",
+    options: "--rollback replicas --way keep-writes --until rollback",
+    until: "replicas",
+    claims: [
+      // A stage or a rollback also fails if it leaves a finished pod of the program that names a volume claim.
+      "every stage passed",
+      "before the rollback, Raft had three voters",
+      TOO_LONG_NAME,
+      KEPT_WRITES,
+      `after the rollback, ${LEDGER}`,
+      "after the rollback, a mount, a policy and a namespace that were made on Raft are there, and a secret that was deleted is not",
+      `after the rollback, ${CIPHERTEXTS}`,
+      "after the rollback, the client is served again",
+      "the generated content is all there (checked by the rehearsal itself)",
+      READS,
+      "a second pulumi up changes nothing",
+    ],
+  },
+  {
     name: "helm-failures",
     from: "--all",
     options:
@@ -111,8 +134,8 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     until: "land",
     claims: [
       "OpenBao was available through the Ingress until the server stopped",
-      "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only",
-      "the rollback (keep-writes) kept every acknowledged write",
+      TOO_LONG_NAME,
+      KEPT_WRITES,
       `after the rollback, ${LEDGER}`,
       `at the end, ${LEDGER}`,
       READS,
