@@ -11,7 +11,6 @@ import { putState } from "../support/killedJob";
 import { describeOnLoopDisk, LoopDisk } from "../support/loopDisk";
 import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
 
-const RAFT = PLAIN.replace('node_id = "NODE"', 'node_id = "NODE"\n  performance_multiplier = 1');
 const SECRETS = ["last1", "last2", "last3"];
 
 describeOnLoopDisk("a power failure just after the carry, with the real OpenBao (F18)", () => {
@@ -70,7 +69,7 @@ describeOnLoopDisk("a power failure just after the carry, with the real OpenBao 
 
   it("leaves the acknowledged secrets on Raft after the next run", async () => {
     assert.equal(carry()["restoredEntries"], undefined);
-    await assertSecrets(RAFT);
+    await assertSecrets(PLAIN);
   });
 
   it("leaves them in the file storage after a rollback that keeps every write", async () => {

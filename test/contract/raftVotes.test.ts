@@ -17,7 +17,9 @@ import { initialised, PLAIN, RealBao } from "../support/realBao";
 
 /** Autopilot looks five times a second, and calls a member stable after one second. */
 const QUICK = 'autopilot_reconcile_interval = "400ms"\n autopilot_update_interval = "200ms"';
-const withStorage = (lines: string) => PLAIN.replace('node_id = "NODE"', `node_id = "NODE"\n ${lines}`);
+/** The test asks the first server throughout, so a stall on a busy machine must not cost it the leadership. */
+const withStorage = (lines: string) =>
+  PLAIN.replace("performance_multiplier = 1", `performance_multiplier = 5\n ${lines}`);
 const holds = (what: string, look: () => Promise<boolean>) =>
   until(what, 60, async () => ((await look()) ? { value: true } : { seen: "not yet" }));
 

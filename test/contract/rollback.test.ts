@@ -19,7 +19,6 @@ import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from 
 import { runTrial } from "../support/trialScript";
 import { conceal } from "../../components/openbao/keys/concealed";
 
-const QUICK = PLAIN.replace('node_id = "NODE"', 'node_id = "NODE"\n  performance_multiplier = 1');
 const NAMESPACES = ["", "a/", "a/b/"];
 /** Odd, and fit for file storage. */
 const NAMES = ["one", "notes.temp", "_x/y", 'with "quotes" and \\', "ümlaut", "n".repeat(249)];
@@ -72,7 +71,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     await ensureTools(() => undefined, ["bao"]);
     folder = mkdtempSync(join(tmpdir(), "way-back-"));
     raft = new RealBao(folder);
-    await raft.start(QUICK);
+    await raft.start(PLAIN);
     keys = await initialised(raft);
     await fill(session(raft));
   });
@@ -123,7 +122,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
   });
 
   it("asks for another trial where a mount was made since, and moves nothing", async () => {
-    await open(raft, QUICK);
+    await open(raft, PLAIN);
     await session(raft).call("POST", "sys/mounts/newer", { type: "kv" });
     await raft.stop();
     const { script, run } = carryBack();
@@ -139,13 +138,13 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
   ] as const) {
     it(`finds beforehand, and again in the Job, that file storage cannot hold ${names.join(" beside ").slice(0, 30)} (${following} entries follow)`, async () => {
       await raft.stop();
-      await open(raft, QUICK);
+      await open(raft, PLAIN);
       for (let n = 0; n < following; n++) await session(raft).call("POST", `newer/z${n}`, { word: "plum" });
       for (const name of names) await session(raft).call("POST", `newer/${name}`, { word: "plum" });
       const unfit = unfitKeys((await storedEntries(raft.bao, keys.token, 30_000)).keys);
       await raft.stop();
       const { run } = carryBack();
-      await open(raft, QUICK);
+      await open(raft, PLAIN);
       for (const name of names) await session(raft).call("DELETE", `newer/${name}`);
       assert.deepEqual([unfit.length, run.code], [1, 21], run.output);
       assert.ok(unfit[0]!.key.endsWith(names.at(-1)!));
@@ -169,7 +168,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     mkdirSync(made);
     assert.equal(spawnSync(baoBinary(), ["operator", "migrate", `-config=${config}`]).status, 0);
     cpSync(made, script.data, { recursive: true });
-    await server.start(QUICK);
+    await server.start(PLAIN);
     await server.stop();
     const { result } = script.succeeds(`exec ${baoBinary()} "$@"`);
     assert.deepEqual(

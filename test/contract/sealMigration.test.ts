@@ -61,7 +61,7 @@ class Cluster {
     await this.nodes[at]!.stop();
     const known = this.nodes.filter(({ address }) => address !== "");
     const joins = known.map(({ address }) => `  retry_join {\n    leader_api_addr = "${address}"\n  }\n`);
-    const storage = `node_id = "NODE"\n  performance_multiplier = 1\n${joins.join("")}`;
+    const storage = `node_id = "NODE"\n${joins.join("")}`;
     await this.nodes[at]!.start(PLAIN.replace('node_id = "NODE"\n', () => storage) + seal);
   }
 

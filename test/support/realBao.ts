@@ -90,7 +90,10 @@ export class RealBao {
   }
 }
 
-/** Raft storage and one plain listener; PORT, CLUSTER_PORT, DATA and NODE are filled in by `start`. */
+/**
+ * Raft storage and one plain listener; PORT, CLUSTER_PORT, DATA and NODE are filled in by `start`. The multiplier is the
+ * program's default. With OpenBao's own, a server would wait 5 to 10 s after each start before it elects itself.
+ */
 export const PLAIN = `
 listener "tcp" {
   address = "127.0.0.1:PORT"
@@ -100,6 +103,7 @@ listener "tcp" {
 storage "raft" {
   path = "DATA"
   node_id = "NODE"
+  performance_multiplier = 1
 }
 api_addr = "http://127.0.0.1:PORT"
 cluster_addr = "https://127.0.0.1:CLUSTER_PORT"
