@@ -14,9 +14,8 @@ import {
 } from "../../components/openbao/raftVotes";
 import { until } from "../../components/run/until";
 import { initialised, PLAIN, RealBao } from "../support/realBao";
+import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 
-/** Autopilot looks five times a second, and calls a member stable after one second. */
-const QUICK = 'autopilot_reconcile_interval = "400ms"\n autopilot_update_interval = "200ms"';
 /** The test asks the first server throughout, so a stall on a busy machine must not cost it the leadership. */
 const withStorage = (lines: string) =>
   PLAIN.replace("performance_multiplier = 1", `performance_multiplier = 5\n ${lines}`);
@@ -36,11 +35,11 @@ describe("a follower's vote, with the real OpenBao and the documented policy (F4
   });
 
   it("is held back from the earliest moment that the server allows until it is released, and its node can be removed", async () => {
-    await first.start(withStorage(QUICK));
+    await first.start(withStorage(QUICK_AUTOPILOT));
     const { key, token: root } = await initialised(first);
     const write = (path: string, body: object) =>
       first.bao.request("POST", `/v1/${path}`, { token: root, body });
-    await write("sys/storage/raft/autopilot/configuration", { server_stabilization_time: "1s" });
+    await promoteAfter("1s", first, root);
     await write("sys/policies/acl/move", {
       policy: readFileSync(join(PROJECT_ROOT, "docs/openbao-policy.hcl"), "utf8"),
     });
@@ -56,7 +55,7 @@ describe("a follower's vote, with the real OpenBao and the documented policy (F4
     await holds("the hold", () => markNonVoter(first.bao, token, "openbao-1"));
     // OpenBao 2.7 (BAO=PATH) has stored no mark for a node that is no member.
     const isLate = await marksOnlyMembers(first.bao, token);
-    if (isLate) await write("sys/storage/raft/autopilot/configuration", { server_stabilization_time: "4s" });
+    if (isLate) await promoteAfter("4s", first, root);
 
     await second.start(withStorage(`retry_join { leader_api_addr = "${first.address}" }`));
     await holds("the challenge", async () => (await sealStatus(second.bao)).initialized);

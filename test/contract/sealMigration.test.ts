@@ -16,6 +16,7 @@ import { KEY_SERVER } from "../../rehearsal/objects/names";
 import { SEAL_VARIABLE, STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 import { conceal } from "../../components/openbao/keys/concealed";
 
 /** Looks again until it holds. */
@@ -42,6 +43,7 @@ class Cluster {
   async start(): Promise<void> {
     await this.boot(0, "");
     this.keys = await initialised(this.nodes[0]!);
+    await promoteAfter("1s", this.nodes[0]!, this.keys.token);
     for (const at of [1, 2]) {
       await this.boot(at, "");
       const { bao } = this.nodes[at]!;
@@ -61,7 +63,7 @@ class Cluster {
     await this.nodes[at]!.stop();
     const known = this.nodes.filter(({ address }) => address !== "");
     const joins = known.map(({ address }) => `  retry_join {\n    leader_api_addr = "${address}"\n  }\n`);
-    const storage = `node_id = "NODE"\n${joins.join("")}`;
+    const storage = `node_id = "NODE"\n${QUICK_AUTOPILOT}\n${joins.join("")}`;
     await this.nodes[at]!.start(PLAIN.replace('node_id = "NODE"\n', () => storage) + seal);
   }
 
