@@ -20,8 +20,12 @@ export interface StateResource {
   readonly outputs?: Record<string, unknown>;
 }
 
+/** The first lines of a test's Pulumi program. As in program.cjs, they spare the SDK work that no run needs. */
+export const QUICK_START = `Error.prepareStackTrace = undefined;
+require(${JSON.stringify(resolve(__dirname, "../../components/run/deferCompiler.cjs"))}).deferCompiler();`;
+
 // Reads its one resource from a file, so that a test changes the program by writing data.
-const PROGRAM = `
+const PROGRAM = `${QUICK_START}
 const pulumi = require("@pulumi/pulumi");
 const { local } = require("@pulumi/command");
 const { args, secretArgs, options } = require("./probe.json");

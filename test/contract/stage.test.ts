@@ -13,6 +13,7 @@ import {
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { buildSync } from "esbuild";
 import { stringify } from "yaml";
 import { formatEvents } from "../../components/run/stepEvents";
 import { PROJECT } from "../../components/config/configSchema";
@@ -25,6 +26,7 @@ import { pulumiEnv } from "../../rehearsal/tools/tools";
 import { evidence } from "../support/fixtures/evidenceBuilder";
 import { configOf, standaloneFixture } from "../support/fixtures/gateFixture";
 import { quoteForShell, removeConfig, setConfig, stackCommandLine } from "../../components/config/commands";
+import { QUICK_START } from "./pulumiProject";
 
 const CHECKOUT = resolve(__dirname, "../..");
 const LAUNCHER = join(CHECKOUT, "components/cli/launch.cjs");
@@ -40,9 +42,18 @@ class TwoStacks {
     for (const part of ["Pulumi.yaml", "package.json", "tsconfig.json", "node_modules"]) {
       symlinkSync(join(CHECKOUT, part), join(this.dir, part));
     }
-    symlinkSync(join(CHECKOUT, "test/contract/stageProgram.ts"), join(this.dir, "index.ts"));
-    const loader = JSON.stringify(join(CHECKOUT, "test/support/loadTypeScript.cjs"));
-    this.write("program.cjs", `require(${loader});\nmodule.exports = require("./index.ts");\n`);
+    // Each run of Pulumi starts the program again, and one file loads faster than its hundreds of sources.
+    buildSync({
+      entryPoints: [join(__dirname, "stageProgram.ts")],
+      outfile: join(this.dir, "program.cjs"),
+      bundle: true,
+      platform: "node",
+      external: ["@pulumi/*"],
+      define: { __dirname: JSON.stringify(join(CHECKOUT, "components")) },
+      banner: { js: `"use strict";\n${QUICK_START}` },
+      minifyWhitespace: true,
+      logLevel: "error",
+    });
     this.write("act.sh", "echo acted\n");
     mkdirSync(join(this.dir, "state"));
     this.env = {
