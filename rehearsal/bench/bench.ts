@@ -325,6 +325,7 @@ async function measureProgram(
   migrate: () => Promise<unknown>,
 ): Promise<Measured & { readonly entries: number }> {
   const load = await startLoad(runDir, { kube, ...LOAD_OPTIONS });
+  const startedMs = Date.now();
   const endMemoryWatch = watchPeakMemory();
   let loadLog: LoadLog;
   try {
@@ -337,7 +338,7 @@ async function measureProgram(
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
   const carryFacts = journal.find(isEntryOf("carry", "done"))?.observed ?? {};
   const outage = longestOutage(loadLog);
-  log(`the run by step: ${describeLongSteps(journal)}`);
+  log(`the run by step: ${describeLongSteps(journal, startedMs)}`);
   log(`the outage by step: ${describeOutageBySteps(journal, outage)}`);
   // Scan for leaks only after the run. The continuous watches of the cluster tests would distort the
   // measurement.

@@ -129,8 +129,12 @@ export function describeOutageBySteps(journal: readonly JournalEntry[], outage: 
     .join(", ");
 }
 
-/** Lists the steps that took at least two seconds, from their first action to their end. */
-export function describeLongSteps(journal: readonly JournalEntry[]): string {
+/**
+ * Lists the steps that took at least two seconds, from their first action to their end.
+ * @param sinceMs the start of the run, because the journal also has the entries of earlier runs on the same store
+ */
+export function describeLongSteps(entries: readonly JournalEntry[], sinceMs: number): string {
+  const journal = entries.filter(({ time }) => Date.parse(time) >= sinceMs);
   return journal
     .filter(({ beat }) => beat === "done")
     .flatMap(({ step, time }) => {
