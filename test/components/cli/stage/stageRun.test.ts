@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
+import { text } from "node:stream/consumers";
 import { askUser, discardTypedAhead, Interrupted } from "../../../../components/cli/terminal";
 import { parseStageArguments, type StageArguments } from "../../../../components/cli/stage/stageArguments";
 import { PLANS, runStage } from "../../../../components/cli/stage/stageRun";
@@ -189,7 +190,7 @@ describe("a question on the terminal", () => {
     const { input, output } = streams(true);
     const answer = askUser("Question: ", { hidden }, { input, output });
     input.write(keys);
-    return { answer: await answer, shown: String(output.read()) };
+    return { answer: await answer, shown: await text(output.end()) };
   };
 
   it("shows what is typed, unless it is a secret", async () => {
