@@ -35,12 +35,15 @@ function blocksOf(page: string, kind: string): string[] {
   );
 }
 
-/** Without what differs from run to run: line breaks, seconds, the number of checks, and a pod's random name. */
+/**
+ * Removes what differs from run to run: line breaks, measured seconds, counts, and a pod's random name. The estimate of
+ * the outage is among the measured seconds, because it comes from the times of the trial on this machine.
+ */
 function steady(text: string): string {
   return text
-    .replace(/trial-\w{5}\b/g, "trial")
-    .replace(/\d+\.\d s|\d+(?= checks| items| storage entries| entries| min)/g, "N")
     .replace(/\s+/g, " ")
+    .replace(/trial-\w{5}\b/g, "trial")
+    .replace(/\d+\.\d s|\d+(?= s on your node| checks| items| storage entries| entries| min)/g, "N")
     .trim();
 }
 
@@ -193,7 +196,9 @@ export function manual(): void {
 
   it("shows the question that README shows", () => {
     const question = steady(blocksOf("README.md", "text").at(-1)!);
-    assert.ok(steady(shown).includes(question), question);
+    const all = steady(shown);
+    const at = all.indexOf("Outage about");
+    assert.equal(all.slice(at, at + question.length), question);
   });
 
   it("leaves a StatefulSet that counts the first pod as updated, although it has not restarted", () => {
