@@ -34,7 +34,7 @@ import { VerifyStage } from "./components/stages/verifyStage";
 import { rollbackAttemptTime } from "./components/run/rollbackState";
 import { readableConfig } from "./components/config/readableConfig";
 import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
-import { storeFactsIn } from "./components/gate/raftDifferences";
+import { storeFactsIn } from "./components/gate/approval/raftDifferences";
 import { StageChain } from "./components/stages/stageChain";
 
 /**

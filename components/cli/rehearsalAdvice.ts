@@ -1,7 +1,7 @@
 import { own } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
-import type { Advice } from "../gate/advice";
-import type { Status } from "../gate/status";
+import type { Advice } from "../gate/status/advice";
+import type { Status } from "../gate/status/status";
 import { readEvidenceFile } from "../run/evidence/evidenceFile";
 import { programDigest } from "../run/evidence/programDigest";
 

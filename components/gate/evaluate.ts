@@ -7,7 +7,7 @@ import { checks as allChecks } from "./checks/checks";
 import { diagnose } from "./diagnosis/diagnosis";
 import { isOnlyFinding } from "./diagnosis/stopsRun";
 import { isDown, observedStage, isDone, endsOutage } from "./progress";
-import { differencesAhead } from "./raftDifferences";
+import { differencesAhead } from "./approval/raftDifferences";
 import type { GateReport } from "./report";
 import type { ClusterState } from "./read/clusterState";
 import { describeSeal } from "./seal";

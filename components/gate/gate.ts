@@ -15,8 +15,8 @@ import { contextOf, located, withLiveAccess } from "./read/liveAccess";
 import { readRehearsal, readStackTarget } from "./read/backup/readRehearsal";
 import { blocks, formatReport, shortReport, STOPPED, VERBOSE, type GateReport } from "./report";
 import { readClusterState, type ClusterAccess } from "./read/clusterState";
-import { placeOf, statusOf } from "./status";
-import { targetLine } from "./statusText";
+import { placeOf, statusOf } from "./status/status";
+import { targetLine } from "./status/statusText";
 import { readNamespaceUid } from "../access/provenTarget";
 
 /**

@@ -7,9 +7,9 @@ import type { RollbackMode } from "../config/rollbackMode";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines";
 import type { Difference } from "../openbao/differences/differences";
-import { differenceLines } from "./raftDifferences";
+import { differenceLines } from "./approval/raftDifferences";
 import { valueOr, type Observed } from "./read/observed";
-import { diagnosisJson, type Status } from "./status";
+import { diagnosisJson, type Status } from "./status/status";
 import {
   adviceLines,
   clientsSentence,
@@ -18,7 +18,7 @@ import {
   prose,
   targetLine,
   warningLines,
-} from "./statusText";
+} from "./status/statusText";
 
 /**
  * The complete report of the preflight gate: the findings, the diagnosis of the server and the status of the

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { clean } from "../../components/cluster/text";
-import { prose } from "../../components/gate/statusText";
+import { prose } from "../../components/gate/status/statusText";
 import { decisiveClaims } from "../claims/claim";
 import type { ClusterLogs, RunReport } from "./runReport";
 

@@ -15,7 +15,7 @@ export interface Mutation {
 }
 
 const GATE = "test/components/gate/checks/checks.test.ts";
-const ADVICE = "test/components/gate/advice.property.test.ts";
+const ADVICE = "test/components/gate/status/advice.property.test.ts";
 const CARRY = "components/jobs/carry.sh";
 const CARRY_TEST = "test/components/jobs/carry/script.test.ts";
 

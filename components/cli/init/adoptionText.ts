@@ -10,8 +10,14 @@ import { isHeld } from "../../gate/read/cluster/readLease";
 import { readStatusFacts } from "../../gate/read/readStatusFacts";
 import { phaseIn } from "../../gate/progress";
 import { unsealMethodIn } from "../../gate/seal";
-import { placeOf, statusOf, type Target } from "../../gate/status";
-import { adviceLines, clientsSentence, diagnosisLines, prose, warningLines } from "../../gate/statusText";
+import { placeOf, statusOf, type Target } from "../../gate/status/status";
+import {
+  adviceLines,
+  clientsSentence,
+  diagnosisLines,
+  prose,
+  warningLines,
+} from "../../gate/status/statusText";
 import { isDeadLocalProcess } from "../../cluster/lease";
 import { phaseOf, type PhaseName } from "../../run/phase";
 import { changedSettings, CONSEQUENCES, needsConsent } from "./adoptedStack";

@@ -11,13 +11,19 @@ import {
 import { configKey, type MigrationConfig } from "../../config/configSchema";
 import { parseConfig } from "../../config/readConfig";
 import { commandsOf } from "../../config/remedy";
-import type { Advice } from "../../gate/advice";
+import type { Advice } from "../../gate/status/advice";
 import { findServers, type FoundServer } from "../../gate/read/server/findServers";
 import { topKey } from "../../config/readableConfig";
 import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
 import { observe } from "../../gate/read/observed";
-import { placeOf } from "../../gate/status";
-import { adviceLines, clientsSentence, diagnosisLines, prose, warningLines } from "../../gate/statusText";
+import { placeOf } from "../../gate/status/status";
+import {
+  adviceLines,
+  clientsSentence,
+  diagnosisLines,
+  prose,
+  warningLines,
+} from "../../gate/status/statusText";
 import { stackConfig, stackFile, stackName, stackValues } from "../stackFile";
 import { askUser, DIALOGUE, Interrupted, parseArguments, print, type Command } from "../terminal";
 import { discover, type Discovered } from "./discover";

@@ -5,9 +5,9 @@ import { commandLine, docsPath } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { programVersion } from "../../config/programVersion";
 import { availabilitySentences } from "../../gate/availability/availability";
-import { DUTIES_TITLE } from "../../gate/duties";
-import { placeOf, type Status } from "../../gate/status";
-import { targetLine } from "../../gate/statusText";
+import { DUTIES_TITLE } from "../../gate/status/duties";
+import { placeOf, type Status } from "../../gate/status/status";
+import { targetLine } from "../../gate/status/statusText";
 import type { CacheSetting } from "../../openbao/config/cacheSetting";
 import {
   describeMounts,
@@ -23,7 +23,7 @@ import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastCompari
 import { findOutages, type Outage, NOT_RECORDED } from "./outages";
 import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks";
 import { isEndOf } from "../../run/phase";
-import { awaitedMerge } from "../../gate/advice";
+import { awaitedMerge } from "../../gate/status/advice";
 
 /** The Kubernetes objects of one kind that the program created, and that still exist. */
 export interface Leftover {

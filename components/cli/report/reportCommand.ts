@@ -6,7 +6,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
 import { withLiveAccess, located } from "../../gate/read/liveAccess";
-import { targetLine } from "../../gate/statusText";
+import { targetLine } from "../../gate/status/statusText";
 import { cacheSetting } from "../../openbao/config/cacheSetting";
 import { serverConfig } from "../../server/renderedConfig";
 import { stackConfig, stackName } from "../stackFile";

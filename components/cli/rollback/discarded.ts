@@ -5,7 +5,7 @@ import { replacePrivateFile } from "../../cluster/privateFile";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { clean } from "../../cluster/text";
 import type { MigrationConfig } from "../../config/configSchema";
-import { briefingRow } from "../../gate/briefing";
+import { briefingRow } from "../../gate/approval/briefing";
 import { withLiveAccess } from "../../gate/read/liveAccess";
 import { takeInventory } from "../../openbao/inventory/inventory";
 import { storedInventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";

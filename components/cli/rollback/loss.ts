@@ -1,6 +1,6 @@
 // Works out what `rollback --discard-writes` will lose, and what it may lose without anybody being able to count it.
 import { amount, clean } from "../../cluster/text";
-import { briefingRow } from "../../gate/briefing";
+import { briefingRow } from "../../gate/approval/briefing";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { hiddenByFailedListing } from "../../openbao/inventory/failedListings";
 import { judgeEntry } from "../../openbao/inventory/judgeEntry";

@@ -6,7 +6,7 @@ import { askToSet, remedyText } from "../../config/remedy";
 import { staleReadsAfterRestart } from "../../gate/availability/staleReads";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/seal";
-import { staleReadsLines } from "../../gate/statusText";
+import { staleReadsLines } from "../../gate/status/statusText";
 import { describeMounts } from "../../openbao/differences/differences";
 import { findCachingMounts, STORE_KEYS_FIRST } from "../../openbao/differences/unstoredKeys";
 import { hasPermission } from "../../openbao/hardenNeeds";

@@ -15,7 +15,7 @@ import { Refused } from "../../run/step";
 import { SNAPSHOT_STEP } from "../commandContext";
 import type { SnapshotRequest } from "../snapshotCommand";
 import { CONTINUE_RUN, leaderIn, refusalFor, requireOperable, sealStatusIn } from "./unsealPlan";
-import { allowsRestart } from "../../gate/unfinished";
+import { allowsRestart } from "../../gate/status/unfinished";
 
 const UNSAFE_CHANGE = "F111";
 

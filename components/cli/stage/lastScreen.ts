@@ -2,9 +2,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { own } from "../../config/commands";
 import type { JournalEntry } from "../../cluster/journal";
-import { awaitedMerge } from "../../gate/advice";
-import { placeOf, type Status } from "../../gate/status";
-import { dutyLines, staleReadsLines, statusLines, type Paint } from "../../gate/statusText";
+import { awaitedMerge } from "../../gate/status/advice";
+import { placeOf, type Status } from "../../gate/status/status";
+import { dutyLines, staleReadsLines, statusLines, type Paint } from "../../gate/status/statusText";
 import { runEnding } from "../report/lastComparison";
 
 interface EndedRun {

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 import { at } from "../../cluster/fields";
 import { clean } from "../../cluster/text";
 import { STOPPED } from "../../gate/report";
-import { prose, type Paint } from "../../gate/statusText";
+import { prose, type Paint } from "../../gate/status/statusText";
 import { STEP_INPUT } from "../../run/stepInput";
 import {
   formatShareCount,

@@ -1,5 +1,5 @@
 import { clean } from "../../cluster/text";
-import { prose } from "../../gate/statusText";
+import { prose } from "../../gate/status/statusText";
 import { askDecision } from "../decide";
 import type { RehearsalCluster } from "../localRehearsal";
 import type { StageIo } from "./stageRun";

@@ -8,7 +8,7 @@ import type { JournalEntry } from "../../cluster/journal";
 import { isDeadLocalProcess, processExists, runIdentity } from "../../cluster/lease";
 import { clean } from "../../cluster/text";
 import { pulumi, stackCommandLine } from "../../config/commands";
-import { prose } from "../../gate/statusText";
+import { prose } from "../../gate/status/statusText";
 import { createIgnoredFolder } from "../../cluster/gitIgnore";
 
 export interface StackLock {

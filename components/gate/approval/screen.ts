@@ -1,11 +1,11 @@
 // Builds the text that the `stage` command shows in place of Pulumi's preview.
 import type { MigrationConfig } from "../../config/configSchema";
-import { briefingOf, readChanges, stopsServer } from "../briefing";
+import { briefingOf, readChanges, stopsServer } from "./briefing";
 import type { Gate } from "../evaluate";
 import { warningsOf } from "../findingLines";
 import { observe } from "../read/observed";
 import { blocks, shortReport } from "../report";
-import { COLUMNS, warningLines } from "../statusText";
+import { COLUMNS, warningLines } from "../status/statusText";
 import type { Screen } from "./boundPlan";
 import { digest } from "./previewedState";
 import { decisionsOf } from "./decisions";

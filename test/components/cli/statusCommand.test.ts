@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { readStatus } from "../../../components/cli/statusCommand";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { programVersion } from "../../../components/config/programVersion";
-import { statusJson } from "../../../components/gate/status";
-import { statusLines } from "../../../components/gate/statusText";
+import { statusJson } from "../../../components/gate/status/status";
+import { statusLines } from "../../../components/gate/status/statusText";
 import {
   configOf,
   LEASE,

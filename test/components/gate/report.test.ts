@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { parseConfig } from "../../../components/config/readConfig";
 import { runGate } from "../../../components/gate/gate";
 import { formatReport } from "../../../components/gate/report";
-import { placeOf, statusOf } from "../../../components/gate/status";
+import { placeOf, statusOf } from "../../../components/gate/status/status";
 import {
   helmFixture,
   inProduction,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readChanges } from "../../../components/gate/briefing";
+import { readChanges } from "../../../components/gate/approval/briefing";
 import { plannedServiceValues } from "../../../components/gate/servicePlan";
 import { SERVICE_VALUES } from "../../../components/release/values/serviceValues";
 import { APPLICATION } from "../../support/fakes/fakeArgoCd";

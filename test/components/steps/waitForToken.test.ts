@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { openRequest } from "../../../components/gate/advice";
+import { openRequest } from "../../../components/gate/status/advice";
 import { reveal } from "../../../components/openbao/keys/concealed";
 import { StillWaiting } from "../../../components/run/until";
 import { compareCutover } from "../../../components/steps/cutover/compareCutover";

@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import zlib from "node:zlib";
 import { readJournal } from "../../../components/cluster/journal";
 import { STAGES, type Stage } from "../../../components/config/configSchema";
-import { statusLines } from "../../../components/gate/statusText";
+import { statusLines } from "../../../components/gate/status/statusText";
 import { NOW, ROOT_TOKEN, UNSEAL_KEY } from "../fixtures/gateFixture";
 import { initOutput, keyFileWith } from "../fixtures/keyFiles";
 import { withSimulatedTime } from "../simulatedTime";

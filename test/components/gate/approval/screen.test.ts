@@ -3,7 +3,7 @@ import type { Screen } from "../../../../components/gate/approval/boundPlan";
 import { screenOf } from "../../../../components/gate/approval/screen";
 import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage";
 import { runGate } from "../../../../components/gate/gate";
-import { placeOf, statusOf } from "../../../../components/gate/status";
+import { placeOf, statusOf } from "../../../../components/gate/status/status";
 import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
 import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
 import { keepEnvironment } from "../../../support/keptEnvironment";

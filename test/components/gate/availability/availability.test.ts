@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readStatus } from "../../../../components/cli/statusCommand";
-import { statusJson } from "../../../../components/gate/status";
-import { statusLines } from "../../../../components/gate/statusText";
+import { statusJson } from "../../../../components/gate/status/status";
+import { statusLines } from "../../../../components/gate/status/statusText";
 import {
   BATCH,
   configOf,

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { lastScreen } from "../../../../components/cli/stage/lastScreen";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { staleReadsOf } from "../../../../components/gate/availability/staleReads";
-import { statusJson } from "../../../../components/gate/status";
-import { statusLines } from "../../../../components/gate/statusText";
+import { statusJson } from "../../../../components/gate/status/status";
+import { statusLines } from "../../../../components/gate/status/statusText";
 import {
   configOf,
   NS,

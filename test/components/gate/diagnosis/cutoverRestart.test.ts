@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { blocks, formatReport } from "../../../../components/gate/report";
-import { statusLines } from "../../../../components/gate/statusText";
+import { statusLines } from "../../../../components/gate/status/statusText";
 import { configOf, LEASE, STATEFUL_SET, type GateFixture, NS } from "../../../support/fixtures/gateFixture";
 import { withJournal } from "../../../support/fixtures/movedStates";
 import {

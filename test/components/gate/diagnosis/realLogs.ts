@@ -4,7 +4,7 @@ import { commandLine } from "../../../../components/config/commands";
 import { commandsOf } from "../../../../components/config/remedy";
 import { evaluate } from "../../../../components/gate/evaluate";
 import { readClusterState } from "../../../../components/gate/read/clusterState";
-import { statusLines } from "../../../../components/gate/statusText";
+import { statusLines } from "../../../../components/gate/status/statusText";
 import { configOf, type GateFixture } from "../../../support/fixtures/gateFixture";
 import { landedWith } from "../../../support/fixtures/movedStates";
 import { OperatedCluster, podPath } from "../../cli/servers/operatedCluster";

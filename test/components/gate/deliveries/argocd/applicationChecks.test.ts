@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { briefingOf } from "../../../../../components/gate/briefing";
+import { briefingOf } from "../../../../../components/gate/approval/briefing";
 import { partsOf } from "../../../../../components/config/remedy";
 import { APPLICATION, helmApplication } from "../../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../../support/fixtures/argocdFixture";

@@ -1,22 +1,22 @@
 // Chooses the command that the user should run next, based on the journal and the diagnosis of the server.
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
-import type { EveryStep, MergeRequest } from "../cluster/stepFacts";
-import { clean } from "../cluster/text";
-import { docsPath, own, rollback, type Command } from "../config/commands";
-import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../config/configSchema";
-import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode";
-import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from "../run/rollbackState";
-import type { Diagnosis } from "./diagnosis/diagnosis";
-import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "./diagnosis/remedies";
-import { repeatsForMoreNodes } from "../run/growth";
-import { diagnosePod } from "./diagnosis/podDiagnosis";
-import { valueOr } from "./read/observed";
-import type { StatusFacts } from "./read/readStatusFacts";
-import { unsealMethodIn } from "./seal";
-import { describeKeyFile } from "../openbao/keys/keyFile";
-import { mergeInstructions } from "../run/awaitedMerge";
-import { isFirstClaimReplaced } from "./replacedVolume";
-import { hasLanded, isBackOnFileStorage, replicasWereAdded } from "./progress";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
+import type { EveryStep, MergeRequest } from "../../cluster/stepFacts";
+import { clean } from "../../cluster/text";
+import { docsPath, own, rollback, type Command } from "../../config/commands";
+import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
+import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode";
+import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from "../../run/rollbackState";
+import type { Diagnosis } from "../diagnosis/diagnosis";
+import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "../diagnosis/remedies";
+import { repeatsForMoreNodes } from "../../run/growth";
+import { diagnosePod } from "../diagnosis/podDiagnosis";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { unsealMethodIn } from "../seal";
+import { describeKeyFile } from "../../openbao/keys/keyFile";
+import { mergeInstructions } from "../../run/awaitedMerge";
+import { isFirstClaimReplaced } from "../replacedVolume";
+import { hasLanded, isBackOnFileStorage, replicasWereAdded } from "../progress";
 import { allowsRestart } from "./unfinished";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */

@@ -1,13 +1,13 @@
 // What the user must do once the migration is permanent. The `stage` command, the stack's outputs and the report
 // all take the text from here.
-import { own } from "../config/commands";
-import type { MigrationConfig } from "../config/configSchema";
-import { describeKeyFile } from "../openbao/keys/keyFile";
-import { deliveryOf } from "../release/deliveryOf";
+import { own } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import { describeKeyFile } from "../../openbao/keys/keyFile";
+import { deliveryOf } from "../../release/deliveryOf";
 import type { Advice } from "./advice";
-import type { StatusFacts } from "./read/readStatusFacts";
-import { unsealMethodIn, sharesWereDistributed } from "./seal";
-import type { ClusterState } from "./read/clusterState";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { unsealMethodIn, sharesWereDistributed } from "../seal";
+import type { ClusterState } from "../read/clusterState";
 
 export const DUTIES_TITLE = "What you must do from now on";
 

@@ -1,16 +1,16 @@
 // Finds what an interrupted command, or a change of the Helm values, has left unfinished on servers that work.
-import { isForward } from "../cluster/journal";
-import type { PodView } from "../cluster/readWorkload";
-import { clean } from "../cluster/text";
-import { reaches, type MigrationConfig } from "../config/configSchema";
-import { SELF_HEAL_ANNOTATION } from "../release/external/selfHeal";
-import { isDone, phaseOf } from "../run/phase";
-import { LEADER_ONLY_ANNOTATION } from "../server/leaderOnly";
-import { nextStartOf } from "./diagnosis/nextStart";
-import { isOutdated } from "./diagnosis/replacePod";
-import { valueOr } from "./read/observed";
-import type { StatusFacts } from "./read/readStatusFacts";
-import { sealOf } from "./seal";
+import { isForward } from "../../cluster/journal";
+import type { PodView } from "../../cluster/readWorkload";
+import { clean } from "../../cluster/text";
+import { reaches, type MigrationConfig } from "../../config/configSchema";
+import { SELF_HEAL_ANNOTATION } from "../../release/external/selfHeal";
+import { isDone, phaseOf } from "../../run/phase";
+import { LEADER_ONLY_ANNOTATION } from "../../server/leaderOnly";
+import { nextStartOf } from "../diagnosis/nextStart";
+import { isOutdated } from "../diagnosis/replacePod";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { sealOf } from "../seal";
 
 /** Returns false while a migration or a rollback decides when the pods restart. */
 export function allowsRestart(facts: StatusFacts): boolean {

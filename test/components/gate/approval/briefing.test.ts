@@ -1,27 +1,27 @@
 import assert from "node:assert/strict";
-import { briefingOf, configDiff, readChanges } from "../../../components/gate/briefing";
+import { briefingOf, configDiff, readChanges } from "../../../../components/gate/approval/briefing";
 import {
   configOf,
   raftFixture,
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
+} from "../../../support/fixtures/gateFixture";
 import {
   APPLICATION,
   application,
   externalSource,
   withRaftValues,
-} from "../../support/fixtures/externalFixture";
+} from "../../../support/fixtures/externalFixture";
 import {
   landedWith,
   UNTIL_BACKUP,
   UNTIL_UNSEAL,
   withJournal,
   withShares,
-} from "../../support/fixtures/movedStates";
-import { UNWATCHED, unwatchedCutover } from "../../support/fixtures/cutover/unwatchedCutover";
-import { hooked } from "./checks/planted/raftHazards";
+} from "../../../support/fixtures/movedStates";
+import { UNWATCHED, unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover";
+import { hooked } from "../checks/planted/raftHazards";
 
 async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
   const config = configOf(values);

@@ -1,19 +1,19 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { parseConfig } from "../../../components/config/readConfig";
-import { partsOf, type RemedyPart } from "../../../components/config/remedy";
-import { runGate } from "../../../components/gate/gate";
-import { blocks, formatReport } from "../../../components/gate/report";
-import { placeOf, statusOf } from "../../../components/gate/status";
-import { statusLines } from "../../../components/gate/statusText";
+import { parseConfig } from "../../../../components/config/readConfig";
+import { partsOf, type RemedyPart } from "../../../../components/config/remedy";
+import { runGate } from "../../../../components/gate/gate";
+import { blocks, formatReport } from "../../../../components/gate/report";
+import { placeOf, statusOf } from "../../../../components/gate/status/status";
+import { statusLines } from "../../../../components/gate/status/statusText";
 import {
   foreignWords,
   lostWrites,
   restarts,
   unsafeRestarts,
   unusableParts,
-} from "../../support/adviceOracle";
-import { FakeHelm } from "../../support/fakes/fakeHelm";
+} from "../../../support/adviceOracle";
+import { FakeHelm } from "../../../support/fakes/fakeHelm";
 import {
   hazardOf,
   hazardScenarios,
@@ -21,9 +21,9 @@ import {
   worldOf,
   type Scenario,
   type World,
-} from "../../support/fixtures/generatedWorld";
-import { previewError } from "../../support/previewError";
-import { propertyRuns } from "../../support/propertyRuns";
+} from "../../../support/fixtures/generatedWorld";
+import { previewError } from "../../../support/previewError";
+import { propertyRuns } from "../../../support/propertyRuns";
 
 const RUNS = 400;
 const TARGET = { stack: "prod", context: "eu" };

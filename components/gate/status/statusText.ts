@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from "node:util";
 import wrapAnsi from "wrap-ansi";
-import { clean } from "../cluster/text";
-import { commandLine, type Place } from "../config/commands";
-import { remedyLines } from "../config/remedy";
+import { clean } from "../../cluster/text";
+import { commandLine, type Place } from "../../config/commands";
+import { remedyLines } from "../../config/remedy";
 import type { Advice } from "./advice";
-import { availabilitySentences } from "./availability/availability";
-import type { StaleReads } from "./availability/staleReads";
-import type { Diagnosis } from "./diagnosis/diagnosis";
+import { availabilitySentences } from "../availability/availability";
+import type { StaleReads } from "../availability/staleReads";
+import type { Diagnosis } from "../diagnosis/diagnosis";
 import { DUTIES_TITLE } from "./duties";
 import { placeOf, type ServerStatus, type Status } from "./status";
-import { stepTitle } from "../run/stepTitles";
+import { stepTitle } from "../../run/stepTitles";
 
 export const COLUMNS = 80;
 

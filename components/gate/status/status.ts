@@ -1,11 +1,11 @@
 // Works out the status of the migration and the next command to run. The `status` command and the preflight
 // gate's report both use it.
-import { type JournalEntry } from "../cluster/journal";
-import { clean } from "../cluster/text";
-import { commandLine, type Place } from "../config/commands";
-import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
-import { programVersion } from "../config/programVersion";
-import { remedyText } from "../config/remedy";
+import { type JournalEntry } from "../../cluster/journal";
+import { clean } from "../../cluster/text";
+import { commandLine, type Place } from "../../config/commands";
+import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../../config/configSchema";
+import { programVersion } from "../../config/programVersion";
+import { remedyText } from "../../config/remedy";
 import {
   awaitedMerge,
   nextAdvice,
@@ -14,19 +14,19 @@ import {
   pendingManualAction,
   type Advice,
 } from "./advice";
-import { availabilityOf, type Availability } from "./availability/availability";
-import { staleReadsOf, type StaleReads } from "./availability/staleReads";
-import { diagnose, type Diagnosis } from "./diagnosis/diagnosis";
-import { needsRepair } from "./diagnosis/remedies";
-import { missingActiveLabel } from "./diagnosis/earlyValues";
+import { availabilityOf, type Availability } from "../availability/availability";
+import { staleReadsOf, type StaleReads } from "../availability/staleReads";
+import { diagnose, type Diagnosis } from "../diagnosis/diagnosis";
+import { needsRepair } from "../diagnosis/remedies";
+import { missingActiveLabel } from "../diagnosis/earlyValues";
 import { dutiesAfterLand } from "./duties";
-import { repeatsForMoreNodes } from "../run/growth";
-import { NO_CONTEXT } from "./read/liveAccess";
-import { valueOr } from "./read/observed";
-import { isHeld } from "./read/cluster/readLease";
-import type { StatusFacts } from "./read/readStatusFacts";
-import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../run/phase";
-import { phaseIn } from "./progress";
+import { repeatsForMoreNodes } from "../../run/growth";
+import { NO_CONTEXT } from "../read/liveAccess";
+import { valueOr } from "../read/observed";
+import { isHeld } from "../read/cluster/readLease";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/phase";
+import { phaseIn } from "../progress";
 import { unfinishedChanges } from "./unfinished";
 
 /** The Pulumi stack, and the Kubernetes context that the stack's config or the kubeconfig selects. */

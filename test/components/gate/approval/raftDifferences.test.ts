@@ -1,17 +1,21 @@
 import assert from "node:assert/strict";
-import { briefingOf, readChanges } from "../../../components/gate/briefing";
-import { differenceLines, differencesAhead, storeFactsIn } from "../../../components/gate/raftDifferences";
-import { notKnown } from "../../../components/gate/read/observed";
-import { blocks, formatReport, reportJson } from "../../../components/gate/report";
-import type { Difference } from "../../../components/openbao/differences/differences";
+import { briefingOf, readChanges } from "../../../../components/gate/approval/briefing";
+import {
+  differenceLines,
+  differencesAhead,
+  storeFactsIn,
+} from "../../../../components/gate/approval/raftDifferences";
+import { notKnown } from "../../../../components/gate/read/observed";
+import { blocks, formatReport, reportJson } from "../../../../components/gate/report";
+import type { Difference } from "../../../../components/openbao/differences/differences";
 import {
   configOf,
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { withJournal } from "../../support/fixtures/movedStates";
-import { withSecondFile, withTransitMount } from "./checks/planted/clientHazards";
+} from "../../../support/fixtures/gateFixture";
+import { withJournal } from "../../../support/fixtures/movedStates";
+import { withSecondFile, withTransitMount } from "../checks/planted/clientHazards";
 
 const flat = (text: string | readonly string[]) => [text].flat().join(" ").replace(/\s+/g, " ");
 

@@ -1,18 +1,18 @@
 // Tells the user before the outage which mounts will behave differently on Raft.
-import { docsPath } from "../config/commands";
-import type { MigrationConfig } from "../config/configSchema";
+import { docsPath } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
 import {
   describeMounts,
   DIFFERENCES_PAGE,
   DIFFERENCES_TITLE,
   listDifferences,
   type Difference,
-} from "../openbao/differences/differences";
-import { recordedMounts, storeFacts, type StoreFacts } from "../run/storeFacts";
-import { hasLeftOldStore } from "./progress";
-import type { ClusterState } from "./read/clusterState";
-import { known, valueOr, type Observed } from "./read/observed";
-import { COLUMNS, prose } from "./statusText";
+} from "../../openbao/differences/differences";
+import { recordedMounts, storeFacts, type StoreFacts } from "../../run/storeFacts";
+import { hasLeftOldStore } from "../progress";
+import type { ClusterState } from "../read/clusterState";
+import { known, valueOr, type Observed } from "../read/observed";
+import { COLUMNS, prose } from "../status/statusText";
 
 /** Returns the facts with which the preview builds the Raft config. */
 export function storeFactsIn({ journal, affectedMounts }: ClusterState): StoreFacts {
