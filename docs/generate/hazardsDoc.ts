@@ -5,7 +5,7 @@ import { DELIVERIES } from "../../components/config/deliveryConfig";
 import { partsOf, type RemedyPart } from "../../components/config/remedy";
 import { resolveRemedy, type Check } from "../../components/gate/checks/check";
 import { checks } from "../../components/gate/checks/checks";
-import { applyValues } from "../../components/gate/checks/remedyParts";
+import { applyValues } from "../../components/gate/checks/shared/remedyParts";
 import { CODES } from "./codes";
 import { toMarkdown, pageHeader, links, writePages, type Page } from "./markdown";
 import { everyStep } from "./stepsDoc";

@@ -6,7 +6,7 @@ import { parse, stringify } from "yaml";
 import { at } from "../../components/cluster/fields";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { partsOf, type RemedyPart } from "../../components/config/remedy";
-import { keepRest } from "../../components/gate/valuesRemedy";
+import { keepRest } from "../../components/gate/checks/shared/valuesRemedy";
 import { merged } from "../../components/release/values/mergeValues";
 import { toolPath } from "../../rehearsal/tools/tools";
 import { configOf, NS, standaloneFixture, STATEFUL_SET } from "../support/fixtures/gateFixture";

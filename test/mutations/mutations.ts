@@ -413,7 +413,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "wrong advice",
     says: "a user of plain Helm is told about Flux",
-    guard: "components/gate/checks/remedyParts.ts",
+    guard: "components/gate/checks/shared/remedyParts.ts",
     find: "return deliveryOf(config).applyValues;",
     by: "return deliveryOf({}).applyValues;",
     test: ADVICE,

@@ -20,7 +20,7 @@ const COMPARISON = new RegExp(
 const DECLARATIONS = [
   "gate/deliveries/argocd/argoChecks.ts",
   "gate/deliveries/argocd/readApplication.ts",
-  "gate/withDelivery.ts",
+  "gate/checks/shared/withDelivery.ts",
   "run/plan.ts",
 ];
 

@@ -41,7 +41,7 @@ describe("advice that changes Helm values", () => {
     const prints =
       /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec)/g;
     const places = filesIn("components", ".ts")
-      .filter(([file]) => file !== "components/gate/valuesRemedy.ts")
+      .filter(([file]) => file !== "components/gate/checks/shared/valuesRemedy.ts")
       .flatMap(([file, text]) => (text.match(prints) ?? []).map(() => file));
     assert.deepEqual(places.sort(), PRINTED.map(({ file }) => join("components/gate", `${file}.ts`)).sort());
   });

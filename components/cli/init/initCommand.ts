@@ -49,7 +49,7 @@ import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack
 import { addIgnoreRules } from "../../cluster/gitIgnore";
 import { acceptsOneNode } from "./roomQuestion";
 import { isFromVaultChart } from "../../cluster/serverContainer";
-import { SWITCH_CHART, VAULT_CHART } from "../../gate/vaultChart";
+import { SWITCH_CHART, VAULT_CHART } from "../../gate/checks/cluster/vaultChart";
 
 const USAGE = `npm run init -- [options]
   (with the installed package: npx openbao-raft-migration init)

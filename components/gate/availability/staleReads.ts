@@ -14,7 +14,7 @@ import { tagOf } from "../../openbao/imageTag";
 import { hasLanded } from "../progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { keepRest } from "../valuesRemedy";
+import { keepRest } from "../checks/shared/valuesRemedy";
 
 export interface StaleReads {
   /** True if clients are affected now, and false if they will be after an upgrade or with more servers. */

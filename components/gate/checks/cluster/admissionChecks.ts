@@ -19,8 +19,8 @@ import type { ClusterState } from "../../read/clusterState";
 import { amount } from "../../../cluster/text";
 import { kubectl, setConfig } from "../../../config/commands";
 import type { RemedyPart } from "../../../config/remedy";
-import { stayWithOneNode, showQuotas } from "../remedyParts";
-import { wholeSecurityContext } from "../../valuesRemedy";
+import { stayWithOneNode, showQuotas } from "../shared/remedyParts";
+import { wholeSecurityContext } from "../shared/valuesRemedy";
 
 const JOB_REMEDY: readonly RemedyPart[] = [
   "If a ResourceQuota is too small, raise it during the migration. This shows how much of it is used:",

@@ -20,7 +20,7 @@ import type { RemedyPart } from "../../../config/remedy";
 import { hasLeftOldStore, isPausedBeforeStop } from "../../progress";
 import { valueOr, type Observed } from "../../read/observed";
 import type { ClusterState } from "../../read/clusterState";
-import { SWITCH_CHART, VAULT_CHART } from "../../vaultChart";
+import { SWITCH_CHART, VAULT_CHART } from "./vaultChart";
 
 const FIND_SERVER: readonly RemedyPart[] = [
   "Find OpenBao's StatefulSet, and put its namespace and name into the config keys namespace and release. If it is not listed, check the config key context.",

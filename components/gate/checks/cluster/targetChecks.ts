@@ -3,7 +3,7 @@ import type { RemedyPart } from "../../../config/remedy";
 import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel";
 import { needsRaftValues } from "../../diagnosis/oldValues";
 import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
-import { contradictions } from "../../contradictions";
+import { contradictions } from "./contradictions";
 import { isPastOldServer, hasLanded } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { fail, notApplicable, pass, judgeObserved, type Check } from "../check";

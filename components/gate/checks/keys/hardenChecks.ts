@@ -13,7 +13,7 @@ import { valueOr } from "../../read/observed";
 import { sealIsChanging } from "../../progress";
 import { sealOf } from "../../seal";
 import { docsPath } from "../../../config/commands";
-import { writePolicy } from "../remedyParts";
+import { writePolicy } from "../shared/remedyParts";
 import { isEntryOf } from "../../../cluster/journal";
 import { USE_A_SECRET } from "../../../openbao/config/literalCredentials";
 

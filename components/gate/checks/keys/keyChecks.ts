@@ -23,7 +23,7 @@ import type { Remedy } from "../../../config/remedy";
 import { keyWriters } from "./keyWriters";
 import { docsPath, setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
-import { runStage } from "../remedyParts";
+import { runStage } from "../shared/remedyParts";
 import { keyPlaceNoun, SAVE_PRESENT_KEY, addRightKey } from "../../../openbao/keys/keySource";
 
 /**

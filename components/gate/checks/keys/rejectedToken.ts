@@ -4,7 +4,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import { askToSet, type RemedyPart } from "../../../config/remedy";
 import { server0 } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
-import { DO_NOT_RESTART, survivesRestart } from "../remedyParts";
+import { DO_NOT_RESTART, survivesRestart } from "../shared/remedyParts";
 
 /** The supported versions that still serve sys/generate-root without a setting in the listener. */
 const SERVES_GENERATE_ROOT = /^v?2\.(?:4\.|5\.[0-2](?!\d))/;

@@ -20,7 +20,7 @@ import type { Snippet } from "../../../config/remedy";
 import { docsPath } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { waive } from "../../waivers";
-import { writePolicy } from "../remedyParts";
+import { writePolicy } from "../shared/remedyParts";
 import { supplyToken } from "../../../openbao/keys/tokenProblem";
 import { replaceRejectedToken } from "./rejectedToken";
 

@@ -17,7 +17,7 @@ import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
 import { advertiseCoveredName, uncoveredHost } from "./leaderAddress";
-import { applyValues, restartServer } from "../remedyParts";
+import { applyValues, restartServer } from "../shared/remedyParts";
 
 /** Checks that clients get from several servers what they have got from the single one. */
 export const clientChecks: readonly Check[] = [

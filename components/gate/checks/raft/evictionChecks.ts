@@ -14,7 +14,7 @@ import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
 import { kubectl } from "../../../config/commands";
 import { valueOr } from "../../read/observed";
-import { keepRest, serverValues } from "../../valuesRemedy";
+import { keepRest, serverValues } from "../shared/valuesRemedy";
 
 /**
  * Pod annotations that encourage an eviction, each with the value that has that effect. `undefined` means any

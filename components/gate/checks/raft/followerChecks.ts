@@ -10,10 +10,10 @@ import { protectClients } from "../../availability/protectClients";
 import { hasLeftOldStore, isDown, migrationHasBegun, hasLanded } from "../../progress";
 import { userServiceValues } from "../../servicePlan";
 import { valueOr } from "../../read/observed";
-import { withFollowersDue } from "../../withFollowersDue";
+import { withFollowersDue } from "../shared/withFollowersDue";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "../check";
-import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../remedyParts";
-import { keepRest } from "../../valuesRemedy";
+import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts";
+import { keepRest } from "../shared/valuesRemedy";
 
 const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, change it there.";
 

@@ -8,8 +8,8 @@ import { kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import { serverNameAmong } from "../../diagnosis/silentServer";
-import { serverValues } from "../../valuesRemedy";
-import { applyValues } from "../remedyParts";
+import { serverValues } from "../shared/valuesRemedy";
+import { applyValues } from "../shared/remedyParts";
 
 /** The chart defines this variable before BAO_API_ADDR, so Kubernetes expands it there. HOSTNAME comes too late. */
 const POD_NAME = "$(BAO_K8S_POD_NAME)";

@@ -13,14 +13,14 @@ import {
 import { fittingNodes, countTopologyDomains } from "../../../cluster/nodeFit";
 import { isDataMigrated, isPastStage } from "../../progress";
 import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects";
-import { withFollowersDue } from "../../withFollowersDue";
+import { withFollowersDue } from "../shared/withFollowersDue";
 import { openRaftPorts, policiesOf } from "../../raftPorts";
 import type { PolicyView } from "../../read/raft/readPolicies";
 import { amount } from "../../../cluster/text";
 import { kubectl, pulumi } from "../../../config/commands";
 import { waive } from "../../waivers";
-import { runStage, stayWithOneNode } from "../remedyParts";
-import { keepRest } from "../../valuesRemedy";
+import { runStage, stayWithOneNode } from "../shared/remedyParts";
+import { keepRest } from "../shared/valuesRemedy";
 
 /**
  * Checks that the cluster has enough nodes for the servers, and that network policies and Services let the

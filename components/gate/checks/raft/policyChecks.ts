@@ -10,15 +10,15 @@ import { peerPorts, POLICY_NAME } from "../../../cluster/raftPolicyObjects";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { restrictsAll, testedServers } from "../../../jobs/probePolicies";
 import { isAmbient } from "../../../jobs/serviceMesh";
-import { deniedPeerPorts, deniesEgress } from "../../ciliumDenials";
+import { deniedPeerPorts, deniesEgress } from "./ciliumDenials";
 import { isPastOldServer, isPastStage } from "../../progress";
 import { policiesOf } from "../../raftPorts";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { allowsPeer, type PolicySubjects } from "../../read/raft/readPolicies";
-import { allowsEgress, type Allowed } from "../../serverEgress";
+import { allowsEgress, type Allowed } from "./serverEgress";
 import { waive } from "../../waivers";
-import { withFollowersDue } from "../../withFollowersDue";
+import { withFollowersDue } from "../shared/withFollowersDue";
 import {
   fail,
   judgeObserved,

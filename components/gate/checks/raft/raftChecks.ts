@@ -24,7 +24,7 @@ import { bao, docsPath, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { Remedy } from "../../../config/remedy";
 import type { ClusterState } from "../../read/clusterState";
-import { applyValues, runStage } from "../remedyParts";
+import { applyValues, runStage } from "../shared/remedyParts";
 
 /**
  * Checks the health of the Raft cluster once it exists, and the settings that affect adding and restarting

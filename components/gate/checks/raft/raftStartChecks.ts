@@ -21,8 +21,8 @@ import { amount } from "../../../cluster/text";
 import { setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
-import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../remedyParts";
-import { keepRest, wholeSecurityContext } from "../../valuesRemedy";
+import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../shared/remedyParts";
+import { keepRest, wholeSecurityContext } from "../shared/valuesRemedy";
 
 /**
  * Checks what the chart and the server need on Raft but not on file storage. Without these checks, a problem

@@ -18,7 +18,7 @@ import {
 } from "../check";
 import { amount } from "../../../cluster/text";
 import { docsPath, pulumi } from "../../../config/commands";
-import { applyValues, stayWithOneNode } from "../remedyParts";
+import { applyValues, stayWithOneNode } from "../shared/remedyParts";
 
 const UNDECIDED =
   "The API server could not complete the dry run. If the finding names a webhook, repair that webhook, or exempt the object from it. Then run the preview again.";

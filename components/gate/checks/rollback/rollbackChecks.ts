@@ -28,7 +28,7 @@ import { isExact, plainVersion, valuesTag } from "../server/versionChecks";
 import { tagOf } from "../../../openbao/imageTag";
 import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
 import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands";
-import { writePolicy } from "../remedyParts";
+import { writePolicy } from "../shared/remedyParts";
 import { CLAIM_IN_DELETION } from "../../../server/successor/references";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { keyPlaceNoun } from "../../../openbao/keys/keySource";

@@ -11,7 +11,7 @@ import { rollbackState, currentRollbackMode } from "../../../run/rollbackState";
 import { isDataMigrated } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
-import { startsOn, unsealServer } from "../remedyParts";
+import { startsOn, unsealServer } from "../shared/remedyParts";
 
 const FINISH: Readonly<Record<RollbackMode, string>> = {
   "keep-writes": "Finish the rollback. It returns to file storage and keeps every write:",

@@ -16,13 +16,13 @@ import {
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../progress";
-import { withServer } from "../../withServer";
+import { withServer } from "../shared/withServer";
 import { amount } from "../../../cluster/text";
 import { docsPath, kubectl, setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
-import { applyValues, runStage } from "../remedyParts";
+import { applyValues, runStage } from "../shared/remedyParts";
 import { phaseOf } from "../../../run/phase";
-import { keepRest } from "../../valuesRemedy";
+import { keepRest } from "../shared/valuesRemedy";
 
 const HOUR_MS = 3_600_000;
 

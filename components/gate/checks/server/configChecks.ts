@@ -1,8 +1,8 @@
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
-import { applyValues, restartServer } from "../remedyParts";
-import { keepRest } from "../../valuesRemedy";
+import { applyValues, restartServer } from "../shared/remedyParts";
+import { keepRest } from "../shared/valuesRemedy";
 
 /**
  * Checks the server's config for additional config files, and for settings and files that only work on the

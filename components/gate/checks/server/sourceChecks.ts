@@ -15,7 +15,7 @@ import {
 import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
 import { unsealMethodIn } from "../../seal";
 import { diagnosePod } from "../../diagnosis/podDiagnosis";
-import { CHECK_RAFT_CONTENT } from "../remedyParts";
+import { CHECK_RAFT_CONTENT } from "../shared/remedyParts";
 import { revertChange } from "../../diagnosis/revertChange";
 import { whyHealthIsNotNeeded } from "../../diagnosis/stopsRun";
 import { valueOr } from "../../read/observed";
@@ -28,7 +28,7 @@ import {
   standbysAreRestarting,
   server0,
 } from "../../progress";
-import { withServer } from "../../withServer";
+import { withServer } from "../shared/withServer";
 import { amount } from "../../../cluster/text";
 
 const SEAL_CHANGES = "the seal is being changed, and step seal-migration unseals the servers itself";

@@ -3,11 +3,11 @@ import { tagOf, versionIn } from "../../../openbao/imageTag";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../progress";
 import type { ClusterState } from "../../read/clusterState";
-import { withServer } from "../../withServer";
+import { withServer } from "../shared/withServer";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { removeConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
-import { applyValues, restartServer } from "../remedyParts";
+import { applyValues, restartServer } from "../shared/remedyParts";
 
 const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
 

@@ -6,10 +6,10 @@ import type { Remedy } from "../../../config/remedy";
 import { hasLanded, hasLeftOldStore } from "../../progress";
 import { valueOr } from "../../read/observed";
 import type { ClaimView } from "../../read/storage/readStorage";
-import { serverValues } from "../../valuesRemedy";
-import { withFollowersDue } from "../../withFollowersDue";
+import { serverValues } from "../shared/valuesRemedy";
+import { withFollowersDue } from "../shared/withFollowersDue";
 import { fail, notApplicable, type Check } from "../check";
-import { applyValues } from "../remedyParts";
+import { applyValues } from "../shared/remedyParts";
 
 /** Several provisioners round a small request up to this capacity, and do the same for the followers. */
 const ROUNDED_UP_BYTES = 10 * 1024 ** 3;

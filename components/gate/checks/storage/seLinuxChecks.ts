@@ -1,8 +1,8 @@
 import { fail, notApplicable, pass, judgeExisting, shortList, type Check, type Judgement } from "../check";
 import { valueOr } from "../../read/observed";
 import { waive } from "../../waivers";
-import { applyValues, restartServer } from "../remedyParts";
-import { wholeSecurityContext } from "../../valuesRemedy";
+import { applyValues, restartServer } from "../shared/remedyParts";
+import { wholeSecurityContext } from "../shared/valuesRemedy";
 import { fittingNodes } from "../../../cluster/nodeFit";
 import { seLinuxLevelOf } from "../../../cluster/readWorkload";
 import type { MigrationConfig } from "../../../config/configSchema";

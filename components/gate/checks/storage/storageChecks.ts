@@ -17,18 +17,18 @@ import { cutoverIsUnderWay, isDataMigrated, hasLeftOldStore } from "../../progre
 import { rollbackState } from "../../../run/rollbackState";
 import { hasRun, isSetAside } from "../../../run/setAside";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload";
-import { claimsWithoutVolume, type WantedClaim } from "../../followerVolumes";
+import { claimsWithoutVolume, type WantedClaim } from "./followerVolumes";
 import { classOf, isMadeByHand, type ClaimView, type StorageClassView } from "../../read/storage/readStorage";
 import type { ClusterState } from "../../read/clusterState";
-import { withFollowersDue } from "../../withFollowersDue";
+import { withFollowersDue } from "../shared/withFollowersDue";
 import { leftoversRemedy, scaledDownRemedy } from "../rollback/rollbackRemedies";
 import { docsPath, kubectl } from "../../../config/commands";
-import { applyValues, stayWithOneNode } from "../remedyParts";
+import { applyValues, stayWithOneNode } from "../shared/remedyParts";
 import { CLAIM_IN_DELETION } from "../../../server/successor/references";
 import type { Remedy } from "../../../config/remedy";
 import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
 import { bytesOf } from "../../../cluster/fields";
-import { serverValues } from "../../valuesRemedy";
+import { serverValues } from "../shared/valuesRemedy";
 import { claimSizeCheck } from "./claimSizeCheck";
 
 const GIB = 1024 ** 3;

@@ -6,7 +6,7 @@ import type { ClusterState } from "../../read/clusterState";
 import { hasValuesAheadOfStop, isDataMigrated, isPastOldServer } from "../../progress";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { haSteps, storeSteps } from "./storeRemedies";
-import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../remedyParts";
+import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";
 import { selectorMatchesLabels } from "../../../cluster/selector";
 
 const BEGUN = "the cutover has stopped the old server";

@@ -7,8 +7,8 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import type { ClusterState } from "../../read/clusterState";
 import { bao, kubectl, setConfig } from "../../../config/commands";
-import { applyValues, restartServer, unsealServer } from "../remedyParts";
-import { keepRest, serverValues } from "../../valuesRemedy";
+import { applyValues, restartServer, unsealServer } from "../shared/remedyParts";
+import { keepRest, serverValues } from "../shared/valuesRemedy";
 
 /**
  * Returns numbered instructions for moving the store from its current location to the top of the chart's data

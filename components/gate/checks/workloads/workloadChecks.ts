@@ -2,7 +2,7 @@ import { notApplicable, judgeObserved, failIfAny, pass, type Check } from "../ch
 import { hasLeftOldStore } from "../../progress";
 import { valueOr } from "../../read/observed";
 import { kubectl } from "../../../config/commands";
-import { showQuotas } from "../remedyParts";
+import { showQuotas } from "../shared/remedyParts";
 
 /** Checks for Jobs, PushSecrets, webhooks and quotas that could disturb the migration. */
 export const workloadChecks: readonly Check[] = [

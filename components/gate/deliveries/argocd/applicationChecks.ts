@@ -4,7 +4,7 @@ import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause";
 import { PERMANENT_DIFF_ADVICE } from "../../../release/argocd/comparison";
 import { isPastStage } from "../../progress";
 import type { ApplicationView, RunningApplication } from "./readApplication";
-import { withDelivery } from "../../withDelivery";
+import { withDelivery } from "../../checks/shared/withDelivery";
 import {
   fail,
   failIfAny,

@@ -4,7 +4,7 @@ import type { ReleaseView } from "../../read/readRelease";
 import { kubectl } from "../../../config/commands";
 import { waive } from "../../waivers";
 import { helmReleaseOf } from "../../../release/release";
-import { withFlux } from "../../withDelivery";
+import { withFlux } from "../../checks/shared/withDelivery";
 import { judgeDryRuns } from "../../checks/cluster/admissionChecks";
 import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause";
 

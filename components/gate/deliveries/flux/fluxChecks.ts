@@ -10,7 +10,7 @@ import {
 import { kubectl, removeConfig, docsPath } from "../../../config/commands";
 import { helmReleaseOf } from "../../../release/release";
 import { valueOr } from "../../read/observed";
-import { withFlux } from "../../withDelivery";
+import { withFlux } from "../../checks/shared/withDelivery";
 import { APPLIER_LABELS } from "../../../release/flux/fluxOwner";
 import { OPERATOR_GROUP } from "../../../release/flux/resourceSet";
 import type { OwnerInChain } from "./readFlux";

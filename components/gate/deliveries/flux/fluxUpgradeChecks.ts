@@ -11,7 +11,7 @@ import {
 import { missingNeeds } from "../../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, hasLeftOldStore } from "../../progress";
 import { kubectl } from "../../../config/commands";
-import { withFlux } from "../../withDelivery";
+import { withFlux } from "../../checks/shared/withDelivery";
 
 /**
  * Checks that Flux will be able to upgrade the release to Raft. That upgrade happens after the server is

@@ -1,7 +1,7 @@
-import { unread, type Judgement } from "./checks/check";
-import { server0 } from "./progress";
-import type { NodeStatus } from "./read/server/readOpenBao";
-import type { ClusterState } from "./read/clusterState";
+import { unread, type Judgement } from "../check";
+import { server0 } from "../../progress";
+import type { NodeStatus } from "../../read/server/readOpenBao";
+import type { ClusterState } from "../../read/clusterState";
 
 /**
  * Calls `judge` with the seal status of the first server. If that server did not answer, returns an unknown

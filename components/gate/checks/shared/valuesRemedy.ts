@@ -1,12 +1,12 @@
 // The parts of a remedy that changes Helm values. Such a remedy must change only what it names, but Helm merges
 // only maps, and the chart drops a default security context as soon as one of its fields is set.
 import { stringify } from "yaml";
-import type { MigrationConfig } from "../config/configSchema";
-import { snippetOf, type RemedyPart } from "../config/remedy";
-import { deliveryOf } from "../release/deliveryOf";
-import { merged } from "../release/values/mergeValues";
-import type { ClusterState } from "./read/clusterState";
-import { valueOr } from "./read/observed";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { snippetOf, type RemedyPart } from "../../../config/remedy";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { merged } from "../../../release/values/mergeValues";
+import type { ClusterState } from "../../read/clusterState";
+import { valueOr } from "../../read/observed";
 
 /**
  * Returns Helm values for the user to copy, nested as the release needs them.

@@ -1,14 +1,14 @@
 // Parts that the remedies of several checks share.
-import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../config/commands";
-import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
-import type { RemedyPart } from "../../config/remedy";
-import { deliveryOf } from "../../release/deliveryOf";
-import { server0 } from "../progress";
-import type { ClusterState } from "../read/clusterState";
-import { valueOr } from "../read/observed";
-import { tagOf } from "../../openbao/imageTag";
-import { hasFileStorage } from "../../openbao/lacksFileStorage";
-import { unsealCommand } from "../diagnosis/remedies";
+import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../../config/commands";
+import { reaches, type MigrationConfig, type Stage } from "../../../config/configSchema";
+import type { RemedyPart } from "../../../config/remedy";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { server0 } from "../../progress";
+import type { ClusterState } from "../../read/clusterState";
+import { valueOr } from "../../read/observed";
+import { tagOf } from "../../../openbao/imageTag";
+import { hasFileStorage } from "../../../openbao/lacksFileStorage";
+import { unsealCommand } from "../../diagnosis/remedies";
 
 /** Returns the sentence that tells the user how to apply changed Helm values with their delivery tool. */
 export function applyValues(config: MigrationConfig): string {

@@ -7,8 +7,8 @@ import {
   raftFixtureAfter,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { gateRow } from "../../support/gateRow";
+} from "../../../../support/fixtures/gateFixture";
+import { gateRow } from "../../../../support/gateRow";
 
 const SERVERS = { matchLabels: { component: "server" } };
 const DNS_PODS = { matchLabels: { "k8s:io.kubernetes.pod.namespace": "kube-system", "k8s-app": "kube-dns" } };

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
-import { storeSettings } from "../../../components/run/storedSettings";
-import { configOf, standaloneFixture, type GateFixture } from "../../support/fixtures/gateFixture";
+import { storeSettings } from "../../../../../components/run/storedSettings";
+import { configOf, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import {
   landed,
   sealedInCutover,
   UNTIL_BACKUP,
   UNTIL_UNSEAL,
   withJournal,
-} from "../../support/fixtures/movedStates";
-import { gateFindings, gateRow } from "../../support/gateRow";
+} from "../../../../support/fixtures/movedStates";
+import { gateFindings, gateRow } from "../../../../support/gateRow";
 
 const NONE = { carry: "none", snapshot: { file: "raft.snap" } };
 

@@ -1,11 +1,11 @@
 // Finds the config keys that contradict what the cutover has done.
-import { lastDone } from "../cluster/journal";
-import type { MigrationConfig } from "../config/configSchema";
-import { MIGRATION_METHODS } from "../config/migrationMethod";
-import { deliveryOf } from "../release/deliveryOf";
-import { methodOfSteps, settingsOfPlan } from "./journalSettings";
-import type { ClusterState } from "./read/clusterState";
-import { valueOr } from "./read/observed";
+import { lastDone } from "../../../cluster/journal";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { MIGRATION_METHODS } from "../../../config/migrationMethod";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { methodOfSteps, settingsOfPlan } from "../../journalSettings";
+import type { ClusterState } from "../../read/clusterState";
+import { valueOr } from "../../read/observed";
 
 export interface Contradiction {
   readonly key: "carry" | "delivery" | "performanceMultiplier";

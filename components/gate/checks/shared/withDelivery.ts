@@ -1,6 +1,6 @@
-import { usesDelivery, type Delivery } from "../config/deliveryConfig";
-import { deliveryOf } from "../release/deliveryOf";
-import { notApplicable, type Check } from "./checks/check";
+import { usesDelivery, type Delivery } from "../../../config/deliveryConfig";
+import { deliveryOf } from "../../../release/deliveryOf";
+import { notApplicable, type Check } from "../check";
 
 /** Wraps a check that exists for one delivery, so that it is reported as not applicable with any other. */
 export function withDelivery(delivery: Delivery, judge: Check["judge"]): Check["judge"] {
