@@ -4,9 +4,9 @@ import { reaches } from "./components/config/configSchema";
 import { lastDone, readJournal } from "./components/cluster/journal";
 import { passGate } from "./components/gate/gate";
 import { valueOr } from "./components/gate/read/observed";
-import { planPartsOf } from "./components/gate/planParts";
-import { isDataMigrated } from "./components/gate/progress";
-import { plannedServiceValues } from "./components/gate/servicePlan";
+import { planPartsOf } from "./components/gate/derived/planParts";
+import { isDataMigrated } from "./components/gate/derived/progress";
+import { plannedServiceValues } from "./components/gate/derived/servicePlan";
 import {
   dutiesOutput,
   exportAfter,

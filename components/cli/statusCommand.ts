@@ -10,7 +10,7 @@ import { statusLines } from "../gate/status/statusText";
 import { rehearsalAdvice } from "./rehearsalAdvice";
 import { stackConfig, stackName } from "./stackFile";
 import { paintFor, parseArguments, print, type Command } from "./terminal";
-import { phaseIn } from "../gate/progress";
+import { phaseIn } from "../gate/derived/progress";
 import { UnprovenTarget } from "../access/provenTarget";
 import { docsPath, own } from "../config/commands";
 import { remedyOf } from "../config/remedy";

@@ -6,11 +6,11 @@ import { type Check, notApplicable, resolveRemedy, type Judgement, type Row } fr
 import { checks as allChecks } from "./checks/checks";
 import { diagnose } from "./diagnosis/diagnosis";
 import { isOnlyFinding } from "./diagnosis/stopsRun";
-import { isDown, observedStage, isDone, endsOutage } from "./progress";
+import { isDown, observedStage, isDone, endsOutage } from "./derived/progress";
 import { differencesAhead } from "./approval/raftDifferences";
 import type { GateReport } from "./report";
 import type { ClusterState } from "./read/clusterState";
-import { describeSeal } from "./seal";
+import { describeSeal } from "./derived/seal";
 import { unreadRemedy } from "./unreadRemedy";
 import { waiverFindings, waiverOf, withWaiverNotes } from "./waivers";
 import { clean } from "../cluster/text";

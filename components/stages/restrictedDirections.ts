@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { at, labelsAt, listAt } from "../cluster/fields";
-import { migrationHasBegun } from "../gate/progress";
+import { migrationHasBegun } from "../gate/derived/progress";
 import { isAmbient } from "../jobs/serviceMesh";
 import { specsFor } from "../cluster/networkPolicies";
 import { digest } from "../gate/approval/previewedState";
-import { policiesOf } from "../gate/raftPorts";
+import { policiesOf } from "../gate/derived/raftPorts";
 import { valueOr } from "../gate/read/observed";
 import type { PolicyView } from "../gate/read/raft/readPolicies";
 import {

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { clean } from "../cluster/text";
 import type { PassedGate } from "../gate/gate";
-import { isPastOldServer } from "../gate/progress";
+import { isPastOldServer } from "../gate/derived/progress";
 import { SETTINGS_NAME, storeSettings } from "../run/storedSettings";
 import { uncheckedWriter } from "../access/uncheckedWriter";
 import { proveTarget } from "../access/provenTarget";

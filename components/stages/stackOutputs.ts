@@ -11,7 +11,7 @@ import { dutyLines, staleReadsLines } from "../gate/status/statusText";
 import type { PassedGate } from "../gate/gate";
 import { valueOr } from "../gate/read/observed";
 import type { StackTarget } from "../gate/read/backup/readRehearsal";
-import { isDone, phaseIn } from "../gate/progress";
+import { isDone, phaseIn } from "../gate/derived/progress";
 import { buildEvidence, type Evidence } from "../run/evidence/evidence";
 import { stepsForConfig } from "../run/plan";
 import { commandLine, own, pulumi as pulumiCommand } from "../config/commands";

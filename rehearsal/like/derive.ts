@@ -21,7 +21,7 @@ import { likeServerConfig } from "./likeServerConfig";
 import type { Production } from "./production";
 import { amount } from "../../components/cluster/text";
 import { usesDelivery } from "../../components/config/deliveryConfig";
-import { rehearsesHarden } from "../../components/gate/rehearsableHarden";
+import { rehearsesHarden } from "../../components/gate/derived/rehearsableHarden";
 
 /**
  * Average number of storage entries for one generated secret. Most secrets are in KV version 2, which stores

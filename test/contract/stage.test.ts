@@ -20,7 +20,7 @@ import { PROJECT } from "../../components/config/configSchema";
 import type { Evidence } from "../../components/run/evidence/evidence";
 import { BOUND_PLAN } from "../../components/gate/approval/boundPlan";
 import { VERBOSE } from "../../components/gate/report";
-import { planPartsOf } from "../../components/gate/planParts";
+import { planPartsOf } from "../../components/gate/derived/planParts";
 import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
 import { pulumiEnv } from "../../rehearsal/tools/tools";
 import { evidence } from "../support/fixtures/evidenceBuilder";

@@ -8,8 +8,8 @@ import type { ClusterAccess } from "../../gate/read/clusterState";
 import { known, valueOr } from "../../gate/read/observed";
 import { isHeld } from "../../gate/read/cluster/readLease";
 import { readStatusFacts } from "../../gate/read/readStatusFacts";
-import { phaseIn } from "../../gate/progress";
-import { unsealMethodIn } from "../../gate/seal";
+import { phaseIn } from "../../gate/derived/progress";
+import { unsealMethodIn } from "../../gate/derived/seal";
 import { placeOf, statusOf, type Target } from "../../gate/status/status";
 import {
   adviceLines,

@@ -5,7 +5,7 @@ import { STAGES } from "../../config/configSchema";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { SERVER_DEFAULT_MULTIPLIER } from "../../config/raftClusterConfig";
 import { recordedNodeCount } from "../../run/growth";
-import { methodOfSteps, settingsOfPlan } from "../../gate/journalSettings";
+import { methodOfSteps, settingsOfPlan } from "../../gate/derived/journalSettings";
 import { findServers, type FoundServer } from "../../gate/read/server/findServers";
 import { pausedDelivery } from "../../release/detectDelivery";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings";

@@ -4,7 +4,7 @@ import { diagnose } from "../../gate/diagnosis/diagnosis";
 import { nextStartOf } from "../../gate/diagnosis/nextStart";
 import { keepsOtherVersion, needsRaftValues } from "../../gate/diagnosis/oldValues";
 import { mayReplace } from "../../gate/diagnosis/replacePod";
-import { isBackOnFileStorage, phaseIn, pod0 } from "../../gate/progress";
+import { isBackOnFileStorage, phaseIn, pod0 } from "../../gate/derived/progress";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { deliveryOf } from "../../release/deliveryOf";

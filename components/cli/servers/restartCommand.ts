@@ -5,7 +5,7 @@ import { docsPath } from "../../config/commands";
 import { askToSet, remedyText } from "../../config/remedy";
 import { staleReadsAfterRestart } from "../../gate/availability/staleReads";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { unsealMethodIn } from "../../gate/seal";
+import { unsealMethodIn } from "../../gate/derived/seal";
 import { staleReadsLines } from "../../gate/status/statusText";
 import { describeMounts } from "../../openbao/differences/differences";
 import { findCachingMounts, STORE_KEYS_FIRST } from "../../openbao/differences/unstoredKeys";

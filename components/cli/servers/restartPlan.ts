@@ -10,7 +10,7 @@ import { isOutdated, mayReplace } from "../../gate/diagnosis/replacePod";
 import { tagOf, versionIn } from "../../openbao/imageTag";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { unsealMethodIn } from "../../gate/seal";
+import { unsealMethodIn } from "../../gate/derived/seal";
 import { Refused } from "../../run/step";
 import { SNAPSHOT_STEP } from "../commandContext";
 import type { SnapshotRequest } from "../snapshotCommand";

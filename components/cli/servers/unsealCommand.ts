@@ -4,7 +4,7 @@ import { stackConfig, stackName } from "../stackFile";
 import { parseArguments, type Command } from "../terminal";
 import { pendingServers, requireOperable } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
-import { phaseIn } from "../../gate/progress";
+import { phaseIn } from "../../gate/derived/progress";
 import { docsPath, kubectl, own } from "../../config/commands";
 import { UnprovenTarget } from "../../access/provenTarget";
 import { LeaseHeld } from "../../cluster/lease";

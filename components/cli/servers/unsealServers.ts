@@ -9,7 +9,7 @@ import { unsealCommand } from "../../gate/diagnosis/remedies";
 import { valueOr } from "../../gate/read/observed";
 import { isHeld } from "../../gate/read/cluster/readLease";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
-import { sharesWereDistributed } from "../../gate/seal";
+import { sharesWereDistributed } from "../../gate/derived/seal";
 import { clean } from "../../cluster/text";
 import { NoKey } from "../../openbao/keys/keySecret";
 import type { SealStatus } from "../../openbao/openBaoStatus";

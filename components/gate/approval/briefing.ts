@@ -22,16 +22,16 @@ import type { ClusterState } from "../read/clusterState";
 import type { ArgoView } from "../deliveries/argocd/readArgo";
 import { valueOr } from "../read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "../../run/growth";
-import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "../progress";
-import { nodesToRestart, sealOf, unsealMethodIn, unsealRounds } from "../seal";
+import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "../derived/progress";
+import { nodesToRestart, sealOf, unsealMethodIn, unsealRounds } from "../derived/seal";
 import { stagesOf } from "../status/status";
 import { prose } from "../status/statusText";
 import { addedServiceValues } from "../../release/values/serviceValues";
-import { plannedServiceValues } from "../servicePlan";
+import { plannedServiceValues } from "../derived/servicePlan";
 import { activePod } from "../read/server/readServers";
 import { describeUnproven } from "../checks/server/successorChecks";
 import { differenceLines, differencesAhead, storeFactsIn } from "./raftDifferences";
-import { startDelays } from "../startDelays";
+import { startDelays } from "../derived/startDelays";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
 

@@ -4,7 +4,7 @@ import { clean } from "../../cluster/text";
 import type { Row } from "../checks/check";
 import type { Gate } from "../evaluate";
 import { shownRows } from "../findingLines";
-import { isDataMigrated, isDown } from "../progress";
+import { isDataMigrated, isDown } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import { waiverValues } from "../waivers";
 

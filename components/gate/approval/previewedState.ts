@@ -3,7 +3,7 @@ import { planDigest } from "../../run/evidence/planDigest";
 import type { Gate } from "../evaluate";
 import type { Observed } from "../read/observed";
 import { clean } from "../../cluster/text";
-import { planPartsOf } from "../planParts";
+import { planPartsOf } from "../derived/planParts";
 
 /** The facts that a preview saw, by name. Each value is a short text that contains no secret. */
 export type PreviewedState = Readonly<Record<string, string>>;

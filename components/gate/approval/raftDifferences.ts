@@ -9,7 +9,7 @@ import {
   type Difference,
 } from "../../openbao/differences/differences";
 import { recordedMounts, storeFacts, type StoreFacts } from "../../run/storeFacts";
-import { hasLeftOldStore } from "../progress";
+import { hasLeftOldStore } from "../derived/progress";
 import type { ClusterState } from "../read/clusterState";
 import { known, valueOr, type Observed } from "../read/observed";
 import { COLUMNS, prose } from "../status/statusText";

@@ -3,7 +3,7 @@ import { amount } from "../../cluster/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import type { Diagnosis } from "../diagnosis/diagnosis";
-import { replicasWereAdded } from "../progress";
+import { replicasWereAdded } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { isCutOff } from "../read/server/readPeerLogs";

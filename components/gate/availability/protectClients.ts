@@ -11,7 +11,7 @@ import { mergedChanges } from "../../release/values/mergeValues";
 import { serviceLayer, servicesOf } from "../../release/values/serviceValues";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
-import { neededServices, servicesOfUnsealers, type UnsealerFacts } from "../unsealers";
+import { neededServices, servicesOfUnsealers, type UnsealerFacts } from "../derived/unsealers";
 import type { ClientService } from "./clientServices";
 
 /**

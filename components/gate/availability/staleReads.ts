@@ -11,7 +11,7 @@ import {
 import { deliveryOf } from "../../release/deliveryOf";
 import { isForward } from "../../cluster/journal";
 import { tagOf } from "../../openbao/imageTag";
-import { hasLanded } from "../progress";
+import { hasLanded } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { keepRest } from "../checks/shared/valuesRemedy";

@@ -1,7 +1,7 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { fail, notApplicable, pass, judgeObserved, unclear, judgeExisting, type Check } from "./check";
 import { valueOr } from "../read/observed";
-import { migrationHasBegun, hasLeftOldStore } from "../progress";
+import { migrationHasBegun, hasLeftOldStore } from "../derived/progress";
 import { docsPath } from "../../config/commands";
 
 /**

@@ -2,7 +2,13 @@ import { docsPath } from "../../config/commands";
 import { reaches, type MigrationConfig } from "../../config/configSchema";
 import { deliveryOf } from "../../release/deliveryOf";
 import { diagnose } from "../diagnosis/diagnosis";
-import { endsOutage, hasLanded, hasValuesAheadOfStop, isDataMigrated, isPastStage } from "../progress";
+import {
+  endsOutage,
+  hasLanded,
+  hasValuesAheadOfStop,
+  isDataMigrated,
+  isPastStage,
+} from "../derived/progress";
 import type { ClusterState } from "../read/clusterState";
 import { fail, judgeObserved, notApplicable, pass, type Check } from "./check";
 

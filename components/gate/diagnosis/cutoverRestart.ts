@@ -3,10 +3,10 @@
 import { COPY_CONTAINER } from "../../cluster/copyContainer";
 import { kubectl } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
-import { phaseIn, pod0 } from "../progress";
+import { phaseIn, pod0 } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn } from "../seal";
+import { unsealMethodIn } from "../derived/seal";
 import type { Finding } from "./finding";
 import { unsealCommand } from "./remedies";
 import { troubleOf } from "./evidence";

@@ -2,7 +2,7 @@
 // this same diagnosis first.
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
-import { sealIsChanging, phaseIn, server0 } from "../progress";
+import { sealIsChanging, phaseIn, server0 } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { cutOffServer } from "./cutOffServer";

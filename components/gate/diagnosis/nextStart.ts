@@ -8,7 +8,7 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import { wasOnFilesAtBackup } from "../read/server/readSymptoms";
 import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
 import type { SealStatus } from "../../openbao/openBaoStatus";
-import { hasLanded } from "../progress";
+import { hasLanded } from "../derived/progress";
 
 export type NextStart =
   | { readonly opensStore: true }

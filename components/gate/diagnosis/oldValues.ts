@@ -7,7 +7,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { joinedNodes } from "../../run/joinedNodes";
 import { isOfStage } from "../../run/phase";
 import { tagOf } from "../../openbao/imageTag";
-import { phaseIn, pod0, hasLanded } from "../progress";
+import { phaseIn, pod0, hasLanded } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Diagnosis } from "./finding";

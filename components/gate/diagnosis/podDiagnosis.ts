@@ -7,7 +7,7 @@ import type { RemedyPart } from "../../config/remedy";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn } from "../seal";
+import { unsealMethodIn } from "../derived/seal";
 import { crashingServer } from "./crashingServer";
 import { emptyServer } from "./emptyServer";
 import { evidenceOf, troubleOf } from "./evidence";
@@ -18,7 +18,7 @@ import { serversToUnseal, showLog, unsealRemedy } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
-import { hasLanded, phaseIn } from "../progress";
+import { hasLanded, phaseIn } from "../derived/progress";
 import { activePod } from "../read/server/readServers";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */

@@ -11,7 +11,7 @@ import type { Diagnosis } from "./finding";
 import { isSecondStore } from "./nextStart";
 import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
-import { pod0 } from "../progress";
+import { pod0 } from "../derived/progress";
 
 /**
  * Returns a diagnosis if the data was in file storage and the first server now runs on an initialised store

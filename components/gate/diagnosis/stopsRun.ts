@@ -6,7 +6,7 @@ import {
   sealIsChanging,
   server0,
   hasLanded,
-} from "../progress";
+} from "../derived/progress";
 import type { ClusterState } from "../read/clusterState";
 import type { Diagnosis } from "./diagnosis";
 

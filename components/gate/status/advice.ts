@@ -12,11 +12,11 @@ import { repeatsForMoreNodes } from "../../run/growth";
 import { diagnosePod } from "../diagnosis/podDiagnosis";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn } from "../seal";
+import { unsealMethodIn } from "../derived/seal";
 import { describeKeyFile } from "../../openbao/keys/keyFile";
 import { mergeInstructions } from "../../run/awaitedMerge";
-import { isFirstClaimReplaced } from "../replacedVolume";
-import { hasLanded, isBackOnFileStorage, replicasWereAdded } from "../progress";
+import { isFirstClaimReplaced } from "../derived/replacedVolume";
+import { hasLanded, isBackOnFileStorage, replicasWereAdded } from "../derived/progress";
 import { allowsRestart } from "./unfinished";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */

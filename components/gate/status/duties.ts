@@ -6,7 +6,7 @@ import { describeKeyFile } from "../../openbao/keys/keyFile";
 import { deliveryOf } from "../../release/deliveryOf";
 import type { Advice } from "./advice";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { unsealMethodIn, sharesWereDistributed } from "../seal";
+import { unsealMethodIn, sharesWereDistributed } from "../derived/seal";
 import type { ClusterState } from "../read/clusterState";
 
 export const DUTIES_TITLE = "What you must do from now on";

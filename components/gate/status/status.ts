@@ -26,7 +26,7 @@ import { valueOr } from "../read/observed";
 import { isHeld } from "../read/cluster/readLease";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/phase";
-import { phaseIn } from "../progress";
+import { phaseIn } from "../derived/progress";
 import { unfinishedChanges } from "./unfinished";
 
 /** The Pulumi stack, and the Kubernetes context that the stack's config or the kubeconfig selects. */

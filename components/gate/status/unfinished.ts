@@ -10,7 +10,7 @@ import { nextStartOf } from "../diagnosis/nextStart";
 import { isOutdated } from "../diagnosis/replacePod";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { sealOf } from "../seal";
+import { sealOf } from "../derived/seal";
 
 /** Returns false while a migration or a rollback decides when the pods restart. */
 export function allowsRestart(facts: StatusFacts): boolean {

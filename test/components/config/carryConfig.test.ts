@@ -7,7 +7,7 @@ import { loopbackConfig } from "../../../components/openbao/config/loopbackConfi
 import { planSteps, stepsForConfig } from "../../../components/run/plan";
 import { findStepFile } from "../../../components/steps/loadStep";
 import { reusableSpec } from "../../../components/steps/backup/reseedTemplates";
-import { planPartsOf } from "../../../components/gate/planParts";
+import { planPartsOf } from "../../../components/gate/derived/planParts";
 import { parseOptions } from "../../../rehearsal/options/options";
 import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
 

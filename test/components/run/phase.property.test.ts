@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { phaseIn } from "../../../components/gate/progress";
+import { phaseIn } from "../../../components/gate/derived/progress";
 import { blocks } from "../../../components/gate/report";
 import { configOf, NS, SECRET } from "../../support/fixtures/gateFixture";
 import { scenarios, worldOf, type Scenario } from "../../support/fixtures/generatedWorld";

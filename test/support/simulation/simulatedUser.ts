@@ -14,7 +14,7 @@ import { Journal, readJournal } from "../../../components/cluster/journal";
 import { reaches, type Stage } from "../../../components/config/configSchema";
 import { partsOf } from "../../../components/config/remedy";
 import { evaluate } from "../../../components/gate/evaluate";
-import { isDataMigrated } from "../../../components/gate/progress";
+import { isDataMigrated } from "../../../components/gate/derived/progress";
 import { readClusterState, type ClusterAccess } from "../../../components/gate/read/clusterState";
 import { readStatusFacts } from "../../../components/gate/read/readStatusFacts";
 import { blocks, formatReport } from "../../../components/gate/report";

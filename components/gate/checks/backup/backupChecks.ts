@@ -16,12 +16,12 @@ import { valueOr } from "../../read/observed";
 import { amount, clean } from "../../../cluster/text";
 import { FINAL_SNAPSHOT } from "../../../jobs/stepJobs";
 import type { ClosedNamespace } from "../../../openbao/namespaces";
-import { server0, hasLeftOldStore } from "../../progress";
+import { server0, hasLeftOldStore } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { bao, docsPath, kubectl, removeConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { waive } from "../../waivers";
-import { startDelays } from "../../startDelays";
+import { startDelays } from "../../derived/startDelays";
 import type { RemedyPart } from "../../../config/remedy";
 
 const HOUR = 3_600_000;

@@ -1,7 +1,7 @@
 import { lastDone } from "../../../cluster/journal";
 import { reaches } from "../../../config/configSchema";
 import { lastVerifiedSnapshot } from "../../../run/provedSnapshot";
-import { hasLeftOldStore } from "../../progress";
+import { hasLeftOldStore } from "../../derived/progress";
 import { valueOr } from "../../read/observed";
 import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
 import { setConfig } from "../../../config/commands";

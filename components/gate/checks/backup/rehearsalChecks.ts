@@ -15,19 +15,19 @@ import {
 } from "../check";
 import { timeOf } from "../../../cluster/fields";
 import { valueOr } from "../../read/observed";
-import { chartOfRange, planPartsOf, unresolved } from "../../planParts";
+import { chartOfRange, planPartsOf, unresolved } from "../../derived/planParts";
 import {
   cutoverIsUnderWay,
   isDataMigrated,
   isDone,
   observedStage,
   replicasAreUnderWay,
-} from "../../progress";
+} from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { docsPath, own, removeConfig } from "../../../config/commands";
 import { waive } from "../../waivers";
-import { rehearsesHarden } from "../../rehearsableHarden";
-import { unsealMethodIn } from "../../seal";
+import { rehearsesHarden } from "../../derived/rehearsableHarden";
+import { unsealMethodIn } from "../../derived/seal";
 
 const HOUR_MS = 3_600_000;
 /** How far the clocks of the rehearsal's machine and this machine may differ (F60). */

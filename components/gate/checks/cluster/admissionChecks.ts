@@ -12,7 +12,7 @@ import {
   type Judgement,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { isDataMigrated } from "../../progress";
+import { isDataMigrated } from "../../derived/progress";
 import { claimNeeds, podNeeds, shortages, type Needs } from "../../../cluster/quota";
 import type { AdmissionView } from "../../read/cluster/readAdmission";
 import type { ClusterState } from "../../read/clusterState";

@@ -17,7 +17,7 @@ import { amount } from "../../../cluster/text";
 import { docsPath, helm, kubectl, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
-import { hasLeftOldStore, isPausedBeforeStop } from "../../progress";
+import { hasLeftOldStore, isPausedBeforeStop } from "../../derived/progress";
 import { valueOr, type Observed } from "../../read/observed";
 import type { ClusterState } from "../../read/clusterState";
 import { SWITCH_CHART, VAULT_CHART } from "./vaultChart";

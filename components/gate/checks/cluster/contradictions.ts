@@ -3,7 +3,7 @@ import { lastDone } from "../../../cluster/journal";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { MIGRATION_METHODS } from "../../../config/migrationMethod";
 import { deliveryOf } from "../../../release/deliveryOf";
-import { methodOfSteps, settingsOfPlan } from "../../journalSettings";
+import { methodOfSteps, settingsOfPlan } from "../../derived/journalSettings";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 

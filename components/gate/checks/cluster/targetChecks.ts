@@ -4,7 +4,7 @@ import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel";
 import { needsRaftValues } from "../../diagnosis/oldValues";
 import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
 import { contradictions } from "./contradictions";
-import { isPastOldServer, hasLanded } from "../../progress";
+import { isPastOldServer, hasLanded } from "../../derived/progress";
 import { valueOr } from "../../read/observed";
 import { fail, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { describeOtherNamespace, otherNamespaceRemedy } from "../../../access/provenTarget";

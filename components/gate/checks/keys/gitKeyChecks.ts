@@ -1,6 +1,6 @@
 import { fail, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
 import { clean } from "../../../cluster/text";
-import { hasNewKeys, hasLeftOldStore } from "../../progress";
+import { hasNewKeys, hasLeftOldStore } from "../../derived/progress";
 import { git, removeConfig } from "../../../config/commands";
 
 const NOT_CONFIGURED = "the config key git.keySecret is not set";

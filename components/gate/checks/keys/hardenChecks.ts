@@ -10,8 +10,8 @@ import {
 import { pluginSealProblem } from "../../../openbao/config/sealStanza";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "../check";
 import { valueOr } from "../../read/observed";
-import { sealIsChanging } from "../../progress";
-import { sealOf } from "../../seal";
+import { sealIsChanging } from "../../derived/progress";
+import { sealOf } from "../../derived/seal";
 import { docsPath } from "../../../config/commands";
 import { writePolicy } from "../shared/remedyParts";
 import { isEntryOf } from "../../../cluster/journal";

@@ -12,12 +12,18 @@ import {
   type Judgement,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated, server0, migrationHasBegun, endsOutage } from "../../progress";
+import {
+  cutoverIsUnderWay,
+  isDataMigrated,
+  server0,
+  migrationHasBegun,
+  endsOutage,
+} from "../../derived/progress";
 import type { KeyShape } from "../../../openbao/keys/keySecretView";
 import type { ClusterState } from "../../read/clusterState";
 import { shareNames } from "../../../openbao/keys/keySecret";
 import type { SealStatus } from "../../../openbao/openBaoStatus";
-import { unsealMethodIn } from "../../seal";
+import { unsealMethodIn } from "../../derived/seal";
 import { MIGRATION_METHODS } from "../../../config/migrationMethod";
 import type { Remedy } from "../../../config/remedy";
 import { keyWriters } from "./keyWriters";

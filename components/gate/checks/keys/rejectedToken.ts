@@ -2,7 +2,7 @@
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { askToSet, type RemedyPart } from "../../../config/remedy";
-import { server0 } from "../../progress";
+import { server0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { DO_NOT_RESTART, survivesRestart } from "../shared/remedyParts";
 

@@ -1,4 +1,4 @@
-import { sealOf, unsealMethodIn, sharesWereDistributed } from "../../seal";
+import { sealOf, unsealMethodIn, sharesWereDistributed } from "../../derived/seal";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { docsPath, removeConfig } from "../../../config/commands";
 import { hasKeyFileFault, NO_KEY_FILE } from "./keyChecks";
@@ -7,7 +7,7 @@ import { askToSet } from "../../../config/remedy";
 import { describeKeyFile } from "../../../openbao/keys/keyFile";
 import type { SealStatus } from "../../../openbao/openBaoStatus";
 import { useKeyHolders } from "../../../openbao/keys/keySource";
-import { isPastStage } from "../../progress";
+import { isPastStage } from "../../derived/progress";
 
 const NOT_USED = "the program does not unseal with a key file";
 

@@ -4,8 +4,8 @@ import { SNAPSHOT } from "../../../openbao/hardenNeeds";
 import { valueOr } from "../../read/observed";
 import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../../read/server/readOpenBao";
 import type { ClusterState } from "../../read/clusterState";
-import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage } from "../../progress";
-import { unsealMethodIn } from "../../seal";
+import { cutoverIsUnderWay, isDataMigrated, replicasAreUnderWay, isPastStage } from "../../derived/progress";
+import { unsealMethodIn } from "../../derived/seal";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
 import {
   NEW_KEYS,

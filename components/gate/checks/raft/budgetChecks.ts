@@ -1,6 +1,6 @@
 import { failIfAny, fail, pass, judgeObserved, judgeExisting, type Check } from "../check";
 import { valueOr } from "../../read/observed";
-import { isDataMigrated } from "../../progress";
+import { isDataMigrated } from "../../derived/progress";
 import { allowedDisruptions, resolvePodCount } from "../../../cluster/budget";
 
 /**

@@ -13,7 +13,7 @@ import { DISABLE_CACHE } from "../../../openbao/config/cacheSetting";
 import { describeMounts } from "../../../openbao/differences/differences";
 import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys";
 import { tagOf } from "../../../openbao/imageTag";
-import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../progress";
+import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../derived/progress";
 import { valueOr } from "../../read/observed";
 import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
 import { advertiseCoveredName, uncoveredHost } from "./leaderAddress";

@@ -9,7 +9,7 @@ import {
   fail,
   type Check,
 } from "../check";
-import { isPastOldServer, isPastStage } from "../../progress";
+import { isPastOldServer, isPastStage } from "../../derived/progress";
 import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
 import { kubectl } from "../../../config/commands";

@@ -11,10 +11,10 @@ import {
   type Check,
 } from "../check";
 import { fittingNodes, countTopologyDomains } from "../../../cluster/nodeFit";
-import { isDataMigrated, isPastStage } from "../../progress";
+import { isDataMigrated, isPastStage } from "../../derived/progress";
 import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects";
 import { withFollowersDue } from "../shared/withFollowersDue";
-import { openRaftPorts, policiesOf } from "../../raftPorts";
+import { openRaftPorts, policiesOf } from "../../derived/raftPorts";
 import type { PolicyView } from "../../read/raft/readPolicies";
 import { amount } from "../../../cluster/text";
 import { kubectl, pulumi } from "../../../config/commands";

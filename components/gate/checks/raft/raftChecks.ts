@@ -18,7 +18,7 @@ import {
   replicasAreUnderWay,
   replicasWereAdded,
   hasLanded,
-} from "../../progress";
+} from "../../derived/progress";
 import { amount } from "../../../cluster/text";
 import { bao, docsPath, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";

@@ -14,7 +14,7 @@ import {
   type Check,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../progress";
+import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../derived/progress";
 import { shortages } from "../../../cluster/quota";
 import type { ClusterState } from "../../read/clusterState";
 import { amount } from "../../../cluster/text";

@@ -4,7 +4,7 @@ import { NEXT_POD_CHECK } from "../../../run/stepInput";
 import { NEXT_POD_REMEDY } from "../../../server/nextPod";
 import { valueOr } from "../../read/observed";
 import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites";
-import { isDataMigrated, isDown, isPastStage } from "../../progress";
+import { isDataMigrated, isDown, isPastStage } from "../../derived/progress";
 import {
   fail,
   failIfAny,

@@ -21,7 +21,7 @@ import {
   type Check,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../progress";
+import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../derived/progress";
 import type { ReleaseView } from "../../read/readRelease";
 import type { ClusterState } from "../../read/clusterState";
 import { isExact, plainVersion, valuesTag } from "../server/versionChecks";
@@ -34,7 +34,7 @@ import { deliveryOf } from "../../../release/deliveryOf";
 import { keyPlaceNoun } from "../../../openbao/keys/keySource";
 import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks";
 import { newestProof } from "../../../openbao/keys/unsealMethod";
-import { isFirstClaimReplaced } from "../../replacedVolume";
+import { isFirstClaimReplaced } from "../../derived/replacedVolume";
 import { waive } from "../../waivers";
 import { activePod } from "../../read/server/readServers";
 

@@ -8,7 +8,7 @@ import type { RemedyPart } from "../../../config/remedy";
 import type { RollbackMode } from "../../../config/rollbackMode";
 import { phaseOf } from "../../../run/phase";
 import { rollbackState, currentRollbackMode } from "../../../run/rollbackState";
-import { isDataMigrated } from "../../progress";
+import { isDataMigrated } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { startsOn, unsealServer } from "../shared/remedyParts";

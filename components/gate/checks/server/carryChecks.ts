@@ -15,7 +15,7 @@ import {
   type Check,
 } from "../check";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../progress";
+import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress";
 import { withServer } from "../shared/withServer";
 import { amount } from "../../../cluster/text";
 import { docsPath, kubectl, setConfig } from "../../../config/commands";

@@ -1,6 +1,6 @@
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated } from "../../progress";
+import { cutoverIsUnderWay, isDataMigrated } from "../../derived/progress";
 import { applyValues, restartServer } from "../shared/remedyParts";
 import { keepRest } from "../shared/valuesRemedy";
 

@@ -13,7 +13,7 @@ import {
   shortList,
 } from "../check";
 import { diagnose, remedyWithWarning } from "../../diagnosis/diagnosis";
-import { unsealMethodIn } from "../../seal";
+import { unsealMethodIn } from "../../derived/seal";
 import { diagnosePod } from "../../diagnosis/podDiagnosis";
 import { CHECK_RAFT_CONTENT } from "../shared/remedyParts";
 import { revertChange } from "../../diagnosis/revertChange";
@@ -27,7 +27,7 @@ import {
   sealIsChanging,
   standbysAreRestarting,
   server0,
-} from "../../progress";
+} from "../../derived/progress";
 import { withServer } from "../shared/withServer";
 import { amount } from "../../../cluster/text";
 

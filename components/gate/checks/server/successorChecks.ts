@@ -4,7 +4,7 @@ import { reaches, type MigrationConfig } from "../../../config/configSchema";
 import { TO_FILE_STORAGE } from "../../../config/rollbackMode";
 import { NEXT_START_CHECK } from "../../../run/stepInput";
 import { summarize } from "../../../server/successor/findings";
-import { endsOutage, isDataMigrated, isPastStage } from "../../progress";
+import { endsOutage, isDataMigrated, isPastStage } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { activePod } from "../../read/server/readServers";

@@ -1,7 +1,7 @@
 import { fail, notApplicable, pass, judgeObserved, judgeExisting, unclear, type Check } from "../check";
 import { tagOf, versionIn } from "../../../openbao/imageTag";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../progress";
+import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { withServer } from "../shared/withServer";
 import type { MigrationConfig } from "../../../config/configSchema";

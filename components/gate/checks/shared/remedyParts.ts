@@ -3,7 +3,7 @@ import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../../c
 import { reaches, type MigrationConfig, type Stage } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
-import { server0 } from "../../progress";
+import { server0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { tagOf } from "../../../openbao/imageTag";

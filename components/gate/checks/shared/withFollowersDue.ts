@@ -2,7 +2,7 @@ import { isEntryOf } from "../../../cluster/journal";
 import { reaches } from "../../../config/configSchema";
 import { notApplicable, type Check } from "../check";
 import { valueOr } from "../../read/observed";
-import { isDown, hasLeftOldStore, isPastStage } from "../../progress";
+import { isDown, hasLeftOldStore, isPastStage } from "../../derived/progress";
 
 /**
  * Wraps a check of something that the followers need. The check runs from the first preview on, so that the

@@ -1,5 +1,5 @@
 import { unread, type Judgement } from "../check";
-import { server0 } from "../../progress";
+import { server0 } from "../../derived/progress";
 import type { NodeStatus } from "../../read/server/readOpenBao";
 import type { ClusterState } from "../../read/clusterState";
 

@@ -3,7 +3,7 @@ import type { ClaimTemplateView } from "../../../cluster/readWorkload";
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { Remedy } from "../../../config/remedy";
-import { hasLanded, hasLeftOldStore } from "../../progress";
+import { hasLanded, hasLeftOldStore } from "../../derived/progress";
 import { valueOr } from "../../read/observed";
 import type { ClaimView } from "../../read/storage/readStorage";
 import { serverValues } from "../shared/valuesRemedy";

@@ -7,7 +7,7 @@ import { fittingNodes } from "../../../cluster/nodeFit";
 import { seLinuxLevelOf } from "../../../cluster/readWorkload";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
-import { isDataMigrated, migrationHasBegun, pod0 } from "../../progress";
+import { isDataMigrated, migrationHasBegun, pod0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 
 /**

@@ -13,7 +13,7 @@ import {
 } from "../check";
 import { peerOf } from "../../../openbao/openBaoStatus";
 import { notKnown, valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated, hasLeftOldStore } from "../../progress";
+import { cutoverIsUnderWay, isDataMigrated, hasLeftOldStore } from "../../derived/progress";
 import { rollbackState } from "../../../run/rollbackState";
 import { hasRun, isSetAside } from "../../../run/setAside";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload";

@@ -3,7 +3,7 @@ import { deliveryOf } from "../../../release/deliveryOf";
 import { valueOr } from "../../read/observed";
 import { MOVER } from "../../read/storage/readDataVolume";
 import type { ClusterState } from "../../read/clusterState";
-import { hasValuesAheadOfStop, isDataMigrated, isPastOldServer } from "../../progress";
+import { hasValuesAheadOfStop, isDataMigrated, isPastOldServer } from "../../derived/progress";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { haSteps, storeSteps } from "./storeRemedies";
 import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";

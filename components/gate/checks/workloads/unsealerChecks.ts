@@ -1,12 +1,12 @@
 import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
-import { migrationHasBegun, isPastStage } from "../../progress";
+import { migrationHasBegun, isPastStage } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { isolates } from "../../../cluster/networkPolicies";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
-import { unsealsItself } from "../../unsealers";
+import { unsealsItself } from "../../derived/unsealers";
 import {
   fail,
   failIfAny,
@@ -20,7 +20,7 @@ import {
   type Judgement,
 } from "../check";
 import { podAddress, unsealerRemedy } from "./unsealerRemedy";
-import { policiesOf } from "../../raftPorts";
+import { policiesOf } from "../../derived/raftPorts";
 
 const ALLOW_EGRESS = `Add a network policy of your own that selects the unsealer's pods, and allows their egress to DNS, to port 8200 of the servers, and to the source of the keys. The policy ${POLICY_NAME} selects these pods because they have the servers' labels app.kubernetes.io/name and app.kubernetes.io/instance.`;
 

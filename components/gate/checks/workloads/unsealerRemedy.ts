@@ -3,11 +3,11 @@ import { bao, commandLine, docsPath } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import { ANY_PLACE } from "../../findingLines";
-import { migrationHasBegun, isPastStage } from "../../progress";
+import { migrationHasBegun, isPastStage } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
-import { neededServices } from "../../unsealers";
+import { neededServices } from "../../derived/unsealers";
 
 /** Returns the address of one server. It resolves while the server is sealed, and before the migration, too. */
 export function podAddress(ordinal: string, config: MigrationConfig, state?: ClusterState): string {

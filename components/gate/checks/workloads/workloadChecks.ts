@@ -1,5 +1,5 @@
 import { notApplicable, judgeObserved, failIfAny, pass, type Check } from "../check";
-import { hasLeftOldStore } from "../../progress";
+import { hasLeftOldStore } from "../../derived/progress";
 import { valueOr } from "../../read/observed";
 import { kubectl } from "../../../config/commands";
 import { showQuotas } from "../shared/remedyParts";

@@ -2,7 +2,7 @@ import { docsPath } from "../../../config/commands";
 import { partsOf } from "../../../config/remedy";
 import { REPAIR_PAUSE } from "../../../release/argocd/brokenPause";
 import { PERMANENT_DIFF_ADVICE } from "../../../release/argocd/comparison";
-import { isPastStage } from "../../progress";
+import { isPastStage } from "../../derived/progress";
 import type { ApplicationView, RunningApplication } from "./readApplication";
 import { withDelivery } from "../../checks/shared/withDelivery";
 import {

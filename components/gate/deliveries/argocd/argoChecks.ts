@@ -1,7 +1,7 @@
 import { usesDelivery } from "../../../config/deliveryConfig";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { failIfAny, notApplicable, judgeObserved, type Check } from "../../checks/check";
-import { isPastStage } from "../../progress";
+import { isPastStage } from "../../derived/progress";
 import { docsPath, kubectl } from "../../../config/commands";
 import { valueOr } from "../../read/observed";
 import { partsOf } from "../../../config/remedy";

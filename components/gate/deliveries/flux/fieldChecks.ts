@@ -1,5 +1,5 @@
 import { fail, failIfAny, notApplicable, pass, judgeExisting, type Check } from "../../checks/check";
-import { isDataMigrated, isPastStage } from "../../progress";
+import { isDataMigrated, isPastStage } from "../../derived/progress";
 import type { ReleaseView } from "../../read/readRelease";
 import { kubectl } from "../../../config/commands";
 import { waive } from "../../waivers";

@@ -9,7 +9,7 @@ import {
   type Check,
 } from "../../checks/check";
 import { missingNeeds } from "../../../release/flux/fluxNeeds";
-import { cutoverIsUnderWay, hasLeftOldStore } from "../../progress";
+import { cutoverIsUnderWay, hasLeftOldStore } from "../../derived/progress";
 import { kubectl } from "../../../config/commands";
 import { withFlux } from "../../checks/shared/withDelivery";
 

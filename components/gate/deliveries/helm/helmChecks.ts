@@ -1,6 +1,6 @@
 import { notApplicable, fail, judgeObserved, failIfAny, unclear, type Check } from "../../checks/check";
 import { valueOr } from "../../read/observed";
-import { isPastStage } from "../../progress";
+import { isPastStage } from "../../derived/progress";
 import { reviewRevision } from "../../../release/helm/plainHelmRelease";
 import { docsPath } from "../../../config/commands";
 import { deliveryOf } from "../../../release/deliveryOf";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { landPlan } from "../../../../components/checkout/landPlan";
 import { chartConfig } from "../../../../components/openbao/config/chartConfig";
-import { observedStage } from "../../../../components/gate/progress";
+import { observedStage } from "../../../../components/gate/derived/progress";
 import { blocks } from "../../../../components/gate/report";
 import { stepsForConfig } from "../../../../components/run/plan";
 import { alertRules } from "../../../../components/stages/resources/alertRules";

@@ -10,7 +10,7 @@ import { evaluate } from "../../../../components/gate/evaluate";
 import { findingLines, problemCount } from "../../../../components/gate/findingLines";
 import { readClusterState } from "../../../../components/gate/read/clusterState";
 import { blocks, formatReport } from "../../../../components/gate/report";
-import { unsealMethodIn } from "../../../../components/gate/seal";
+import { unsealMethodIn } from "../../../../components/gate/derived/seal";
 import {
   configOf,
   helmFixture,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { ciliumPolicySpec } from "../../../../components/cluster/raftPolicyObjects";
 import { restrictedDirections } from "../../../../components/stages/restrictedDirections";
-import { openRaftPorts } from "../../../../components/gate/raftPorts";
+import { openRaftPorts } from "../../../../components/gate/derived/raftPorts";
 import { NetworkStage } from "../../../../components/stages/networkStage";
 import { configOf } from "../../../support/fixtures/gateFixture";
 import { RaftCiliumPolicy } from "../../../../components/stages/resources/raftCiliumPolicy";

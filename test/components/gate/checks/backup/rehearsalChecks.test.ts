@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { planPartsOf } from "../../../../../components/gate/planParts";
+import { planPartsOf } from "../../../../../components/gate/derived/planParts";
 import type { RehearsalView } from "../../../../../components/gate/read/backup/readRehearsal";
 import { blocks } from "../../../../../components/gate/report";
 import type { PlanParts } from "../../../../../components/run/evidence/planDigest";

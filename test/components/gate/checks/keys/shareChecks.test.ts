@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { parseConfig } from "../../../../../components/config/readConfig";
-import { planPartsOf } from "../../../../../components/gate/planParts";
+import { planPartsOf } from "../../../../../components/gate/derived/planParts";
 import { formatReport } from "../../../../../components/gate/report";
 import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
 import { stepInput } from "../../../../../components/run/inputFromConfig";

@@ -1,18 +1,18 @@
-import { isEntryOf } from "../cluster/journal";
-import type { MigrationConfig } from "../config/configSchema";
-import { clean } from "../cluster/text";
-import { TRIAL } from "../jobs/stepJobs";
-import type { SealStatus } from "../openbao/openBaoStatus";
-import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../openbao/keys/unsealMethod";
-import { valueOr } from "./read/observed";
-import type { ClusterState } from "./read/clusterState";
+import { isEntryOf } from "../../cluster/journal";
+import type { MigrationConfig } from "../../config/configSchema";
+import { clean } from "../../cluster/text";
+import { TRIAL } from "../../jobs/stepJobs";
+import type { SealStatus } from "../../openbao/openBaoStatus";
+import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
+import { valueOr } from "../read/observed";
+import type { ClusterState } from "../read/clusterState";
 import {
   plannedRestarts,
   plannedRounds,
   remainingRounds,
   type RoundSettings,
   type UnsealRound,
-} from "../run/unsealRounds";
+} from "../../run/unsealRounds";
 import { isDone, observedStage, server0, isPastStage } from "./progress";
 
 type Settings = Pick<

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
-import { blocks } from "../../../../components/gate/report";
-import { PAUSED_ANNOTATION } from "../../../../components/release/release";
+import { blocks } from "../../../../../components/gate/report";
+import { PAUSED_ANNOTATION } from "../../../../../components/release/release";
 import {
   activeEndpoints,
   askedSource,
   externalSource,
   withRaftValues,
-} from "../../../support/fixtures/externalFixture";
+} from "../../../../support/fixtures/externalFixture";
 import {
   configOf,
   NS,
@@ -15,10 +15,10 @@ import {
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
-} from "../../../support/fixtures/gateFixture";
-import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../support/fixtures/movedStates";
-import { crashing } from "../../../support/fixtures/sickServers";
-import { gateRow } from "../../../support/gateRow";
+} from "../../../../support/fixtures/gateFixture";
+import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../../support/fixtures/movedStates";
+import { crashing } from "../../../../support/fixtures/sickServers";
+import { gateRow } from "../../../../support/gateRow";
 
 const EXTERNAL = { stage: "cutover", delivery: "external" };
 const beforeCutover = (fixture: GateFixture) => withJournal(openPolicy(fixture), UNTIL_BACKUP);

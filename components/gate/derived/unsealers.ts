@@ -1,9 +1,9 @@
 // Says which Services have to keep sealed servers, because an unsealer reaches the servers through them.
-import type { MigrationConfig } from "../config/configSchema";
-import type { ClusterState } from "./read/clusterState";
-import type { UnsealerView } from "./read/workloads/readUnsealers";
-import { chartServices } from "./read/workloads/serverNames";
-import { waiverOf } from "./waivers";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { ClusterState } from "../read/clusterState";
+import type { UnsealerView } from "../read/workloads/readUnsealers";
+import { chartServices } from "../read/workloads/serverNames";
+import { waiverOf } from "../waivers";
 
 export type UnsealerFacts = Pick<ClusterState, "unsealers" | "servers" | "takenAt">;
 

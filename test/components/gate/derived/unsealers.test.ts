@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { servicesOfUnsealers } from "../../../components/gate/unsealers";
+import { servicesOfUnsealers } from "../../../../components/gate/derived/unsealers";
 import {
   BATCH,
   configOf,
   raftFixture,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { job } from "./checks/planted/hazardParts";
+} from "../../../support/fixtures/gateFixture";
+import { job } from "../checks/planted/hazardParts";
 
 const servicesIn = async (fixture: GateFixture, config = configOf({})) =>
   servicesOfUnsealers(await fixture.readState(config), config);

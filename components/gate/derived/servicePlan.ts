@@ -1,15 +1,15 @@
 // Decides which of the Helm values for the chart's Services the migration sets.
-import { isEntryOf } from "../cluster/journal";
-import type { MigrationConfig } from "../config/configSchema";
+import { isEntryOf } from "../../cluster/journal";
+import type { MigrationConfig } from "../../config/configSchema";
 import {
   addedServiceValues,
   SERVICE_VALUES,
   servicesOf,
   type ServiceValue,
-} from "../release/values/serviceValues";
+} from "../../release/values/serviceValues";
 import { isDataMigrated } from "./progress";
-import type { ClusterState } from "./read/clusterState";
-import { valueOr } from "./read/observed";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
 import { servicesOfUnsealers } from "./unsealers";
 
 /**

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readChanges } from "../../../components/gate/approval/briefing";
-import { plannedServiceValues } from "../../../components/gate/servicePlan";
-import { SERVICE_VALUES } from "../../../components/release/values/serviceValues";
-import { APPLICATION } from "../../support/fakes/fakeArgoCd";
-import { argocdSource } from "../../support/fixtures/argocdFixture";
+import { readChanges } from "../../../../components/gate/approval/briefing";
+import { plannedServiceValues } from "../../../../components/gate/derived/servicePlan";
+import { SERVICE_VALUES } from "../../../../components/release/values/serviceValues";
+import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
+import { argocdSource } from "../../../support/fixtures/argocdFixture";
 import {
   BATCH,
   configOf,
@@ -14,9 +14,9 @@ import {
   RELEASE,
   standaloneFixture,
   type GateFixture,
-} from "../../support/fixtures/gateFixture";
-import { LandingCheckout } from "../../support/fixtures/landingCheckout";
-import { withJournal } from "../../support/fixtures/movedStates";
+} from "../../../support/fixtures/gateFixture";
+import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
+import { withJournal } from "../../../support/fixtures/movedStates";
 
 const [MAIN, UI] = SERVICE_VALUES;
 const ON = { publishNotReadyAddresses: true };

@@ -1,19 +1,19 @@
 import { createHash } from "node:crypto";
-import { deliveryOf } from "../release/deliveryOf";
-import type { MigrationConfig } from "../config/configSchema";
-import type { PlanParts } from "../run/evidence/planDigest";
-import { programDigest } from "../run/evidence/programDigest";
-import { migrationMethod } from "../config/migrationMethod";
-import { planSteps } from "../run/plan";
-import { valueOr } from "./read/observed";
-import { clean } from "../cluster/text";
+import { deliveryOf } from "../../release/deliveryOf";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { PlanParts } from "../../run/evidence/planDigest";
+import { programDigest } from "../../run/evidence/programDigest";
+import { migrationMethod } from "../../config/migrationMethod";
+import { planSteps } from "../../run/plan";
+import { valueOr } from "../read/observed";
+import { clean } from "../../cluster/text";
 import { server0 } from "./progress";
-import { helmReleaseOf } from "../release/release";
-import type { StatefulSetView } from "../cluster/readWorkload";
-import type { ReleaseView } from "./read/readRelease";
-import type { ClusterState } from "./read/clusterState";
-import { isExact, plainVersion } from "./checks/server/versionChecks";
-import { tagOf } from "../openbao/imageTag";
+import { helmReleaseOf } from "../../release/release";
+import type { StatefulSetView } from "../../cluster/readWorkload";
+import type { ReleaseView } from "../read/readRelease";
+import type { ClusterState } from "../read/clusterState";
+import { isExact, plainVersion } from "../checks/server/versionChecks";
+import { tagOf } from "../../openbao/imageTag";
 
 /**
  * Returns the properties that a rehearsal must share with this stack in order to count. Names, sizes and
